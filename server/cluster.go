@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/consensus"
 	"github.com/rollcall-registry/rollcall/internal/health"
 	"github.com/rollcall-registry/rollcall/internal/member"
@@ -107,6 +108,7 @@ func (s *Server) assembleCluster(p *parts, cfg *consensus.Config) error {
 	c := s.cfg.Cluster
 	cfg.Cluster = &consensus.ClusterConfig{
 		Listen: c.Listen, Advertise: c.Advertise, Join: c.Join, Expect: c.Expect, Network: s.network,
+		Commands: consensus.Commands{Names: slices.Concat(registry.CommandNames(), auth.CommandNames()), NameOf: registry.CommandName},
 	}
 	if s.network != nil {
 		// Take snapshots often, so that members that were disconnected have to load
@@ -257,6 +259,8 @@ func (d *durableLog) ProposeAll(ctx context.Context, commands []registry.Command
 	for i, done := range d.log.ProposeAll(ctx, encoded...) {
 		if applied, ok := done.Result.(naming.Applied); ok && done.Err == nil {
 			outcomes[i] = naming.Outcome{Result: applied.Result, Err: applied.Err, Committed: true}
+		} else if unknown, ok := errors.AsType[*consensus.UnknownCommandError](done.Err); ok {
+			outcomes[i] = naming.Outcome{Err: registry.Refuse(registry.Unavailable, "", "", "%v", unknown), Committed: true} // final as well
 		}
 	}
 	return outcomes

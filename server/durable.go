@@ -63,8 +63,11 @@ func (d *durableLog) propose(ctx context.Context, data []byte) (registry.Result,
 // the original error.
 func (d *durableLog) unavailable(err error) error {
 	var disk *store.DiskError
+	var unknown *consensus.UnknownCommandError
 	var why string
 	switch {
+	case errors.As(err, &unknown):
+		why = unknown.Error()
 	case errors.As(err, &disk):
 		why = "the server's disk cannot be written"
 	case errors.Is(err, consensus.ErrNoLeader) && len(d.log.Members()) > 0:

@@ -1,14 +1,9 @@
 package auth
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-
-	"github.com/rollcall-registry/rollcall/internal/registry"
 )
 
 // Command is one change of a [Directory]. It contains all hashes, random values and times that
@@ -292,128 +287,4 @@ func (c *AddSigningKey) apply(d *Directory) error {
 	keys := append(slices.Clone(d.signing), c.SigningKey)
 	d.signing = keys[max(0, len(keys)-signingKeys):]
 	return nil
-}
-
-// newCommand returns an empty command for a name in the durable log, or nil if the name is
-// unknown. The names are part of the log format and are never reused.
-func newCommand(name string) Command {
-	switch name {
-	case "create-user":
-		return &CreateUser{}
-	case "set-password":
-		return &SetPassword{}
-	case "revoke-tokens":
-		return &RevokeTokens{}
-	case "delete-user":
-		return &DeleteUser{}
-	case "add-role":
-		return &AddRole{}
-	case "drop-role":
-		return &DropRole{}
-	case "add-permission":
-		return &AddPermission{}
-	case "drop-permission":
-		return &DropPermission{}
-	case "add-access-key":
-		return &AddAccessKey{}
-	case "drop-access-key":
-		return &DropAccessKey{}
-	case "add-token":
-		return &AddToken{}
-	case "drop-token":
-		return &DropToken{}
-	case "map-certificate":
-		return &MapCertificate{}
-	case "add-signing-key":
-		return &AddSigningKey{}
-	}
-	return nil
-}
-
-func commandName(c Command) string {
-	switch c.(type) {
-	case *CreateUser:
-		return "create-user"
-	case *SetPassword:
-		return "set-password"
-	case *RevokeTokens:
-		return "revoke-tokens"
-	case *DeleteUser:
-		return "delete-user"
-	case *AddRole:
-		return "add-role"
-	case *DropRole:
-		return "drop-role"
-	case *AddPermission:
-		return "add-permission"
-	case *DropPermission:
-		return "drop-permission"
-	case *AddAccessKey:
-		return "add-access-key"
-	case *DropAccessKey:
-		return "drop-access-key"
-	case *AddToken:
-		return "add-token"
-	case *DropToken:
-		return "drop-token"
-	case *MapCertificate:
-		return "map-certificate"
-	case *AddSigningKey:
-		return "add-signing-key"
-	}
-	return ""
-}
-
-// Change is an entry of the durable log: a command with its time and cause.
-type Change struct {
-	// At is the wall clock of the member that accepted the change.
-	At registry.Instant `json:"at"`
-	// Cause says who requested the change.
-	Cause   registry.Cause `json:"cause"`
-	Command Command        `json:"body"`
-}
-
-// changePrefix begins every encoded change: {"op":"auth/NAME",…}. The commands of the registry,
-// which are in the same log, never begin with it.
-const changePrefix = `{"op":"auth/`
-
-// IsChange reports whether data is an encoded [Change].
-func IsChange(data []byte) bool { return bytes.HasPrefix(data, []byte(changePrefix)) }
-
-// encoded is the form of a change in the durable log.
-type encoded struct {
-	Name  string           `json:"op"`
-	At    registry.Instant `json:"at"`
-	Cause registry.Cause   `json:"cause"`
-	Body  json.RawMessage  `json:"body"`
-}
-
-// EncodeChange returns the form of a change for the durable log.
-func EncodeChange(c Change) ([]byte, error) {
-	name := commandName(c.Command)
-	if name == "" {
-		return nil, fmt.Errorf("encode change: %T is not a command", c.Command)
-	}
-	body, err := json.Marshal(c.Command)
-	if err != nil {
-		return nil, fmt.Errorf("encode change %s: %w", name, err)
-	}
-	return json.Marshal(encoded{Name: "auth/" + name, At: c.At, Cause: c.Cause, Body: body})
-}
-
-// DecodeChange decodes the output of [EncodeChange].
-func DecodeChange(data []byte) (Change, error) {
-	var e encoded
-	if err := json.Unmarshal(data, &e); err != nil {
-		return Change{}, fmt.Errorf("decode change: %w", err)
-	}
-	name, ok := strings.CutPrefix(e.Name, "auth/")
-	command := newCommand(name)
-	if !ok || command == nil {
-		return Change{}, fmt.Errorf("decode change: %.40q is unknown; it is from a newer version", e.Name)
-	}
-	if err := json.Unmarshal(e.Body, command); err != nil {
-		return Change{}, fmt.Errorf("decode change %s: %w", e.Name, err)
-	}
-	return Change{At: e.At, Cause: e.Cause, Command: command}, nil
 }

@@ -25,6 +25,8 @@ type Member struct {
 	Address string `json:"address"`
 	// Info is data that the member publishes about itself, see [Log.SetInfo].
 	Info json.RawMessage `json:"info,omitempty"`
+	// Commands are the names of the commands that it can apply; empty if it has not named them.
+	Commands []string `json:"commands,omitempty"`
 	// Removed is set for members that were removed. They stay in the table so that
 	// they cannot return with old data.
 	Removed bool `json:"removed,omitempty"`

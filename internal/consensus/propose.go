@@ -15,8 +15,8 @@ import (
 // It blocks until the commit or until ctx ends. One sync of the disk commits all
 // proposals that are waiting. [ErrUncertain], which also wraps the error of ctx, means
 // that cmd may or may not take effect. All other errors mean that it will not:
-// [ErrTooLarge], [ErrNoLeader], [ErrClosed], and the [*store.DiskError] of a failed
-// write.
+// [ErrTooLarge], [ErrNoLeader], [ErrClosed], [*UnknownCommandError], and the
+// [*store.DiskError] of a failed write.
 func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 	if len(cmd) > MaxCommand {
 		return nil, ErrTooLarge
@@ -63,6 +63,9 @@ func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 
 // proposeToCluster implements Propose for a member of a cluster.
 func (l *Log) proposeToCluster(ctx context.Context, c *cluster, cmd []byte) (any, error) {
+	if err := c.checkKnown(cmd); err != nil {
+		return nil, err
+	}
 	select {
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()
@@ -120,6 +123,9 @@ func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 	c := l.clusterPart()
 	if c == nil {
 		return fail(errors.New("this server is not a member of a cluster"))
+	}
+	if err := c.checkKnown(commands...); err != nil {
+		return fail(err)
 	}
 	for i, w := range c.own.enqueue(commands...) {
 		results[i].Result, results[i].Err = c.own.wait(ctx, w)

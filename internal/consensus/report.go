@@ -108,7 +108,7 @@ func (c *cluster) enrolled() bool {
 func (c *cluster) report() report {
 	self := c.identity()
 	r := report{
-		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address},
+		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address, Commands: c.cfg.Cluster.Commands.Names},
 		Applied: c.fsm.applied.Load(),
 		Time:    c.fsm.clock.known(),
 	}
@@ -256,7 +256,7 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	c.hear(r)
 	c.fsm.clock.advance(r.Time)
 	answer.Heard, answer.Time = c.hearings(), c.fsm.clock.known()
-	if ok && known.Epoch == r.Epoch && known.Address == r.Address && string(known.Info) == string(r.Info) {
+	if ok && known.Epoch == r.Epoch && known.Address == r.Address && string(known.Info) == string(r.Info) && slices.Equal(known.Commands, r.Commands) {
 		return answer, nil
 	}
 	defer c.lockMembership()()

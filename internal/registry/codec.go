@@ -7,116 +7,49 @@ import (
 	"fmt"
 )
 
-// durable returns an empty durable command by the name that the log stores. Names are
-// never reused for another command.
-func durable(name string) Command {
-	switch name {
-	case "register":
-		return &Register{}
-	case "deregister":
-		return &Deregister{}
-	case "set-override":
-		return &SetOverride{}
-	case "change-override":
-		return &ChangeOverride{}
-	case "drop-override":
-		return &DropOverride{}
-	case "create-service":
-		return &CreateService{}
-	case "update-service":
-		return &UpdateService{}
-	case "change-service":
-		return &ChangeService{}
-	case "delete-service":
-		return &DeleteService{}
-	case "change-cluster":
-		return &ChangeCluster{}
-	case "set-cluster":
-		return &SetCluster{}
-	case "create-namespace":
-		return &CreateNamespace{}
-	case "update-namespace":
-		return &UpdateNamespace{}
-	case "delete-namespace":
-		return &DeleteNamespace{}
-	case "set-switch":
-		return &SetSwitch{}
-	}
-	return replicated(name)
+// logCommands has the commands that a log can contain.
+var logCommands = CommandTable[Command]{
+	{"register", &Register{}},
+	{"deregister", &Deregister{}},
+	{"set-override", &SetOverride{}},
+	{"change-override", &ChangeOverride{}},
+	{"drop-override", &DropOverride{}},
+	{"create-service", &CreateService{}},
+	{"update-service", &UpdateService{}},
+	{"change-service", &ChangeService{}},
+	{"delete-service", &DeleteService{}},
+	{"change-cluster", &ChangeCluster{}},
+	{"set-cluster", &SetCluster{}},
+	{"create-namespace", &CreateNamespace{}},
+	{"update-namespace", &UpdateNamespace{}},
+	{"delete-namespace", &DeleteNamespace{}},
+	{"set-switch", &SetSwitch{}},
+	// Only the log of a cluster has the rest, which concern ephemeral instances.
+	{"set-health", &SetHealth{}},
+	{"lapse", &Lapse{}},
+	{"clean-service", &CleanService{}},
+	{"detach-client", &DetachClient{}},
+	{"close-client", &CloseClient{}},
+	{"lose-home", &LoseHome{}},
 }
 
-// replicated contains the commands that only the log of a cluster contains, because they
-// concern ephemeral instances.
-func replicated(name string) Command {
-	switch name {
-	case "set-health":
-		return &SetHealth{}
-	case "lapse":
-		return &Lapse{}
-	case "clean-service":
-		return &CleanService{}
-	case "detach-client":
-		return &DetachClient{}
-	case "close-client":
-		return &CloseClient{}
-	case "lose-home":
-		return &LoseHome{}
-	}
-	return nil
-}
+// CommandNames returns the names of all commands that [DecodeCommand] knows.
+func CommandNames() []string { return logCommands.Names() }
 
-func replicatedName(c Command) string {
-	switch c.(type) {
-	case *SetHealth:
-		return "set-health"
-	case *Lapse:
-		return "lapse"
-	case *CleanService:
-		return "clean-service"
-	case *DetachClient:
-		return "detach-client"
-	case *CloseClient:
-		return "close-client"
-	case *LoseHome:
-		return "lose-home"
-	}
-	return ""
-}
-
-func durableName(c Command) string {
-	switch c.(type) {
-	case *Register:
+// CommandName returns the name of an encoded command, or "" if data is none.
+func CommandName(data []byte) string {
+	switch {
+	case len(data) > 0 && data[0] == compactRegister:
 		return "register"
-	case *Deregister:
+	case len(data) > 0 && data[0] == compactDeregister:
 		return "deregister"
-	case *SetOverride:
-		return "set-override"
-	case *ChangeOverride:
-		return "change-override"
-	case *DropOverride:
-		return "drop-override"
-	case *CreateService:
-		return "create-service"
-	case *UpdateService:
-		return "update-service"
-	case *ChangeService:
-		return "change-service"
-	case *DeleteService:
-		return "delete-service"
-	case *ChangeCluster:
-		return "change-cluster"
-	case *SetCluster:
-		return "set-cluster"
-	case *CreateNamespace:
-		return "create-namespace"
-	case *UpdateNamespace:
-		return "update-namespace"
-	case *DeleteNamespace:
-		return "delete-namespace"
-	case *SetSwitch:
-		return "set-switch"
 	}
-	return replicatedName(c)
+	rest, ok := bytes.CutPrefix(data, []byte(beforeName))
+	if !ok {
+		return ""
+	}
+	name, _, _ := bytes.Cut(rest, []byte(`"`))
+	return string(name)
 }
 
 // envelope is the stored form of a durable command. The name comes first, so that it can
@@ -135,7 +68,7 @@ const (
 // EncodeCommand returns the stored form of a durable command: one JSON object. It fails
 // for local commands.
 func EncodeCommand(c Command) ([]byte, error) {
-	name := durableName(c)
+	name := logCommands.NameOf(c)
 	if name == "" {
 		return nil, fmt.Errorf("encode command: %T is not durable", c)
 	}
@@ -158,7 +91,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	if !begins || !named || !ends {
 		return nil, errors.New("decode command: it is no command")
 	}
-	c := durable(string(name))
+	c := logCommands.New(string(name))
 	if c == nil {
 		return nil, fmt.Errorf("decode command: unknown command %q: a newer version of Rollcall wrote it; start that version with this data", name)
 	}

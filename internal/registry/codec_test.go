@@ -81,7 +81,7 @@ func TestCommandRoundTrip(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(back, c) {
 			t.Errorf("%s\nwas decoded as %+v, %v\nwant %+v", data, back, err, c)
 		}
-		if name := durableName(c); name == "" || names[name] || reflect.TypeOf(durable(name)) != reflect.TypeOf(c) {
+		if name := logCommands.NameOf(c); name == "" || names[name] || reflect.TypeOf(logCommands.New(name)) != reflect.TypeOf(c) {
 			t.Errorf("%T is encoded with the name %q", c, name)
 		} else {
 			names[name] = true

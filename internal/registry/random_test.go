@@ -273,7 +273,7 @@ func (m *model) setCluster(c *SetCluster) {
 // apply applies a command to the store, durable ones after encoding and decoding them, and
 // compares the error code with that of the model.
 func (p *pair) apply(c Command, model func() Code) {
-	if durableName(c) != "" {
+	if logCommands.NameOf(c) != "" {
 		data, err := EncodeCommand(c)
 		if err == nil {
 			c, err = DecodeCommand(data)

@@ -80,7 +80,7 @@ func (s *scenario) why(kind CauseKind, op string) Meta {
 
 // apply applies a command, durable ones after encoding and decoding them.
 func (s *scenario) apply(c Command) string {
-	if durableName(c) != "" {
+	if logCommands.NameOf(c) != "" {
 		data, err := EncodeCommand(c)
 		if err == nil {
 			c, err = DecodeCommand(data)

@@ -1,0 +1,83 @@
+package auth
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/rollcall-registry/rollcall/internal/registry"
+)
+
+// logCommands has the commands that a log can contain.
+var logCommands = registry.CommandTable[Command]{
+	{Name: "auth/create-user", Type: &CreateUser{}},
+	{Name: "auth/set-password", Type: &SetPassword{}},
+	{Name: "auth/revoke-tokens", Type: &RevokeTokens{}},
+	{Name: "auth/delete-user", Type: &DeleteUser{}},
+	{Name: "auth/add-role", Type: &AddRole{}},
+	{Name: "auth/drop-role", Type: &DropRole{}},
+	{Name: "auth/add-permission", Type: &AddPermission{}},
+	{Name: "auth/drop-permission", Type: &DropPermission{}},
+	{Name: "auth/add-access-key", Type: &AddAccessKey{}},
+	{Name: "auth/drop-access-key", Type: &DropAccessKey{}},
+	{Name: "auth/add-token", Type: &AddToken{}},
+	{Name: "auth/drop-token", Type: &DropToken{}},
+	{Name: "auth/map-certificate", Type: &MapCertificate{}},
+	{Name: "auth/add-signing-key", Type: &AddSigningKey{}},
+}
+
+// CommandNames returns the names of all commands that [DecodeChange] knows.
+func CommandNames() []string { return logCommands.Names() }
+
+// Change is an entry of the durable log: a command with its time and cause.
+type Change struct {
+	// At is the wall clock of the member that accepted the change.
+	At registry.Instant `json:"at"`
+	// Cause says who requested the change.
+	Cause   registry.Cause `json:"cause"`
+	Command Command        `json:"body"`
+}
+
+// changePrefix begins every encoded change: {"op":"auth/NAME",…}. The commands of the registry,
+// which are in the same log, never begin with it.
+const changePrefix = `{"op":"auth/`
+
+// IsChange reports whether data is an encoded [Change].
+func IsChange(data []byte) bool { return bytes.HasPrefix(data, []byte(changePrefix)) }
+
+// encoded is the form of a change in the durable log.
+type encoded struct {
+	Name  string           `json:"op"`
+	At    registry.Instant `json:"at"`
+	Cause registry.Cause   `json:"cause"`
+	Body  json.RawMessage  `json:"body"`
+}
+
+// EncodeChange returns the form of a change for the durable log.
+func EncodeChange(c Change) ([]byte, error) {
+	name := logCommands.NameOf(c.Command)
+	if name == "" {
+		return nil, fmt.Errorf("encode change: %T is not a command", c.Command)
+	}
+	body, err := json.Marshal(c.Command)
+	if err != nil {
+		return nil, fmt.Errorf("encode change %s: %w", name, err)
+	}
+	return json.Marshal(encoded{Name: name, At: c.At, Cause: c.Cause, Body: body})
+}
+
+// DecodeChange decodes the output of [EncodeChange].
+func DecodeChange(data []byte) (Change, error) {
+	var e encoded
+	if err := json.Unmarshal(data, &e); err != nil {
+		return Change{}, fmt.Errorf("decode change: %w", err)
+	}
+	command := logCommands.New(e.Name)
+	if command == nil {
+		return Change{}, fmt.Errorf("decode change: %.40q is unknown; it is from a newer version", e.Name)
+	}
+	if err := json.Unmarshal(e.Body, command); err != nil {
+		return Change{}, fmt.Errorf("decode change %s: %w", e.Name, err)
+	}
+	return Change{At: e.At, Cause: e.Cause, Command: command}, nil
+}

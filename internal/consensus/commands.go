@@ -1,0 +1,57 @@
+package consensus
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Commands describes the commands that a member's state machine can apply. Members of different
+// versions may know different ones. A member proposes a command only if all members know it,
+// because one that does not would have to stop. The zero value allows all commands.
+type Commands struct {
+	// Names are the names of all known commands.
+	Names []string
+	// NameOf returns the name of an encoded command.
+	NameOf func(cmd []byte) string
+}
+
+// UnknownCommandError is returned for a command that another member cannot apply. The command has
+// not been proposed.
+type UnknownCommandError struct {
+	Command string
+	Member  Member
+}
+
+// Error implements error.
+func (e *UnknownCommandError) Error() string {
+	return fmt.Sprintf("member %s at %s runs a version that does not know the command %q; upgrade or remove that member first",
+		e.Member.ID, e.Member.Address, e.Command)
+}
+
+// checkKnown returns an [*UnknownCommandError] if a member cannot apply one of the commands.
+func (c *cluster) checkKnown(commands ...[]byte) error {
+	nameOf := c.cfg.Cluster.Commands.NameOf
+	if nameOf == nil {
+		return nil
+	}
+	for _, command := range commands {
+		name := nameOf(command)
+		if m, found := c.fsm.members.without(name); found {
+			return &UnknownCommandError{Command: name, Member: m}
+		}
+	}
+	return nil
+}
+
+// without returns a member that does not know a command. Members that are down count too, because
+// they apply the log when they return.
+func (m *members) without(command string) (_ Member, found bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for _, member := range m.byID {
+		if !member.Removed && len(member.Commands) > 0 && !slices.Contains(member.Commands, command) {
+			return member, true
+		}
+	}
+	return Member{}, false
+}
