@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -85,7 +87,29 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 			expressions = append(expressions, target.Expr)
 		}
 	}
-	answer, err := http.Get(servertest.New(t).URL() + "/metrics")
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte(strings.Repeat("secret", 6)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	member := servertest.New(t, func(c *server.Config) { c.Cluster.Listen, c.Cluster.Secret = "127.0.0.1:0", secret })
+	ofStandalone, ofMember := metricLines(t, servertest.New(t)), metricLines(t, member)
+	for _, expression := range expressions {
+		for _, s := range selector.FindAllStringSubmatch(expression, -1) {
+			lines := ofStandalone
+			if strings.HasPrefix(s[1], "rollcall_cluster_") {
+				lines = ofMember
+			}
+			if later[s[1]] == "" && !hasSeries(lines, s[1], s[2]) {
+				t.Errorf("a new server has no series %s, which %s needs", s[0], expression)
+			}
+		}
+	}
+}
+
+// metricLines returns the metrics of a server.
+func metricLines(t *testing.T, s *servertest.Server) []string {
+	t.Helper()
+	answer, err := http.Get(s.URL() + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,14 +118,7 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := strings.Split(string(metrics), "\n")
-	for _, expression := range expressions {
-		for _, s := range selector.FindAllStringSubmatch(expression, -1) {
-			if later[s[1]] == "" && !hasSeries(lines, s[1], s[2]) {
-				t.Errorf("a new server has no series %s, which %s needs", s[0], expression)
-			}
-		}
-	}
+	return strings.Split(string(metrics), "\n")
 }
 
 // hasSeries reports whether a line of the metrics matches a selector.

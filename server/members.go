@@ -88,6 +88,10 @@ func (p *parts) exposeCluster() {
 	})
 	p.metrics.Counter("cluster_forwarded_changes_total", "Changes that this member has sent to the leader.",
 		func() float64 { return float64(p.log.Stats().Forwarded) })
+	p.metrics.Counter("cluster_refused_connections_total", "Connections to the port for members that were refused, for example for a wrong secret.",
+		func() float64 { return float64(p.log.Stats().Refused) })
+	p.metrics.Gauge("cluster_clock_offset_seconds", "How far the time of the cluster is ahead of this machine's clock.",
+		func() float64 { return p.clock.Offset().Seconds() })
 	const help = "Silent instances for which this member, as the leader, asked the others for heartbeats, by outcome: received or silent."
 	p.metrics.Counter("cluster_heartbeat_questions_total", help, func() float64 {
 		_, renewed := p.leader.Questions()

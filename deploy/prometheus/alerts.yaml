@@ -130,3 +130,27 @@ groups:
           summary: 'TLS clients cannot connect to {{ $labels.instance }}'
           description: 'The clients do not trust its certificate, or show none although `tls.client-ca` requires one.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallhandshakesfail
+      - alert: RollcallMemberCutOff
+        expr: 'rollcall_cluster_leader_known == 0'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no contact with a leader'
+          description: 'The member refuses changes of persistent data, and its lists lack the changes of other members.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmembercutoff
+      - alert: RollcallMemberRefused
+        expr: 'increase(rollcall_cluster_refused_connections_total[5m]) > 0'
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses another server'
+          description: 'A server with a wrong secret, of another cluster or with a copied data directory keeps connecting.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmemberrefused
+      - alert: RollcallClockDiffers
+        expr: 'abs(rollcall_cluster_clock_offset_seconds) > 5'
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: 'the clock of {{ $labels.instance }} differs from the time of the cluster'
+          description: 'Times in the log of this member differ from those in the history.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallclockdiffers

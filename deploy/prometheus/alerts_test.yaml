@@ -47,6 +47,20 @@ tests:
           - {labels: '{alertname="RollcallDown"}', value: 2}
           - {labels: '{alertname="RollcallNoLeader"}', value: 1}
 
+  - name: a member is cut off, refuses a server and has a wrong clock
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_leader_known{job="rollcall", instance="a:8848"}', values: '1x5 0x15'}
+      - {series: 'rollcall_cluster_refused_connections_total{job="rollcall", instance="a:8848"}', values: '0+30x20'}
+      - {series: 'rollcall_cluster_clock_offset_seconds{job="rollcall", instance="a:8848"}', values: '-60x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", instance="a:8848"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="RollcallMemberCutOff"}', value: 1}
+          - {labels: '{alertname="RollcallMemberRefused"}', value: 1}
+          - {labels: '{alertname="RollcallClockDiffers"}', value: 1}
+
   - name: nothing is wrong
     interval: 1m
     input_series:

@@ -27,6 +27,7 @@ type Stats struct {
 	WriteTime time.Duration // their total duration
 
 	Forwarded uint64 // commands sent to the leader of a cluster, if this member is not the leader
+	Refused   uint64 // connections to the port for members whose handshake has failed
 }
 
 // Stats returns the current values. It reads from the log file, so it is meant for
@@ -49,7 +50,7 @@ func (l *Log) Stats() Stats {
 		WriteTime: time.Duration(n.logs.writeTime.Load()),
 	}
 	if c := l.clusterPart(); c != nil {
-		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
+		s.InFlight, s.Forwarded, s.Refused = c.own.pending(), c.forwarded.Load(), c.peers.Refused()
 	}
 	first, errFirst := n.logs.FirstIndex()
 	last, errLast := n.logs.LastIndex()

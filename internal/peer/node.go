@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -71,6 +72,7 @@ type Node struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	slots   chan struct{} // holds one token for each handshake in progress
+	refused atomic.Uint64 // see Refused
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections
@@ -178,6 +180,7 @@ func (n *Node) admit(raw net.Conn) {
 		n.untrack(raw)
 		_ = raw.Close()
 		if n.ctx.Err() == nil {
+			n.refused.Add(1)
 			n.warn("refused a connection from another member", "from", raw.RemoteAddr().String(), "member", other.ID, "address", other.Address, "err", err)
 		}
 		return
@@ -185,6 +188,9 @@ func (n *Node) admit(raw net.Conn) {
 	_ = raw.SetDeadline(time.Time{})
 	n.streams[name].deliver(&Conn{Conn: conn, Peer: other, closed: func() { n.untrack(raw) }})
 }
+
+// Refused returns the number of accepted connections whose handshake has failed.
+func (n *Node) Refused() uint64 { return n.refused.Load() }
 
 func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other Identity, stream string, err error) {
 	conn = raw
