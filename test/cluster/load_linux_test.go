@@ -151,10 +151,7 @@ func (l *load) finish() {
 	l.cancel()
 	l.running.Wait()
 	for _, m := range l.members {
-		until(l.t, "all acknowledged namespaces at "+m.IP, func() bool {
-			have, err := m.namespaces()
-			return err == nil && !slices.ContainsFunc(l.stored, func(id string) bool { return !have[id] })
-		})
+		l.awaitNamespaces(m)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,6 +159,15 @@ func (l *load) finish() {
 		l.t.Errorf("live instances disappeared:\n%s", strings.Join(l.missing, "\n"))
 	}
 	l.t.Logf("%d acknowledged namespaces are at all members", len(l.stored))
+}
+
+// awaitNamespaces waits until a member has all acknowledged namespaces. The load must have ended.
+func (l *load) awaitNamespaces(m *member) {
+	l.t.Helper()
+	until(l.t, "all acknowledged namespaces at "+m.IP, func() bool {
+		have, err := m.namespaces()
+		return err == nil && !slices.ContainsFunc(l.stored, func(id string) bool { return !have[id] })
+	})
 }
 
 // neighbour returns an address in the members' network.

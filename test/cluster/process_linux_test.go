@@ -127,18 +127,24 @@ func startCluster(t *testing.T, members []*member) {
 	}
 	for _, m := range members {
 		m.Join = join
-		m.start(t)
-		t.Cleanup(func() {
-			m.stop(t, syscall.SIGKILL)
-			if t.Failed() {
-				text, err := os.ReadFile(m.log)
-				t.Logf("log of %s (%v):\n%s", m.IP, err, text)
-			}
-		})
+		m.run(t)
 	}
 	for _, m := range members {
 		m.await(t)
 	}
+}
+
+// run starts a member for the first time. It is killed at the end of the test.
+func (m *member) run(t *testing.T) {
+	t.Helper()
+	m.start(t)
+	t.Cleanup(func() {
+		m.stop(t, syscall.SIGKILL)
+		if t.Failed() {
+			text, err := os.ReadFile(m.log)
+			t.Logf("log of %s (%v):\n%s", m.IP, err, text)
+		}
+	})
 }
 
 // freeNetwork returns the first three numbers of loopback addresses that nobody uses, and

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// TestJoin adds a member under load. With a wrong secret it must be refused. With the right one,
+// its very first answers must be complete.
+func TestJoin(t *testing.T) {
+	t.Parallel()
+	all := prepareMembers(t, 2)
+	first, late := all[0], all[1]
+	first.Expect, late.Expect, late.Join = 0, 0, []string{first.clusterAddress()}
+	first.run(t)
+	first.await(t)
+	l := startLoad(t, all[:1])
+	l.awaitStored("before the join")
+	l.running.Go(func() { l.look(late) })
+
+	late.Secret = filepath.Join(t.TempDir(), "wrong")
+	if err := os.WriteFile(late.Secret, bytes.Repeat([]byte("wrong"), 8), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	late.run(t)
+	until(t, "the refusal is counted and explained", func() bool {
+		return first.metric("rollcall_cluster_refused_connections_total") > 0 && late.hasLogged("secret")
+	})
+	if hosts, err := late.hosts("orders"); err == nil || first.metric("rollcall_cluster_members") != 1 {
+		t.Errorf("the server with a wrong secret is a member, or lists %v", hosts)
+	}
+	late.stop(t, syscall.SIGKILL)
+
+	late.Secret = first.Secret
+	late.start(t)
+	late.await(t)
+	if missing := l.lacks(late); len(missing) > 0 {
+		t.Errorf("the new member is ready and lacks %v", missing)
+	}
+	l.finish()
+	l.awaitNamespaces(late)
+}
+
+// TestSilentInstance registers an instance with short timeouts at each member, and sends no
+// heartbeats. All members must remove them.
+func TestSilentInstance(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	const timeouts = "&metadata=preserved.heart.beat.interval%3D500,preserved.heart.beat.timeout%3D1000,preserved.ip.delete.timeout%3D3000"
+	for i, m := range members {
+		if status, body := m.call(http.MethodPost, "/nacos/v1/ns/instance?serviceName=silent&port=80&ip="+m.neighbour(20+i)+timeouts); status != http.StatusOK {
+			t.Fatalf("register: status %d, %s", status, body)
+		}
+	}
+	for _, m := range members {
+		until(t, "the instances have expired at "+m.IP, func() bool {
+			hosts, err := m.hosts("silent")
+			return err == nil && len(hosts) == 0 && m.metric(`rollcall_events_total{cause="beat timeout",kind="removed"}`) >= 3
+		})
+	}
+}
+
+// TestFullDisk fills the disk of the leader until it cannot write its log. The others must go on,
+// and the member must catch up by itself when there is space again.
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
+	members := prepareMembers(t, 3)
+	for _, m := range members {
+		if err := syscall.Mount("tmpfs", m.Dir, "tmpfs", 0, "size=96m"); err != nil {
+			t.Skipf("cannot mount a file system here: %v", err)
+		}
+		t.Cleanup(func() { _ = syscall.Unmount(m.Dir, syscall.MNT_DETACH) })
+	}
+	startCluster(t, members)
+	l := startLoad(t, members)
+	var leader int
+	until(t, "there is a leader", func() bool {
+		leader = slices.IndexFunc(members, func(m *member) bool { return m.metric("rollcall_cluster_leads") == 1 })
+		return leader >= 0
+	})
+	full, other := members[leader], members[(leader+1)%len(members)]
+	filler := fillDisk(t, full.Dir)
+	// The journal has 8 MiB that are allocated already.
+	large := "/nacos/v1/ns/instance?serviceName=large&port=80&ip=" + other.neighbour(50) + "&metadata=k%3D" + strings.Repeat("v", 60_000)
+	until(t, "the member cannot write its log", func() bool {
+		for range 10 {
+			other.call(http.MethodPost, large)
+		}
+		return full.metric("rollcall_durable_healthy") == 0
+	})
+	l.awaitStored("while a disk is full")
+	last(time.Minute)
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the member writes its log again", func() bool { return full.metric("rollcall_durable_healthy") == 1 })
+	l.finish()
+}
+
+// fillDisk uses up the free space of a directory, and returns the file that takes it.
+func fillDisk(t *testing.T, dir string) string {
+	t.Helper()
+	file, err := os.Create(filepath.Join(dir, "filler"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	block := make([]byte, 1<<20)
+	for n := 0; n < 100 && err == nil; n++ {
+		_, err = file.Write(block)
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("filling the disk: %v, want ENOSPC", err)
+	}
+	return file.Name()
+}
+
+// metric returns the value of a series, or -1 if the member does not have it or does not answer.
+func (m *member) metric(series string) (value float64) {
+	_, text := m.call(http.MethodGet, "/metrics")
+	_, rest, _ := strings.Cut(string(text), "\n"+series+" ")
+	if _, err := fmt.Sscan(rest, &value); err != nil {
+		return -1
+	}
+	return value
+}
+
+// hasLogged reports whether the log of the member contains a text.
+func (m *member) hasLogged(text string) bool {
+	log, _ := os.ReadFile(m.log)
+	return bytes.Contains(log, []byte(text))
+}
