@@ -35,23 +35,24 @@ import (
 
 // parts holds the components of a running server.
 type parts struct {
-	metrics *metrics.Metrics
-	machine machine
-	clock   *health.Clock
-	gate    *naming.Gate
-	store   *registry.Store
-	log     *consensus.Log
-	durable *durableLog
-	users   *accounts
-	rate    *admission.Rate
-	ledger  *ledger.Ledger
-	pushes  *pushHistory // nil if pushes are not recorded
-	dir     *store.Dir
-	keeper  *recovery.Keeper
-	core    *naming.Core
-	members members
-	replica *naming.Replica // nil on a standalone server, as is leader
-	leader  *member.Keeper
+	metrics  *metrics.Metrics
+	machine  machine
+	clock    *health.Clock
+	gate     *naming.Gate
+	store    *registry.Store
+	log      *consensus.Log
+	durable  *durableLog
+	users    *accounts
+	rate     *admission.Rate
+	ledger   *ledger.Ledger
+	pushes   *pushHistory // nil if pushes are not recorded
+	dir      *store.Dir
+	keeper   *recovery.Keeper
+	core     *naming.Core
+	members  members
+	replica  *naming.Replica // nil on a standalone server, as are leader and timeSync
+	leader   *member.Keeper
+	timeSync *member.TimeSync
 	// shares says which persistent instances this member of a cluster probes.
 	shares    probeShares
 	drainedAt atomic.Pointer[time.Time] // when this member was drained; nil if it is not

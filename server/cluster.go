@@ -134,15 +134,17 @@ func (s *Server) shareChanges(p *parts) {
 	p.core.Share(p.replica)
 	p.leader = member.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
 	p.log.Handle(callDrain, p.answerDrain)
-	p.log.Handle(member.CallHeard, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) {
-		return p.leader.Answer(ctx, body)
-	})
-	p.log.Handle(member.CallAway, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) {
-		return p.leader.AnswerAway(ctx, body)
-	})
+	p.timeSync = &member.TimeSync{Clock: p.clock, Peers: peers{p.durable}, HighestRevision: p.store.HighestRevision, Log: p.durable.slog}
+	for path, answer := range map[string]func(context.Context, []byte) ([]byte, error){
+		member.CallHeard: p.leader.Answer,
+		member.CallAway:  p.leader.AnswerAway,
+		member.CallTime:  p.timeSync.AnswerTime,
+		member.CallClock: p.timeSync.AnswerClock,
+	} {
+		p.log.Handle(path, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) { return answer(ctx, body) })
+	}
 	p.log.Handle(callSubscribe, p.takeOverSubscribers)
 	p.log.Handle(callLed, p.durable.answerLed)
-	p.log.Handle(callTime, p.answerClusterTime)
 	p.shareAnswers()
 }
 
@@ -167,7 +169,7 @@ const adoptTime = time.Minute
 // they are already there.
 func (p *parts) joinCluster(ctx context.Context, group *partGroup, id string, recall func() error) error {
 	p.replica.Join(p.durable, registry.Home{Member: id, Epoch: p.log.Epoch()})
-	p.firstTime(ctx)
+	p.timeSync.Start(ctx)
 	group.start(part{"provisional changes", p.replica.Run})
 	if p.log.IsOpen() {
 		return nil
@@ -215,6 +217,9 @@ func (p *parts) forgetHistory(ctx context.Context) error {
 
 // peers implements [member.Peers] with the log.
 type peers struct{ log *durableLog }
+
+// Leader implements member.TimePeers.
+func (p peers) Leader() string { return p.log.log.Leader() }
 
 // Leads implements member.Peers.
 func (p peers) Leads() bool { return p.log.log.Leads() }

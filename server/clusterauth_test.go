@@ -22,11 +22,11 @@ func TestTokensUseClusterTime(t *testing.T) {
 		waitFor(t, "all members accept a token with the time of the cluster", func() bool {
 			for _, s := range m.members { // a member may have been about to correct its clock
 				if p := s.parts.Load(); p.log.Leads() {
-					p.clock.SetOffset(20 * time.Minute)
+					p.clock.SetWall(time.Now().Add(20 * time.Minute).UnixMilli())
 				}
 			}
 			for _, s := range m.members {
-				s.parts.Load().syncTime(t.Context())
+				s.parts.Load().timeSync.Follow(t.Context())
 			}
 			token := m.login(i)
 			var claims jwt.RegisteredClaims

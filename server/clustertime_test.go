@@ -1,43 +1,115 @@
 package server
 
 import (
-	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/health"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/registry"
 )
 
-// TestMembersUseOneTime changes the clock of each member in turn. All members must then use
-// the leader's time.
-func TestMembersUseOneTime(t *testing.T) {
-	t.Parallel()
-	m := newTeam(t, 3)
-	for i, s := range m.members {
-		s.parts.Load().clock.SetOffset(time.Duration(i+1) * time.Hour)
-	}
-	now := func(i int) int64 { return m.members[i].parts.Load().clock.Now().Wall }
-	waitFor(t, "all members use one time", func() bool {
-		earliest := now(0)
-		for i, s := range m.members {
-			s.parts.Load().syncTime(t.Context())
-			earliest = min(earliest, now(i))
+// wantTime checks that the time of each member is ahead of the true time by ahead ± slack.
+func (w *world) wantTime(when string, ahead, slack time.Duration) {
+	w.t.Helper()
+	for _, s := range w.sites {
+		if got := time.Until(time.UnixMilli(s.run.Load().parts.clock.Now().Wall)); (got - ahead).Abs() > slack {
+			w.t.Fatalf("%s: member %d is %v ahead, want %v", when, s.number, got, ahead)
 		}
-		latest := max(now(0), now(1), now(2))
-		return latest-earliest < time.Minute.Milliseconds() && latest > time.Now().Add(30*time.Minute).UnixMilli()
+	}
+}
+
+// skewAll sets the clock error of all machines.
+func (w *world) skewAll(skew time.Duration) {
+	for _, s := range w.sites {
+		s.skew.Store(int64(skew))
+	}
+}
+
+// registerSilent registers the instance of client 0 at a site. Nobody sends heartbeats for it.
+func (w *world) registerSilent(at *site) {
+	w.t.Helper()
+	i := registry.Instance{
+		IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`,
+		Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
+	}
+	if err := at.run.Load().parts.core.Register(w.ctx, registry.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// TestStepOfOneClockIsIgnored steps the clock of each machine in turn, including the leader's.
+func TestStepOfOneClockIsIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, 0, 0, 0)
+		for _, s := range w.sites {
+			for _, skew := range []time.Duration{time.Hour, -time.Hour, 0} {
+				s.skew.Store(int64(skew))
+				w.wantTime("at a step", 0, 50*time.Millisecond)
+				time.Sleep(11 * time.Second)
+				w.wantTime("after a step", 0, 50*time.Millisecond)
+			}
+		}
 	})
 }
 
-// TestNewLeaderContinuesTime: a restarted member with a slow clock becomes the leader.
-func TestNewLeaderContinuesTime(t *testing.T) {
-	cfg := DefaultConfig()
-	p := &parts{store: registry.NewStore(cfg.Expiry, naming.Sinks{}), clock: health.NewClock(cfg.Health, slog.New(slog.DiscardHandler))}
-	latest := p.clock.Now().Wall + time.Hour.Milliseconds()
-	p.store.RaiseFloor(latest)
-	p.continueTime()
-	if now := p.clock.Now().Wall; now < latest {
-		t.Errorf("the time of the leader is %d ms before the latest change", latest-now)
-	}
+func TestClusterFollowsMostClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, -3*time.Hour, -2*time.Hour, -time.Hour)
+		w.skewAll(2 * time.Second)
+		time.Sleep(11 * time.Second)
+		w.wantTime("after a step forwards", 2*time.Second, 50*time.Millisecond)
+		w.skewAll(0)
+		time.Sleep(11 * time.Second)
+		w.wantTime("soon after a step back", 2*time.Second, 250*time.Millisecond)
+		time.Sleep(2 * time.Minute)
+		w.wantTime("long after a step back", 0, 1050*time.Millisecond)
+	})
+}
+
+// TestRestartContinuesTime restarts all members with clocks that are behind the latest change.
+func TestRestartContinuesTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, 0, 0, 0)
+		w.registerSilent(w.sites[0])
+		for _, s := range w.sites {
+			s.stop()
+		}
+		w.skewAll(-time.Hour)
+		for _, s := range w.sites {
+			s.start()
+		}
+		w.awaitReady()
+		time.Sleep(2 * time.Second)
+		w.wantTime("after the restart", 0, time.Minute)
+	})
+}
+
+// TestExpiryIgnoresClockSteps checks that a silent instance is unhealthy after 15 s and removed
+// after 30 s on all members, although all clocks step by hours.
+func TestExpiryIgnoresClockSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, 0, 0, 0)
+		time.Sleep(5 * time.Second)
+		w.registerSilent(w.sites[1])
+		begun := time.Now()
+		const healthy, unhealthy, removed = 1, -1, 0 // see [simRun.view]
+		for _, step := range []struct {
+			skew, at time.Duration
+			want     int
+		}{
+			{time.Hour, 14 * time.Second, healthy},
+			{-time.Hour, 17 * time.Second, unhealthy},
+			{5 * time.Hour, 29 * time.Second, unhealthy},
+			{0, 32 * time.Second, removed},
+		} {
+			w.skewAll(step.skew)
+			time.Sleep(time.Until(begun.Add(step.at)))
+			for _, s := range w.sites {
+				if got := s.run.Load().view()[0]; got != step.want {
+					t.Errorf("after %v member %d shows state %d, want %d", step.at, s.number, got, step.want)
+				}
+			}
+		}
+	})
 }

@@ -64,6 +64,7 @@ type world struct {
 	t       *testing.T
 	net     *peertest.Network
 	sites   []*site
+	join    []string // addresses of all members
 	clients []*simClient
 	ctx     context.Context
 	faulty  atomic.Bool
@@ -85,6 +86,7 @@ type site struct {
 	number int
 	dir    string
 	run    atomic.Pointer[simRun] // nil while the member is down or starts
+	skew   atomic.Int64           // error of the machine's clock, in nanoseconds
 	// connected is since when the site has had links to a majority of the members, and led
 	// since when its member has had a leader; zero if it has none. Only [world.observe]
 	// uses them.
@@ -101,21 +103,44 @@ type simRun struct {
 
 func simAddress(site int) string { return fmt.Sprintf("site%d:1", site) }
 
+// newWorld starts a cluster and waits until it is ready. Each site has one of the clock errors. The
+// members stop at the end of the test, the clients when ctx ends.
+func newWorld(ctx context.Context, t *testing.T, skews ...time.Duration) *world {
+	w := &world{t: t, net: peertest.New(), ctx: ctx, cut: map[[2]int]bool{}, began: time.Now()}
+	for i := range skews {
+		w.join = append(w.join, simAddress(i))
+	}
+	for i, skew := range skews {
+		s := &site{world: w, number: i, dir: filepath.Join(t.TempDir(), "data")}
+		s.skew.Store(int64(skew))
+		w.sites = append(w.sites, s)
+		s.start()
+	}
+	t.Cleanup(func() {
+		for _, s := range w.sites {
+			if s.stop != nil {
+				s.stop()
+			}
+		}
+	})
+	w.awaitReady()
+	return w
+}
+
+func (w *world) awaitReady() {
+	w.t.Helper()
+	w.await("all members are ready", func() bool { return !slices.ContainsFunc(w.sites, func(s *site) bool { return s.run.Load() == nil }) })
+}
+
 func simulate(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &world{t: t, net: peertest.New(), ctx: ctx, cut: map[[2]int]bool{}, began: time.Now()}
-	var join []string
 	size := []int{3, 3, 5}[random.IntN(3)]
-	for i := range size {
-		join = append(join, simAddress(i))
+	skews := make([]time.Duration, size)
+	for i := range skews {
+		skews[i] = time.Duration(i) * simClockError
 	}
-	for i := range size {
-		s := &site{world: w, number: i, dir: filepath.Join(t.TempDir(), "data")}
-		w.sites = append(w.sites, s)
-		s.start(join)
-	}
-	w.await("all members are ready", func() bool { return !slices.ContainsFunc(w.sites, func(s *site) bool { return s.run.Load() == nil }) })
+	w := newWorld(ctx, t, skews...)
 	w.faulty.Store(true)
 	var running sync.WaitGroup
 	for i := range simClients {
@@ -127,7 +152,7 @@ func simulate(t *testing.T, seed uint64) {
 		running.Go(func() { w.operate(i, rand.New(rand.NewPCG(seed, uint64(100+i)))) })
 	}
 	for second := range int(simTime.Seconds()) {
-		w.fault(random, join)
+		w.fault(random)
 		time.Sleep(time.Second)
 		if second > 30 {
 			w.observe()
@@ -137,7 +162,7 @@ func simulate(t *testing.T, seed uint64) {
 	w.heal()
 	for _, s := range w.sites {
 		if s.stop == nil {
-			s.start(join)
+			s.start()
 		}
 	}
 	time.Sleep(simCalm)
@@ -147,11 +172,6 @@ func simulate(t *testing.T, seed uint64) {
 	t.Logf("%d members; %d changes and reads of namespaces; live instances missing in %d of %d checks, dead instances still listed after 90 s in %d of %d", size, w.history.Check(t), w.missed, w.looks, w.stale, w.dead)
 	cancel()
 	running.Wait()
-	for _, s := range w.sites {
-		if s.stop != nil {
-			s.stop()
-		}
-	}
 }
 
 func (w *world) await(what string, is func() bool) {
@@ -166,12 +186,12 @@ func (w *world) await(what string, is func() bool) {
 }
 
 // start runs the member of a site.
-func (s *site) start(join []string) {
+func (s *site) start() {
 	w := s.world
 	s.epochs++
 	cfg := DefaultConfig()
 	cfg.DataDir = s.dir
-	cfg.Cluster = ClusterConfig{Listen: simAddress(s.number), Join: join, Expect: len(join), Secret: "none"}
+	cfg.Cluster = ClusterConfig{Listen: simAddress(s.number), Join: w.join, Expect: len(w.join), Secret: "none"}
 	log := slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("on", s.number)
 	server, err := New(cfg, log)
 	if err != nil {
@@ -207,14 +227,14 @@ func (s *site) serve(ctx context.Context, server *Server, run *simRun) error {
 	if err != nil {
 		return err
 	}
-	p.clock.SetOffset(time.Duration(s.number) * simClockError)
+	p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 	group := newPartGroup()
 	defer func() { _ = group.stop() }() // may fail, because a crash cuts the network
 	if err := server.load(ctx, group, p, dir); err != nil || ctx.Err() != nil {
 		return ignoreCancel(err)
 	}
 	group.start(part{"expiry", p.expirer.Run})
-	group.start(part{"cluster time", p.followTime})
+	group.start(part{"cluster time", p.timeSync.Run})
 	run.parts = p
 	if !run.ended.Load() {
 		s.run.Store(run)
@@ -284,8 +304,8 @@ func (w *world) separate(is func(a, b int) bool) {
 	}
 }
 
-// fault randomly cuts or restores links, or crashes a member.
-func (w *world) fault(random *rand.Rand, join []string) {
+// fault randomly cuts or restores links, steps a clock, or crashes a member.
+func (w *world) fault(random *rand.Rand) {
 	switch chance := random.Float64(); {
 	case chance < .02:
 		w.separate(func(int, int) bool { return random.Float64() < .35 })
@@ -294,6 +314,8 @@ func (w *world) fault(random *rand.Rand, join []string) {
 		w.separate(func(a, b int) bool { return a == alone || b == alone })
 	case chance < .06:
 		w.heal()
+	case chance < .08:
+		w.sites[random.IntN(len(w.sites))].skew.Add(int64(random.IntN(5)-2) * int64(simClockError))
 	}
 	s := w.sites[random.IntN(len(w.sites))]
 	crash, downtime := random.Float64() < .012, []time.Duration{time.Second, 3 * time.Second, 10 * time.Second, time.Minute, 2 * time.Minute}[random.IntN(5)]
@@ -307,7 +329,7 @@ func (w *world) fault(random *rand.Rand, join []string) {
 		s.crash()
 		time.AfterFunc(downtime, func() {
 			if w.faulty.Load() {
-				s.start(join)
+				s.start()
 			}
 		})
 	}

@@ -18,12 +18,11 @@ const (
 	maxGap    = time.Second
 )
 
-// Clock provides the time of a server. Wall time is that of the machine, plus the offset of
-// [Clock.SetOffset]. The lease clock is the monotonic time since [NewClock], without the time in
-// which the server did not run. At most a second of each pause counts. After a pause the lease
-// clock stands still for Config.PauseGrace, so that all clients can send a heartbeat before
-// leases continue to run. Changes of the wall clock do not affect it, and it never runs
-// backwards.
+// Clock provides the time of a server. Wall time is that of the machine until [Clock.SetWall] is
+// called. The lease clock is the monotonic time since [NewClock], without the time in which the
+// server did not run. At most a second of each pause counts. After a pause the lease clock stands
+// still for Config.PauseGrace, so that all clients can send a heartbeat before leases continue to
+// run. Changes of the wall clock do not affect it, and it never runs backwards.
 //
 // The lease clock advances only while [Clock.Run] runs. Now can be called concurrently; it
 // takes no lock and does not allocate.
@@ -38,8 +37,8 @@ type Clock struct {
 	// monotonic time since an arbitrary start.
 	read func() (wall int64, mono time.Duration)
 	last atomic.Pointer[mark] // written by Run alone
-	// offset is added to the wall clock, in milliseconds.
-	offset atomic.Int64
+	// origin is the wall time at monotonic time 0, in milliseconds; 0 before SetWall.
+	origin atomic.Int64
 
 	pauses, paused, latest atomic.Int64 // count, and nanoseconds
 }
@@ -72,15 +71,40 @@ func (c *Clock) Now() registry.Instant {
 	// Load the mark before reading the time, so that the time is never before the mark.
 	m := c.last.Load()
 	wall, mono := c.read()
-	return registry.Instant{Wall: wall + c.offset.Load(), Lease: m.leaseAt(mono)}
+	return registry.Instant{Wall: c.wallAt(wall, mono), Lease: m.leaseAt(mono)}
 }
 
-// SetOffset sets the correction that Now adds to the wall time. The members of a cluster use it
-// to agree on one time.
-func (c *Clock) SetOffset(d time.Duration) { c.offset.Store(d.Milliseconds()) }
+// wallAt returns the wall time for a reading of the machine's clocks.
+func (c *Clock) wallAt(machine int64, mono time.Duration) int64 {
+	if origin := c.origin.Load(); origin != 0 {
+		return origin + mono.Milliseconds()
+	}
+	return machine
+}
 
-// Offset returns the correction of the wall time.
-func (c *Clock) Offset() time.Duration { return time.Duration(c.offset.Load()) * time.Millisecond }
+// SetWall sets the wall time, in milliseconds since the Unix epoch. From then on it advances with
+// the monotonic clock, so steps of the machine's clock do not affect it. The members of a cluster
+// use it to agree on one time.
+func (c *Clock) SetWall(wall int64) {
+	_, mono := c.read()
+	c.origin.Store(wall - mono.Milliseconds())
+}
+
+// Offset returns how far the wall time is ahead of the machine's clock.
+func (c *Clock) Offset() time.Duration {
+	machine, mono := c.read()
+	return time.Duration(c.wallAt(machine, mono)-machine) * time.Millisecond
+}
+
+// Skew simulates a machine whose clock is wrong by the result of skew. It must be called before
+// the clock is used.
+func (c *Clock) Skew(skew func() time.Duration) {
+	read := c.read
+	c.read = func() (int64, time.Duration) {
+		wall, mono := read()
+		return wall + skew().Milliseconds(), mono
+	}
+}
 
 // leaseAt returns the lease time for a monotonic time.
 func (m *mark) leaseAt(mono time.Duration) time.Duration {

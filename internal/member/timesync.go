@@ -1,0 +1,219 @@
+package member
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// The paths of the calls about time. Both return milliseconds since the Unix epoch.
+const (
+	// CallTime asks the leader for the time of the cluster.
+	CallTime = "time"
+	// CallClock makes a member adopt the leader's time, and returns the clock of its machine.
+	CallClock = "clock"
+)
+
+const (
+	// syncEvery is how often members compare their clocks. They also do so after a change of the
+	// leader or a failed attempt, which they notice after syncRetry.
+	syncEvery = 10 * time.Second
+	syncRetry = time.Second
+	// timeTimeout limits [CallTime]. A slow answer would tell little about the time.
+	timeTimeout = 200 * time.Millisecond
+	// timeSlack is the difference up to which the times of two members count as equal.
+	timeSlack = 20 * time.Millisecond
+	// firstSync is how long a starting member tries to get the time of the leader, which may be
+	// busy.
+	firstSync = 5 * time.Second
+	// machineSlack is the difference up to which the time of the cluster counts as equal to the
+	// clock of a machine. It exceeds askTimeout, the error of the comparison.
+	machineSlack = time.Second
+	// maxSetBack is how far the leader sets the time back at once: 1 % of syncEvery.
+	maxSetBack = 100 * time.Millisecond
+	// warnOffset is the difference between a machine's clock and the cluster that is logged.
+	warnOffset = 5 * time.Second
+)
+
+// WallClock is the clock of a member.
+type WallClock interface {
+	Clock
+	// SetWall sets the wall time and makes it independent of the machine's clock.
+	SetWall(millis int64)
+	// Offset returns how far the wall time is ahead of the machine's clock.
+	Offset() time.Duration
+}
+
+// TimePeers gives a [TimeSync] access to the other members. See [Peers] for the methods.
+type TimePeers interface {
+	// Leader returns the ID of the leader, or "" if there is none.
+	Leader() string
+	Leads() bool
+	Members() []Member
+	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
+}
+
+// TimeSync gives all members one wall time that does not jump back. Revisions of services are
+// times, and SDKs ignore a list whose revision is lower than that of their last one.
+//
+// Members adopt the time of the leader. The leader follows the clocks of a majority of the
+// machines: forwards at once, and backwards in small steps.
+type TimeSync struct {
+	Clock WallClock
+	Peers TimePeers
+	// HighestRevision returns the highest revision of any service.
+	HighestRevision func() int64
+	Log             *slog.Logger
+}
+
+// Start sets the clock of a starting member. It must return before the member serves clients.
+func (s *TimeSync) Start(ctx context.Context) {
+	s.Clock.SetWall(s.Clock.Now().Wall)
+	ctx, cancel := context.WithTimeout(ctx, firstSync)
+	defer cancel()
+	for s.Peers.Leader() != "" && !s.Follow(ctx) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(timeTimeout):
+		}
+	}
+	if s.Peers.Leads() {
+		s.passRevisions()
+	}
+}
+
+// Run keeps the clock in step with the other members until ctx ends.
+func (s *TimeSync) Run(ctx context.Context) error {
+	ticker := time.NewTicker(syncRetry)
+	defer ticker.Stop()
+	leader, synced, warned := "", time.Time{}, false
+	for {
+		if now := s.Peers.Leader(); now != leader {
+			leader, synced = now, time.Time{}
+			if s.Peers.Leads() {
+				s.passRevisions()
+			}
+		}
+		if time.Since(synced) >= syncEvery && s.Follow(ctx) {
+			synced = time.Now()
+			s.followMachines(ctx)
+		}
+		offset := s.Clock.Offset()
+		far := offset.Abs() >= warnOffset
+		if far && !warned {
+			s.Log.Warn("the clock of this machine differs from the time that the cluster uses; synchronize the clocks of all members", "difference", offset)
+		}
+		warned = far
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+	}
+}
+
+// passRevisions moves the time of a new leader past the latest change of a service. A member that
+// leads soon after its start has only its machine's time, which may be behind.
+func (s *TimeSync) passRevisions() {
+	if latest := s.HighestRevision(); latest > s.Clock.Now().Wall {
+		s.Clock.SetWall(latest)
+	}
+}
+
+// Follow adopts the time of the leader. It returns false if there is none or it did not answer.
+func (s *TimeSync) Follow(ctx context.Context) bool {
+	leader := s.Peers.Leader()
+	if leader == "" || s.Peers.Leads() {
+		return leader != ""
+	}
+	begun := time.Now()
+	wall, err := s.ask(ctx, leader, CallTime, timeTimeout)
+	if err != nil {
+		return false
+	}
+	delay := time.Since(begun) / 2
+	if wall += delay.Milliseconds(); s.until(wall).Abs() > timeSlack+delay {
+		s.Clock.SetWall(wall)
+	}
+	return true
+}
+
+// followMachines corrects the time of the cluster, if this member is the leader and the clocks of
+// most machines are ahead of it or behind it.
+func (s *TimeSync) followMachines(ctx context.Context) {
+	if !s.Peers.Leads() {
+		return
+	}
+	members := s.Peers.Members()
+	if by := correction(s.askClocks(ctx, members), len(members)); by != 0 && s.Peers.Leads() {
+		s.Clock.SetWall(s.Clock.Now().Wall + by.Milliseconds())
+		s.askClocks(ctx, members) // so that they adopt the new time at once
+	}
+}
+
+// correction returns what to add to the time of a cluster. ahead says how far the machines of the
+// members that answered are ahead of that time; correction sorts it.
+func correction(ahead []time.Duration, members int) time.Duration {
+	majority := members/2 + 1
+	slices.Sort(ahead)
+	switch {
+	case len(ahead) < majority:
+		return 0
+	case ahead[len(ahead)-majority] > machineSlack:
+		return ahead[len(ahead)-majority]
+	case ahead[majority-1] < -machineSlack:
+		return -maxSetBack
+	}
+	return 0
+}
+
+// askClocks returns how far the machines of the members that answer are ahead of this member's time.
+func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Duration {
+	ahead := []time.Duration{-s.Clock.Offset()}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, m := range members {
+		if m.Self {
+			continue
+		}
+		asking.Go(func() {
+			if wall, err := s.ask(ctx, m.Home.Member, CallClock, askTimeout); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				ahead = append(ahead, s.until(wall))
+			}
+		})
+	}
+	asking.Wait()
+	return ahead
+}
+
+// until returns the duration from now to a wall time.
+func (s *TimeSync) until(wall int64) time.Duration {
+	return time.Duration(wall-s.Clock.Now().Wall) * time.Millisecond
+}
+
+func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Duration) (wall int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	text, err := s.Peers.Call(ctx, id, path, nil)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(text), 10, 64)
+}
+
+// AnswerTime handles [CallTime].
+func (s *TimeSync) AnswerTime(context.Context, []byte) ([]byte, error) {
+	return strconv.AppendInt(nil, s.Clock.Now().Wall, 10), nil
+}
+
+// AnswerClock handles [CallClock].
+func (s *TimeSync) AnswerClock(ctx context.Context, _ []byte) ([]byte, error) {
+	s.Follow(ctx)
+	return strconv.AppendInt(nil, s.Clock.Now().Wall-s.Clock.Offset().Milliseconds(), 10), nil
+}
