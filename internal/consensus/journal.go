@@ -74,7 +74,8 @@ func (j *journal) allocate() error {
 	if !j.sync {
 		return j.file.Truncate(2 * j.half)
 	}
-	zeros := make([]byte, min(j.half, 1<<20))
+	// Linux caches a file in units as large as its writes, and each sync scans a whole unit.
+	zeros := make([]byte, min(j.half, 16<<10))
 	for at := int64(0); at < 2*j.half; at += int64(len(zeros)) {
 		if _, err := j.file.WriteAt(zeros, at); err != nil {
 			return err

@@ -13,6 +13,9 @@ const (
 	// maxOpenBatches is the maximum number of batches of one member that wait for
 	// their commit. Further commands are collected for the next batch.
 	maxOpenBatches = 4
+	// batchSpacing is the longest time after a batch for which the next one waits for more
+	// commands; see [proposer.isComplete].
+	batchSpacing = 5 * time.Millisecond
 	// firstResend and lastResend are the shortest and longest pause before the open
 	// batches are sent again to the same leader. A commit takes milliseconds.
 	firstResend = time.Second
@@ -57,6 +60,8 @@ type proposer struct {
 	seq     uint64       // number of the last batch
 	since   time.Time    // when the first open batch was sent, or its predecessor got its result
 	sending sending      // the message that is under way
+	filled  time.Time    // when the last batch was made
+	peak    int          // the most commands that were pending at once since then
 }
 
 // sending is a message to a leader that has not answered yet.
@@ -127,8 +132,12 @@ func (p *proposer) enqueue(commands ...[]byte) []*proposal {
 	}
 	p.mu.Lock()
 	p.waiting = append(p.waiting, list...)
+	p.peak = max(p.peak, p.countPending())
+	wake := len(p.waiting) == len(list) || p.isComplete() // otherwise the timer in run is set
 	p.mu.Unlock()
-	p.notify()
+	if wake {
+		p.notify()
+	}
 	return list
 }
 
@@ -183,7 +192,7 @@ func (p *proposer) run(ctx context.Context) {
 			resend = min(2*resend, lastResend)
 			timer.Reset(0)
 		default:
-			timer.Reset(resend)
+			timer.Reset(p.idleTime(resend))
 		}
 		select {
 		case <-ctx.Done():
@@ -197,6 +206,24 @@ func (p *proposer) run(ctx context.Context) {
 		case <-timer.C:
 		}
 	}
+}
+
+// isComplete reports whether the next batch need not wait for more commands: it is full, or has
+// one for each concurrent caller. A batch costs every member a sync and several messages, so under
+// load fewer and larger ones commit sooner. A single caller never waits. The caller holds mu.
+func (p *proposer) isComplete() bool { return len(p.waiting) >= min(p.peak, maxBatchCommands) }
+
+// canFill reports whether there are commands and room for another batch. The caller holds mu.
+func (p *proposer) canFill() bool { return len(p.waiting) > 0 && len(p.open) < maxOpenBatches }
+
+// idleTime returns the time until the next batch is due, or longest if none is being collected.
+func (p *proposer) idleTime(longest time.Duration) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.canFill() {
+		return longest
+	}
+	return batchSpacing - time.Since(p.filled)
 }
 
 // flush sends all batches that the current leader has not been sent, in order.
@@ -251,11 +278,12 @@ func (p *proposer) next(to leadership) *openBatch {
 	defer p.mu.Unlock()
 	i := slices.IndexFunc(p.open, func(b *openBatch) bool { return b.sent != to })
 	if i < 0 {
-		if len(p.open) >= maxOpenBatches || len(p.waiting) == 0 {
+		if !p.canFill() || !p.isComplete() && time.Since(p.filled) < batchSpacing {
 			return nil
 		}
 		i = len(p.open)
 		p.open = append(p.open, p.fill())
+		p.filled, p.peak = time.Now(), p.countPending()
 	}
 	if i == 0 {
 		p.since = time.Now()
@@ -348,6 +376,11 @@ func (p *proposer) end(seq uint64, tell func(*openBatch)) {
 func (p *proposer) pending() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.countPending()
+}
+
+// countPending is pending for callers that hold mu.
+func (p *proposer) countPending() int {
 	n := len(p.waiting)
 	for _, b := range p.open {
 		n += len(b.proposals)

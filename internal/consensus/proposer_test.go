@@ -1,0 +1,77 @@
+package consensus
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fakeCommit is how long the leader of startProposer takes to commit a batch.
+const fakeCommit = time.Millisecond
+
+// startProposer runs a proposer until the test ends, and counts its batches. propose returns how
+// long one command took.
+func startProposer(t *testing.T) (propose func() time.Duration, batches *atomic.Int64) {
+	batches = new(atomic.Int64)
+	var p *proposer
+	p = newProposer("a", 1, func() leadership { return leadership{"b", 1} }, func(_ context.Context, _ leadership, b *openBatch) error {
+		batches.Add(1)
+		time.AfterFunc(fakeCommit, func() { p.resolve(b.seq, make([]any, len(b.proposals))) })
+		return nil
+	})
+	go p.run(t.Context())
+	return func() time.Duration {
+		begun := time.Now()
+		if _, err := p.propose(t.Context(), []byte("x")); err != nil {
+			t.Error(err)
+		}
+		return time.Since(begun)
+	}, batches
+}
+
+// TestBatchingDoesNotDelayLoops runs callers that propose one command after the other.
+func TestBatchingDoesNotDelayLoops(t *testing.T) {
+	for _, callers := range []int{1, 2, 50} {
+		synctest.Test(t, func(t *testing.T) {
+			const rounds = 100
+			propose, _ := startProposer(t)
+			begun := time.Now()
+			var running sync.WaitGroup
+			for range callers {
+				running.Go(func() {
+					for range rounds {
+						propose()
+					}
+				})
+			}
+			running.Wait()
+			// The last batch may wait for callers that have finished.
+			if took, most := time.Since(begun), rounds*fakeCommit+batchSpacing; took > most {
+				t.Errorf("%d callers took %v, want at most %v", callers, took, most)
+			}
+		})
+	}
+}
+
+// TestSteadyArrivalsShareBatches proposes 5,000 commands within a second.
+func TestSteadyArrivalsShareBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		propose, batches := startProposer(t)
+		var running sync.WaitGroup
+		for range 5000 {
+			running.Go(func() {
+				if took := propose(); took > batchSpacing+fakeCommit {
+					t.Errorf("a command took %v", took)
+				}
+			})
+			time.Sleep(200 * time.Microsecond)
+		}
+		running.Wait()
+		if n := batches.Load(); n > 220 {
+			t.Errorf("%d batches, want about 200", n)
+		}
+	})
+}
