@@ -346,6 +346,19 @@ func BenchmarkCommand(b *testing.B) {
 // BenchmarkSubscribers lists 10,000 subscribers of a service, once for display and once for
 // pushing a change.
 func BenchmarkSubscribers(b *testing.B) {
+	s, key := popularService(b)
+	for name, list := range map[string]func(ServiceKey) []*Subscriber{"sorted": s.Subscribers, "audience": s.Audience} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				list(key)
+			}
+		})
+	}
+}
+
+// popularService returns a store in which 10,000 connections subscribe to one service.
+func popularService(b *testing.B) (*Store, ServiceKey) {
 	s := NewStore(DefaultConfig(), discard{})
 	key := ServiceKey{Namespace: DefaultNamespace, Group: DefaultGroup, Name: "orders"}
 	for n := range 10_000 {
@@ -357,12 +370,19 @@ func BenchmarkSubscribers(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	for name, list := range map[string]func(ServiceKey) []*Subscriber{"sorted": s.Subscribers, "audience": s.Audience} {
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			for b.Loop() {
-				list(key)
+	return s, key
+}
+
+// BenchmarkCloseSubscribers closes the connections of all subscribers of a popular service.
+func BenchmarkCloseSubscribers(b *testing.B) {
+	for b.Loop() {
+		b.StopTimer()
+		s, key := popularService(b)
+		b.StartTimer()
+		for _, sub := range s.Audience(key) {
+			if _, err := s.Apply(&CloseClient{Client: sub.Client}); err != nil {
+				b.Fatal(err)
 			}
-		})
+		}
 	}
 }

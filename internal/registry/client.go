@@ -34,7 +34,7 @@ type client struct {
 	// namespace; elsewhere counts the others by their namespaces.
 	first     *service
 	elsewhere map[string]int
-	subs      map[ServiceKey]int // how many subscriptions to each service
+	subs      map[*Subscriber]struct{}
 }
 
 // at returns where the connection ends; zero on a standalone server.
@@ -210,7 +210,6 @@ func (c *CloseClient) apply(s *Store) (Result, error) {
 	cl.mu.Lock()
 	cl.closed = true
 	records := cl.held()
-	subs := slices.SortedFunc(maps.Keys(cl.subs), ServiceKey.compare)
 	cl.mu.Unlock()
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
@@ -220,9 +219,7 @@ func (c *CloseClient) apply(s *Store) (Result, error) {
 			}
 		})
 	}
-	for _, key := range subs {
-		s.unsubscribeClient(key, c.Client, c.Meta)
-	}
+	s.unsubscribeClient(cl, c.Meta)
 	return Result{}, nil
 }
 
@@ -295,29 +292,26 @@ func (s *Store) ClientHoldings(id ClientID) map[ServiceKey][]InstanceKey {
 	return out
 }
 
-// watch counts a subscription of the connection to a service. It returns false when the
-// connection is not open. The caller holds the shard's lock.
-func (cs *clients) watch(id ClientID, service ServiceKey) bool {
-	c := cs.lockOpen(id)
+// watch adds a subscription to its connection. It replaces old, which may be nil. It returns
+// false if the connection is closed.
+func (cs *clients) watch(sub, old *Subscriber) bool {
+	c := cs.lockOpen(sub.Client)
 	if c == nil {
 		return false
 	}
 	defer c.mu.Unlock()
 	if c.subs == nil {
-		c.subs = map[ServiceKey]int{}
+		c.subs = map[*Subscriber]struct{}{}
 	}
-	c.subs[service]++
+	delete(c.subs, old)
+	c.subs[sub] = struct{}{}
 	return true
 }
 
-// unwatch ends one subscription that watch counted.
-func (cs *clients) unwatch(id ClientID, service ServiceKey) {
-	c := cs.lockOpen(id)
-	if c == nil {
-		return
-	}
-	defer c.mu.Unlock()
-	if c.subs[service]--; c.subs[service] <= 0 {
-		delete(c.subs, service)
+// unwatch removes a subscription from its connection.
+func (cs *clients) unwatch(sub *Subscriber) {
+	if c := cs.lockOpen(sub.Client); c != nil {
+		delete(c.subs, sub)
+		c.mu.Unlock()
 	}
 }

@@ -129,14 +129,14 @@ func TestSubscriptionsOfAConnectionAreForgotten(t *testing.T) {
 			w.must(&Subscribe{Meta: w.meta(), Subscriber: s})
 		}
 		w.must(&Unsubscribe{Meta: w.meta(), Service: orders(), Subscriber: sub.SubscriberKey})
-		if n := w.clients.get("c1").subs[orders()]; n != 1 {
+		if n := len(w.clients.get("c1").subs); n != 1 {
 			t.Fatalf("%d subscriptions are recorded, want 1", n)
 		}
 		w.must(&Unsubscribe{Meta: w.meta(), Service: orders(), Subscriber: other.SubscriberKey})
 		w.must(&Unsubscribe{Meta: w.meta(), Service: orders(), Subscriber: other.SubscriberKey}) // no longer subscribed
 	}
 	if n := len(w.clients.get("c1").subs); n != 0 {
-		t.Errorf("%d services are recorded, want none", n)
+		t.Errorf("%d subscriptions are recorded, want none", n)
 	}
 }
 

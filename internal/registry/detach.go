@@ -1,9 +1,6 @@
 package registry
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // DetachClient is a local command: a connection ended because its client was asked to go
 // to another server. Its subscriptions end. Its instances stay until a connection
@@ -38,14 +35,7 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 
 // EndSubscriptions ends the subscriptions of a connection.
 func (s *Store) EndSubscriptions(id ClientID, m Meta) {
-	c := s.clients.get(id)
-	if c == nil {
-		return
-	}
-	c.mu.Lock()
-	subs := slices.SortedFunc(maps.Keys(c.subs), ServiceKey.compare)
-	c.mu.Unlock()
-	for _, key := range subs {
-		s.unsubscribeClient(key, id, m)
+	if c := s.clients.get(id); c != nil {
+		s.unsubscribeClient(c, m)
 	}
 }

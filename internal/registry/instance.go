@@ -229,6 +229,9 @@ func (i *Instance) Lease() (timeout, remove time.Duration) {
 
 // wantsSerial reports whether m asks for a snowflake ID.
 func wantsSerial(m Metadata) bool {
+	if !strings.Contains(string(m), KeyIDGenerator) { // faster than Get
+		return false
+	}
 	text, ok := m.Get(KeyIDGenerator)
 	return ok && strings.EqualFold(text, "snowflake")
 }

@@ -78,7 +78,9 @@ func CheckPort(port int32) error {
 
 // invisible reports whether r is a control or format character, such as a zero-width space.
 // Lists and logs would not show it.
-func invisible(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Cf, r) }
+func invisible(r rune) bool {
+	return unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
+}
 
 // CheckCluster returns an error if name is not valid for a new cluster.
 func CheckCluster(name string) error {

@@ -17,51 +17,34 @@ type Receipt struct {
 
 // Receipt returns the progress of the pushes to s.
 func (s *Subscriber) Receipt() Receipt {
-	if r := s.receipt.Load(); r != nil {
-		return *r
-	}
-	return Receipt{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.receipt
 }
 
 // Acknowledge records that s acknowledged a revision. It returns false when s had
 // acknowledged it, or a later one, before.
 func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
-	return s.note(func(r *Receipt) bool {
-		if revision <= r.Revision {
-			return false
-		}
-		r.Revision, r.At, r.Took = revision, at, took
-		return true
-	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.receipt
+	if revision <= r.Revision {
+		return false
+	}
+	r.Revision, r.At, r.Took = revision, at, took
+	return true
 }
 
 // PushFailed records that a revision could not be pushed to s. It returns false when that
 // is known, or s has acknowledged the revision or a later one. problem must be a
 // constant.
 func (s *Subscriber) PushFailed(revision int64, problem string) bool {
-	return s.note(func(r *Receipt) bool {
-		if revision <= max(r.Revision, r.Failed) {
-			return false
-		}
-		r.Failed, r.Problem = revision, problem
-		return true
-	})
-}
-
-// note replaces the receipt by a changed copy. It returns false, and replaces nothing,
-// when change does.
-func (s *Subscriber) note(change func(*Receipt) bool) bool {
-	for {
-		old := s.receipt.Load()
-		next := &Receipt{}
-		if old != nil {
-			*next = *old
-		}
-		if !change(next) {
-			return false
-		}
-		if s.receipt.CompareAndSwap(old, next) {
-			return true
-		}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.receipt
+	if revision <= max(r.Revision, r.Failed) {
+		return false
 	}
+	r.Failed, r.Problem = revision, problem
+	return true
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -44,7 +45,9 @@ type Subscriber struct {
 	Since Instant
 	// lastSeen is lease-clock time in nanoseconds.
 	lastSeen atomic.Int64
-	receipt  atomic.Pointer[Receipt] // nil before the first push ended
+
+	mu      sync.Mutex // guards receipt; no other lock is taken while it is held
+	receipt Receipt
 }
 
 // LastSeen returns when the subscription was last renewed, on the lease clock.
@@ -90,10 +93,11 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	kept.App = sh.interner.intern(c.Subscriber.App)
 	kept.Renew(c.At)
 	subs := sh.subs[kept.Service]
-	if subs[kept.SubscriberKey] == nil {
-		if id := kept.Client; id != "" && !s.clients.watch(id, kept.Service) {
-			return clientClosed(id)
-		}
+	old := subs[kept.SubscriberKey]
+	if kept.Client != "" && !s.clients.watch(kept, old) {
+		return clientClosed(kept.Client)
+	}
+	if old == nil {
 		s.counts.subscribers.Add(1)
 	}
 	if subs == nil {
@@ -130,17 +134,20 @@ func (s *Store) unsubscribe(sh *shard, sub *Subscriber, m Meta) {
 	}
 	s.counts.subscribers.Add(-1)
 	if sub.Client != "" {
-		s.clients.unwatch(sub.Client, sub.Service)
+		s.clients.unwatch(sub)
 	}
 	s.emit(sh, Event{Kind: Unsubscribed, At: m.At, Cause: m.Cause, Service: sub.Service, Detail: sub.describe()})
 }
 
-// unsubscribeClient ends every subscription of a connection to one service.
-func (s *Store) unsubscribeClient(key ServiceKey, id ClientID, m Meta) {
-	sh := s.shard(key)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	s.unsubscribeAll(sh, m, sh.subs[key].matching(func(sub *Subscriber) bool { return sub.Client == id }))
+// unsubscribeClient ends all subscriptions of a connection, in the order of their services.
+func (s *Store) unsubscribeClient(c *client, m Meta) {
+	c.mu.Lock()
+	subs := slices.Collect(maps.Keys(c.subs))
+	c.mu.Unlock()
+	SortSubscribers(subs)
+	for _, sub := range subs {
+		_, _ = s.Apply(&Unsubscribe{Meta: m, Service: sub.Service, Subscriber: sub.SubscriberKey}) // never fails
+	}
 }
 
 func (s *Store) unsubscribeAll(sh *shard, m Meta, list []*Subscriber) {
