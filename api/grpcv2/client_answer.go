@@ -32,7 +32,8 @@ func (a *Answer) OK() bool { return a.ResultCode == ResultSuccess }
 
 // ReadAnswer decodes an answer of any type.
 func ReadAnswer(body []byte) (a Answer, err error) {
-	err = decode(body, a.member)
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool { return a.member(r, name) })
 	return a, err
 }
 
@@ -76,7 +77,8 @@ type Notify struct {
 
 // ReadNotify decodes a push.
 func ReadNotify(body []byte) (n Notify, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "requestId":
 			n.RequestID, _ = r.text()
@@ -96,7 +98,7 @@ func ReadNotify(body []byte) (n Notify, err error) {
 func (n *Notify) info(r *reader) {
 	r.peek()
 	from := r.at
-	given := r.members(func(r *reader, name string) bool {
+	given := r.members(func(name string) bool {
 		switch name {
 		case "name":
 			n.Name, _ = r.text()
@@ -148,12 +150,13 @@ var errContexts = errors.New("more than 16384 services")
 // ReadServerRequest decodes a request of any type.
 func ReadServerRequest(body []byte) (q ServerRequest, err error) {
 	var only FuzzyChange
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "requestId":
 			q.RequestID, _ = r.text()
 		case "abilityTable":
-			r.members(q.ability)
+			r.members(func(name string) bool { return q.ability(r, name) })
 		case "servers":
 			q.Servers = r.names(maxServers, errServers)
 		case "serverIp":
@@ -211,7 +214,7 @@ func (r *reader) contexts() (list []FuzzyChange) {
 			return nil
 		}
 		var c FuzzyChange
-		if r.members(c.member) {
+		if r.members(func(name string) bool { return c.member(r, name) }) {
 			list = append(list, c)
 		}
 	}

@@ -17,10 +17,10 @@ type Instance struct {
 	Enabled  bool
 }
 
-// instance reads an instance; nil for null.
-func (r *reader) instance() *Instance {
-	i := &Instance{Weight: 1, Healthy: true, Enabled: true}
-	if !r.members(i.member) {
+// instance reads an instance into i and returns i, or nil for null.
+func (r *reader) instance(i *Instance) *Instance {
+	*i = Instance{Weight: 1, Healthy: true, Enabled: true}
+	if !r.members(func(name string) bool { return i.member(r, name) }) {
 		return nil
 	}
 	return i

@@ -29,7 +29,7 @@ type ServiceInfo struct {
 func ReadServiceInfo(data []byte, info *ServiceInfo, host func(*Host)) error {
 	*info = ServiceInfo{}
 	r := &reader{data: data}
-	read := func(r *reader, name string) bool { return info.member(r, name, host) }
+	read := func(name string) bool { return info.member(r, name, host) }
 	if !r.members(read) && r.err == nil {
 		r.fail(errShape)
 	}
@@ -71,7 +71,7 @@ func (r *reader) hosts(f func(*Host)) bool {
 		return false
 	}
 	var h Host
-	read := func(r *reader, name string) bool { return h.member(r, name) }
+	read := func(name string) bool { return h.member(r, name) }
 	for r.element() {
 		h = Host{Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
 		if r.members(read) && r.err == nil && h.IP != "" && h.Port > 0 && h.Port <= math.MaxUint16 && f != nil {

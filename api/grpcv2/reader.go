@@ -1,9 +1,11 @@
 package grpcv2
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"strconv"
 	"unicode/utf8"
 )
@@ -271,8 +273,8 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // quoted reads a quoted string. It shares the memory of data unless it has escapes.
 func (r *reader) quoted() string {
-	r.at++
-	from := r.at
+	from := r.at + 1
+	r.at = from + plainPrefix(r.data[from:])
 	ascii := true
 	for ; r.at < len(r.data); r.at++ {
 		switch c := r.data[r.at]; {
@@ -295,4 +297,19 @@ func (r *reader) quoted() string {
 	}
 	r.fail(errSyntax)
 	return ""
+}
+
+// plainPrefix returns the length of a prefix of b without quotes, backslashes, control characters
+// and non-ASCII bytes. It tests eight bytes at a time, so it may miss up to seven at the end of b.
+func plainPrefix(b []byte) (n int) {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	for ; len(b)-n >= 8; n += 8 {
+		w := binary.LittleEndian.Uint64(b[n:])
+		// A subtraction sets the high bit of each byte that is less than the subtrahend.
+		special := (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & high
+		if special != 0 {
+			return n + bits.TrailingZeros64(special)/8
+		}
+	}
+	return n
 }

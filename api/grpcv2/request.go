@@ -47,8 +47,7 @@ func (s *Service) member(r *reader, name string) bool {
 
 // decode decodes an object. f reads a member and returns false if it does not know the
 // name. Like Jackson, decode ignores data after the object.
-func decode(body []byte, f func(r *reader, name string) bool) error {
-	r := reader{data: body}
+func (r *reader) decode(f func(name string) bool) error {
 	if r.null() {
 		return ErrNull
 	}
@@ -61,7 +60,7 @@ func decode(body []byte, f func(r *reader, name string) bool) error {
 
 // members reads the members of an object with f, and skips those that f does not know.
 // It returns false for null.
-func (r *reader) members(f func(r *reader, name string) bool) bool {
+func (r *reader) members(f func(name string) bool) bool {
 	if !r.object() {
 		return false
 	}
@@ -70,7 +69,7 @@ func (r *reader) members(f func(r *reader, name string) bool) bool {
 		if !ok {
 			return true
 		}
-		if !f(r, name) {
+		if !f(name) {
 			r.skip()
 		}
 	}
@@ -79,7 +78,8 @@ func (r *reader) members(f func(r *reader, name string) bool) bool {
 // DecodeEmpty validates the JSON of a request without relevant members, such as
 // HealthCheckRequest.
 func DecodeEmpty(body []byte) error {
-	return decode(body, func(*reader, string) bool { return false })
+	r := &reader{data: body}
+	return r.decode(func(string) bool { return false })
 }
 
 // InstanceRequest registers or deregisters one instance. PersistentInstanceRequest has
@@ -92,12 +92,19 @@ type InstanceRequest struct {
 
 // DecodeInstance reads an InstanceRequest.
 func DecodeInstance(body []byte) (q InstanceRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	return DecodeInstanceInto(body, new(Instance))
+}
+
+// DecodeInstanceInto is like [DecodeInstance], but stores the instance in i instead of allocating
+// one.
+func DecodeInstanceInto(body []byte, i *Instance) (q InstanceRequest, err error) {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "type":
 			q.Type = r.optional()
 		case "instance":
-			q.Instance = r.instance()
+			q.Instance = r.instance(i)
 		default:
 			return q.member(r, name)
 		}
@@ -123,7 +130,8 @@ var errBatch = errors.New("more than 65536 instances")
 
 // DecodeBatch reads a BatchInstanceRequest.
 func DecodeBatch(body []byte) (q BatchRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "type":
 			q.Type = r.optional()
@@ -146,7 +154,7 @@ func (r *reader) instances() (list []*Instance, given bool) {
 			r.fail(errBatch)
 			return nil, false
 		}
-		list = append(list, r.instance())
+		list = append(list, r.instance(new(Instance)))
 	}
 	return list, true
 }
@@ -161,7 +169,8 @@ type QueryRequest struct {
 // DecodeQuery reads a ServiceQueryRequest. The Python SDK has another name for
 // healthyOnly.
 func DecodeQuery(body []byte) (q QueryRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "cluster":
 			q.Clusters = r.optional()
@@ -184,7 +193,8 @@ type SubscribeRequest struct {
 
 // DecodeSubscribe reads a SubscribeServiceRequest.
 func DecodeSubscribe(body []byte) (q SubscribeRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "clusters":
 			q.Clusters = r.optional()
@@ -206,7 +216,8 @@ type ListRequest struct {
 
 // DecodeList reads a ServiceListRequest. Its selector is ignored, as in Nacos.
 func DecodeList(body []byte) (q ListRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "pageNo":
 			r.integer(&q.PageNo)
@@ -239,7 +250,8 @@ var errReceived = errors.New("more than 16384 received keys")
 
 // DecodeFuzzyWatch reads a NamingFuzzyWatchRequest.
 func DecodeFuzzyWatch(body []byte) (q FuzzyWatchRequest, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "namespace":
 			q.Namespace, _ = r.text()
@@ -271,7 +283,8 @@ func (a Response) OK() bool { return a.ResultCode == ResultSuccess }
 
 // DecodeResponse reads a client's answer of any type.
 func DecodeResponse(body []byte) (a Response, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "requestId":
 			a.RequestID, _ = r.text()

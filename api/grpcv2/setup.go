@@ -22,7 +22,8 @@ var newerAbilities = []string{"fuzzyWatch", "lock", "mcp", "agent"}
 
 // DecodeSetup reads a ConnectionSetupRequest. Its strings may share the memory of body.
 func DecodeSetup(body []byte) (s Setup, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "clientVersion":
 			s.ClientVersion, _ = r.text()
@@ -31,7 +32,7 @@ func DecodeSetup(body []byte) (s Setup, err error) {
 		case "labels":
 			s.Labels = r.labels()
 		case "abilityTable":
-			s.HasAbilities = r.members(s.ability)
+			s.HasAbilities = r.members(func(name string) bool { return s.ability(r, name) })
 		default:
 			return false
 		}
@@ -51,7 +52,7 @@ func (s *Setup) ability(r *reader, name string) bool {
 
 func (r *reader) labels() map[string]string {
 	labels := map[string]string{}
-	given := r.members(func(r *reader, name string) bool {
+	given := r.members(func(name string) bool {
 		value, given := r.text()
 		if given && len(labels) < maxLabels {
 			labels[name] = value

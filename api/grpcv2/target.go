@@ -12,7 +12,8 @@ type Target struct {
 
 // DecodeTarget reads the target of a request.
 func DecodeTarget(body []byte) (t Target, err error) {
-	err = decode(body, func(r *reader, name string) bool {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool {
 		switch name {
 		case "groupKeyPattern":
 			t.Pattern, _ = r.text()

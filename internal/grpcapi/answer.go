@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/grpcapi/transport"
+	"github.com/rollcall-registry/rollcall/internal/registry"
 )
 
 // call is one unary call. Its memory is reused once it is answered.
@@ -23,6 +24,10 @@ type call struct {
 	answer *transport.Message
 	route  *route
 	code   int32 // error code of the answer, 0 for success
+
+	// Memory for a request about one instance, as decoded and as converted.
+	decoded grpcv2.Instance
+	slot    [1]registry.Instance
 }
 
 // route defines how requests of one type are answered, and which permission they need.

@@ -88,6 +88,9 @@ type API struct {
 	fuzzies  fuzzies
 	shedding chan shed // holds the latest call of Shed that has not begun
 	calls    sync.Pool // *call; zero while nobody uses it
+	// Pushes allocate nothing: a garbage collection would delay thousands of them.
+	deliveries sync.Pool // *delivery
+	events     sync.Pool // *registry.Event
 
 	reconnectTime time.Duration
 
@@ -106,6 +109,8 @@ func New(cfg Config, p Parts) *API {
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
 	a.calls.New = func() any { return new(call) }
+	a.deliveries.New = func() any { return new(delivery) }
+	a.events.New = func() any { return new(registry.Event) }
 	a.fuzzies.init()
 	if a.history == nil {
 		a.history = naming.Sinks{}

@@ -136,16 +136,15 @@ func hotPaths() []hotPath {
 	query := encoded(grpcv2.ServiceQuery, `{"namespace":"public","serviceName":"orders","groupName":"g","cluster":"","healthyOnly":false,"udpPort":0}`)
 	check := encoded(grpcv2.HealthCheck, "{}")
 	return []hotPath{
-		// The decoder, here and below.
-		{"health check", 1, func(c *counted, runs int) func(int) {
+		{"health check", 0, func(c *counted, runs int) func(int) {
 			return func(int) { c.call(check) }
 		}},
-		{"query of 10", 1, func(c *counted, runs int) func(int) {
+		{"query of 10", 0, func(c *counted, runs int) func(int) {
 			c.fill()
 			return func(int) { c.call(query) }
 		}},
 		// The instance with new metadata, the view, and its two encodings.
-		{"query of 10 after a change", 12, func(c *counted, runs int) func(int) {
+		{"query of 10 after a change", 8, func(c *counted, runs int) func(int) {
 			c.fill()
 			changes := requests(runs, func(run int) []byte { return registration("orders", 1, run) })
 			return func(run int) {
@@ -153,25 +152,23 @@ func hotPaths() []hotPath {
 				c.call(query)
 			}
 		}},
-		// The decoded instance, its metadata, the list of instances, and the instance that it
-		// replaces.
-		{"register again", 5, func(c *counted, runs int) func(int) {
+		// The metadata with sorted keys, and the list of what the connection has registered.
+		{"register again", 2, func(c *counted, runs int) func(int) {
 			again := registration("orders", 1, 1)
 			return func(int) { c.call(again) }
 		}},
 		// An added and a removed instance, and the view after each change.
-		{"register another in its place", 13, func(c *counted, runs int) func(int) {
+		{"register another in its place", 9, func(c *counted, runs int) func(int) {
 			others := requests(runs, func(run int) []byte { return registration("orders", run+1, 1) })
 			return func(run int) { c.call(others[run]) }
 		}},
 		// The service, its cluster and its names, and sometimes the growth of a map.
-		{"register in a new service", 12.5, func(c *counted, runs int) func(int) {
+		{"register in a new service", 9.5, func(c *counted, runs int) func(int) {
 			news := requests(runs, func(run int) []byte { return registration("service-"+strconv.Itoa(run), 1, 1) })
 			return func(run int) { c.call(news[run]) }
 		}},
-		// The delivery, the receipt, and the decoder of the acknowledgement: the cost of one
-		// more subscriber.
-		{"push and its acknowledgement", 3, func(c *counted, runs int) func(int) {
+		// The cost of one more subscriber.
+		{"push and its acknowledgement", 0, func(c *counted, runs int) func(int) {
 			c.fill()
 			c.call(encoded(grpcv2.SubscribeService, `{"namespace":"public","serviceName":"orders","groupName":"g","subscribe":true,"clusters":""}`))
 			view, subs := c.store.View(orders), c.store.Subscribers(orders)

@@ -14,7 +14,8 @@ import (
 // Nacos does the same.
 func (x *call) instance() error {
 	return x.change(func(key registry.ServiceKey, i registry.Instance) error {
-		return x.publish("register", key, i)
+		x.slot[0] = i
+		return x.publish("register", key, x.slot[:])
 	}, func(key registry.ServiceKey, _ *grpcv2.Instance) error {
 		return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
 	})
@@ -42,7 +43,7 @@ func (x *call) change(
 	register func(registry.ServiceKey, registry.Instance) error,
 	deregister func(registry.ServiceKey, *grpcv2.Instance) error,
 ) error {
-	q, err := grpcv2.DecodeInstance(x.Body)
+	q, err := grpcv2.DecodeInstanceInto(x.Body, &x.decoded)
 	if err != nil {
 		return decoded(err)
 	}
@@ -107,14 +108,14 @@ func (x *call) batch() error {
 		}
 		list = append(list, converted)
 	}
-	if err := x.publish("batch register", key, list...); err != nil {
+	if err := x.publish("batch register", key, list); err != nil {
 		return err
 	}
 	x.finish(q.Type.Value)
 	return nil
 }
 
-func (x *call) publish(op string, key registry.ServiceKey, instances ...registry.Instance) error {
+func (x *call) publish(op string, key registry.ServiceKey, instances []registry.Instance) error {
 	_, err := x.client.api.core.Publish(x.ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
 	return err
 }
@@ -207,7 +208,10 @@ func checkInstance(i *grpcv2.Instance) error {
 	if err := registry.CheckIPV2(trimBlank(i.IP)); err != nil {
 		return err
 	}
-	return registry.CheckPortV2(strconv.Itoa(int(i.Port)))
+	if registry.CheckPort(i.Port) == nil {
+		return nil
+	}
+	return registry.CheckPortV2(strconv.Itoa(int(i.Port))) // for the error text of 2.x
 }
 
 // checkMember checks an instance of a batch. It must not name another service.

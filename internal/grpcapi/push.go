@@ -79,10 +79,10 @@ func (d *delivery) readView() {
 
 // nextPush removes the first push that may be sent from the queue. The caller holds
 // c.mu.
-func (c *client) nextPush(now registry.Instant) (d *delivery, found bool) {
+func (c *client) nextPush(now registry.Instant) (d delivery, found bool) {
 	n := slices.IndexFunc(c.pushes, func(w *watch) bool { return w.held == 0 })
 	if n < 0 {
-		return nil, false
+		return d, false
 	}
 	w := c.pushes[n]
 	if n == 0 && len(c.pushes) > 1 {
@@ -91,13 +91,16 @@ func (c *client) nextPush(now registry.Instant) (d *delivery, found bool) {
 	} else { // keeps the memory of a queue of one, the usual length
 		c.pushes = slices.Delete(c.pushes, n, n+1)
 	}
-	d = &delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
+	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
 	d.readView()
 	if w.sent != 0 {
 		d.superseded, d.before = true, w.sentChange
 		delete(c.pending, w.sent)
 	}
-	d.id = c.expectAnswer(d, ackTimeout, now)
+	// The answer may arrive while the caller still uses d, so it gets a copy.
+	awaited := c.api.deliveries.Get().(*delivery)
+	d.id = c.expectAnswer(awaited, ackTimeout, now)
+	*awaited = d
 	w.queued, w.view, w.changed = false, nil, registry.Instant{}
 	w.sent, w.sentChange = d.id, d.changed
 	if len(c.streams) > 1 {
@@ -165,7 +168,7 @@ func (a *API) since(changed registry.Instant) time.Duration {
 }
 
 // finished implements answerable. A push that failed is repeated after a growing delay,
-// as long as the client is subscribed.
+// as long as the client is subscribed. finished returns d to its pool.
 func (d *delivery) finished(how outcome) {
 	a, took := d.client.api, d.client.api.since(d.changed)
 	switch how {
@@ -186,6 +189,8 @@ func (d *delivery) finished(how outcome) {
 	case disconnected:
 		a.observer.PushEnded(Gone, took)
 	}
+	*d = delivery{}
+	a.deliveries.Put(d)
 }
 
 // acknowledged notes that the client knows the state of this push.
@@ -242,9 +247,17 @@ func (d *delivery) record(kind registry.EventKind, problem string, took time.Dur
 		isNew = d.sub.PushFailed(d.revision, problem)
 	}
 	if isNew {
-		d.client.api.history.Emit(&registry.Event{
+		d.client.api.emit(registry.Event{
 			Kind: kind, At: now, Service: d.sub.Service, Revision: d.revision, Detail: problem,
 			Subscriber: d.sub, Took: took,
 		})
 	}
+}
+
+// emit passes an event to the history without allocating it.
+func (a *API) emit(e registry.Event) {
+	pooled := a.events.Get().(*registry.Event)
+	*pooled = e
+	a.history.Emit(pooled)
+	a.events.Put(pooled)
 }

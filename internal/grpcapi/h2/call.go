@@ -101,7 +101,8 @@ func (c *conn) open(h *head) {
 		c.mu.Unlock()
 		return
 	}
-	st := &stream{conn: c, id: h.id, method: m, deadline: deadline, content: h.contentLength, window: c.streamWindow, halfway: h.endStream}
+	st := c.reader.newStream()
+	*st = stream{conn: c, id: h.id, method: m, deadline: deadline, content: h.contentLength, window: c.streamWindow, halfway: h.endStream}
 	c.streams = append(c.streams, st)
 	c.mu.Unlock()
 	if m == bidirectional {
@@ -219,7 +220,7 @@ func (c *conn) halfClose(st *stream) {
 }
 
 // answer answers a unary call: on the connection's goroutine if it does not block,
-// otherwise in a new one.
+// otherwise in another one.
 func (c *conn) answer(st *stream) {
 	p := &c.reader.payload
 	if err := p.Unmarshal(st.request); err != nil {
@@ -237,6 +238,9 @@ func (c *conn) answer(st *stream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.respond(st, m)
+	if st.closed && !st.inSendQueue { // nothing refers to it any more
+		c.reader.spare = st
+	}
 }
 
 // respond sends the answer to a call. The caller holds c.mu.
@@ -253,7 +257,7 @@ func (c *conn) respond(st *stream, m *message) {
 	c.scheduleWrite()
 }
 
-// answerInGoroutine answers a call in a new goroutine. If maxBlocked such calls are
+// answerInGoroutine answers a call in another goroutine. If maxBlocked such calls are
 // running, it waits for one to end.
 func (c *conn) answerInGoroutine(st *stream) {
 	s := c.server
@@ -272,7 +276,7 @@ func (c *conn) answerInGoroutine(st *stream) {
 	c.background++
 	st.cancel = cancel
 	c.mu.Unlock()
-	s.helpers.Go(func() {
+	s.workers.do(func() {
 		defer cancel()
 		c.answerNow(ctx, st, request)
 		s.recycleBody(part)

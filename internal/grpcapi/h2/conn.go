@@ -56,6 +56,17 @@ type reader struct {
 	buf     *bufio.Reader
 	head    head           // of the header list that is being received
 	payload grpcv2.Payload // of the message that is being handled
+	spare   *stream        // of an answered call, for reuse; nil if there is none
+}
+
+// newStream returns memory for a stream.
+func (r *reader) newStream() *stream {
+	st := r.spare
+	if st == nil {
+		return new(stream)
+	}
+	r.spare = nil
+	return st
 }
 
 // readBytes is the size of a reader's buffer, in bytes: enough for a few calls. The

@@ -141,6 +141,7 @@ func FuzzConnection(f *testing.F) {
 		r.in, r.out = newHalf(), newHalf()
 		s.ServeConn(context.Background(), r, nil)
 		s.running.Wait()
+		s.workers.stop()
 		s.helpers.Wait()
 		s.writers.stop()
 		if l.accepted.Load() != 1 || l.closed.Load() != 1 {

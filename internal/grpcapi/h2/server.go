@@ -23,6 +23,7 @@ type Server struct {
 	admission *admission.Gate
 	health    health
 	writers   writers
+	workers   workers
 
 	begun time.Time
 	clock atomic.Int64    // see now
@@ -36,7 +37,7 @@ type Server struct {
 	conns    map[*conn]struct{} // including refused ones
 	stopping bool
 	running  sync.WaitGroup // goroutines of connections
-	helpers  sync.WaitGroup // goroutines of calls that block and of clients that do not read
+	helpers  sync.WaitGroup // goroutines of clients that do not read
 
 	answerHead, okStatus []byte // the encoded headers and trailers of a successful answer
 
@@ -53,6 +54,7 @@ func New(cfg Config, handler transport.Handler, logger *slog.Logger) *Server {
 	s := &Server{
 		cfg: cfg, handler: handler, log: logger.With("component", "grpc"), times: defaultTimes(cfg.Keepalive),
 		admission:  admission.New(cfg.MaxConns, cfg.MaxConnsPerIP),
+		workers:    workers{idle: make(chan func())},
 		begun:      time.Now(),
 		blocked:    make(chan struct{}, maxBlocked),
 		conns:      map[*conn]struct{}{},
@@ -154,6 +156,7 @@ func (s *Server) Run(ctx context.Context) error {
 		case <-ticker.C:
 			s.tick()
 			s.sweep()
+			s.workers.endIdle()
 		}
 	}
 }
@@ -176,6 +179,7 @@ func (s *Server) shutDown() {
 	s.running.Wait()
 	force.Stop()
 	s.stop()
+	s.workers.stop()
 	s.helpers.Wait()
 	s.writers.stop() // last, because calls that end late still have something to write
 }
