@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -73,8 +74,9 @@ type unfilled struct {
 }
 
 // ClientPages returns a page of the instances of each connection: at most limit of them from
-// offset on, sorted by service. The page of an unknown connection is empty. ClientPages
-// walks through the services in their order until all pages are full.
+// offset on, sorted by service. The page of an unknown connection is empty. Small
+// connections are read directly. For large ones, sorting would take longer than a walk through all
+// services in their order, which ends when their pages are full.
 func (s *Store) ClientPages(ids []ClientID, offset, limit int) []ClientPage {
 	pages := make([]ClientPage, len(ids))
 	open := make(map[*client]*unfilled, len(ids))
@@ -88,11 +90,19 @@ func (s *Store) ClientPages(ids []ClientID, offset, limit int) []ClientPage {
 		c.mu.Lock()
 		p.Total, p.Namespaces = c.records.len(), c.namespaces()
 		c.mu.Unlock()
-		if missing := min(limit, p.Total-offset); missing > 0 {
-			p.Instances = make([]Registered, 0, missing)
-			open[c] = &unfilled{p, offset, missing}
-			namespaces = append(namespaces, p.Namespaces...)
+		missing := min(limit, p.Total-offset)
+		if missing <= 0 {
+			continue
 		}
+		p.Instances = make([]Registered, 0, missing)
+		if p.Total <= smallClient {
+			all := s.sortedInstances(c)
+			all = all[min(offset, len(all)):]
+			p.Instances = append(p.Instances, all[:min(missing, len(all))]...)
+			continue
+		}
+		open[c] = &unfilled{p, offset, missing}
+		namespaces = append(namespaces, p.Namespaces...)
 	}
 	slices.Sort(namespaces)
 	for _, namespace := range slices.Compact(namespaces) {
@@ -105,6 +115,25 @@ func (s *Store) ClientPages(ids []ClientID, offset, limit int) []ClientPage {
 		}
 	}
 	return pages
+}
+
+// smallClient is the most instances of a connection that [Store.ClientPages] sorts.
+const smallClient = 64
+
+// sortedInstances returns the instances of a connection, sorted by service and address.
+func (s *Store) sortedInstances(c *client) []Registered {
+	c.mu.Lock()
+	records := slices.Collect(c.records.all())
+	c.mu.Unlock()
+	list := make([]Registered, len(records))
+	for i, r := range records {
+		sh := s.shard(r.svc.key)
+		sh.mu.RLock()
+		list[i] = Registered{r.svc.key, r.key()}
+		sh.mu.RUnlock()
+	}
+	slices.SortFunc(list, func(a, b Registered) int { return cmp.Or(a.Service.compare(b.Service), a.Instance.compare(b.Instance)) })
+	return list
 }
 
 // fill adds the instances of a service to the pages of their connections, and removes full
