@@ -29,11 +29,12 @@ const (
 	gcStart = 200
 )
 
-// Memory that a burst of load has left is returned to the system when the heap has more
-// than gcSpare to return and no collection was needed within gcQuiet. The runtime alone
-// would keep the heap at its last target size. Returning memory takes a collection, so it
-// is done at most once per gcRest.
+// Memory that a burst of load has left is returned to the system when the heap has more than
+// gcSpare to return and less than gcBusy was allocated within gcQuiet. The runtime alone would keep
+// the heap at its last target size. Returning memory takes a collection and delays requests, so it
+// is done at most once per gcRest, and not under a load that would need the memory again at once.
 const (
+	gcBusy  = 2 << 20
 	gcSpare = 4 << 20
 	gcQuiet = 2 * time.Second
 	gcRest  = 10 * time.Second
@@ -76,7 +77,7 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 		}
 	}
 	adapt()
-	var cycles uint64
+	var allocated uint64
 	var released, last time.Time
 	collected := collection()
 	for {
@@ -91,12 +92,12 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 			collected = collection()
 		case now := <-ticker.C:
 			heap.read()
-			if heap.cycles() == cycles && heap.spare() > gcSpare && now.Sub(released) >= gcRest {
+			if heap.allocated()-allocated < gcBusy && heap.spare() > gcSpare && now.Sub(released) >= gcRest {
 				headroom = gcLeastHeadroom
 				debug.FreeOSMemory()
 				released = now
 			}
-			cycles = heap.cycles()
+			allocated = heap.allocated()
 		}
 	}
 }
@@ -116,7 +117,7 @@ type heapFigures []metrics.Sample
 func newHeapFigures() heapFigures {
 	return heapFigures{
 		{Name: "/gc/heap/live:bytes"},
-		{Name: "/gc/cycles/total:gc-cycles"},
+		{Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
 	}
@@ -127,8 +128,8 @@ func (f heapFigures) read() { metrics.Read(f) }
 // live returns the size of the heap after the latest collection, in bytes.
 func (f heapFigures) live() uint64 { return f[0].Value.Uint64() }
 
-// cycles returns the number of collections so far.
-func (f heapFigures) cycles() uint64 { return f[1].Value.Uint64() }
+// allocated returns the bytes that were allocated so far.
+func (f heapFigures) allocated() uint64 { return f[1].Value.Uint64() }
 
 // spare returns the bytes that could be returned to the system: free memory and garbage
 // since the latest collection.
