@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,8 +15,9 @@ import (
 )
 
 const (
-	// capacityTime is how long the maximum rate of the server is measured.
-	capacityTime = 10 * time.Second
+	// capacityTime is how long the maximum rate of the server is measured. Shorter times overestimate
+	// what a shared machine can sustain.
+	capacityTime = 2 * time.Minute
 	// soakShare is the share of that rate that the soak uses.
 	soakShare = 0.6
 	// soakWarmup is the time before the recording starts.
@@ -24,56 +26,77 @@ const (
 
 // measureSoak sends queries, heartbeats and changes for minutes, at a constant rate below the
 // maximum of the server. It compares the worst second with the median one, and the memory at the
-// begin and the end.
+// begin and the end. A server without logic then gets the HTTP load, to show what the machine and
+// the load generator contribute.
 func measureSoak(ctx context.Context, b *suite) ([]table, error) {
 	t := table{name: "soak", head: []string{
 		"Mixed load", "capacity", "asked for", "requests", "errors", "p99 of the median second", "of the worst", "ratio", "memory, first minute", "last minute",
 	}}
 	var minutes []string
-	for _, p := range protocols() {
-		r, capacity, err := b.soakVia(ctx, p)
+	add := func(name string, server *process, p target.Protocol, capacity float64) error {
+		r, err := b.soakAt(ctx, server, p, capacity*soakShare)
 		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		t.rows = append(t.rows, soakRow(name, r, capacity))
+		minutes = append(minutes, minuteLines(name, r)...)
+		return nil
+	}
+	for _, p := range protocols() {
+		if err := b.soakVia(ctx, p, add); err != nil {
 			return nil, err
 		}
-		seconds := secondsOf(r)
-		if len(seconds) == 0 {
-			return nil, fmt.Errorf("via %s: no second was measured", p)
-		}
-		t.rows = append(t.rows, soakRow(r, capacity, seconds))
-		minutes = append(minutes, minuteLines(r)...)
 	}
 	t.listing = strings.Join(minutes, "\n")
 	return []table{t}, nil
 }
 
-// soakVia measures the maximum rate of a new server, and then runs the soak.
-func (b *suite) soakVia(ctx context.Context, p target.Protocol) (r *report.Result, capacity float64, err error) {
+// soakVia measures the maximum rate of a new server, and calls soak for each server to be loaded.
+func (b *suite) soakVia(ctx context.Context, p target.Protocol, soak func(name string, server *process, p target.Protocol, capacity float64) error) error {
 	server, err := b.newServer(ctx)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	defer server.end()
-	c := workload.Config{Workload: "mixed", Protocol: p, Connections: b.conns, Duration: min(capacityTime, b.soak)}
-	most, err := b.one(ctx, c, server)
+	most, err := b.one(ctx, workload.Config{Workload: "mixed", Protocol: p, Connections: b.conns, Duration: min(capacityTime, b.soak)}, server)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
-	capacity = most.PerSecond()
-	c.Rate, c.Duration = capacity*soakShare, b.soak
+	if err := soak(string(p), server, p, most.PerSecond()); err != nil || p != target.HTTP {
+		return err
+	}
+	answer, err := answerTo(ctx, server, workload.Config{Workload: "query", Protocol: p})
+	if err != nil {
+		return err
+	}
+	nothing, err := b.startNothing(ctx, stackFast, answer, 1)
+	if err != nil {
+		return err
+	}
+	defer nothing.end()
+	return soak("empty "+stackFast, nothing, p, most.PerSecond())
+}
+
+// soakAt loads a server at a constant rate.
+func (b *suite) soakAt(ctx context.Context, server *process, p target.Protocol, rate float64) (*report.Result, error) {
+	c := workload.Config{Workload: "mixed", Protocol: p, Connections: b.conns, Rate: rate, Duration: b.soak}
 	warmup := min(soakWarmup, b.soak)
 	if err := c.Complete(&warmup); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	progress("soak of %s via %s for %v", report.Title(&c), p, b.soak)
 	runner := &bench.Runner{Targets: []*target.Target{server.target}, Work: []workload.Config{c}, Seed: 1, Interval: time.Second}
 	results, err := runner.Run(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if fault := results[0].Fault; fault != "" {
-		return nil, 0, fmt.Errorf("via %s: %s", p, fault)
+		return nil, errors.New(fault)
 	}
-	return &results[0], capacity, nil
+	if len(secondsOf(&results[0])) == 0 {
+		return nil, errors.New("no second was measured")
+	}
+	return &results[0], nil
 }
 
 // secondsOf returns the 99th percentile of each second, in microseconds. It omits seconds in which
@@ -88,11 +111,12 @@ func secondsOf(r *report.Result) []float64 {
 	return list
 }
 
-func soakRow(r *report.Result, capacity float64, seconds []float64) []string {
+func soakRow(name string, r *report.Result, capacity float64) []string {
+	seconds := secondsOf(r)
 	usual, worst := median(slices.Clone(seconds)), slices.Max(seconds)
 	first, last := memoryAround(r.Samples, true), memoryAround(r.Samples, false)
 	return []string{
-		string(r.Config.Protocol), thousands(capacity) + "/s", thousands(r.Config.Rate) + "/s",
+		name, thousands(capacity) + "/s", thousands(r.Config.Rate) + "/s",
 		thousands(float64(r.Done)), thousands(float64(r.Failed + r.Missed)),
 		millis(usual), millis(worst), fmt.Sprintf("%.1f", worst/usual), mebibytes(first), mebibytes(last),
 	}
@@ -123,21 +147,21 @@ func minutesOf(samples []report.Sample) [][]report.Sample {
 }
 
 // minuteLines returns a line of text for each minute.
-func minuteLines(r *report.Result) []string {
-	lines := []string{fmt.Sprintf("via %s; the load generator began 1 %% of the units at least %s late", r.Config.Protocol, millis(r.Generator.LateP99))}
+func minuteLines(name string, r *report.Result) []string {
+	lines := []string{fmt.Sprintf("%s; the load generator began 1 %% of the units at least %s late", name, millis(r.Generator.LateP99))}
 	for n, samples := range minutesOf(r.Samples) {
 		part := report.Result{Samples: samples}
 		seconds := secondsOf(&part)
 		if len(seconds) == 0 {
 			continue
 		}
-		var errors int64
+		var failed int64
 		for i := range samples {
-			errors += samples[i].Failed
+			failed += samples[i].Failed
 		}
 		worst := slices.Max(seconds)
 		lines = append(lines, fmt.Sprintf("  minute %d: p99 of the median second %s, of the worst %s, memory %s, %d errors",
-			n+1, millis(median(seconds)), millis(worst), mebibytes(memoryAround(samples, true)), errors))
+			n+1, millis(median(seconds)), millis(worst), mebibytes(memoryAround(samples, true)), failed))
 	}
 	return lines
 }
