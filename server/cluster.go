@@ -139,7 +139,7 @@ func (s *Server) shareChanges(p *parts) {
 		member.CallHeard: p.leader.Answer,
 		member.CallAway:  p.leader.AnswerAway,
 		member.CallTime:  p.timeSync.AnswerTime,
-		member.CallClock: p.timeSync.AnswerClock,
+		member.CallSync:  p.timeSync.AnswerSync,
 	} {
 		p.log.Handle(path, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) { return answer(ctx, body) })
 	}
@@ -265,7 +265,8 @@ func (d *durableLog) ProposeAll(ctx context.Context, commands []registry.Command
 		if applied, ok := done.Result.(naming.Applied); ok && done.Err == nil {
 			outcomes[i] = naming.Outcome{Result: applied.Result, Err: applied.Err, Committed: true}
 		} else if unknown, ok := errors.AsType[*consensus.UnknownCommandError](done.Err); ok {
-			outcomes[i] = naming.Outcome{Err: registry.Refuse(registry.Unavailable, "", "", "%v", unknown), Committed: true} // final as well
+			d.slog.Warn("a change was not proposed", "err", unknown)
+			outcomes[i] = naming.Outcome{Err: registry.Refuse(registry.Unavailable, "", "", "%v", unknown), Committed: true} // a refusal, so it is not proposed again
 		}
 	}
 	return outcomes

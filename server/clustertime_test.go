@@ -53,6 +53,17 @@ func TestStepOfOneClockIsIgnored(t *testing.T) {
 	})
 }
 
+// TestNewClusterStartsWithMedianClock gives each member the correct clock in turn, so that the
+// first leader mostly has a wrong one.
+func TestNewClusterStartsWithMedianClock(t *testing.T) {
+	skews := []time.Duration{0, time.Hour, -time.Hour, 0, time.Hour}
+	for first := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			newWorld(t.Context(), t, skews[first:first+3]...).wantTime("at the start", 0, 50*time.Millisecond)
+		})
+	}
+}
+
 func TestClusterFollowsMostClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, -3*time.Hour, -2*time.Hour, -time.Hour)

@@ -28,17 +28,15 @@ func (e *UnknownCommandError) Error() string {
 		e.Member.ID, e.Member.Address, e.Command)
 }
 
-// checkKnown returns an [*UnknownCommandError] if a member cannot apply one of the commands.
-func (c *cluster) checkKnown(commands ...[]byte) error {
+// checkKnown returns an [*UnknownCommandError] if a member cannot apply the command.
+func (c *cluster) checkKnown(command []byte) error {
 	nameOf := c.cfg.Cluster.Commands.NameOf
 	if nameOf == nil {
 		return nil
 	}
-	for _, command := range commands {
-		name := nameOf(command)
-		if m, found := c.fsm.members.without(name); found {
-			return &UnknownCommandError{Command: name, Member: m}
-		}
+	name := nameOf(command)
+	if m, found := c.fsm.members.without(name); found {
+		return &UnknownCommandError{Command: name, Member: m}
 	}
 	return nil
 }

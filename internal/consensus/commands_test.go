@@ -32,12 +32,13 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, id := range []string{"a", "b"} {
 			m := restart(id, "old", "new")
 			_, alone := m.Propose(t.Context(), []byte("new"))
-			for _, err := range []error{alone, m.ProposeAll(t.Context(), []byte("old"), []byte("new"))[1].Err} {
+			mixed := m.ProposeAll(t.Context(), []byte("new"), []byte("old"))
+			for _, err := range []error{alone, mixed[0].Err} {
 				if unknown, ok := errors.AsType[*UnknownCommandError](err); !ok || unknown.Member.ID <= id {
 					t.Errorf("new command at %s: %v, want an error that names a member of the old version", id, err)
 				}
 			}
-			if _, err := m.Propose(t.Context(), []byte("old")); err != nil {
+			if err := mixed[1].Err; err != nil {
 				t.Errorf("old command at %s: %v", id, err)
 			}
 		}

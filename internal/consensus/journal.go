@@ -74,7 +74,7 @@ func (j *journal) allocate() error {
 	if !j.sync {
 		return j.file.Truncate(2 * j.half)
 	}
-	// Linux caches a file in units as large as its writes, and each sync scans a whole unit.
+	// Large writes would create large folios in Linux's page cache, which make each sync slower.
 	zeros := make([]byte, min(j.half, 16<<10))
 	for at := int64(0); at < 2*j.half; at += int64(len(zeros)) {
 		if _, err := j.file.WriteAt(zeros, at); err != nil {

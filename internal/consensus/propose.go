@@ -101,7 +101,8 @@ type Proposed struct {
 }
 
 // ProposeAll proposes several commands on a member of a cluster. They are applied in
-// order; commands of other callers may be applied between them.
+// order; commands of other callers may be applied between them. An [*UnknownCommandError] does not
+// affect the other commands.
 func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 	results := make([]Proposed, len(commands))
 	fail := func(err error) []Proposed {
@@ -124,11 +125,18 @@ func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 	if c == nil {
 		return fail(errors.New("this server is not a member of a cluster"))
 	}
-	if err := c.checkKnown(commands...); err != nil {
-		return fail(err)
+	known := make([][]byte, 0, len(commands))
+	for i, command := range commands {
+		if results[i].Err = c.checkKnown(command); results[i].Err == nil {
+			known = append(known, command)
+		}
 	}
-	for i, w := range c.own.enqueue(commands...) {
-		results[i].Result, results[i].Err = c.own.wait(ctx, w)
+	queued := c.own.enqueue(known...)
+	for i := range results {
+		if results[i].Err == nil {
+			results[i].Result, results[i].Err = c.own.wait(ctx, queued[0])
+			queued = queued[1:]
+		}
 	}
 	return results
 }

@@ -60,7 +60,7 @@ type proposer struct {
 	seq     uint64       // number of the last batch
 	since   time.Time    // when the first open batch was sent, or its predecessor got its result
 	sending sending      // the message that is under way
-	filled  time.Time    // when the last batch was made
+	filled  time.Time    // when the last batch was made; zero if it left commands waiting
 	peak    int          // the most commands that were pending at once since then
 }
 
@@ -210,7 +210,8 @@ func (p *proposer) run(ctx context.Context) {
 
 // isComplete reports whether the next batch need not wait for more commands: it is full, or has
 // one for each concurrent caller. A batch costs every member a sync and several messages, so under
-// load fewer and larger ones commit sooner. A single caller never waits. The caller holds mu.
+// load fewer and larger ones commit sooner. Commands that are proposed one after the other never
+// wait. The caller holds mu.
 func (p *proposer) isComplete() bool { return len(p.waiting) >= min(p.peak, maxBatchCommands) }
 
 // canFill reports whether there are commands and room for another batch. The caller holds mu.
@@ -283,7 +284,11 @@ func (p *proposer) next(to leadership) *openBatch {
 		}
 		i = len(p.open)
 		p.open = append(p.open, p.fill())
-		p.filled, p.peak = time.Now(), p.countPending()
+		if p.peak = p.countPending(); len(p.waiting) == 0 {
+			p.filled = time.Now()
+		} else {
+			p.filled = time.Time{} // the batch is full, and the rest follows at once
+		}
 	}
 	if i == 0 {
 		p.since = time.Now()

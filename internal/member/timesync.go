@@ -2,10 +2,12 @@ package member
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,8 +15,8 @@ import (
 const (
 	// CallTime asks the leader for the time of the cluster.
 	CallTime = "time"
-	// CallClock makes a member adopt the leader's time, and returns the clock of its machine.
-	CallClock = "clock"
+	// CallSync makes a member adopt the leader's time, and returns the clock of its machine.
+	CallSync = "sync"
 )
 
 const (
@@ -56,8 +58,8 @@ type TimePeers interface {
 	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
 }
 
-// TimeSync gives all members one wall time that does not jump back. Revisions of services are
-// times, and SDKs ignore a list whose revision is lower than that of their last one.
+// TimeSync gives all members one wall time, whatever their machines show. Revisions of services
+// are times, and SDKs ignore a list whose revision is lower than that of their last one.
 //
 // Members adopt the time of the leader. The leader follows the clocks of a majority of the
 // machines: forwards at once, and backwards in small steps.
@@ -67,10 +69,13 @@ type TimeSync struct {
 	// HighestRevision returns the highest revision of any service.
 	HighestRevision func() int64
 	Log             *slog.Logger
+
+	started atomic.Bool // Start has returned
 }
 
 // Start sets the clock of a starting member. It must return before the member serves clients.
 func (s *TimeSync) Start(ctx context.Context) {
+	defer s.started.Store(true)
 	s.Clock.SetWall(s.Clock.Now().Wall)
 	ctx, cancel := context.WithTimeout(ctx, firstSync)
 	defer cancel()
@@ -78,10 +83,15 @@ func (s *TimeSync) Start(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(timeTimeout):
+		case <-time.After(timeSlack):
 		}
 	}
 	if s.Peers.Leads() {
+		// Begin with the median of the machines: a time that is ahead would take long to correct.
+		ahead := s.askClocks(ctx, s.Peers.Members())
+		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
+			s.Clock.SetWall(s.Clock.Now().Wall + median.Milliseconds())
+		}
 		s.passRevisions()
 	}
 }
@@ -156,10 +166,9 @@ func (s *TimeSync) followMachines(ctx context.Context) {
 }
 
 // correction returns what to add to the time of a cluster. ahead says how far the machines of the
-// members that answered are ahead of that time; correction sorts it.
+// members that answered are ahead of that time, in ascending order.
 func correction(ahead []time.Duration, members int) time.Duration {
 	majority := members/2 + 1
-	slices.Sort(ahead)
 	switch {
 	case len(ahead) < majority:
 		return 0
@@ -171,7 +180,8 @@ func correction(ahead []time.Duration, members int) time.Duration {
 	return 0
 }
 
-// askClocks returns how far the machines of the members that answer are ahead of this member's time.
+// askClocks returns how far the machines of the members that answer are ahead of this member's
+// time, in ascending order.
 func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Duration {
 	ahead := []time.Duration{-s.Clock.Offset()}
 	var mu sync.Mutex
@@ -181,7 +191,7 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 			continue
 		}
 		asking.Go(func() {
-			if wall, err := s.ask(ctx, m.Home.Member, CallClock, askTimeout); err == nil {
+			if wall, err := s.ask(ctx, m.Home.Member, CallSync, askTimeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				ahead = append(ahead, s.until(wall))
@@ -189,6 +199,7 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 		})
 	}
 	asking.Wait()
+	slices.Sort(ahead)
 	return ahead
 }
 
@@ -209,11 +220,14 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 
 // AnswerTime handles [CallTime].
 func (s *TimeSync) AnswerTime(context.Context, []byte) ([]byte, error) {
+	if !s.started.Load() {
+		return nil, errors.New("this member has not set its clock yet")
+	}
 	return strconv.AppendInt(nil, s.Clock.Now().Wall, 10), nil
 }
 
-// AnswerClock handles [CallClock].
-func (s *TimeSync) AnswerClock(ctx context.Context, _ []byte) ([]byte, error) {
+// AnswerSync handles [CallSync].
+func (s *TimeSync) AnswerSync(ctx context.Context, _ []byte) ([]byte, error) {
 	s.Follow(ctx)
 	return strconv.AppendInt(nil, s.Clock.Now().Wall-s.Clock.Offset().Milliseconds(), 10), nil
 }

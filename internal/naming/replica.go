@@ -24,7 +24,7 @@ type ClusterLog interface {
 type Outcome struct {
 	Result registry.Result
 	Err    error // why a committed command was refused; nil if it was not
-	// Committed is false if the command may or may not be applied later.
+	// Committed is true if the outcome is final. Otherwise the command may still be applied later.
 	Committed bool
 }
 
