@@ -15,8 +15,8 @@ import (
 //
 // Each collection reads the whole live heap. While many instances register, collections
 // with the least headroom would take a third of the processor time. So the headroom is
-// doubled when a collection follows another within gcSpacing, and is at its least again
-// when the memory is returned to the system.
+// doubled when a collection follows another within gcSpacing. It is halved when collections
+// are more than gcRest apart, and is at its least again when the memory is returned to the system.
 const (
 	gcLeastHeadroom = 8 << 20
 	gcMostHeadroom  = 32 << 20
@@ -49,6 +49,9 @@ func gcPercent(live, headroom uint64) int {
 // nextHeadroom returns the headroom after a collection that followed the one before it
 // after the given time.
 func nextHeadroom(headroom uint64, after time.Duration) uint64 {
+	if after > gcRest {
+		return max(headroom/2, gcLeastHeadroom)
+	}
 	if after >= gcSpacing {
 		return headroom
 	}

@@ -39,6 +39,12 @@ func TestHeadroomGrowsWhileCollectionsAreFrequent(t *testing.T) {
 	if headroom != gcMostHeadroom {
 		t.Errorf("after ten frequent collections: got %d, want %d", headroom, gcMostHeadroom)
 	}
+	for range 10 {
+		headroom = nextHeadroom(headroom, 2*gcRest)
+	}
+	if headroom != gcLeastHeadroom {
+		t.Errorf("after ten rare collections: got %d, want %d", headroom, gcLeastHeadroom)
+	}
 }
 
 func TestCollectionIsSeen(t *testing.T) {
