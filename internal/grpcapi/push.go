@@ -97,7 +97,7 @@ func (c *client) nextPush(now registry.Instant) (d delivery, found bool) {
 		d.superseded, d.before = true, w.sentChange
 		delete(c.pending, w.sent)
 	}
-	// The answer may arrive while the caller still uses d, so it gets a copy.
+	// The pending request is a copy of d, because it may finish while the caller still uses d.
 	awaited := c.api.deliveries.Get().(*delivery)
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
@@ -259,5 +259,6 @@ func (a *API) emit(e registry.Event) {
 	pooled := a.events.Get().(*registry.Event)
 	*pooled = e
 	a.history.Emit(pooled)
+	*pooled = registry.Event{}
 	a.events.Put(pooled)
 }
