@@ -428,6 +428,7 @@ func TestConnectionsThatEndAtOnce(t *testing.T) {
 		r := start(t, to(first), on(w), patient)
 		for n := range 20 {
 			r.connected(t, n+1)
+			synctest.Wait() // until the server has dropped the previous connection
 			server.Peers()[0].End(nil)
 		}
 		begun := time.Now()
