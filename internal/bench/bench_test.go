@@ -63,7 +63,7 @@ func measure(t *testing.T, server *target.Target, patience time.Duration, c work
 	complete(t, &c)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	r := &Runner{Targets: []*target.Target{server}, Work: []workload.Config{c}, Seed: 1, Interval: 100 * time.Millisecond, Patience: patience}
+	r := &Runner{Targets: []*target.Target{server}, Work: []workload.Config{c}, Seed: 1, Interval: time.Second, Patience: patience}
 	results, err := r.Run(ctx)
 	if err != nil || len(results) != 1 {
 		t.Fatalf("got %d results, %v", len(results), err)

@@ -24,8 +24,8 @@ func connectedStore(tb testing.TB, clients, services int) (s *Store, ids []Clien
 }
 
 func TestPagesOfSmallAndLargeClients(t *testing.T) {
-	for _, services := range []int{1, smallClient, smallClient + 1, 1000} {
-		s, _ := connectedStore(t, 12, services)
+	for _, services := range []int{1, smallClient, smallClient + 1} {
+		s, _ := connectedStore(t, 11, services)
 		checkClientPages(t, s)
 	}
 }

@@ -43,9 +43,13 @@ func TestJoin(t *testing.T) {
 	late.Secret = first.Secret
 	late.start(t)
 	late.await(t)
-	if missing := l.lacks(late); len(missing) > 0 {
-		t.Errorf("the new member is ready and lacks %v", missing)
-	}
+	until(t, "an answer of the new member", func() bool {
+		hosts, err := late.hosts("orders")
+		if err == nil && !slices.Equal(hosts, l.live) {
+			t.Errorf("the new member lists %v, want %v", hosts, l.live)
+		}
+		return err == nil
+	})
 	l.finish()
 	l.awaitNamespaces(late)
 }

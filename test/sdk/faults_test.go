@@ -116,6 +116,7 @@ func listed(t testing.TB, server string, n int) time.Duration {
 // After a restart of the server, all instances are registered again. Meanwhile watchers always see
 // instances: either the server keeps its data, or the client has WithEmptyProtection.
 func TestServerReturns(t *testing.T) {
+	t.Parallel()
 	for _, remembers := range []bool{true, false} {
 		t.Run(fmt.Sprintf("remembers=%t", remembers), func(t *testing.T) {
 			protocols(t, func(t *testing.T, p rollcall.Protocol) { serverReturns(t, p, remembers) })
@@ -156,6 +157,7 @@ func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 }
 
 func TestBlackHole(t *testing.T) {
+	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		s := newSite(t)
 		c := dial(t, s.options(t, p, rollcall.WithTimeout(3*time.Second))...)
@@ -243,6 +245,7 @@ func TestFleetThroughARestart(t *testing.T) {
 
 // A client that was started before its server connects over gRPC, not over HTTP.
 func TestServerIsStartedLate(t *testing.T) {
+	t.Parallel()
 	for _, late := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 6 * time.Second} {
 		t.Run(late.String(), func(t *testing.T) {
 			t.Parallel()

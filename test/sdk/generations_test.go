@@ -49,6 +49,7 @@ func (g *generation) asked(line string) int {
 // TestGenerations registers, watches and lists instances at servers that have only the paths of
 // 0.9, 1.x or 3.x.
 func TestGenerations(t *testing.T) {
+	t.Parallel()
 	tests := map[string]struct {
 		open   func(path string) bool
 		status int

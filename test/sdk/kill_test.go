@@ -178,6 +178,7 @@ func (f *fleet) markStable() {
 // TestDeregisterWhileTheServerIsAway checks that a restarted server, which still knows its earlier
 // instances, does not list one after Deregister or Shutdown has returned.
 func TestDeregisterWhileTheServerIsAway(t *testing.T) {
+	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		server := newProcess(t)
 		c := dial(t, onePort(p, server.addr)...)

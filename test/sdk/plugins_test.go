@@ -60,13 +60,15 @@ func (b *backend) end(t *testing.T) {
 // calls counts calls and failures.
 type calls struct{ made, failed atomic.Int64 }
 
-// run makes calls one after another until stop is called.
+// run makes a call every 5 ms until stop is called.
 func (c *calls) run(t *testing.T, call func() error) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		for ctx.Err() == nil {
+		pace := time.NewTicker(5 * time.Millisecond)
+		defer pace.Stop()
+		for ; ctx.Err() == nil; <-pace.C {
 			if err := call(); err != nil && ctx.Err() == nil {
 				c.failed.Add(1)
 				t.Log(err)
@@ -114,6 +116,7 @@ func rollingRestart(t *testing.T, server *servertest.Server, options []rollcall.
 }
 
 func TestRollingRestartOfGRPC(t *testing.T) {
+	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		server := servertest.New(t)
 		options := onePort(p, server.Addr())
@@ -138,6 +141,7 @@ func TestRollingRestartOfGRPC(t *testing.T) {
 }
 
 func TestRollingRestartOfHTTP(t *testing.T) {
+	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		server := servertest.New(t)
 		options := onePort(p, server.Addr())
