@@ -37,10 +37,10 @@ func TestSoakRow(t *testing.T) {
 		r.Samples = append(r.Samples, s)
 	}
 	want := "grpc 1,000/s 600/s 9,000 1 2.00 ms 7.00 ms 3.5 20.0 MiB 22.0 MiB"
-	if got := strings.Join(soakRow(r, 1000, secondsOf(r)), " "); got != want {
+	if got := strings.Join(soakRow(string(r.Config.Protocol), r, 1000), " "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	lines := minuteLines(r)
+	lines := minuteLines(string(r.Config.Protocol), r)
 	if want := "  minute 2: p99 of the median second 2.00 ms, of the worst 7.00 ms, memory 21.0 MiB, 3 errors"; len(lines) != 4 || lines[2] != want {
 		t.Errorf("got %q", lines)
 	}
