@@ -135,6 +135,7 @@ func (s *Server) shareChanges(p *parts) {
 	p.leader = member.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
 	p.log.Handle(callDrain, p.answerDrain)
 	p.timeSync = &member.TimeSync{Clock: p.clock, Peers: peers{p.durable}, HighestRevision: p.store.HighestRevision, Log: p.durable.slog}
+	p.durable.timeSync = p.timeSync
 	for path, answer := range map[string]func(context.Context, []byte) ([]byte, error){
 		member.CallHeard: p.leader.Answer,
 		member.CallAway:  p.leader.AnswerAway,
@@ -170,6 +171,7 @@ const adoptTime = time.Minute
 func (p *parts) joinCluster(ctx context.Context, group *partGroup, id string, recall func() error) error {
 	p.replica.Join(p.durable, registry.Home{Member: id, Epoch: p.log.Epoch()})
 	p.timeSync.Start(ctx)
+	group.start(part{"cluster time", p.timeSync.Run})
 	group.start(part{"provisional changes", p.replica.Run})
 	if p.log.IsOpen() {
 		return nil
@@ -251,8 +253,15 @@ func (p peers) Members() []member.Member {
 // ProposeAll implements naming.ClusterLog.
 func (d *durableLog) ProposeAll(ctx context.Context, commands []registry.Command) []naming.Outcome {
 	outcomes := make([]naming.Outcome, len(commands))
+	// A member that starts without a leader stamps changes with its machine's clock. If that is
+	// fast, they would raise the revisions of services beyond the time of the cluster.
+	now, err := d.timeSync.Await(ctx)
+	if err != nil {
+		return outcomes
+	}
 	encoded := make([][]byte, len(commands))
 	for i, c := range commands {
+		registry.LimitTime(c, now)
 		data, err := registry.EncodeReplicated(c)
 		if err != nil {
 			d.slog.Error("cannot encode a change for the log", "err", err)

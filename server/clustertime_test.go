@@ -124,3 +124,23 @@ func TestExpiryIgnoresClockSteps(t *testing.T) {
 		}
 	})
 }
+
+// TestLoneStartWithFastClock starts a member with a fast clock while it is cut off. The changes that
+// it accepts must not bring its time into the log.
+func TestLoneStartWithFastClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, 0, 0, time.Hour)
+		lone := w.sites[2]
+		w.separate(func(_, b int) bool { return b == lone.number })
+		lone.stop()
+		lone.start()
+		w.awaitReady()
+		w.registerSilent(lone)
+		w.heal()
+		other := w.sites[0].run.Load()
+		w.await("the instance is committed", func() bool { return len(other.view()) == 1 })
+		if ahead := time.Until(time.UnixMilli(other.revision())); ahead > time.Second {
+			t.Errorf("the revision is %v ahead of the time", ahead)
+		}
+	})
+}

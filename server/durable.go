@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/consensus"
+	"github.com/rollcall-registry/rollcall/internal/member"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/registry"
 	"github.com/rollcall-registry/rollcall/internal/store"
@@ -23,10 +24,11 @@ const proposeTimeout = 10 * time.Second
 // durableLog sends commands through the durable log. It implements naming.Log and
 // ops.Durable.
 type durableLog struct {
-	log   *consensus.Log
-	store *registry.Store
-	dir   *store.Dir
-	slog  *slog.Logger
+	log      *consensus.Log
+	store    *registry.Store
+	dir      *store.Dir
+	slog     *slog.Logger
+	timeSync *member.TimeSync // nil on a standalone server
 
 	restoring sync.Mutex // held during a restore
 	replaced  string     // file with the state that the restore replaces; guarded by restoring

@@ -195,7 +195,6 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *sto
 		group.start(part{"clients without a leader", p.offerClients})
 		group.start(part{"heartbeats without a leader", p.refuseBeats})
 		group.start(part{"shares of probes", p.shareProbes})
-		group.start(part{"cluster time", p.timeSync.Run})
 	}
 	addrs := ports.addrs()
 	if names != nil {

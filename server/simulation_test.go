@@ -234,7 +234,6 @@ func (s *site) serve(ctx context.Context, server *Server, run *simRun) error {
 		return ignoreCancel(err)
 	}
 	group.start(part{"expiry", p.expirer.Run})
-	group.start(part{"cluster time", p.timeSync.Run})
 	run.parts = p
 	if !run.ended.Load() {
 		s.run.Store(run)

@@ -13,7 +13,7 @@ import (
 
 // The paths of the calls about time. Both return milliseconds since the Unix epoch.
 const (
-	// CallTime asks the leader for the time of the cluster.
+	// CallTime asks a member for the time of the cluster.
 	CallTime = "time"
 	// CallSync makes a member adopt the leader's time, and returns the clock of its machine.
 	CallSync = "sync"
@@ -26,6 +26,8 @@ const (
 	syncRetry = time.Second
 	// timeTimeout limits [CallTime]. A slow answer would tell little about the time.
 	timeTimeout = 200 * time.Millisecond
+	// firstTimeout replaces timeTimeout until the first answer, which is better than none.
+	firstTimeout = 2 * time.Second
 	// timeSlack is the difference up to which the times of two members count as equal.
 	timeSlack = 20 * time.Millisecond
 	// firstSync is how long a starting member tries to get the time of the leader, which may be
@@ -71,6 +73,7 @@ type TimeSync struct {
 	Log             *slog.Logger
 
 	started atomic.Bool // Start has returned
+	synced  atomic.Bool // the clock has the time of the cluster
 }
 
 // Start sets the clock of a starting member. It must return before the member serves clients.
@@ -137,11 +140,38 @@ func (s *TimeSync) passRevisions() {
 // Follow adopts the time of the leader. It returns false if there is none or it did not answer.
 func (s *TimeSync) Follow(ctx context.Context) bool {
 	leader := s.Peers.Leader()
-	if leader == "" || s.Peers.Leads() {
-		return leader != ""
+	switch {
+	case leader == "":
+		return false
+	case s.Peers.Leads():
+		s.synced.Store(true)
+		return true
+	case s.synced.Load():
+		return s.adopt(ctx, leader, timeTimeout)
 	}
+	// Until the first answer, any member will do: this one may reach the leader only through it.
+	return s.adopt(ctx, leader, firstTimeout) || slices.ContainsFunc(s.Peers.Members(), func(m Member) bool {
+		return !m.Self && m.Home.Member != leader && s.adopt(ctx, m.Home.Member, firstTimeout)
+	})
+}
+
+// Await returns the time of the cluster. If this member has started without a leader, it waits until
+// it has learned that time or ctx ends.
+func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
+	for !s.synced.Load() {
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(timeSlack):
+		}
+	}
+	return s.Clock.Now().Wall, nil
+}
+
+// adopt sets the clock to the time of another member, and reports whether that one answered.
+func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
 	begun := time.Now()
-	wall, err := s.ask(ctx, leader, CallTime, timeTimeout)
+	wall, err := s.ask(ctx, id, CallTime, timeout)
 	if err != nil {
 		return false
 	}
@@ -149,6 +179,7 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 	if wall += delay.Milliseconds(); s.until(wall).Abs() > timeSlack+delay {
 		s.Clock.SetWall(wall)
 	}
+	s.synced.Store(true)
 	return true
 }
 
@@ -220,7 +251,7 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 
 // AnswerTime handles [CallTime].
 func (s *TimeSync) AnswerTime(context.Context, []byte) ([]byte, error) {
-	if !s.started.Load() {
+	if !s.started.Load() || !s.synced.Load() {
 		return nil, errors.New("this member has not set its clock yet")
 	}
 	return strconv.AppendInt(nil, s.Clock.Now().Wall, 10), nil

@@ -109,6 +109,13 @@ func Restamp(c Command, now Instant) {
 	}
 }
 
+// LimitTime sets the wall-clock time of a command back to wall if it is later.
+func LimitTime(c Command, wall int64) {
+	if m := metaOf(c); m != nil && m.At.Wall > wall {
+		m.At.Wall = wall
+	}
+}
+
 // metaOf returns the time and cause of a durable command.
 func metaOf(c Command) *Meta {
 	if s, ok := c.(interface{ stamp() *Meta }); ok {
