@@ -268,7 +268,7 @@ func (c *cluster) found(ctx context.Context) error {
 			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
 		case faults != nil && time.Since(started) >= warnAt:
 			warnAt = time.Since(started) + explainEvery
-			c.log.Warn("still waiting: servers of the join list cannot be reached", "expected", own.Expect, "present", len(founders), "err", faults)
+			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
 		}
 		select {
 		case <-ctx.Done():

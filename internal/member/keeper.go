@@ -65,7 +65,7 @@ type Keeper struct {
 
 	leading bool
 	since   time.Time     // when this member became the leader
-	floor   time.Duration // since, on the lease clock
+	floor   time.Duration // heartbeats before this time on the lease clock may be unknown
 	looked  time.Time     // when homes were last checked
 	silent  map[registry.Home]*silence
 }
@@ -154,7 +154,11 @@ func (k *Keeper) confirm(ctx context.Context, members []Member, leases []*regist
 		return nil // the member may have received heartbeats of all of them; the next call tries again
 	}
 	now := k.clock.Now().Lease
-	for _, ages := range answers {
+	for n, ages := range answers {
+		if m := members[n]; ages == nil && !m.Self {
+			// A lost member may have received heartbeats of any instance until its last report.
+			k.floor = max(k.floor, now-time.Since(k.lastSeen(m)))
+		}
 		for i, age := range ages {
 			if age >= 0 {
 				k.store.Heard(leases[i].Service, leases[i].Instance, now-age)

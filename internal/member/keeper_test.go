@@ -66,36 +66,40 @@ func (p hungPeer) Propose(ctx context.Context, commands []registry.Command) erro
 	return nil
 }
 
-// TestHungMemberDoesNotStopExpiry checks that a member that does not answer delays
-// expiry by at most silentAfter.
-func TestHungMemberDoesNotStopExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		clock := bubbleClock{time.Now()}
-		store := registry.NewStore(registry.DefaultConfig(), noSink{})
-		key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
-		_, err := store.Apply(&registry.Register{
-			Meta: registry.Meta{At: clock.Now()}, Service: key, Owner: registry.Owner{Kind: registry.OwnerHTTP},
-			Instance: registry.Instance{IP: "10.0.0.7", Port: 80, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		k := New(store, clock, hungPeer{store, time.Now()}, 45*time.Second, slog.New(slog.DiscardHandler))
-		healthy := func() bool {
-			view := store.View(key)
-			return view != nil && len(view.Instances) == 1 && view.Instances[0].Healthy
-		}
-		for range 40 * 4 {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			_ = k.Expire(ctx) // retried, like in health.Expirer
-			cancel()
-			if !healthy() {
-				break
-			}
-			time.Sleep(250 * time.Millisecond)
-		}
-		if took := time.Since(clock.start); healthy() || took < 15*time.Second || took > 20*time.Second {
-			t.Errorf("after %v without heartbeats: healthy = %v, want false after 15 to 20 s", took, healthy())
-		}
+// TestExpiryWithHungMember checks that leases count from the last report of a member that does not
+// answer, because it may have received heartbeats until then.
+func TestExpiryWithHungMember(t *testing.T) {
+	for _, hangsAfter := range []time.Duration{0, 14 * time.Second} {
+		synctest.Test(t, func(t *testing.T) { expireWithHungMember(t, hangsAfter) })
+	}
+}
+
+func expireWithHungMember(t *testing.T, hangsAfter time.Duration) {
+	clock := bubbleClock{time.Now()}
+	store := registry.NewStore(registry.DefaultConfig(), noSink{})
+	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
+	_, err := store.Apply(&registry.Register{
+		Meta: registry.Meta{At: clock.Now()}, Service: key, Owner: registry.Owner{Kind: registry.OwnerHTTP},
+		Instance: registry.Instance{IP: "10.0.0.7", Port: 80, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true},
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	hung := time.Now().Add(hangsAfter)
+	k := New(store, clock, hungPeer{store, hung}, 45*time.Second, slog.New(slog.DiscardHandler))
+	var healthy, listed time.Duration // until when, counted from the last report
+	for time.Since(hung) < time.Minute {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		_ = k.Expire(ctx) // retried, like in health.Expirer
+		cancel()
+		if view := store.View(key); view != nil && len(view.Instances) == 1 {
+			if listed = time.Since(hung); view.Instances[0].Healthy {
+				healthy = listed
+			}
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+	if (healthy-15*time.Second).Abs() > 2*time.Second || (listed-30*time.Second).Abs() > 2*time.Second {
+		t.Errorf("member hangs after %v: instance is healthy for %v and listed for %v, want 15s and 30s", hangsAfter, healthy, listed)
+	}
 }
