@@ -26,8 +26,9 @@ type Stats struct {
 	Writes    uint64        // writes to the log since the start; each ends with a sync
 	WriteTime time.Duration // their total duration
 
-	Forwarded uint64 // commands sent to the leader of a cluster, if this member is not the leader
-	Refused   uint64 // connections to the port for members whose handshake has failed
+	Forwarded   uint64 // commands sent to the leader of a cluster, if this member is not the leader
+	Refused     uint64 // connections to the port for members that were refused
+	Interrupted uint64 // connections to that port that ended during their handshake
 }
 
 // Stats returns the current values. It reads from the log file, so it is meant for
@@ -50,7 +51,8 @@ func (l *Log) Stats() Stats {
 		WriteTime: time.Duration(n.logs.writeTime.Load()),
 	}
 	if c := l.clusterPart(); c != nil {
-		s.InFlight, s.Forwarded, s.Refused = c.own.pending(), c.forwarded.Load(), c.peers.Refused()
+		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
+		s.Refused, s.Interrupted = c.peers.FailedHandshakes()
 	}
 	first, errFirst := n.logs.FirstIndex()
 	last, errLast := n.logs.LastIndex()

@@ -103,7 +103,8 @@ func (w *watcher) checkLeader() {
 		w.led, w.leaderless = time.Now(), false
 	case w.leaderless || time.Since(w.led) < leaderlessLog:
 	case known != "":
-		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes of other members; check the network between the two", "leader", known)
+		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes of other members; check the network between the two",
+			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)
 		w.leaderless = true
 	default:
 		w.log.Warn("there is no leader: fewer than half of the voters can reach each other, or this member cannot reach them")
@@ -127,4 +128,12 @@ func (w *watcher) checkMembers() {
 		}
 		w.silent[m.ID] = silent
 	}
+}
+
+// addressOf returns the address of a member for the log, or its ID if the address is not known.
+func (w *watcher) addressOf(id string) string {
+	if address, err := w.locate(id); err == nil {
+		return address
+	}
+	return id
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -149,7 +150,7 @@ func (n *Node) welcome(conn net.Conn) (id Identity, stream string, err error) {
 	if refusal != nil {
 		own.Refused, own.Banned = refusal.Error(), errors.Is(refusal, ErrBanned)
 	}
-	if err := errors.Join(refusal, writeHello(conn, own)); err != nil {
+	if err := cmp.Or(refusal, writeHello(conn, own)); err != nil {
 		return other.Identity, "", err
 	}
 	return other.Identity, other.Stream, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -18,7 +19,7 @@ const (
 	// maxHandshakes is the maximum number of concurrent handshakes. Further
 	// connections are closed at once; members retry.
 	maxHandshakes = 256
-	// warnEvery is the minimum time between two log messages about refused
+	// warnEvery is the minimum time between two equal log messages about failed
 	// connections.
 	warnEvery = 10 * time.Second
 )
@@ -72,18 +73,19 @@ type Node struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	slots   chan struct{} // holds one token for each handshake in progress
-	refused atomic.Uint64 // see Refused
+
+	refused, interrupted atomic.Uint64 // see FailedHandshakes
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections
-	warned time.Time
+	warned map[string]time.Time  // when each message was last logged
 }
 
 // Open listens on address. Connections are accepted after [Node.Start].
 func Open(ctx context.Context, address string, cfg Config, logger *slog.Logger) (*Node, error) {
 	n := &Node{
-		cfg: cfg, log: logger.With("component", "peer"), streams: map[string]*stream{},
-		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{},
+		cfg: cfg, log: logger, streams: map[string]*stream{},
+		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, warned: map[string]time.Time{},
 	}
 	if cfg.Security != nil {
 		var err error
@@ -179,18 +181,39 @@ func (n *Node) admit(raw net.Conn) {
 	if err != nil {
 		n.untrack(raw)
 		_ = raw.Close()
-		if n.ctx.Err() == nil {
-			n.refused.Add(1)
-			n.warn("refused a connection from another member", "from", raw.RemoteAddr().String(), "member", other.ID, "address", other.Address, "err", err)
-		}
+		n.reportHandshake(raw.RemoteAddr(), other, err)
 		return
 	}
 	_ = raw.SetDeadline(time.Time{})
 	n.streams[name].deliver(&Conn{Conn: conn, Peer: other, closed: func() { n.untrack(raw) }})
 }
 
-// Refused returns the number of accepted connections whose handshake has failed.
-func (n *Node) Refused() uint64 { return n.refused.Load() }
+// reportHandshake counts and logs the failed handshake of an accepted connection.
+func (n *Node) reportHandshake(from net.Addr, other Identity, err error) {
+	switch {
+	case n.ctx.Err() != nil:
+	case isInterruption(err):
+		n.interrupted.Add(1)
+		n.warn("a connection ended during the handshake between members; check for packet loss or health checks of this port", "from", from.String(), "err", err)
+	default:
+		n.refused.Add(1)
+		n.warn("refused a connection from another member", "from", from.String(), "member", other.ID, "address", other.Address, "err", err)
+	}
+}
+
+// isInterruption reports whether err is a failure of the connection and not of authentication.
+func isInterruption(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op == "read" || op.Op == "write" // TLS alerts have the same type
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// FailedHandshakes returns how many incoming connections were refused, and how many timed out or
+// were closed during their handshake.
+func (n *Node) FailedHandshakes() (refused, interrupted uint64) {
+	return n.refused.Load(), n.interrupted.Load()
+}
 
 func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other Identity, stream string, err error) {
 	conn = raw
@@ -251,14 +274,14 @@ func (n *Node) untrack(conn net.Conn) {
 	delete(n.conns, conn)
 }
 
-// warn logs at most one message per [warnEvery], because anyone who can reach the port
+// warn logs each message at most once per [warnEvery], because anyone who can reach the port
 // can cause these messages.
 func (n *Node) warn(msg string, args ...any) {
 	n.mu.Lock()
 	now := time.Now()
-	due := now.Sub(n.warned) >= warnEvery
+	due := now.Sub(n.warned[msg]) >= warnEvery
 	if due {
-		n.warned = now
+		n.warned[msg] = now
 	}
 	n.mu.Unlock()
 	if due {

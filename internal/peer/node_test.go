@@ -100,6 +100,40 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestFailedHandshakesAreCountedByCause(t *testing.T) {
+	encrypt := func(conn net.Conn) *tls.Conn { return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) }
+	for _, test := range []struct {
+		name                 string
+		client               func(net.Conn)
+		refused, interrupted uint64
+	}{
+		{"check of the port", func(net.Conn) {}, 0, 1},
+		{"end within a TLS record", func(c net.Conn) { _, _ = c.Write([]byte{22, 3, 1, 0, 100, 1}) }, 0, 1},
+		{"end before the proof", func(c net.Conn) { _ = encrypt(c).Handshake() }, 0, 1},
+		{"timeout", func(c net.Conn) { _, _ = io.ReadAll(c) }, 0, 1},
+		{"wrong proof", func(c net.Conn) { _, _ = encrypt(c).Write(make([]byte, 32)) }, 1, 0},
+		{"another protocol", func(c net.Conn) { _, _ = io.WriteString(c, "GET / HTTP/1.1\r\n\r\n") }, 1, 0},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			n := member(t, Identity{ID: "a"}, &Security{Secret: secret})
+			conn, err := net.Dial("tcp", n.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			test.client(conn)
+			conn.Close()
+			var refused, interrupted uint64
+			for limit := time.Now().Add(time.Minute); refused+interrupted == 0 && time.Now().Before(limit); time.Sleep(time.Millisecond) {
+				refused, interrupted = n.FailedHandshakes()
+			}
+			if refused != test.refused || interrupted != test.interrupted {
+				t.Errorf("%d refused and %d interrupted, want %d and %d", refused, interrupted, test.refused, test.interrupted)
+			}
+		})
+	}
+}
+
 func TestVersionsMustOverlap(t *testing.T) {
 	old, now, next := &hello{Oldest: 1, Newest: 1}, &hello{Oldest: 1, Newest: 2}, &hello{Oldest: 2, Newest: 3}
 	if err := errors.Join(compatible(old, now), compatible(now, next)); err != nil {

@@ -159,7 +159,7 @@ func (g *guard) prove(conn *tls.Conn, dialed bool) error {
 	receive := func(role string) error {
 		var got [sha256.Size]byte
 		if _, err := io.ReadFull(conn, got[:]); err != nil {
-			if errors.Is(err, io.EOF) {
+			if dialed && errors.Is(err, io.EOF) {
 				return ErrSecret // the other side closed the connection instead of answering
 			}
 			return err
