@@ -1,6 +1,7 @@
 package server
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -129,18 +130,51 @@ func TestExpiryIgnoresClockSteps(t *testing.T) {
 // it accepts must not bring its time into the log.
 func TestLoneStartWithFastClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t.Context(), t, 0, 0, time.Hour)
-		lone := w.sites[2]
-		w.separate(func(_, b int) bool { return b == lone.number })
-		lone.stop()
-		lone.start()
-		w.awaitReady()
+		w, lone := startAloneWithFastClock(t)
 		w.registerSilent(lone)
 		w.heal()
-		other := w.sites[0].run.Load()
-		w.await("the instance is committed", func() bool { return len(other.view()) == 1 })
-		if ahead := time.Until(time.UnixMilli(other.revision())); ahead > time.Second {
-			t.Errorf("the revision is %v ahead of the time", ahead)
-		}
+		w.wantRevisionInTime()
 	})
+}
+
+// TestPersistentChangeWithFastClock is like TestLoneStartWithFastClock, with a persistent change that
+// is waiting when the member finds a leader.
+func TestPersistentChangeWithFastClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, lone := startAloneWithFastClock(t)
+		register := func() error {
+			i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`, Weight: 1, Healthy: true, Enabled: true}
+			return lone.run.Load().parts.core.Register(w.ctx, registry.Cause{}, naming.Registration{Service: simService(), Instance: i})
+		}
+		if err := register(); err == nil || !strings.Contains(err.Error(), "no leader") {
+			t.Errorf("Register without a leader = %v, want an error that says so", err)
+		}
+		w.heal()
+		w.await("the change is accepted", func() bool { return register() == nil })
+		w.wantRevisionInTime()
+	})
+}
+
+// startAloneWithFastClock returns a cluster, and a member of it that has started while it was cut
+// off. The clock of that member is an hour ahead.
+func startAloneWithFastClock(t *testing.T) (w *world, lone *site) {
+	t.Helper()
+	w = newWorld(t.Context(), t, 0, 0, time.Hour)
+	lone = w.sites[2]
+	w.separate(func(_, b int) bool { return b == lone.number })
+	lone.stop()
+	lone.start()
+	w.awaitReady()
+	return w, lone
+}
+
+// wantRevisionInTime waits until member 0 lists an instance, and checks that its revision is not in
+// the future.
+func (w *world) wantRevisionInTime() {
+	w.t.Helper()
+	first := w.sites[0].run.Load()
+	w.await("the instance is committed", func() bool { return len(first.view()) == 1 })
+	if ahead := time.Until(time.UnixMilli(first.revision())); ahead > time.Second {
+		w.t.Errorf("the revision is %v ahead of the time", ahead)
+	}
 }

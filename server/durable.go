@@ -21,6 +21,10 @@ import (
 // milliseconds.
 const proposeTimeout = 10 * time.Second
 
+// clusterTimeWait is how long a persistent change waits on a member that has had no leader since its
+// start. It covers an election.
+const clusterTimeWait = 3 * time.Second
+
 // durableLog sends commands through the durable log. It implements naming.Log and
 // ops.Durable.
 type durableLog struct {
@@ -39,11 +43,29 @@ func (d *durableLog) Propose(ctx context.Context, c registry.Command) (registry.
 	if err := d.writable(); err != nil {
 		return registry.Result{}, err
 	}
+	if err := d.limitTime(ctx, c); err != nil {
+		return registry.Result{}, err
+	}
 	data, err := registry.EncodeCommand(c)
 	if err != nil {
 		return registry.Result{}, err
 	}
 	return d.propose(ctx, data)
+}
+
+// limitTime sets the time of a command back to that of the cluster; see [durableLog.ProposeAll].
+func (d *durableLog) limitTime(ctx context.Context, c registry.Command) error {
+	if d.timeSync == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeWait)
+	defer cancel()
+	now, err := d.timeSync.Await(ctx)
+	if err != nil {
+		return d.unavailable(consensus.ErrNoLeader)
+	}
+	registry.LimitTime(c, now)
+	return nil
 }
 
 // propose sends an encoded command and returns the result of applying it.
