@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"strconv"
 
@@ -42,8 +43,8 @@ func (s *Server) listen(ctx context.Context) (*listeners, error) {
 	return s.openPorts(ctx)
 }
 
-// openPorts opens all ports. If one fails, it closes the others.
-func (s *Server) openPorts(ctx context.Context) (*listeners, error) {
+// openHTTPPorts opens the ports of Config.Listen. If one fails, it closes the others.
+func (s *Server) openHTTPPorts(ctx context.Context) (*listeners, error) {
 	l := &listeners{}
 	for _, address := range s.cfg.Listen {
 		ln, err := open(ctx, "listen", address)
@@ -53,7 +54,15 @@ func (s *Server) openPorts(ctx context.Context) (*listeners, error) {
 		}
 		l.clients = append(l.clients, ln)
 	}
-	var err error
+	return l, nil
+}
+
+// openPorts opens all ports. If one fails, it closes the others.
+func (s *Server) openPorts(ctx context.Context) (*listeners, error) {
+	l, err := s.openHTTPPorts(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if l.grpc, err = s.listenGRPC(ctx, l.clients[0].Addr()); err != nil {
 		l.close()
 		return nil, err
@@ -118,9 +127,9 @@ func (l *listeners) addrs() (addrs Addrs) {
 
 // serve accepts connections on all ports until ctx ends. All ports stop at the same time,
 // so that they share the time for running requests.
-func (l *listeners) serve(ctx context.Context, p *parts, s *Server) error {
-	both := portmux.New(portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
-	only := portmux.New(portConfig(s.cfg, p), portmux.Backends{GRPC: p.conns.ServeConn}, s.log)
+func (l *listeners) serve(ctx context.Context, cfg portmux.Config, backends portmux.Backends, log *slog.Logger) error {
+	both := portmux.New(cfg, backends, log)
+	only := portmux.New(cfg, portmux.Backends{GRPC: backends.GRPC}, log)
 	serving, ctx := errgroup.WithContext(ctx)
 	serve := func(mux *portmux.Mux, ln net.Listener) {
 		serving.Go(func() error {

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/consensus"
 	"github.com/rollcall-registry/rollcall/internal/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/health"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/peer"
 	"github.com/rollcall-registry/rollcall/internal/registry"
@@ -67,18 +68,8 @@ func (p *parts) exposeCluster() {
 	if p.replica == nil {
 		return
 	}
-	p.metrics.Gauge("cluster_leader_known", "1 if this member has contact with a leader, otherwise 0.", func() float64 {
-		if p.durable.Led() {
-			return 1
-		}
-		return 0
-	})
-	p.metrics.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 {
-		if p.log.Leads() {
-			return 1
-		}
-		return 0
-	})
+	p.exposeMembership(p.metrics, true)
+	p.metrics.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 { return oneIf(p.log.Leads()) })
 	p.metrics.Gauge("cluster_lag", "Entries of the log that another member has applied and this one has not.", func() float64 {
 		applied, most := p.log.Stats().Applied, uint64(0)
 		for _, m := range p.log.Members() {
@@ -90,6 +81,8 @@ func (p *parts) exposeCluster() {
 		func() float64 { return float64(p.log.Stats().Forwarded) })
 	p.metrics.Counter("cluster_refused_connections_total", "Connections to the port for members that were refused, for example for a wrong secret.",
 		func() float64 { return float64(p.log.Stats().Refused) })
+	p.metrics.Counter("cluster_interrupted_handshakes_total", "Handshakes on the port for members that timed out or broke off, for example because of packet loss.",
+		func() float64 { return float64(p.log.Stats().Interrupted) })
 	p.metrics.Gauge("cluster_clock_offset_seconds", "How far the time of the cluster is ahead of this machine's clock.",
 		func() float64 { return p.clock.Offset().Seconds() })
 	const help = "Silent instances for which this member, as the leader, asked the others for heartbeats, by outcome: received or silent."
@@ -113,6 +106,20 @@ func (p *parts) exposeCluster() {
 	p.metrics.Gauge("cluster_members", "Members of the cluster.", func() float64 { return float64(len(p.log.Members())) })
 	p.metrics.Gauge("cluster_provisional_changes", "Changes on this member that are not committed to the log yet.",
 		func() float64 { return float64(p.replica.Pending()) })
+}
+
+// exposeMembership registers the metrics that a server also has while it joins its cluster.
+func (p *parts) exposeMembership(m *metrics.Metrics, ready bool) {
+	m.Gauge("cluster_joining", "1 while this server waits to join its cluster and serves no clients, otherwise 0.", func() float64 { return oneIf(!ready) })
+	m.Gauge("cluster_leader_known", "1 if this member has contact with a leader, otherwise 0.", func() float64 { return oneIf(p.durable.Led()) })
+}
+
+// oneIf returns the value of a gauge for a condition.
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 var errStandalone = errors.New("this is a standalone server; it has no other members")

@@ -185,10 +185,7 @@ func (p *parts) exposeStorage(dir *store.Dir) {
 	m.Gauge("durable_snapshot_bytes", "Size of the newest snapshot of durable data.", func() float64 { return float64(p.log.Stats().SnapshotBytes) })
 	m.Counter("durable_writes_total", "Writes to the durable log.", func() float64 { return float64(p.log.Stats().Writes) })
 	m.Gauge("durable_healthy", "1 if durable data can be written to disk, else 0.", func() float64 {
-		if p.log.Health() != nil || dir.ReadOnly() != nil {
-			return 0
-		}
-		return 1
+		return oneIf(p.log.Health() == nil && dir.ReadOnly() == nil)
 	})
 	m.Gauge("ephemeral_snapshot_seconds", "Time of the last snapshot of ephemeral instances, in seconds since the epoch; 0 before the first.",
 		func() float64 { return float64(p.keeper.SavedAt()) / 1000 })
@@ -209,12 +206,7 @@ func (p *parts) exposeLegacy() {
 	naming("tcpHealthCheck", func() float64 { return float64(p.checker.Checks(registry.CheckTCP)) })
 	naming("httpHealthCheck", func() float64 { return float64(p.checker.Checks(registry.CheckHTTP)) })
 	naming("mysqlHealthCheck", func() float64 { return float64(p.checker.Checks(registry.CheckMySQL)) })
-	naming("leaderStatus", func() float64 {
-		if p.log.Stats().Leader {
-			return 1
-		}
-		return 0
-	})
+	naming("leaderStatus", func() float64 { return oneIf(p.log.Stats().Leader) })
 	naming("totalPush", func() float64 { return float64(p.udp.State(0).Total) })
 	naming("failedPush", func() float64 { st := p.udp.State(0); return float64(st.Total - st.Succeed) })
 	naming("pushPendingTaskCount", func() float64 { return float64(p.pusher.Pending()) })

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/grpcapi"
 	v1 "github.com/rollcall-registry/rollcall/internal/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/peer"
+	"github.com/rollcall-registry/rollcall/internal/portmux"
 	"github.com/rollcall-registry/rollcall/internal/store"
 )
 
@@ -118,6 +119,8 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, group.stop())
 	}()
+	stopJoinStatus := s.startJoinStatus(ctx, p)
+	defer stopJoinStatus()
 	if err := s.load(ctx, group, p, dir); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -128,6 +131,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.createAdmin(ctx, p); err != nil {
 		return err
 	}
+	stopJoinStatus()
 	if err := s.serve(ctx, group, p, dir); err != nil {
 		return err
 	}
@@ -187,7 +191,9 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *sto
 		{"gRPC clients", p.grpc.Run},
 		{"gRPC connections", p.conns.Run},
 		{"push", p.pusher.Run},
-		{"clients", func(ctx context.Context) error { return ports.serve(ctx, p, s) }},
+		{"clients", func(ctx context.Context) error {
+			return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
+		}},
 	} {
 		group.start(part)
 	}

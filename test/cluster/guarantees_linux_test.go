@@ -54,6 +54,39 @@ func TestJoin(t *testing.T) {
 	l.awaitNamespaces(late)
 }
 
+// TestDeadJoinList starts a server before the member that it is to join. It must report its state
+// while it waits, and serve clients on the same port afterwards.
+func TestDeadJoinList(t *testing.T) {
+	t.Parallel()
+	all := prepareMembers(t, 2)
+	first, early := all[0], all[1]
+	first.Expect, early.Expect, early.Join = 0, 0, []string{first.clusterAddress()}
+	early.run(t)
+	until(t, "the wait is in the metrics and the log", func() bool {
+		return early.metric("rollcall_cluster_joining") == 1 && early.hasLogged("cannot be reached")
+	})
+	if status, body := early.call(http.MethodGet, "/livez"); status != http.StatusOK {
+		t.Errorf("/livez while waiting: status %d, %s", status, body)
+	}
+	paths := []string{"/readyz", "/nacos/v1/ns/instance/list?serviceName=orders", "/rollcall/v1/members"}
+	for _, path := range paths {
+		if status, body := early.call(http.MethodGet, path); status != http.StatusServiceUnavailable || !strings.Contains(string(body), "not joined") {
+			t.Errorf("%s while waiting: status %d, %s", path, status, body)
+		}
+	}
+
+	first.run(t)
+	early.await(t)
+	for _, path := range paths {
+		if status, body := early.call(http.MethodGet, path); status != http.StatusOK {
+			t.Errorf("%s after the join: status %d, %s", path, status, body)
+		}
+	}
+	if got := early.metric("rollcall_cluster_joining"); got != 0 {
+		t.Errorf("rollcall_cluster_joining = %v after the join", got)
+	}
+}
+
 // TestSilentInstance registers an instance with short timeouts at each member, and sends no
 // heartbeats. All members must remove them.
 func TestSilentInstance(t *testing.T) {

@@ -78,7 +78,7 @@ func (a *API) Routes() []httpapi.Route {
 			r.Handler = sameSite(r.Handler)
 		}
 	}
-	return routes
+	return append(routes, a.StatusRoutes()...)
 }
 
 // sameSite returns a handler that refuses requests from web pages of other sites, and calls h for
@@ -130,6 +130,13 @@ func (a *API) routes() []httpapi.Route {
 			Methods: []string{"POST"}, Path: base + "/restore", Resource: resourceBackup, Action: httpapi.Write,
 			Handler: a.restore, MaxBodyBytes: maxBackup,
 		},
+	}
+}
+
+// StatusRoutes returns the routes for probes and metrics, a subset of [API.Routes]. They need only
+// Config.Ready, Metrics and Log.
+func (a *API) StatusRoutes() []httpapi.Route {
+	return []httpapi.Route{
 		httpapi.Get("/livez", httpapi.Open, a.livez),
 		httpapi.Get("/readyz", httpapi.Open, a.readyz),
 		// The probes of Spring Boot, which Kubernetes manifests for Nacos use.

@@ -1,0 +1,93 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/httpapi"
+	"github.com/rollcall-registry/rollcall/internal/httpapi/ops"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
+	"github.com/rollcall-registry/rollcall/internal/portmux"
+)
+
+const (
+	// joinStatusAfter is how long the HTTP ports of a starting member stay closed. A normal start
+	// is faster, so load balancers that only check the port send it no requests too early.
+	joinStatusAfter = 5 * time.Second
+	// joinStatusDrain is the longest time by which a slow request delays the end of the start.
+	joinStatusDrain = time.Second
+)
+
+var errJoining = errors.New("starting: this server has not joined its cluster yet; if this lasts, its log has the reason")
+
+// startJoinStatus serves probes and metrics if a member takes longer than joinStatusAfter to join
+// its cluster. When stop returns, the ports are closed again.
+func (s *Server) startJoinStatus(ctx context.Context, p *parts) (stop func()) {
+	if p.replica == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(joinStatusAfter):
+			if err := s.serveJoinStatus(ctx, p); err != nil && ctx.Err() == nil {
+				s.log.Error("cannot serve probes and metrics while joining the cluster", "err", err)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		serving.Wait()
+	}
+}
+
+// serveJoinStatus serves the HTTP ports until ctx ends. The port for gRPC stays closed.
+func (s *Server) serveJoinStatus(ctx context.Context, p *parts) error {
+	status, err := s.newJoinStatus(p)
+	if err != nil {
+		return err
+	}
+	ports, err := s.openHTTPPorts(ctx)
+	if err != nil {
+		return err
+	}
+	for i, ln := range ports.clients {
+		ports.clients[i] = closeOnce{ln, sync.OnceValue(ln.Close)}
+	}
+	defer ports.close()
+	return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: status.ServeConn}, s.log)
+}
+
+// newJoinStatus returns an HTTP server with the probes and the metrics of a joining member. All
+// other requests get status 503, as from a starting Nacos server, so that SDKs try another member.
+func (s *Server) newJoinStatus(p *parts) (*httpapi.Server, error) {
+	m := metrics.New() // without the registry's metrics, which would show incomplete data
+	p.exposeMembership(m, false)
+	api := ops.New(ops.Config{Ready: func() error { return errJoining }, Metrics: m.Write, Log: s.log})
+	refuse := func(x *httpapi.Exchange) {
+		x.SetHeader("Retry-After", "1")
+		x.Text(503, errJoining.Error())
+	}
+	cfg := s.cfg.HTTP
+	cfg.DrainTimeout = min(cfg.DrainTimeout, joinStatusDrain)
+	router, err := httpapi.NewRouter(cfg.ContextPath, httpapi.Hooks{}, []httpapi.Group{{NoRoute: refuse, WrongMethod: refuse}}, api.StatusRoutes())
+	if err != nil {
+		return nil, err
+	}
+	return httpapi.New(cfg, router, s.log)
+}
+
+// closeOnce is a listener whose port is free when any call of Close returns, including a concurrent
+// second one.
+type closeOnce struct {
+	net.Listener
+	close func() error
+}
+
+// Close implements [net.Listener].
+func (l closeOnce) Close() error { return l.close() }
