@@ -8,9 +8,12 @@ import (
 	"time"
 )
 
-// serveMembers runs a cluster of three servers. It also returns their addresses, separated by
-// commas.
-func serveMembers(t *testing.T, b *bench) (cluster []*server, addrs string) {
+// known is the number of members whose addresses an SDK is configured with.
+type known int
+
+// serveMembers runs a cluster of three servers. It also returns the addresses that the SDK knows,
+// separated by commas.
+func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs string) {
 	t.Helper()
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(strings.Repeat("secret of this test ", 2)), 0o600); err != nil {
@@ -26,13 +29,13 @@ func serveMembers(t *testing.T, b *bench) (cluster []*server, addrs string) {
 		cluster = append(cluster, serveWith(t, s))
 		list = append(list, s.addr)
 	}
-	return cluster, strings.Join(list, ",")
+	return cluster, strings.Join(list[:n], ",")
 }
 
-// members kills and restarts the three members of a cluster one after another. The SDK has the
-// addresses of all. The other members must always list its instance.
-func members(t *testing.T, b *bench) {
-	cluster, addrs := serveMembers(t, b)
+// members kills and restarts the three members of a cluster one after another. The other members
+// must always list the instance of the SDK.
+func (n known) members(t *testing.T, b *bench) {
+	cluster, addrs := n.serveMembers(t, b)
 	p := b.driver.place("members")
 	inst := b.driver.fullInstance(p, 8080)
 	b.clientAt(t, addrs, p.namespace).do("register", inst)
@@ -40,11 +43,11 @@ func members(t *testing.T, b *bench) {
 		listed := func() bool { _, ok := s.candidate(p, inst.addr()); return ok }
 		eventually(t, pollWait, "the instance at "+s.addr, listed)
 	}
-	for i, killed := range cluster {
+	for _, killed := range cluster {
 		killed.kill()
 		throughout(t, 20*time.Second, "the others list the instance after the end of "+killed.addr, func() bool {
-			for n, s := range cluster {
-				if n == i {
+			for _, s := range cluster {
+				if s == killed {
 					continue
 				}
 				if _, ok := s.candidate(p, inst.addr()); !ok {
@@ -59,7 +62,11 @@ func members(t *testing.T, b *bench) {
 		}
 		eventually(t, b.driver.grace(), "the instance is healthy everywhere", func() bool {
 			for _, s := range cluster {
-				if got, ok := s.candidate(p, inst.addr()); !ok || !got.Healthy {
+				got, ok := s.candidate(p, inst.addr())
+				if !ok {
+					t.Fatalf("%s removed the instance after the restart of %s", s.addr, killed.addr)
+				}
+				if !got.Healthy {
 					return false
 				}
 			}
@@ -70,8 +77,8 @@ func members(t *testing.T, b *bench) {
 
 // failover does the same while an SDK is subscribed. It must receive the next change, and never a
 // list without the stable instance.
-func failover(t *testing.T, b *bench) {
-	cluster, addrs := serveMembers(t, b)
+func (n known) failover(t *testing.T, b *bench) {
+	cluster, addrs := n.serveMembers(t, b)
 	p := b.driver.place("failover")
 	stable := withoutHeartbeats(9001)
 	cluster[0].register(p, stable)
@@ -88,9 +95,15 @@ func failover(t *testing.T, b *bench) {
 			_, ok := other.candidate(p, added.addr())
 			return ok
 		})
+		stranded := n == 1 && i == 0 // the SDK knows no running member
+		if stranded {
+			killed.start()
+		}
 		got := sub.awaitChange(p.service, start, pollWait+b.driver.recoveryTime(), "the new instance", with(stable.addr(), added.addr()))
 		t.Logf("received a change %s after a member was killed", got.at.Sub(start).Round(time.Millisecond))
-		killed.start()
+		if !stranded {
+			killed.start()
+		}
 	}
 	for _, c := range sub.since(p.service, time.Time{}) {
 		if _, ok := find(c.hosts, stable.addr()); !ok {
