@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/bench/cores"
 	"github.com/rollcall-registry/rollcall/internal/bench"
 	"github.com/rollcall-registry/rollcall/internal/bench/report"
 	"github.com/rollcall-registry/rollcall/internal/bench/target"
@@ -43,18 +43,6 @@ func newPeer(text string) (*peer, error) {
 	return &peer{Target: t, pid: pid}, nil
 }
 
-// pin moves all threads of the process to a core. With an empty cpu it does nothing.
-func (p *peer) pin(ctx context.Context, cpu string) error {
-	if cpu == "" {
-		return nil
-	}
-	out, err := exec.CommandContext(ctx, "taskset", "-a", "-p", "-c", cpu, strconv.Itoa(p.pid)).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("pin %s, process %d: %w: %s", p.Name, p.pid, err, out)
-	}
-	return nil
-}
-
 // compared contains the measured server and its peers, in the order of the columns.
 type compared struct {
 	names   []string
@@ -80,7 +68,7 @@ func measurePeers(ctx context.Context, b *suite) ([]table, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := p.pin(ctx, b.serverCPU); err != nil {
+		if err := cores.Pin(ctx, p.pid, b.serverCPU); err != nil {
 			return nil, err
 		}
 		cs.names, cs.targets = append(cs.names, p.Name), append(cs.targets, p.Target)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,84 +26,7 @@ const (
 	ofOne      = 640  // push of one instance
 )
 
-// register measures registrations. Each worker registers the same instance repeatedly.
-func register(ctx context.Context, o options, t *target) (result, error) {
-	messages := make([][]byte, o.workers)
-	for n := range messages {
-		messages[n] = t.payload(grpcv2.InstanceType, `{`+service+`,"type":"registerInstance","instance":`+instanceJSON(n)+`}`, registered)
-	}
-	return calls(ctx, o, t, messages)
-}
-
-// query measures queries of a service with ten instances.
-func query(ctx context.Context, o options, t *target) (result, error) {
-	clients, err := dialAll(ctx, t, 10)
-	if err != nil {
-		return nil, err
-	}
-	defer closeAll(clients)
-	for n, c := range clients {
-		if err := c.do(ctx, t.payload(grpcv2.InstanceType, `{`+service+`,"type":"registerInstance","instance":`+instanceJSON(n)+`}`, registered)); err != nil {
-			return nil, err
-		}
-	}
-	m := t.payload(grpcv2.ServiceQuery, `{`+service+`,"cluster":"","healthyOnly":false,"udpPort":0}`, ofTen)
-	return calls(ctx, o, t, slices.Repeat([][]byte{m}, o.workers))
-}
-
-// calls measures calls. Each worker has a connection and makes one call after the other.
-func calls(ctx context.Context, o options, t *target, messages [][]byte) (result, error) {
-	clients, err := dialAll(ctx, t, o.workers)
-	if err != nil {
-		return nil, err
-	}
-	defer closeAll(clients)
-	if _, _, err := hammer(ctx, clients, messages, time.Second); err != nil { // to warm up
-		return nil, err
-	}
-	before, err := t.usage()
-	if err != nil {
-		return nil, err
-	}
-	done, took, err := hammer(ctx, clients, messages, o.duration)
-	if err != nil {
-		return nil, err
-	}
-	after, err := t.usage()
-	if err != nil {
-		return nil, err
-	}
-	return result{
-		{"server CPU per call", micros(after.CPU-before.CPU) / float64(done), "µs"},
-		{"calls per second", float64(done) / took.Seconds(), ""},
-	}, nil
-}
-
 func micros(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 }
-
-// hammer makes calls on all clients for d. It returns the number of calls and the time they took.
-func hammer(ctx context.Context, clients []*client, messages [][]byte, d time.Duration) (done int64, took time.Duration, err error) {
-	var count atomic.Int64
-	var failed atomic.Pointer[error]
-	begin := time.Now()
-	var workers sync.WaitGroup
-	for n, c := range clients {
-		workers.Go(func() {
-			for time.Since(begin) < d && failed.Load() == nil {
-				if err := c.do(ctx, messages[n]); err != nil {
-					failed.Store(&err)
-					return
-				}
-				count.Add(1)
-			}
-		})
-	}
-	workers.Wait()
-	if e := failed.Load(); e != nil {
-		return 0, 0, *e
-	}
-	return count.Load(), time.Since(begin), nil
-}
 
 // fanout changes a service every half second and measures the time until each subscriber has
 // received the change. Subscribers acknowledge pushes.
@@ -166,7 +88,7 @@ func fanout(ctx context.Context, o options, t *target) (result, error) {
 // change makes the server send a push to all subscribers.
 func (c *client) change(ctx context.Context, n int) error {
 	if c.t.kind == rollcallServer {
-		return c.do(ctx, c.t.payload(grpcv2.InstanceType, `{`+service+`,"type":"registerInstance","instance":`+instanceJSON(n)+`}`, 0))
+		return c.do(ctx, c.t.registration(n))
 	}
 	_, err := c.call(ctx, "broadcast", c.t.payload("", "", ofOne))
 	return err

@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/bench/cores"
 )
 
 // options are the flags.
@@ -26,6 +28,8 @@ type options struct {
 	duration time.Duration // of each case
 	clients  int           // connections of fanout and idle
 	workers  int           // concurrent calls
+
+	serverCPU, loadCPU string // cores, as for taskset
 }
 
 func main() {
@@ -36,6 +40,8 @@ func main() {
 	flag.DurationVar(&o.duration, "d", 5*time.Second, "how long each case is measured")
 	flag.IntVar(&o.clients, "n", 1000, "connections of fanout and idle")
 	flag.IntVar(&o.workers, "w", 16, "concurrent calls")
+	flag.StringVar(&o.serverCPU, "server-cpu", "0", "core of the servers; empty for any")
+	flag.StringVar(&o.loadCPU, "load-cpu", "1", "core of the load generator; empty for any")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -52,34 +58,68 @@ func main() {
 	}
 }
 
+// comparison measures some servers, and returns a result for each.
+type comparison func(context.Context, options, []*target) ([]result, error)
+
+// inSequence returns a comparison that measures one server after the other with f.
+func inSequence(f func(context.Context, options, *target) (result, error)) comparison {
+	return func(ctx context.Context, o options, targets []*target) (results []result, err error) {
+		for _, t := range targets {
+			r, err := f(ctx, o, t)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", t.kind, err)
+			}
+			results = append(results, r)
+		}
+		return results, nil
+	}
+}
+
 func measure(ctx context.Context, o options) error {
 	for _, c := range []struct {
-		name string
-		f    func(context.Context, options, *target) (result, error)
-	}{{"register", register}, {"query", query}, {"fanout", fanout}, {"idle", idle}, {"drop", drop}} {
+		name    string
+		compare comparison
+	}{
+		{"register", inTurns(register)},
+		{"query", inTurns(query)},
+		{"fanout", inSequence(fanout)},
+		{"idle", inSequence(idle)},
+		{"drop", inSequence(drop)},
+	} {
 		if !slices.Contains(o.cases, c.name) {
 			continue
 		}
-		var results []result
-		for _, kind := range []string{echoServer, rollcallServer} {
-			r, err := measureOne(ctx, kind, func(t *target) (result, error) { return c.f(ctx, o, t) })
-			if err != nil {
-				return fmt.Errorf("%s of %s: %w", c.name, kind, err)
-			}
-			results = append(results, r)
+		results, err := c.compare.run(ctx, o)
+		if err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
 		}
 		report(c.name, results[0], results[1])
 	}
 	return nil
 }
 
-func measureOne(ctx context.Context, kind string, f func(*target) (result, error)) (r result, err error) {
-	t, err := start(ctx, kind)
-	if err != nil {
+// run compares a new echo server and a new Rollcall, in this order.
+func (compare comparison) run(ctx context.Context, o options) (results []result, err error) {
+	var targets []*target
+	defer func() {
+		for _, t := range targets {
+			err = errors.Join(err, t.stop())
+		}
+	}()
+	for _, kind := range []string{echoServer, rollcallServer} {
+		t, err := start(ctx, kind)
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, t)
+		if err := cores.Pin(ctx, t.cmd.Process.Pid, o.serverCPU); err != nil {
+			return nil, err
+		}
+	}
+	if err := cores.Pin(ctx, os.Getpid(), o.loadCPU); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, t.stop()) }()
-	return f(t)
+	return compare(ctx, o, targets)
 }
 
 // result contains the measured figures in the order in which they are printed.
