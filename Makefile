@@ -56,7 +56,9 @@ test: test-race test-rest arch ## run all tests, nearly all with the race detect
 test-race:
 	$(GO) test -race -vet=off -timeout 30m -p 4 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -v '/internal/arch$$')
 
+# With the race detector, package socket uses other system calls than in a release.
 test-rest:
+	$(GO) test -vet=off ./internal/socket ./internal/httpapi
 	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/registry ./internal/grpcapi/... ./internal/httpapi/v1 ./server
 	cd bench && $(GO) test -race -vet=off ./...
 	cd release && $(GO) test -vet=off -short ./...

@@ -52,7 +52,7 @@ const (
 
 func newConn(s *Server, nc net.Conn, peer netip.AddrPort, prefix []byte) *conn {
 	c := &conn{server: s, nc: nc, peer: peer, now: time.Now()}
-	c.source.Init(nc, prefix, c)
+	c.source.Init(nc, prefix, c, &s.monitor)
 	return c
 }
 

@@ -48,6 +48,7 @@ type Exchange struct {
 
 	answer answer
 	out    []byte // rendered answers not yet written
+	writer socket.Writer
 }
 
 type pathVar struct {

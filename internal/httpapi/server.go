@@ -27,6 +27,7 @@ type Server struct {
 	panics    atomic.Uint64 // number of recovered panics, for their ids
 	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes
 	answers   answerMemory
+	monitor   socket.Monitor
 
 	// Memory that a connection uses only while it handles a request.
 	exchanges    sync.Pool // *Exchange

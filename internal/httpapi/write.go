@@ -96,8 +96,7 @@ func (c *conn) write(b []byte) error {
 	if err := c.armForWrite(); err != nil {
 		return err
 	}
-	_, err := c.nc.Write(b)
-	return err
+	return c.x.writer.Write(&c.source, b)
 }
 
 // writeParts writes parts one after the other without copying them, within the write

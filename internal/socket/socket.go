@@ -9,8 +9,8 @@ import (
 	"net/netip"
 )
 
-// ErrWouldBlock is returned by [ReadNow] if no data has arrived.
-var ErrWouldBlock = errors.New("socket: nothing to read")
+// errWouldBlock is returned by readNow if no data has arrived.
+var errWouldBlock = errors.New("socket: nothing to read")
 
 // AddrPort returns a TCP address, with an IPv4 address in its plain form. It is invalid
 // for other addresses, such as those of in-memory connections.

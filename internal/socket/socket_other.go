@@ -11,8 +11,10 @@ import (
 // and Write of the connection.
 func Raw(net.Conn) syscall.RawConn { return nil }
 
-// ReadNow is never called, because Raw returns nil.
-func ReadNow(int, []byte) (int, error) { return 0, ErrWouldBlock }
+// readNow is never called, because Raw returns nil.
+func readNow(int, []byte) (int, error) { return 0, errWouldBlock }
 
-// WriteNow is never called, because Raw returns nil.
-func WriteNow(int, []byte) (int, error) { return 0, nil }
+// writeNow is never called, because Raw returns nil.
+func writeNow(int, []byte) (int, error) { return 0, nil }
+
+func wakeMonitor() {}

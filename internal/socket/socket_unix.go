@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Raw returns the socket of nc for [ReadNow] and [WriteNow], or nil if nc is not a plain
-// socket, such as a TLS connection. nc must not hold buffered data, because ReadNow would
+// Raw returns the socket of nc for readNow and writeNow, or nil if nc is not a plain
+// socket, such as a TLS connection. nc must not hold buffered data, because readNow would
 // skip it.
 func Raw(nc net.Conn) syscall.RawConn {
 	sc, ok := nc.(syscall.Conn)
@@ -24,15 +24,15 @@ func Raw(nc net.Conn) syscall.RawConn {
 	return raw
 }
 
-// ReadNow reads from fd without blocking. It returns [ErrWouldBlock] if no data has arrived,
+// readNow reads from fd without blocking. It returns [errWouldBlock] if no data has arrived,
 // and [io.EOF] at the end.
-func ReadNow(fd int, p []byte) (int, error) {
+func readNow(fd int, p []byte) (int, error) {
 	for {
-		n, err := syscall.Read(fd, p)
+		n, err := receive(fd, p)
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case errors.Is(err, syscall.EAGAIN):
-			return 0, ErrWouldBlock
+			return 0, errWouldBlock
 		case err != nil:
 			return 0, err
 		case n == 0 && len(p) > 0:
@@ -43,11 +43,11 @@ func ReadNow(fd int, p []byte) (int, error) {
 	}
 }
 
-// WriteNow writes to fd without blocking. If the socket accepts only a part of p, it returns
+// writeNow writes to fd without blocking. If the socket accepts only a part of p, it returns
 // the length of that part and no error.
-func WriteNow(fd int, p []byte) (n int, err error) {
+func writeNow(fd int, p []byte) (n int, err error) {
 	for n < len(p) {
-		written, err := syscall.Write(fd, p[n:])
+		written, err := send(fd, p[n:])
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case errors.Is(err, syscall.EAGAIN):

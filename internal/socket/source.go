@@ -19,11 +19,12 @@ type Buffered interface {
 // Source waits for data on an idle connection, which holds no buffer meanwhile. Call
 // [Source.Init] first. Only the goroutine that reads the connection may use it.
 type Source struct {
-	nc     net.Conn
-	raw    syscall.RawConn // nil if nc is not a plain socket
-	owner  Buffered
-	prefix []byte // already read from nc; Early returns it first
-	first  [1]byte
+	nc      net.Conn
+	raw     syscall.RawConn // nil if nc is not a plain socket
+	owner   Buffered
+	monitor *Monitor
+	prefix  []byte // already read from nc; Early returns it first
+	first   [1]byte
 
 	// Used while the runtime's poller calls fill.
 	try     func(fd uintptr) (done bool)
@@ -32,10 +33,10 @@ type Source struct {
 	err     error
 }
 
-// Init sets the connection, the bytes that were already read from it, and the owner of its
-// buffer.
-func (s *Source) Init(nc net.Conn, prefix []byte, owner Buffered) {
-	s.nc, s.raw, s.prefix, s.owner = nc, Raw(nc), prefix, owner
+// Init sets the connection, the bytes that were already read from it, the owner of its
+// buffer and the monitor of its server.
+func (s *Source) Init(nc net.Conn, prefix []byte, owner Buffered, monitor *Monitor) {
+	s.nc, s.raw, s.prefix, s.owner, s.monitor = nc, Raw(nc), prefix, owner, monitor
 	if s.raw != nil {
 		s.try = s.fill
 	}
@@ -53,6 +54,7 @@ func (s *Source) Await() error {
 		if err := s.raw.Read(s.try); err != nil {
 			return err
 		}
+		s.monitor.arm()
 		return s.err
 	default:
 		n, err := s.nc.Read(s.first[:])
@@ -71,7 +73,7 @@ func (s *Source) fill(fd uintptr) (done bool) {
 	s.fd, s.filling = int(fd), true
 	_, s.err = s.owner.TakeBuffer().Peek(1)
 	s.filling = false
-	if errors.Is(s.err, ErrWouldBlock) {
+	if errors.Is(s.err, errWouldBlock) {
 		s.owner.ReleaseBuffer()
 		return false
 	}
@@ -88,7 +90,7 @@ func (s *Source) Early(p []byte) (n int, ok bool, err error) {
 		return n, true, nil
 	}
 	if s.filling {
-		n, err = ReadNow(s.fd, p)
+		n, err = readNow(s.fd, p)
 		return n, true, err
 	}
 	return 0, false, nil

@@ -48,11 +48,16 @@ func tcpPair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-func TestSource(t *testing.T) {
-	for name, pair := range map[string]func(*testing.T) (near, far net.Conn){
+// pairs returns a constructor for each kind of connection.
+func pairs() map[string]func(*testing.T) (near, far net.Conn) {
+	return map[string]func(*testing.T) (near, far net.Conn){
 		"socket": tcpPair,
 		"pipe":   func(*testing.T) (near, far net.Conn) { return net.Pipe() },
-	} {
+	}
+}
+
+func TestSource(t *testing.T) {
+	for name, pair := range pairs() {
 		t.Run(name, func(t *testing.T) {
 			near, far := pair(t)
 			o := &owner{nc: far}
@@ -60,7 +65,7 @@ func TestSource(t *testing.T) {
 			if err := far.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 				t.Fatal(err)
 			}
-			o.source.Init(far, []byte("first "), o)
+			o.source.Init(far, []byte("first "), o, &Monitor{})
 			go func() { _, _ = io.WriteString(near, "second") }()
 			got := ""
 			for got != "first second" {

@@ -83,7 +83,7 @@ func newReader() *reader {
 
 func newConn(s *Server, nc net.Conn, prefix []byte) *conn {
 	c := &conn{server: s, nc: nc, peer: socket.AddrPort(nc.RemoteAddr())}
-	c.source.Init(nc, prefix, c)
+	c.source.Init(nc, prefix, c, &s.monitor)
 	c.guard = guard{allowanceMax, time.Now()}
 	c.space.L = &c.mu
 	c.window, c.streamWindow = defaultWindow, defaultWindow

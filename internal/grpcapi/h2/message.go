@@ -5,6 +5,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/grpcapi/transport"
+	"github.com/rollcall-registry/rollcall/internal/socket"
 )
 
 // prefixLen is the length of the prefix of each gRPC message: a flag and the message
@@ -80,7 +81,8 @@ func (m *message) appendNext(b []byte, n int) []byte {
 type chunk struct {
 	b []byte
 	// after are functions to call when b has been written or dropped.
-	after []func()
+	after  []func()
+	writer socket.Writer
 }
 
 func (s *Server) chunk() *chunk {

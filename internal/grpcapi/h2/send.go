@@ -245,7 +245,7 @@ func (c *conn) flush() error {
 		return c.err
 	}
 	c.writing, c.readerWrites = true, false
-	c.drain(nil)
+	c.drain(blocking)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
@@ -264,15 +264,22 @@ func (c *conn) flushLarge() error {
 	return err
 }
 
-// drain writes until nothing is left to send. With a writer w it does not block: if the
-// socket is full, a new goroutine takes over. The caller holds c.mu, and drain releases it.
-func (c *conn) drain(w *writer) {
+// writeMode says what happens if a socket is full.
+type writeMode int
+
+const (
+	blocking        writeMode = iota // the caller waits
+	withoutBlocking                  // a new goroutine takes over
+)
+
+// drain writes until nothing is left to send. The caller holds c.mu, and drain releases it.
+func (c *conn) drain(mode writeMode) {
 	for {
 		for c.gather() {
 			out := c.out
 			c.out, c.since = nil, c.server.now()
 			c.mu.Unlock()
-			rest, err := c.write(out.b, w)
+			rest, err := c.write(out, mode)
 			if err == nil && len(rest) > 0 {
 				if c.writeLater(out, rest) {
 					return
@@ -304,22 +311,18 @@ func (c *conn) writeLater(out *chunk, rest []byte) bool {
 func (c *conn) writeRest(out *chunk, rest []byte) {
 	_, err := c.nc.Write(rest)
 	c.wrote(out, err)
-	c.drain(nil)
+	c.drain(blocking)
 }
 
-// write writes b. With a writer w it writes only what the socket takes now, and returns the
-// rest.
-func (c *conn) write(b []byte, w *writer) (rest []byte, err error) {
+// write writes a chunk, and returns the rest that it could not write without blocking.
+func (c *conn) write(out *chunk, mode writeMode) (rest []byte, err error) {
 	switch {
-	case len(b) == 0:
+	case len(out.b) == 0:
 		return nil, nil
-	case w == nil:
-		_, err = c.nc.Write(b)
-		return nil, err
-	case c.source.Raw() == nil:
-		return b, nil
+	case mode == blocking:
+		return nil, out.writer.Write(&c.source, out.b)
 	default:
-		return w.write(c.source.Raw(), b)
+		return out.writer.WriteNow(&c.source, out.b)
 	}
 }
 

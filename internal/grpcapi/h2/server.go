@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/admission"
 
 	"github.com/rollcall-registry/rollcall/internal/grpcapi/transport"
+	"github.com/rollcall-registry/rollcall/internal/socket"
 )
 
 // Server serves connections. Create it with [New]. It is safe for concurrent use.
@@ -23,6 +24,7 @@ type Server struct {
 	admission *admission.Gate
 	health    health
 	writers   writers
+	monitor   socket.Monitor
 	workers   workers
 
 	begun time.Time

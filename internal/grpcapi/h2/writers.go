@@ -1,11 +1,6 @@
 package h2
 
-import (
-	"sync"
-	"syscall"
-
-	"github.com/rollcall-registry/rollcall/internal/socket"
-)
+import "sync"
 
 // writers are a few goroutines that write to connections whose own goroutine is waiting for
 // data. Each connection is in their queue at most once.
@@ -66,7 +61,6 @@ func (ws *writers) take() *conn {
 }
 
 func (ws *writers) run() {
-	w := newWriter()
 	for c := ws.take(); c != nil; c = ws.take() {
 		c.mu.Lock()
 		c.queued = false
@@ -75,34 +69,6 @@ func (ws *writers) run() {
 			continue
 		}
 		c.writing = true
-		c.drain(w)
+		c.drain(withoutBlocking)
 	}
-}
-
-// writer writes to sockets without blocking.
-type writer struct {
-	b   []byte
-	n   int
-	err error
-	try func(fd uintptr) bool
-}
-
-func newWriter() *writer {
-	w := &writer{}
-	w.try = func(fd uintptr) bool {
-		w.n, w.err = socket.WriteNow(int(fd), w.b)
-		return true
-	}
-	return w
-}
-
-// write writes as much of b as the socket accepts now, and returns the rest.
-func (w *writer) write(raw syscall.RawConn, b []byte) (rest []byte, err error) {
-	w.b = b
-	err = raw.Write(w.try)
-	w.b = nil
-	if err != nil {
-		return nil, err
-	}
-	return b[w.n:], w.err
 }

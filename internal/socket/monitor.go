@@ -1,0 +1,27 @@
+package socket
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// monitorSleep equals the time after which the runtime preempts a goroutine.
+const monitorSleep = 10 * time.Millisecond
+
+// Monitor keeps the runtime's monitor thread (sysmon) from sleeping while requests arrive. The
+// connections of a server share one. The zero value is ready for use.
+//
+// That thread preempts long computations and polls the network during them. In an idle process it
+// sleeps until the next timer or ordinary system call, and the calls of this package do not wake it.
+// Without a Monitor, one expensive request could therefore delay all others.
+type Monitor struct{ armed atomic.Bool }
+
+// arm ensures that the monitor thread runs within monitorSleep. It does nothing if it was called
+// within that time.
+func (m *Monitor) arm() {
+	if m.armed.Load() || m.armed.Swap(true) {
+		return
+	}
+	time.AfterFunc(monitorSleep, func() { m.armed.Store(false) })
+	wakeMonitor() // so that it sees the timer
+}
