@@ -37,6 +37,14 @@ func register(_ context.Context, l *callLoad) error {
 	return nil
 }
 
+// health prepares health checks. Rollcall has nearly nothing to do for them, so they show the
+// least that any call costs.
+func health(_ context.Context, l *callLoad) error {
+	m := l.target.payload(grpcv2.HealthCheck, `{"headers":{},"module":"internal"}`, registered)
+	l.messages = slices.Repeat([][]byte{m}, len(l.clients))
+	return nil
+}
+
 // query prepares queries of a service with ten instances.
 func query(ctx context.Context, l *callLoad) (err error) {
 	if l.owners, err = dialAll(ctx, l.target, 10); err != nil {

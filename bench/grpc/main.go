@@ -3,7 +3,7 @@
 // receive a change, and memory and processor time of idle connections. The server is a separate
 // process with one processor. The load generator uses another one.
 //
-//	cd bench && go run ./grpc [-run register,query,fanout,idle,drop] [-d 5s] [-n 1000]
+//	cd bench && go run ./grpc [-run health,register,query,fanout,idle,drop] [-d 5s] [-n 1000]
 package main
 
 import (
@@ -35,7 +35,7 @@ type options struct {
 func main() {
 	log.SetFlags(0)
 	child := flag.String("child", "", "server to run in this process; used by the program itself")
-	run := flag.String("run", "register,query,fanout,idle,drop", "cases to measure")
+	run := flag.String("run", "health,register,query,fanout,idle,drop", "cases to measure")
 	o := options{}
 	flag.DurationVar(&o.duration, "d", 5*time.Second, "how long each case is measured")
 	flag.IntVar(&o.clients, "n", 1000, "connections of fanout and idle")
@@ -80,6 +80,7 @@ func measure(ctx context.Context, o options) error {
 		name    string
 		compare comparison
 	}{
+		{"health", inTurns(health)},
 		{"register", inTurns(register)},
 		{"query", inTurns(query)},
 		{"fanout", inSequence(fanout)},
