@@ -30,7 +30,7 @@ func TestSoakRow(t *testing.T) {
 		s := report.Sample{Seconds: 1, P99: 2000, Resident: int64(20+n/60) << 20}
 		switch n {
 		case 70:
-			s.P99, s.Failed = 7000, 3
+			s.At, s.P99, s.Failed, s.CPU, s.Stolen = 70, 7000, 3, 0.5, 20000
 		case 71:
 			s.P99 = 0 // no request ended in this second
 		}
@@ -43,6 +43,10 @@ func TestSoakRow(t *testing.T) {
 	lines := minuteLines(string(r.Config.Protocol), r)
 	if want := "  minute 2: p99 of the median second 2.00 ms, of the worst 7.00 ms, memory 21.0 MiB, 3 errors"; len(lines) != 4 || lines[2] != want {
 		t.Errorf("got %q", lines)
+	}
+	want = "  1 of 150 seconds above 6.00 ms; median steal time 0.00 ms\n    second 70: p99 7.00 ms, server 50 % of a core, steal time 20.00 ms"
+	if got := strings.Join(slowLines(r), "\n"); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ func measureSoak(ctx context.Context, b *suite) ([]table, error) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		t.rows = append(t.rows, soakRow(name, r, capacity))
-		minutes = append(minutes, minuteLines(name, r)...)
+		minutes = append(minutes, slices.Concat(minuteLines(name, r), slowLines(r))...)
 		return nil
 	}
 	for _, p := range protocols() {
@@ -162,6 +163,32 @@ func minuteLines(name string, r *report.Result) []string {
 		worst := slices.Max(seconds)
 		lines = append(lines, fmt.Sprintf("  minute %d: p99 of the median second %s, of the worst %s, memory %s, %d errors",
 			n+1, millis(median(seconds)), millis(worst), mebibytes(memoryAround(samples, true)), failed))
+	}
+	return lines
+}
+
+// A second is slow if its p99 is more than slowFactor times that of the median second. At most
+// slowListed of them are printed.
+const (
+	slowFactor = 3
+	slowListed = 8
+)
+
+// slowLines counts the slow seconds and describes the worst ones.
+func slowLines(r *report.Result) []string {
+	limit := slowFactor * median(secondsOf(r))
+	var slow []report.Sample
+	var stolen []float64
+	for _, s := range r.Samples {
+		stolen = append(stolen, s.Stolen)
+		if s.P99 > limit {
+			slow = append(slow, s)
+		}
+	}
+	slices.SortFunc(slow, func(a, b report.Sample) int { return cmp.Compare(b.P99, a.P99) })
+	lines := []string{fmt.Sprintf("  %d of %d seconds above %s; median steal time %s", len(slow), len(r.Samples), millis(limit), millis(median(stolen)))}
+	for _, s := range slow[:min(len(slow), slowListed)] {
+		lines = append(lines, fmt.Sprintf("    second %.0f: p99 %s, server %.0f %% of a core, steal time %s", s.At, millis(s.P99), 100*s.CPU, millis(s.Stolen)))
 	}
 	return lines
 }

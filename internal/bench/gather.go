@@ -25,6 +25,7 @@ type meter struct {
 	mu           sync.Mutex
 	server, self process.Usage // at the beginning
 	last         process.Usage // of the server, at the last sample
+	stolen       time.Duration // steal time at the last sample
 }
 
 // used holds the resources used within the recorded time.
@@ -45,7 +46,7 @@ func (m *meter) begin() {
 	defer m.mu.Unlock()
 	m.server, _ = process.Read(m.pid) // zero if the process is not known
 	m.self, _ = process.Read(process.Self())
-	m.last = m.server
+	m.last, m.stolen = m.server, process.Stolen()
 }
 
 // sample adds the server's resource usage to an interval.
@@ -57,7 +58,9 @@ func (m *meter) sample(i *load.Interval) {
 		return
 	}
 	i.Resident, i.CPU = now.Resident, max(now.CPU-m.last.CPU, 0)
-	m.last = now
+	stolen := process.Stolen()
+	i.Stolen = max(stolen-m.stolen, 0)
+	m.last, m.stolen = now, stolen
 }
 
 func (m *meter) end() used {
@@ -184,7 +187,7 @@ func (g *gathered) samples(r *roundResult) {
 		s := report.Sample{
 			Round: r.round, At: i.At.Seconds(), Seconds: i.Length.Seconds(),
 			PerSecond: float64(i.Done) / i.Length.Seconds(), Failed: i.Failed,
-			Resident: i.Resident, CPU: i.CPU.Seconds() / i.Length.Seconds(),
+			Resident: i.Resident, CPU: i.CPU.Seconds() / i.Length.Seconds(), Stolen: micros(i.Stolen),
 		}
 		if n < len(points) {
 			s.P50, s.P99, s.Max = micros(points[n].P50), micros(points[n].P99), micros(points[n].Max)

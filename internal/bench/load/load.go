@@ -91,9 +91,9 @@ type Interval struct {
 	// Done and Failed count the units that ended in the interval.
 	Done, Failed int64
 	// Resident is the memory of the server in bytes, CPU the processor time that it used in
-	// the interval. [Loop.OnInterval] sets them.
-	Resident int64
-	CPU      time.Duration
+	// the interval, Stolen the steal time of its machine. [Loop.OnInterval] sets them.
+	Resident    int64
+	CPU, Stolen time.Duration
 }
 
 // run is one run of a loop.

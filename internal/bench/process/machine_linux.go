@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/prometheus/procfs"
 )
@@ -23,4 +24,18 @@ func Machine() string {
 		text += ", Linux " + strings.TrimSpace(string(kernel))
 	}
 	return text
+}
+
+// Stolen returns the steal time of all cores since the boot: how long the host of this virtual machine
+// did not run them although they had work. It has a resolution of 10 ms, and is 0 if unknown.
+func Stolen() time.Duration {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
+	}
+	stat, err := fs.Stat()
+	if err != nil {
+		return 0
+	}
+	return time.Duration(stat.CPUTotal.Steal * float64(time.Second)).Round(time.Millisecond)
 }

@@ -128,8 +128,9 @@ type Sample struct {
 	P50       float64 `json:"p50_us"` // P50, P99 and Max are the times of the units
 	P99       float64 `json:"p99_us"`
 	Max       float64 `json:"max_us"`
-	Resident  int64   `json:"resident,omitempty"` // bytes
-	CPU       float64 `json:"cpu,omitempty"`      // CPU cores that the server used
+	Resident  int64   `json:"resident,omitempty"`  // bytes
+	CPU       float64 `json:"cpu,omitempty"`       // CPU cores that the server used
+	Stolen    float64 `json:"stolen_us,omitempty"` // steal time of all cores of the server's machine
 }
 
 // Process is the resource usage of a server's process during the recorded time.
