@@ -58,7 +58,7 @@ test-race:
 
 # With the race detector, package socket uses other system calls than in a release.
 test-rest:
-	$(GO) test -vet=off ./internal/socket ./internal/httpapi
+	$(GO) test -vet=off ./internal/socket ./internal/httpapi ./internal/grpcapi/h2
 	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/registry ./internal/grpcapi/... ./internal/httpapi/v1 ./server
 	cd bench && $(GO) test -race -vet=off ./...
 	cd release && $(GO) test -vet=off -short ./...

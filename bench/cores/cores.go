@@ -16,7 +16,7 @@ func Pin(ctx context.Context, pid int, list string) error {
 	}
 	out, err := exec.CommandContext(ctx, "taskset", "-a", "-p", "-c", list, strconv.Itoa(pid)).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("pin process %d to core %s: %w: %s", pid, list, err, out)
+		return fmt.Errorf("pin process %d to core %s (set by -server-cpu or -load-cpu): %w: %s", pid, list, err, out)
 	}
 	return nil
 }

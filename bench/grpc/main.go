@@ -1,7 +1,8 @@
 // Command grpc measures gRPC calls of Rollcall, and compares them with a minimal grpc-go server
 // that answers with the same number of bytes: processor time per call, the time until subscribers
 // receive a change, and memory and processor time of idle connections. The server is a separate
-// process with one processor. The load generator uses another one.
+// process with one processor. The load generator uses another one. Without taskset, or without the
+// cores 0 and 1, pass -server-cpu= -load-cpu=.
 //
 //	cd bench && go run ./grpc [-run health,register,query,fanout,idle,drop] [-d 5s] [-n 1000]
 package main

@@ -96,7 +96,7 @@ func TestIdleConnectionHoldsNoMemory(t *testing.T) {
 			if c.source.Raw() == nil {
 				t.Skip("this system has no raw sockets, so the test cannot tell when a connection waits")
 			}
-			c.source.Init(watchedConn{c.nc, func() { idle <- c.x == nil && c.reader == nil }}, nil, c)
+			c.source.Init(watchedConn{c.nc, func() { idle <- c.x == nil && c.reader == nil }}, nil, c, &s.monitor)
 		})
 		answers := bufio.NewReader(client)
 		for range 2 {

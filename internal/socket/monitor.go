@@ -8,7 +8,7 @@ import (
 // monitorSleep equals the time after which the runtime preempts a goroutine.
 const monitorSleep = 10 * time.Millisecond
 
-// Monitor keeps the runtime's monitor thread (sysmon) from sleeping while requests arrive. The
+// Monitor limits how long the runtime's monitor thread (sysmon) sleeps while requests arrive. The
 // connections of a server share one. The zero value is ready for use.
 //
 // That thread preempts long computations and polls the network during them. In an idle process it

@@ -17,7 +17,8 @@ type Buffered interface {
 }
 
 // Source waits for data on an idle connection, which holds no buffer meanwhile. Call
-// [Source.Init] first. Only the goroutine that reads the connection may use it.
+// [Source.Init] first. Only the goroutine that reads the connection may call its methods; others
+// may pass it to a [Writer].
 type Source struct {
 	nc      net.Conn
 	raw     syscall.RawConn // nil if nc is not a plain socket
