@@ -22,7 +22,7 @@ import (
 const proposeTimeout = 10 * time.Second
 
 // clusterTimeWait is how long a persistent change waits on a member that has had no leader since its
-// start. It covers an election.
+// start. If there is a leader by then, the change waits for its time, up to about proposeTimeout.
 const clusterTimeWait = 3 * time.Second
 
 // durableLog sends commands through the durable log. It implements naming.Log and
@@ -58,14 +58,20 @@ func (d *durableLog) limitTime(ctx context.Context, c registry.Command) error {
 	if d.timeSync == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, clusterTimeWait)
-	defer cancel()
-	now, err := d.timeSync.Await(ctx)
-	if err != nil {
-		return d.unavailable(consensus.ErrNoLeader)
+	for limit := time.Now().Add(proposeTimeout); ; {
+		attempt, cancel := context.WithTimeout(ctx, clusterTimeWait)
+		now, err := d.timeSync.Await(attempt)
+		cancel()
+		switch {
+		case err == nil:
+			registry.LimitTime(c, now)
+			return nil
+		case errors.Is(ctx.Err(), context.Canceled):
+			return ctx.Err()
+		case ctx.Err() != nil || !d.Led() || time.Now().After(limit):
+			return d.unavailable(consensus.ErrNoLeader)
+		}
 	}
-	registry.LimitTime(c, now)
-	return nil
 }
 
 // propose sends an encoded command and returns the result of applying it.
