@@ -21,7 +21,8 @@ const (
 	joinStatusDrain = time.Second
 )
 
-var errJoining = errors.New("starting: this server has not joined its cluster yet; if this lasts, its log has the reason")
+// errJoining is the body of the refusals. The Go SDK recognizes it by the words "not ready".
+var errJoining = errors.New("the server is not ready while it loads its data or waits for its cluster; if this lasts, its log has the reason")
 
 // startJoinStatus serves probes and metrics if a member takes longer than joinStatusAfter to join
 // its cluster. When stop returns, the ports are closed again.
@@ -83,7 +84,7 @@ func (s *Server) newJoinStatus(p *parts) (*httpapi.Server, error) {
 }
 
 // closeOnce is a listener whose port is free when any call of Close returns, including a concurrent
-// second one.
+// second one. The mux closes listeners in another goroutine, and the server reopens their ports at once.
 type closeOnce struct {
 	net.Listener
 	close func() error

@@ -104,9 +104,9 @@ spec:
             - {name: http, containerPort: 8848}
             - {name: grpc, containerPort: 9848}
             - {name: members, containerPort: 7848}
-          # Reading a large data directory may take a while.
+          # Reading a large data directory and joining the cluster may take a while.
           startupProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:

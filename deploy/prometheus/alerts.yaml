@@ -131,13 +131,21 @@ groups:
           description: 'The clients do not trust its certificate, or show none although `tls.client-ca` requires one.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallhandshakesfail
       - alert: RollcallMemberCutOff
-        expr: 'rollcall_cluster_leader_known == 0'
+        expr: 'rollcall_cluster_leader_known == 0 unless rollcall_cluster_joining == 1'
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} has no contact with a leader'
           description: 'The member refuses changes of persistent data, and its lists lack the changes of other members.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmembercutoff
+      - alert: RollcallMemberCannotJoin
+        expr: 'rollcall_cluster_joining == 1'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot join its cluster'
+          description: 'The server runs, but serves no clients.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmembercannotjoin
       - alert: RollcallMemberRefused
         expr: 'increase(rollcall_cluster_refused_connections_total[5m]) > 0'
         for: 10m

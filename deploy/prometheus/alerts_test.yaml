@@ -61,6 +61,17 @@ tests:
           - {labels: '{alertname="RollcallMemberRefused"}', value: 1}
           - {labels: '{alertname="RollcallClockDiffers"}', value: 1}
 
+  - name: a server cannot join
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_leader_known{job="rollcall", instance="a:8848"}', values: '0x10'}
+      - {series: 'rollcall_cluster_joining{job="rollcall", instance="a:8848"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", instance="a:8848"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RollcallMemberCannotJoin"}', value: 1}
+
   - name: nothing is wrong
     interval: 1m
     input_series:

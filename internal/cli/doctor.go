@@ -105,7 +105,7 @@ func printFindings(w io.Writer, findings []finding) {
 	}
 }
 
-// examine runs the checks. Without an answer of the server, only those of its files.
+// examine runs the checks. If the server does not answer or is not ready, it checks only its files.
 func (d *doctor) examine(ctx context.Context) []finding {
 	checks := []struct {
 		name string
@@ -124,7 +124,8 @@ func (d *doctor) examine(ctx context.Context) []finding {
 	}
 	var findings []finding
 	for _, check := range checks {
-		if d.resp == nil && check.name != "server" && check.name != "data directory" {
+		down := d.resp == nil || d.resp.StatusCode == http.StatusServiceUnavailable
+		if down && check.name != "server" && check.name != "data directory" {
 			continue
 		}
 		f := check.run(ctx)
@@ -146,7 +147,7 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 		return action("Look at the server, the address and the firewalls between.", "%v", d.unreachable(ctx, d.server, err))
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorText)) // what there is of it
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorText)) // a partial text will do
 	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
 		middle := sent.Add(time.Since(sent) / 2)
 		d.offset = date.Sub(middle)

@@ -89,3 +89,17 @@ func TestDoctor(t *testing.T) {
 		}
 	}
 }
+
+// TestDoctorOfStartingServer checks that the closed gRPC port of a server that is not ready is not
+// blamed on a firewall.
+func TestDoctorOfStartingServer(t *testing.T) {
+	t.Parallel()
+	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "waiting for its cluster", http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(starting.Close)
+	out := run(t, Process{}, "doctor", "--server", starting.URL, "--grpc", starting.Listener.Addr().String())
+	if out.code != 1 || !strings.Contains(out.stdout, "waiting for its cluster") || strings.Count(out.stdout, "action  ") != 1 {
+		t.Errorf("code %d, want 1 and a single finding:\n%s%s", out.code, out.stdout, out.stderr)
+	}
+}

@@ -70,7 +70,7 @@ func TestDeadJoinList(t *testing.T) {
 	}
 	paths := []string{"/readyz", "/nacos/v1/ns/instance/list?serviceName=orders", "/rollcall/v1/members"}
 	for _, path := range paths {
-		if status, body := early.call(http.MethodGet, path); status != http.StatusServiceUnavailable || !strings.Contains(string(body), "not joined") {
+		if status, body := early.call(http.MethodGet, path); status != http.StatusServiceUnavailable || !strings.Contains(string(body), "not ready") {
 			t.Errorf("%s while waiting: status %d, %s", path, status, body)
 		}
 	}

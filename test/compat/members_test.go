@@ -1,12 +1,25 @@
 package compat
 
 import (
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
+
+// secretFile returns the path of a new file with a cluster secret.
+func secretFile(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(path, []byte(strings.Repeat("secret of this test ", 2)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
 
 // known is the number of members whose addresses an SDK is configured with.
 type known int
@@ -15,10 +28,7 @@ type known int
 // separated by commas.
 func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs string) {
 	t.Helper()
-	secret := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(secret, []byte(strings.Repeat("secret of this test ", 2)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	secret := secretFile(t)
 	var list []string
 	first := freeAddr(t)
 	for i := range 3 {
@@ -109,5 +119,28 @@ func (n known) failover(t *testing.T, b *bench) {
 		if _, ok := find(c.hosts, stable.addr()); !ok {
 			t.Errorf("received %s, without %s", describe([]change{c}), stable.addr())
 		}
+	}
+}
+
+// joining gives the SDK two servers. The first cannot join its cluster and answers with status 503.
+func joining(t *testing.T, b *bench) {
+	waiting := freeAddr(t)
+	cmd := exec.CommandContext(t.Context(), b.bin, "serve", "--listen", waiting, "--data-dir", t.TempDir(),
+		"--cluster-secret-file", secretFile(t), "--cluster-listen", freeAddr(t), "--join", freeAddr(t))
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // returns an error, since the process was killed
+	eventually(t, time.Minute, "the port of the waiting server", func() bool {
+		conn, err := net.Dial("tcp", waiting)
+		return err == nil && conn.Close() == nil
+	})
+	s := serve(t, b.bin)
+	c := b.clientAt(t, waiting+","+s.addr, b.driver.place("joining").namespace)
+	for n := range 8 { // some SDKs choose a random server for each call
+		p := b.driver.place("joining-" + strconv.Itoa(n))
+		inst := b.driver.fullInstance(p, 8080)
+		c.do("register", inst)
+		c.lookup(p.service, p.group, pollWait, "the instance", with(inst.addr()))
 	}
 }
