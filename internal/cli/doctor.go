@@ -154,7 +154,10 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 	}
 	d.resp = resp
 	if resp.StatusCode != http.StatusOK {
-		return action("See the server's log.", "%s is not ready: %s", d.server, strings.TrimSpace(string(text)))
+		return action("See the server's log.", "%s answers %s: %s", d.server, resp.Status, strings.TrimSpace(string(text)))
+	}
+	if warning, ok := strings.CutPrefix(string(text), "ok; "); ok {
+		return action("Run `rollcall members`, start the members that are down, and check the network between them.", "%s is ready, but %s", d.server, warning)
 	}
 	return fine("%s is ready", d.server)
 }

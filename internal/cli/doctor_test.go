@@ -90,16 +90,23 @@ func TestDoctor(t *testing.T) {
 	}
 }
 
-// TestDoctorOfStartingServer checks that the closed gRPC port of a server that is not ready is not
-// blamed on a firewall.
-func TestDoctorOfStartingServer(t *testing.T) {
+// TestDoctorOfMember checks the findings for a member that cannot reach its cluster. The closed gRPC
+// port of a starting one must not be blamed on a firewall.
+func TestDoctorOfMember(t *testing.T) {
 	t.Parallel()
-	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "waiting for its cluster", http.StatusServiceUnavailable)
-	}))
-	t.Cleanup(starting.Close)
-	out := run(t, Process{}, "doctor", "--server", starting.URL, "--grpc", starting.Listener.Addr().String())
-	if out.code != 1 || !strings.Contains(out.stdout, "waiting for its cluster") || strings.Count(out.stdout, "action  ") != 1 {
-		t.Errorf("code %d, want 1 and a single finding:\n%s%s", out.code, out.stdout, out.stderr)
+	for _, tt := range []struct {
+		status     int
+		body, want string
+		checksGRPC bool
+	}{
+		{http.StatusServiceUnavailable, "waiting for its cluster", "Unavailable: waiting for its cluster", false},
+		{http.StatusOK, "ok; there is no leader", "is ready, but there is no leader", true},
+	} {
+		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, tt.body, tt.status) }))
+		t.Cleanup(member.Close)
+		out := run(t, Process{}, "doctor", "--server", member.URL, "--grpc", member.Listener.Addr().String()).stdout
+		if !strings.HasPrefix(out, "action   server") || !strings.Contains(out, tt.want) || strings.Contains(out, "gRPC port") != tt.checksGRPC {
+			t.Errorf("findings for the answer %q:\n%s", tt.body, out)
+		}
 	}
 }
