@@ -17,8 +17,9 @@ const (
 	// joinStatusAfter is how long the HTTP ports of a starting member stay closed. A normal start
 	// is faster, so load balancers that only check the port send it no requests too early.
 	joinStatusAfter = 5 * time.Second
-	// joinStatusDrain is the longest time by which a slow request delays the end of the start.
-	joinStatusDrain = time.Second
+	// joinStatusDrain is the longest time for which a slow request keeps the ports closed after the
+	// join.
+	joinStatusDrain = 20 * time.Millisecond
 )
 
 // errJoining is the body of the refusals. The Go SDK recognizes it by the words "not ready".

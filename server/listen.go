@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -41,6 +42,17 @@ func (s *Server) listen(ctx context.Context) (*listeners, error) {
 		l.close()
 	}
 	return s.openPorts(ctx)
+}
+
+// checkPorts opens and closes all ports for clients. A member does this before it joins, because a
+// voter that then fails to start could cost its cluster the majority.
+func (s *Server) checkPorts(ctx context.Context) error {
+	ports, err := s.listen(ctx)
+	if err != nil {
+		return err
+	}
+	ports.close()
+	return errors.Join(s.cfg.UDP.CheckPort(clientHosts(ports.addrs().HTTP)), s.cfg.DNS.CheckPort(ctx))
 }
 
 // openHTTPPorts opens the ports of Config.Listen. If one fails, it closes the others.

@@ -110,6 +110,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if p.replica != nil {
+		if err := s.checkPorts(context.WithoutCancel(ctx)); err != nil {
+			return err
+		}
+	}
 	group := newPartGroup()
 	defer func() {
 		s.setState(grpcapi.ErrStopping)

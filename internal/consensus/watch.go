@@ -107,7 +107,7 @@ func (w *watcher) checkLeader() {
 			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)
 		w.leaderless = true
 	default:
-		w.log.Warn("there is no leader: fewer than half of the voters can reach each other, or this member cannot reach them")
+		w.log.Warn("there is no leader: this member cannot reach a majority of the voters, or they cannot reach each other")
 		w.leaderless = true
 	}
 }

@@ -57,6 +57,18 @@ func (s *Server) Listen(ctx context.Context) error {
 	return nil
 }
 
+// CheckPort returns the error that [Server.Listen] would return now, or nil if DNS is off.
+func (c Config) CheckPort(ctx context.Context) error {
+	if !c.Enabled() {
+		return nil
+	}
+	s := Server{cfg: c}
+	if err := s.Listen(ctx); err != nil {
+		return err
+	}
+	return errors.Join(s.tcp.Close(), s.udp.Close())
+}
+
 // Addr returns the address after Listen.
 func (s *Server) Addr() net.Addr { return s.tcp.Addr() }
 

@@ -134,16 +134,9 @@ func (s *Sender) Listen(clients []netip.Addr) error {
 	if err := s.hosts.refresh(); err != nil {
 		s.log.Warn("only loopback addresses are known as this machine's", "err", err)
 	}
-	host := bindAddress(clients)
-	if s.cfg.Host != "" {
-		var err error
-		if host, err = netip.ParseAddr(s.cfg.Host); err != nil {
-			return fmt.Errorf("udp push: %w", err)
-		}
-	}
-	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: host.AsSlice(), Zone: host.Zone(), Port: s.cfg.Port})
+	conn, err := s.cfg.bind(clients)
 	if err != nil {
-		return fmt.Errorf("udp push: %w", err)
+		return err
 	}
 	for _, err := range []error{conn.SetWriteBuffer(sendBuffer), conn.SetReadBuffer(receiveBuffer)} {
 		if err != nil {
@@ -153,6 +146,30 @@ func (s *Sender) Listen(clients []netip.Addr) error {
 	s.conn = conn
 	s.addr = conn.LocalAddr().(*net.UDPAddr).AddrPort()
 	return nil
+}
+
+// CheckPort returns the error that [Sender.Listen] would return now.
+func (c Config) CheckPort(clients []netip.Addr) error {
+	conn, err := c.bind(clients)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+func (c Config) bind(clients []netip.Addr) (*net.UDPConn, error) {
+	host := bindAddress(clients)
+	if c.Host != "" {
+		var err error
+		if host, err = netip.ParseAddr(c.Host); err != nil {
+			return nil, fmt.Errorf("udp push: %w", err)
+		}
+	}
+	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: host.AsSlice(), Zone: host.Zone(), Port: c.Port})
+	if err != nil {
+		return nil, fmt.Errorf("udp push: %w", err)
+	}
+	return conn, nil
 }
 
 // bindAddress returns the address for the socket of a server that listens for look-ups

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -84,6 +85,29 @@ func TestDeadJoinList(t *testing.T) {
 	}
 	if got := early.metric("rollcall_cluster_joining"); got != 0 {
 		t.Errorf("rollcall_cluster_joining = %v after the join", got)
+	}
+}
+
+// TestPortInUse starts a server whose port for clients is taken. It must fail without joining: as
+// a dead voter it would cost the first member its majority.
+func TestPortInUse(t *testing.T) {
+	t.Parallel()
+	all := prepareMembers(t, 2)
+	first, late := all[0], all[1]
+	first.Expect, late.Expect, late.Join = 0, 0, []string{first.clusterAddress()}
+	first.run(t)
+	first.await(t)
+	taken, err := net.Listen("tcp", late.address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	late.run(t)
+	if err := <-late.ready; err == nil || !late.hasLogged("address already in use") {
+		t.Error("the server did not fail because of its port")
+	}
+	if n := first.metric("rollcall_cluster_members"); n != 1 {
+		t.Errorf("the cluster has %v members, want 1", n)
 	}
 }
 

@@ -1,0 +1,50 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/peer/peertest"
+)
+
+// TestMemberChecksPortsFirst starts members that can never join. They must report a port that is in
+// use instead of waiting.
+func TestMemberChecksPortsFirst(t *testing.T) {
+	t.Parallel()
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tcp.Close()
+	udp, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer udp.Close()
+	for name, take := range map[string]func(*Config){
+		"HTTP":     func(c *Config) { c.Listen = append(c.Listen, tcp.Addr().String()) },
+		"gRPC":     func(c *Config) { c.GRPCListen = tcp.Addr().String() },
+		"UDP push": func(c *Config) { c.UDP.Port = udp.LocalAddr().(*net.UDPAddr).Port },
+		"DNS":      func(c *Config) { c.DNS.Listen = tcp.Addr().String() },
+	} {
+		cfg := DefaultConfig()
+		cfg.Listen, cfg.GRPCListen, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, t.TempDir()
+		cfg.Cluster = ClusterConfig{Listen: "self:1", Secret: "none", Join: []string{"absent:1"}}
+		take(&cfg)
+		s, err := New(cfg, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.network = peertest.New().Host(cfg.Cluster.Listen)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		if err := s.Run(ctx); !errors.Is(err, syscall.EADDRINUSE) {
+			t.Errorf("%s: Run = %v, want an error about the port", name, err)
+		}
+		cancel()
+	}
+}
