@@ -90,6 +90,7 @@ func TestListOfServersFailsForAWhile(t *testing.T) {
 		}
 		answer.Store(new("10.0.0.1 10.0.0.2"))
 		time.Sleep(endpointRefresh)
+		synctest.Wait() // a refresh may be due at this very instant
 		if got := c.servers.Round(); len(got) != 2 {
 			t.Errorf("server list after the source recovered: %v", got)
 		}

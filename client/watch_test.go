@@ -111,6 +111,7 @@ func TestEveryReaderBeginsWithAll(t *testing.T) {
 		if got := addresses(third.Snapshot()); got != "b:1" || w.ops("subscribe") != 2 {
 			t.Errorf("a new watch shows %s", got)
 		}
+		synctest.Wait() // the list is shown before the subscription is counted
 		if st := c.Status(); st.Watches != 1 || st.Services != 1 || st.Subscribed != 1 {
 			t.Errorf("status %+v", st)
 		}

@@ -94,8 +94,12 @@ func (c *connection) close() {
 func (r *route) join(client, server net.Conn) {
 	c := &connection{route: r, client: client, server: server, closed: make(chan struct{})}
 	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.fault == Refused { // set during the dial, for example at the end of the test
+		_, _ = client.Close(), server.Close()
+		return
+	}
 	r.open[c] = struct{}{}
-	r.mu.Unlock()
 	r.relays.Go(func() { c.relay(server, client, func(f Fault) bool { return f == BlackHole }, false) })
 	r.relays.Go(func() { c.relay(client, server, func(f Fault) bool { return f != Healthy }, true) })
 }
