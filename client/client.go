@@ -44,6 +44,7 @@ type Client struct {
 
 	link      atomic.Pointer[link]  // nil while not connected
 	lastError atomic.Pointer[error] // never nil
+	started   time.Time             // set by start
 	changes   broadcast             // signals changes of the status
 	signal    chan struct{}         // capacity 1: a transport connected or lost its server
 
@@ -111,7 +112,7 @@ func build(options []Option) (*Client, error) {
 // start starts the goroutines that run until Close.
 func (c *Client) start() {
 	ctx, stop := context.WithCancelCause(context.Background())
-	c.stop = stop
+	c.stop, c.started = stop, time.Now()
 	c.running.Go(func() { c.queue.Run(ctx) })
 	c.running.Go(func() { c.connect(ctx) })
 	if c.servers != nil && !c.cfg.static {

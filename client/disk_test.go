@@ -28,6 +28,7 @@ func TestDiskCache(t *testing.T) {
 	}
 	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
 		async := mustWatch(t, c, WithAsync())
+		synctest.Wait()
 		if async.Snapshot().Len() != 0 {
 			t.Error("the disk cache was used before a server had been tried")
 		}
@@ -249,4 +250,32 @@ func TestFailoverFromTheBeginning(t *testing.T) {
 			}
 		}
 	}, WithFailoverDir(dir))
+}
+
+// A new client uses its disk cache only if its first connection takes long.
+func TestDiskCacheDuringFirstConnection(t *testing.T) {
+	for delay, want := range map[time.Duration]string{firstConnectWait / 2: "new:1", 2 * firstConnectWait: "old:1"} {
+		cache := WithDiskCache(t.TempDir(), 0)
+		inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
+			w.say(wireOrders, 1, "old:1")
+			w.up()
+			mustWatch(t, c)
+			time.Sleep(2 * time.Second)
+		}, cache)
+		inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
+			w.say(wireOrders, 2, "new:1")
+			first := make(chan string, 1)
+			go func() {
+				defer close(first)
+				if watch, err := c.Watch(t.Context(), orders); err == nil {
+					first <- addresses(watch.Snapshot())
+				}
+			}()
+			time.Sleep(delay)
+			w.up()
+			if got := <-first; got != want {
+				t.Errorf("connected after %v: Watch returned %q, want %q", delay, got, want)
+			}
+		}, cache)
+	}
 }

@@ -85,8 +85,7 @@ func (e *entry) run(ctx context.Context) time.Duration {
 	case unwatched:
 		return schedule.Idle
 	case l == nil:
-		e.fallBack()
-		return schedule.Idle // woken when the client connects
+		return e.runDisconnected()
 	case !subscribed:
 		return e.ask(ctx, l, l.transport.Subscribe)
 	}
@@ -102,6 +101,21 @@ func (e *entry) run(ctx context.Context) time.Duration {
 		return held
 	}
 	return next
+}
+
+// firstConnectWait is how long after its start a client waits for the outcome of its first connection
+// before watches use the disk cache.
+const firstConnectWait = 500 * time.Millisecond
+
+// runDisconnected falls back to the disk cache and returns when to run again. The job is also woken
+// when the client connects or fails to.
+func (e *entry) runDisconnected() time.Duration {
+	c := e.client
+	if wait := firstConnectWait - time.Since(c.started); wait > 0 && errors.Is(*c.lastError.Load(), errNotTried) {
+		return wait
+	}
+	e.fallBack()
+	return schedule.Idle
 }
 
 // unsubscribe ends the subscription. The entry is removed by the next run, or subscribed again

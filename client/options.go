@@ -275,6 +275,9 @@ func WithMetrics(m Metrics) Option {
 // [FromDisk], unless it is older than maxAge; 0 means any age. Changes are written after a
 // second and when the client is closed. If the disk fails, the client logs a warning and goes
 // on. By default nothing is stored.
+//
+// The watches of a new client use the stored state once its first connection has failed or has
+// taken half a second.
 func WithDiskCache(dir string, maxAge time.Duration) Option {
 	return func(c *config) {
 		if dir == "" {
