@@ -14,10 +14,11 @@ import (
 
 // row writes one row of a table for [layout.print].
 func row(w io.Writer, cells ...string) {
+	shown := make([]string, len(cells))
 	for i, cell := range cells {
-		cells[i] = printable(cell)
+		shown[i] = printable(cell)
 	}
-	fmt.Fprintln(w, strings.Join(cells, "\t"))
+	fmt.Fprintln(w, strings.Join(shown, "\t"))
 }
 
 // printable replaces control characters. Some texts come from clients, and a terminal could
