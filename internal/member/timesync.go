@@ -74,6 +74,10 @@ type TimeSync struct {
 
 	started atomic.Bool // Start has returned
 	synced  atomic.Bool // the clock has the time of the cluster
+
+	asked   atomic.Uint64 // number of the last request for the time
+	mu      sync.Mutex    // guards adopted
+	adopted uint64        // number of the latest request that was answered
 }
 
 // Start sets the clock of a starting member. It must return before the member serves clients.
@@ -170,11 +174,17 @@ func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
 
 // adopt sets the clock to the time of another member, and reports whether that one answered.
 func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
-	begun := time.Now()
+	begun, number := time.Now(), s.asked.Add(1)
 	wall, err := s.ask(ctx, id, CallTime, timeout)
 	if err != nil {
 		return false
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if number < s.adopted {
+		return true // this answer may predate a correction that a later one has brought
+	}
+	s.adopted = number
 	delay := time.Since(begun) / 2
 	if wall += delay.Milliseconds(); s.until(wall).Abs() > timeSlack+delay {
 		s.Clock.SetWall(wall)
