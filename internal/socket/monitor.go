@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -14,7 +15,11 @@ const monitorSleep = 10 * time.Millisecond
 // That thread preempts long computations and polls the network during them. In an idle process it
 // sleeps until the next timer or ordinary system call, and the calls of this package do not wake it.
 // Without a Monitor, one expensive request could therefore delay all others.
-type Monitor struct{ armed atomic.Bool }
+type Monitor struct {
+	armed  atomic.Bool // the timer is pending
+	create sync.Once
+	timer  *time.Timer
+}
 
 // arm ensures that the monitor thread runs within monitorSleep. It does nothing if it was called
 // within that time.
@@ -22,6 +27,7 @@ func (m *Monitor) arm() {
 	if m.armed.Load() || m.armed.Swap(true) {
 		return
 	}
-	time.AfterFunc(monitorSleep, func() { m.armed.Store(false) })
+	m.create.Do(func() { m.timer = time.AfterFunc(monitorSleep, func() { m.armed.Store(false) }) })
+	m.timer.Reset(monitorSleep)
 	wakeMonitor() // so that it sees the timer
 }

@@ -23,3 +23,10 @@ func TestMonitorRearms(t *testing.T) {
 		}
 	})
 }
+
+func TestMonitorReusesItsTimer(t *testing.T) {
+	var m Monitor
+	if n := testing.AllocsPerRun(100, func() { m.armed.Store(false); m.arm() }); n != 0 {
+		t.Errorf("%v allocations to set the timer, want 0", n)
+	}
+}
