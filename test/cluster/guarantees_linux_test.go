@@ -15,16 +15,23 @@ import (
 	"time"
 )
 
+// prepareJoin returns a server that starts a cluster and one that joins it. Neither runs yet.
+func prepareJoin(t *testing.T) (first, second *member) {
+	t.Helper()
+	all := prepareMembers(t, 2)
+	first, second = all[0], all[1]
+	first.Expect, second.Expect, second.Join = 0, 0, []string{first.clusterAddress()}
+	return first, second
+}
+
 // TestJoin adds a member under load. With a wrong secret it must be refused. With the right one,
 // its very first answers must be complete.
 func TestJoin(t *testing.T) {
 	t.Parallel()
-	all := prepareMembers(t, 2)
-	first, late := all[0], all[1]
-	first.Expect, late.Expect, late.Join = 0, 0, []string{first.clusterAddress()}
+	first, late := prepareJoin(t)
 	first.run(t)
 	first.await(t)
-	l := startLoad(t, all[:1])
+	l := startLoad(t, []*member{first})
 	l.awaitStored("before the join")
 	l.running.Go(func() { l.look(late) })
 
@@ -59,9 +66,7 @@ func TestJoin(t *testing.T) {
 // while it waits, and serve clients on the same port afterwards.
 func TestDeadJoinList(t *testing.T) {
 	t.Parallel()
-	all := prepareMembers(t, 2)
-	first, early := all[0], all[1]
-	first.Expect, early.Expect, early.Join = 0, 0, []string{first.clusterAddress()}
+	first, early := prepareJoin(t)
 	early.run(t)
 	until(t, "the wait is in the metrics and the log", func() bool {
 		return early.metric("rollcall_cluster_joining") == 1 && early.hasLogged("cannot be reached")
@@ -92,9 +97,7 @@ func TestDeadJoinList(t *testing.T) {
 // a dead voter it would cost the first member its majority.
 func TestPortInUse(t *testing.T) {
 	t.Parallel()
-	all := prepareMembers(t, 2)
-	first, late := all[0], all[1]
-	first.Expect, late.Expect, late.Join = 0, 0, []string{first.clusterAddress()}
+	first, late := prepareJoin(t)
 	first.run(t)
 	first.await(t)
 	taken, err := net.Listen("tcp", late.address())
