@@ -22,7 +22,8 @@ import (
 const proposeTimeout = 10 * time.Second
 
 // clusterTimeWait is how long a persistent change waits on a member that has had no leader since its
-// start. If there is a leader by then, the change waits for its time, up to about proposeTimeout.
+// start. If there is a leader by then, the change waits up to about proposeTimeout for the member to
+// get the cluster's time.
 const clusterTimeWait = 3 * time.Second
 
 // durableLog sends commands through the durable log. It implements naming.Log and

@@ -182,7 +182,7 @@ func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if number < s.adopted {
-		return true // this answer may predate a correction that a later one has brought
+		return true // outdated: a later request was answered first
 	}
 	s.adopted = number
 	delay := time.Since(begun) / 2
