@@ -53,15 +53,22 @@ func instanceAt(t *testing.T, address string) rollcall.Instance {
 	return rollcall.NewInstance(u.Hostname(), uint16(port))
 }
 
-// dead returns an instance whose port refuses connections.
+// dead returns an instance whose port refuses connections. The port is the local end of an open
+// connection, so that no other server gets it during the test.
 func dead(t *testing.T) rollcall.Instance {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return instanceAt(t, "http://"+l.Addr().String())
+	t.Cleanup(func() { l.Close() })
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
+	conn, err := dialer.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	return instanceAt(t, "http://"+conn.LocalAddr().String())
 }
 
 // client returns an HTTP client that finds its servers in the registry, and its transport.
