@@ -89,6 +89,7 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 		p.duplicates[side], p.unsettled[side] = make(map[address]*duplicate), make(map[address]time.Time)
 		p.resident[side] = make(map[address]bool)
 	}
+	delete(p.copies[side], a) // the new registration has replaced it
 	p.duplicates[side][a] = &duplicate{registration: registration, since: time.Now(), moved: *there}
 	m.queue.addAfter(p.service, m.cfg.MoveTime)
 }

@@ -20,6 +20,8 @@ type pair struct {
 	copies  [2]map[address]*copied // what the mirror has registered on each side
 	shared  int                    // addresses that clients have registered on both sides
 
+	// An address has a copy or a duplicate on a side, never both: the SDK keeps one registration
+	// for each address.
 	duplicates [2]map[address]*duplicate
 	unsettled  [2]map[address]time.Time // until when an address may still be listed because of a duplicate
 	resident   [2]map[address]bool      // clients that stay registered with both sides, which need no duplicate
@@ -53,6 +55,13 @@ func (m *Mirror) compare(ctx context.Context, service rollcall.Service) {
 	if !known {
 		return // the watch that is not ready yet will add the service again
 	}
+	m.reconcile(ctx, p, originals)
+}
+
+// reconcile adds, changes and removes copies and duplicates, given the originals that each side
+// lists. The lists may be older than the mirror's own changes.
+func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[address]*rollcall.Instance) {
+	service := p.service
 	unsure := p.updateDuplicates(ctx, m, originals)
 	for to, target := range m.sides {
 		if !target.receives {
@@ -184,16 +193,17 @@ func ended() context.Context {
 	return ctx
 }
 
-// add registers new copies and updates changed ones. It does not wait for the server.
+// add registers new copies and updates changed ones. It does not wait for the server. It skips
+// addresses with a duplicate, which updateDuplicate turns into a copy.
 func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) {
 	for a, instance := range want {
 		p.mu.Lock()
 		if p.copies[side] == nil {
 			p.copies[side] = make(map[address]*copied)
 		}
-		c := p.copies[side][a]
+		c, hasDuplicate := p.copies[side][a], p.duplicates[side][a] != nil
 		p.mu.Unlock()
-		if c != nil && c.instance.Equal(&instance) {
+		if hasDuplicate || c != nil && c.instance.Equal(&instance) {
 			continue
 		}
 		target := m.sides[side]
