@@ -43,7 +43,7 @@ type options struct {
 
 	server             string
 	serverCPU, loadCPU string
-	only               string
+	only, request      string
 	against            list
 	rounds             int
 	length             time.Duration
@@ -65,6 +65,7 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&o.serverCPU, "server-cpu", "0", "core of the servers; empty pins nothing")
 	flags.StringVar(&o.loadCPU, "load-cpu", "1", "core of the load; empty pins nothing")
 	flags.StringVar(&o.only, "only", usualParts(), "parts to run; soak and peers run only when they are named")
+	flags.StringVar(&o.request, "request", "", "the only call that the part requests measures: beat, query, register or deregister")
 	flags.Var(&o.against, "against", "server of another kind, `NAME=host:port`, for the part peers; may be repeated")
 	flags.IntVar(&o.rounds, "rounds", 6, "rounds of each server")
 	flags.DurationVar(&o.length, "length", time.Second, "length of a round")

@@ -56,6 +56,9 @@ func measureRequests(ctx context.Context, b *suite) ([]table, error) {
 	}
 	for _, p := range protocols() {
 		for _, c := range b.requests(p) {
+			if b.request != "" && c.Workload != b.request {
+				continue
+			}
 			results, err := b.compare(ctx, server, c)
 			if err != nil {
 				return nil, err
@@ -66,6 +69,9 @@ func measureRequests(ctx context.Context, b *suite) ([]table, error) {
 			}
 			t.rows = append(t.rows, row)
 		}
+	}
+	if len(t.rows) == 0 {
+		return nil, fmt.Errorf("-request %q: use beat, query, register or deregister", b.request)
 	}
 	return []table{t}, nil
 }
