@@ -21,11 +21,11 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
-// When findings need action.
+// Thresholds of the checks.
 const (
 	expiresSoon = 14 * 24 * time.Hour  // a certificate or a token
 	oldKey      = 365 * 24 * time.Hour // a signing key
-	clockOffset = 30 * time.Second     // sessions bear a minute, signatures 15
+	clockOffset = 30 * time.Second     // sessions tolerate one minute, signatures 15 minutes
 	grpcOffset  = 1000                 // what SDKs add to the port of HTTP
 )
 
@@ -67,7 +67,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		Use:   "doctor",
 		Short: "Report what is open, weak, unreachable or about to expire",
 		Long: `Examine a server from where clients are, and say what to do about each problem:
-authentication, passwords, keys, tokens, certificates, ports, proxies and clocks.
+authentication, passwords, keys, tokens, members, certificates, ports, proxies and clocks.
 With --data-dir, next to the server, also the permissions of its files.
 
 Keys and tokens are shown to administrators only. The exit code is 1 if something
@@ -116,6 +116,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"password", d.checkPassword},
 		{"signing key", d.checkSigningKey},
 		{"tokens", d.checkTokens},
+		{"members", d.checkMembers},
 		{"certificate", d.checkCertificate},
 		{"gRPC port", d.checkGRPC},
 		{"HTTP/2", d.checkHTTP2},
@@ -214,7 +215,7 @@ func (d *doctor) checkToken(ctx context.Context) finding {
 	return finding{}
 }
 
-// checkPassword has the server look at the password that the command was given.
+// checkPassword logs in with the given password, and reports it if the server finds it weak.
 func (d *doctor) checkPassword(ctx context.Context) finding {
 	if d.login == nil && d.guarded {
 		return unknown("not examined, nor are keys and tokens; log in as an administrator with --%s and --%s", flagUser, flagPassword)
@@ -269,6 +270,25 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these expire or have expired: %s", strings.Join(ending, ", "))
 	}
 	return fine("none of %d expires soon", len(answer.Tokens))
+}
+
+// checkMembers reports the members of a cluster that are down.
+func (d *doctor) checkMembers(ctx context.Context) finding {
+	var all opsv1.Members
+	if d.get(ctx, "/members", nil, &all) != nil || all.Leader == "" || len(all.Members) < 2 {
+		return finding{} // no permission or no cluster; checkServer reports a missing leader
+	}
+	var down []string
+	for _, m := range all.Members {
+		if m.State == "down" {
+			down = append(down, fmt.Sprintf("%s at %s", m.ID, m.Address))
+		}
+	}
+	if len(down) > 0 {
+		return action("Start them, or remove those that will not return: rollcall members remove ID",
+			"%d of %d down: %s", len(down), len(all.Members), strings.Join(down, ", "))
+	}
+	return fine("all %d are up", len(all.Members))
 }
 
 func (d *doctor) checkCertificate(context.Context) finding {

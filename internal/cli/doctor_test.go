@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -107,6 +109,24 @@ func TestDoctorOfMember(t *testing.T) {
 		out := run(t, Process{}, "doctor", "--server", member.URL, "--grpc", member.Listener.Addr().String()).stdout
 		if !strings.HasPrefix(out, "action   server") || !strings.Contains(out, tt.want) || strings.Contains(out, "gRPC port") != tt.checksGRPC {
 			t.Errorf("findings for the answer %q:\n%s", tt.body, out)
+		}
+	}
+}
+
+func TestDoctorReportsMembers(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]string{
+		"up":   "ok       members: all 3 are up\n",
+		"down": "action   members: 1 of 3 down: c at 127.0.0.3:7848\n",
+	} {
+		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: "a", Members: []opsv1.Member{
+				{ID: "a", State: "up"}, {ID: "b", State: "up"}, {ID: "c", Address: "127.0.0.3:7848", State: state},
+			}})
+		}))
+		t.Cleanup(member.Close)
+		if out := run(t, Process{}, "doctor", "--server", member.URL, "--grpc", "off").stdout; !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (v *viewer) update(u *rollcall.Update, s serviceName) error {
 			for _, in := range list {
 				key := instanceKey{in.Addr(), in.Cluster}
 				cells := seenInstance(in, u.Snapshot.Protected() && mark != removed)
-				cells[remarkCell] = joined(before(v.known[key], in), cells[remarkCell])
+				cells[remarkCell] = joined(describeChange(v.known[key], in), cells[remarkCell])
 				row(w, shown.cells(at, mark, cells)...)
 				v.known[key] = in
 				if mark == removed {
@@ -141,8 +141,9 @@ func viewsOf(list []*rollcall.Instance) []instanceView {
 	return views
 }
 
-// before says what of an instance was different; nothing of one that was not known.
-func before(was, is *rollcall.Instance) string {
+// describeChange lists the previous values of the fields that differ. It returns "" for a new
+// instance.
+func describeChange(was, is *rollcall.Instance) string {
 	if was == nil || was == is {
 		return ""
 	}
@@ -171,6 +172,10 @@ func before(was, is *rollcall.Instance) string {
 		} else if !had {
 			parts = append(parts, key+" is new")
 		}
+	}
+	// The ID has no column, so a row would not show why it was printed.
+	if len(parts) == 0 && was.ID != is.ID {
+		return "only the instance ID changed"
 	}
 	return strings.Join(parts, ", ")
 }
