@@ -48,11 +48,10 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]map
 			continue
 		}
 		here, there := originals[side], originals[1-side]
+		maps.DeleteFunc(p.resident[side], func(a address, _ bool) bool { return here[a] == nil || there[a] == nil })
 		for a := range p.copies[1-side] { // it was here first
-			switch {
-			case here[a] == nil || there[a] == nil:
-				delete(p.resident[side], a)
-			case p.duplicates[side][a] == nil && !p.resident[side][a] && !target.hidesCopies.Load():
+			moves := here[a] != nil && there[a] != nil && !p.resident[side][a]
+			if moves && p.duplicates[side][a] == nil && target.needsDuplicate(here[a]) {
 				p.addDuplicate(ctx, m, side, a, here[a], there[a])
 			}
 		}
@@ -74,6 +73,12 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]map
 		}
 	}
 	return unsure
+}
+
+// needsDuplicate reports whether an instance that moves away from this side gets a duplicate. Over
+// HTTP and for persistent instances, a duplicate would replace the client's registration.
+func (s *side) needsDuplicate(i *rollcall.Instance) bool {
+	return i.Ephemeral && !s.overHTTP.Load() && !s.hidesCopies.Load()
 }
 
 // addDuplicate registers an instance as it is listed on a side. The caller holds mu.

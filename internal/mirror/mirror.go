@@ -79,8 +79,10 @@ type Mirror struct {
 type side struct {
 	Side
 	receives bool // copies are registered here
-	// hidesCopies is the last answer of Side.HidesCopies. It is false over HTTP, where the
-	// registrations of a client and of the mirror are one.
+	// overHTTP is true if the mirror uses HTTP. The registry then stores one record for the
+	// registrations of a client and of the mirror.
+	overHTTP atomic.Bool
+	// hidesCopies is the last answer of Side.HidesCopies. It is false over HTTP.
 	hidesCopies atomic.Bool
 
 	mu        sync.Mutex
@@ -105,7 +107,7 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 	}
 }
 
-// Run mirrors until ctx ends. The copies stay until the clients of both sides are
+// Run mirrors until ctx ends. Ephemeral copies stay until the clients of both sides are
 // closed, which the caller does.
 func (m *Mirror) Run(ctx context.Context) error {
 	var group sync.WaitGroup
@@ -141,11 +143,14 @@ func (m *Mirror) followConnection(ctx context.Context, s *side) {
 		isNew := !s.connected.Equal(status.Since)
 		s.connected = status.Since
 		s.mu.Unlock()
+		if status.State == rollcall.Connected {
+			s.overHTTP.Store(status.Protocol != rollcall.GRPC)
+		}
 		if !isNew || status.State != rollcall.Connected || s.HidesCopies == nil {
 			continue
 		}
 		hides, err := s.HidesCopies(ctx)
-		hides = hides && status.Protocol == rollcall.GRPC
+		hides = hides && !s.overHTTP.Load()
 		if err == nil && s.hidesCopies.Swap(hides) != hides {
 			m.compareAll()
 		}

@@ -25,6 +25,8 @@ type pair struct {
 	duplicates [2]map[address]*duplicate
 	unsettled  [2]map[address]time.Time // until when an address may still be listed because of a duplicate
 	resident   [2]map[address]bool      // clients that stay registered with both sides, which need no duplicate
+
+	copyAfter [2]map[address]time.Time // from when a persistent instance may be copied to each side
 }
 
 // address identifies an instance within a service.
@@ -41,6 +43,7 @@ type copied struct {
 	registration *rollcall.Registration
 	instance     rollcall.Instance
 	since        time.Time // when it was registered or last changed
+	removeAfter  time.Time // set for a persistent copy whose original has left
 }
 
 // compare brings the copies of a service in line with the originals.
@@ -69,6 +72,8 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[addres
 		}
 		source := m.sides[1-to]
 		want := wanted(originals[1-to], originals[to], source.Name, target.hidesCopies.Load())
+		p.delayPersistentCopies(m, to, want, originals[1-to])
+		p.delayPersistentRemovals(m, to, want, originals[to])
 		p.add(ctx, m, to, want)
 		source.track(service, p.count(to) > 0, len(originals[1-to]) == 0)
 		lost := p.missing(to, want, unsure[1-to])

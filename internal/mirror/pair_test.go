@@ -10,6 +10,72 @@ import (
 	"github.com/rollcall-registry/rollcall/client/clienttest"
 )
 
+// fixture is a mirror of one instance between two registries in memory. The test decides which
+// lists the mirror sees. It must be used in a synctest bubble.
+type fixture struct {
+	*Mirror
+	t          *testing.T
+	pair       *pair
+	instance   rollcall.Instance
+	registries [2]*clienttest.Registry
+}
+
+func newFixture(t *testing.T, grace time.Duration, options ...rollcall.InstanceOption) *fixture {
+	t.Helper()
+	old, fresh := clienttest.New(), clienttest.New()
+	m := New(Side{Name: "old", Client: old.Client(t)}, Side{Name: "new", Client: fresh.Client(t)},
+		Config{BothWays: true, MoveTime: time.Second, Grace: grace}, slog.New(slog.DiscardHandler))
+	t.Cleanup(m.queue.close)
+	for _, s := range m.sides {
+		s.connected = time.Now().Add(-time.Hour)
+	}
+	return &fixture{
+		Mirror: m, t: t, pair: &pair{service: rollcall.Service{Name: "orders"}},
+		instance: rollcall.NewInstance("127.0.0.1", 1, options...), registries: [2]*clienttest.Registry{old, fresh},
+	}
+}
+
+// see reconciles the service with lists that have the original or not.
+func (f *fixture) see(inOld, inNew bool) {
+	var originals [2]map[address]*rollcall.Instance
+	for side, listed := range []bool{inOld, inNew} {
+		if listed {
+			originals[side] = map[address]*rollcall.Instance{addressOf(&f.instance): &f.instance}
+		}
+	}
+	f.reconcile(f.t.Context(), f.pair, originals)
+	synctest.Wait()
+}
+
+// keepSeeing repeats see until all delays have passed.
+func (f *fixture) keepSeeing(inOld, inNew bool) {
+	for range 3 {
+		f.see(inOld, inNew)
+		time.Sleep(settleTime)
+	}
+}
+
+// contents returns for each registry "original", "copy" or "". A duplicate looks like an original.
+func (f *fixture) contents() (kinds [2]string) {
+	for side, r := range f.registries {
+		for _, i := range r.Instances(f.pair.service) {
+			if i.Metadata[rollcall.MirroredFrom] == "" {
+				kinds[side] += "original"
+			} else {
+				kinds[side] += "copy"
+			}
+		}
+	}
+	return kinds
+}
+
+func (f *fixture) want(inOld, inNew string) {
+	f.t.Helper()
+	if got, want := f.contents(), [2]string{inOld, inNew}; got != want {
+		f.t.Fatalf("the registries have %q, want %q", got, want)
+	}
+}
+
 // TestMoveWithLateLists moves a client to the new registry. Pushes take time, and a duplicate
 // looks like its original, so the mirror may see the original leave the old registry and return.
 // After every such sequence, the old registry must have a copy and the new one none.
@@ -20,28 +86,17 @@ func TestMoveWithLateLists(t *testing.T) {
 		for _, pause := range []time.Duration{0, time.Second, settleTime} {
 			for _, hides := range []bool{false, true} {
 				synctest.Test(t, func(t *testing.T) {
-					old, fresh := clienttest.New(), clienttest.New()
-					m := New(Side{Name: "old", Client: old.Client(t)}, Side{Name: "new", Client: fresh.Client(t)},
-						Config{BothWays: true, MoveTime: time.Second, Grace: 4 * time.Second}, slog.New(slog.DiscardHandler))
-					defer m.queue.close()
-					m.sides[0].connected, m.sides[1].connected = time.Now().Add(-time.Hour), time.Now().Add(-time.Hour)
-					m.sides[1].hidesCopies.Store(hides)
-					p := &pair{service: rollcall.Service{Name: "orders"}}
-
-					reconcileListed(t, m, p, [2]bool{true, false})
+					f := newFixture(t, 4*time.Second)
+					f.sides[1].hidesCopies.Store(hides)
+					f.see(true, false)
 					for n := range steps {
-						reconcileListed(t, m, p, [2]bool{sequence>>n&1 == 1, true})
+						f.see(sequence>>n&1 == 1, true)
 						time.Sleep(pause)
 					}
-					for range 3 {
-						reconcileListed(t, m, p, [2]bool{false, true})
-						time.Sleep(settleTime)
-					}
-
-					inOld, inNew := old.Instances(p.service), fresh.Instances(p.service)
-					if len(inOld) != 1 || inOld[0].Metadata[rollcall.MirroredFrom] != "new" || len(inNew) != 0 {
-						t.Errorf("sequence %05b, pause %v, hides %t: the mirror has %v in the old registry and %v in the new one",
-							sequence, pause, hides, inOld, inNew)
+					f.keepSeeing(false, true)
+					if got := f.contents(); got != [2]string{"copy", ""} || len(f.pair.resident[0]) > 0 {
+						t.Errorf("sequence %05b, pause %v, hides %t: the registries have %q; residents: %v",
+							sequence, pause, hides, got, f.pair.resident)
 					}
 				})
 			}
@@ -49,16 +104,17 @@ func TestMoveWithLateLists(t *testing.T) {
 	}
 }
 
-// reconcileListed reconciles a service with one instance, which the given sides list.
-func reconcileListed(t *testing.T, m *Mirror, p *pair, listed [2]bool) {
-	t.Helper()
-	instance := rollcall.NewInstance("127.0.0.1", 1)
-	var originals [2]map[address]*rollcall.Instance
-	for side := range listed {
-		if listed[side] {
-			originals[side] = map[address]*rollcall.Instance{addressOf(&instance): &instance}
-		}
-	}
-	m.reconcile(t.Context(), p, originals)
-	synctest.Wait()
+// Over HTTP, a duplicate would replace the registration of the client.
+func TestNoDuplicatesOverHTTP(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, 0)
+		f.sides[0].overHTTP.Store(true)
+		f.sides[1].hidesCopies.Store(true)
+		f.see(true, false)
+		f.see(true, true)
+		f.want("", "copy")
+		f.see(false, true)
+		f.want("copy", "")
+	})
 }
