@@ -1,23 +1,19 @@
 package cluster
 
 import (
-	"encoding/binary"
-	"fmt"
-	"io"
+	"context"
 	"net"
-	"os"
-	"slices"
-	"strings"
+	"strconv"
 	"testing"
 
-	"github.com/prometheus/procfs"
+	"github.com/miekg/dns"
 
 	"github.com/rollcall-registry/rollcall/test/faulttest"
 )
 
-// links carry the connections between members, so that a test can cut single ones. Each
-// member advertises a port of the test. The test finds out which process has opened a
-// connection to it, and passes the connection through the proxy of these two members.
+// links carry the connections between members, so that a test can cut single ones. All members
+// advertise the same host name, each with another port, and resolve that name to their own IP
+// address. So each pair of members has one address per direction, where a proxy listens.
 type links struct {
 	members []*member
 	proxies map[[2]int]*faulttest.Proxy // by the members that connect and accept
@@ -28,76 +24,37 @@ func newLinks(t *testing.T, members []*member) *links {
 	t.Helper()
 	l := &links{members: members, proxies: map[[2]int]*faulttest.Proxy{}}
 	for to, m := range members {
-		front, err := net.Listen("tcp", net.JoinHostPort(m.IP, "0"))
-		if err != nil {
-			t.Fatal(err)
+		port := strconv.Itoa(m.Port + 2001 + to)
+		m.Advertise = net.JoinHostPort("link.test", port)
+		for from, origin := range members {
+			l.proxies[[2]int{from, to}] = faulttest.NewProxyAt(t, net.JoinHostPort(origin.IP, port), m.clusterAddress())
 		}
-		t.Cleanup(func() { _ = front.Close() })
-		m.Advertise = front.Addr().String()
-		for from := range members {
-			l.proxies[[2]int{from, to}] = faulttest.NewProxy(t, m.clusterAddress())
-		}
-		go l.accept(front, to) // ends with the listener
 	}
 	return l
 }
 
-func (l *links) accept(front net.Listener, to int) {
-	for {
-		conn, err := front.Accept()
-		if err != nil {
-			return
-		}
-		go l.pass(conn, to) // ends with the connection or the proxy
-	}
+// fixedResolver returns a resolver that maps all names to one IPv4 address, without using the
+// network.
+func fixedResolver(ip net.IP) *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go answerQuery(&dns.Conn{Conn: server}, ip) // ends with the connection
+		return client, nil
+	}}
 }
 
-// pass connects a member with another one through their proxy.
-func (l *links) pass(conn net.Conn, to int) {
+func answerQuery(conn *dns.Conn, ip net.IP) {
 	defer conn.Close()
-	from := l.origin(conn.RemoteAddr().(*net.TCPAddr))
-	if from < 0 {
-		return // the process has ended
-	}
-	onward, err := net.Dial("tcp", l.proxies[[2]int{from, to}].Addr())
+	query, err := conn.ReadMsg()
 	if err != nil {
 		return
 	}
-	defer onward.Close()
-	go func() {
-		_, _ = io.Copy(onward, conn)
-		_ = onward.Close()
-	}()
-	_, _ = io.Copy(conn, onward)
-}
-
-// origin returns the member whose process has a socket with a local address, or -1.
-func (l *links) origin(local *net.TCPAddr) int {
-	name := "socket:[" + inodeOf(local) + "]"
-	return slices.IndexFunc(l.members, func(m *member) bool {
-		p, err := procfs.NewProc(int(m.pid.Load()))
-		if err != nil {
-			return false
-		}
-		files, err := p.FileDescriptorTargets()
-		return err == nil && slices.Contains(files, name)
-	})
-}
-
-// inodeOf returns the number with which the kernel names the IPv4 socket with a local
-// address; empty if there is none.
-func inodeOf(local *net.TCPAddr) string {
-	text, err := os.ReadFile("/proc/net/tcp")
-	if err != nil {
-		return ""
+	reply := new(dns.Msg).SetReply(query)
+	reply.Authoritative = true
+	if q := query.Question[0]; q.Qtype == dns.TypeA {
+		reply.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: q.Qclass}, A: ip}}
 	}
-	address := fmt.Sprintf("%08X:%04X", binary.NativeEndian.Uint32(local.IP.To4()), local.Port)
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > 9 && fields[1] == address {
-			return fields[9]
-		}
-	}
-	return ""
+	_ = conn.WriteMsg(reply) // the resolver reports a missing answer
 }
 
 // isolate cuts or restores all links of a member.

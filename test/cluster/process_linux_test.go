@@ -16,7 +16,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -57,6 +56,7 @@ func serve(text string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	net.DefaultResolver = fixedResolver(net.ParseIP(own.IP)) // see links
 	cfg := server.DefaultConfig()
 	cfg.Listen, cfg.UDP.Host, cfg.DataDir = []string{own.address()}, own.IP, own.Dir
 	cfg.Cluster = server.ClusterConfig{
@@ -87,7 +87,6 @@ func serve(text string) int {
 type member struct {
 	settings
 	log   string // the file with what it logs
-	pid   atomic.Int64
 	cmd   *exec.Cmd
 	alive io.Closer // its standard input
 	ready chan error
@@ -188,7 +187,6 @@ func (m *member) start(t *testing.T) {
 	if err := m.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	m.pid.Store(int64(m.cmd.Process.Pid))
 	ready := make(chan error, 1)
 	m.ready = ready
 	go func() {

@@ -326,7 +326,13 @@ type Proxy struct {
 // NewProxy starts a proxy for a target, host:port. It stops at the end of the test.
 func NewProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	return NewProxyAt(t, "127.0.0.1:0", target)
+}
+
+// NewProxyAt is like [NewProxy], but listens on the given address.
+func NewProxyAt(t testing.TB, address, target string) *Proxy {
+	t.Helper()
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
