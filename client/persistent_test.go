@@ -3,6 +3,7 @@ package rollcall
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
@@ -43,6 +44,7 @@ func TestRefusedDeregistrationOfAPersistentInstance(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // a job that is woken while it still runs makes one more attempt
 		w.set(func(f *fakeWire) {
 			f.fail = func(string, wire.Service, []wire.Instance) error {
 				return &wire.Error{Kind: wire.Forbidden, ErrorCode: 403}
