@@ -275,8 +275,11 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 // checkMembers reports the members of a cluster that are down.
 func (d *doctor) checkMembers(ctx context.Context) finding {
 	var all opsv1.Members
-	if d.get(ctx, "/members", nil, &all) != nil || all.Leader == "" || len(all.Members) < 2 {
-		return finding{} // no permission or no cluster; checkServer reports a missing leader
+	if err := d.get(ctx, "/members", nil, &all); err != nil {
+		return unknown("%v", err)
+	}
+	if all.Leader == "" || len(all.Members) < 2 {
+		return finding{} // no cluster; checkServer reports a missing leader
 	}
 	var down []string
 	for _, m := range all.Members {
