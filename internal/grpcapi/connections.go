@@ -23,11 +23,14 @@ func (a *API) Connections() []naming.Connection {
 }
 
 // Away returns the clients from before a restart from whose IP address there is no connection
-// now, not even an unregistered one.
+// that may still register their instances again.
 func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 	connected := map[string]bool{}
+	now := a.core.Now()
 	for _, c := range a.snapshot() {
-		connected[c.peer.Addr().WithZone("").String()] = true
+		if c.mayRegisterAgain(now) {
+			connected[c.peer.Addr().WithZone("").String()] = true
+		}
 	}
 	var away []registry.ClientID
 	for _, id := range before {
@@ -40,6 +43,31 @@ func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 		}
 	}
 	return away
+}
+
+// redoTime is how long after connecting the SDKs for Java and Rust have registered their
+// instances again. They do so every 3 s.
+const redoTime = 5 * time.Second
+
+// mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
+// register its instances again.
+func (c *client) mayRegisterAgain(now registry.Instant) bool {
+	who := c.identity.Load()
+	if who == nil {
+		return true
+	}
+	if !who.naming {
+		return false
+	}
+	switch v := who.version; {
+	case strings.HasPrefix(v, ownSDK), strings.HasPrefix(v, "Nacos-Go-Client"):
+		return false // they register as soon as they are connected
+	case strings.HasPrefix(v, "Nacos-Java-Client"), strings.HasPrefix(v, "Nacos-Rust-Client"):
+		if now.Lease-c.since.Lease >= redoTime {
+			return false
+		}
+	}
+	return len(c.api.core.Store().ClientHoldings(c.id)) == 0
 }
 
 // Connection returns the registered client with this ID; ok is false if there is none.

@@ -83,7 +83,7 @@ func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duratio
 	return &Keeper{store: store, clock: clock, peers: peers, reconnect: reconnect, log: logger.With("component", "member")}
 }
 
-// SetAway sets a function that selects the clients from whose address there is no connection to
+// SetAway sets a function that selects the clients that have not reconnected to
 // this member. Without it, all clients count as away. Call it before [Keeper.Expire] and
 // [Keeper.Answer].
 func (k *Keeper) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }

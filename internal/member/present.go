@@ -69,7 +69,7 @@ func (k *Keeper) present(ctx context.Context, members []Member, lost registry.Ho
 	return slices.DeleteFunc(clients, func(id registry.ClientID) bool { return !connected[id] })
 }
 
-// awayHere returns the clients from whose address there is no connection to this member, sorted.
+// awayHere returns the clients that have not reconnected to this member, sorted.
 func (k *Keeper) awayHere(clients []registry.ClientID) []registry.ClientID {
 	if k.away == nil {
 		return clients

@@ -23,7 +23,7 @@ import (
 // clients after a start.
 type Config struct {
 	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" help:"How often the ephemeral instances are saved to disk. The history has the changes since the last time."`
-	ReconnectTime    time.Duration `config:"recovery.reconnect-time" help:"How long the instances of a gRPC client stay after a restart of the server, until the client registers them again. They are unhealthy after 15s if nothing is connected from the client's address."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" help:"How long the instances of a gRPC client stay after a restart of the server, until the client registers them again. They are unhealthy after 15s unless a connection from the client's address may still register them."`
 }
 
 // unhealthyAfter is how long after a start the instances of a gRPC client that has not
@@ -77,8 +77,8 @@ func New(cfg Config, path string, st *registry.Store, l *ledger.Ledger, clock na
 	return &Keeper{cfg: cfg, path: path, store: st, ledger: l, clock: clock, log: log.With("component", "recovery")}
 }
 
-// SetAway sets a function that selects the restored gRPC clients from whose address there is no
-// connection. Their instances become unhealthy before they are removed. Without the function,
+// SetAway sets a function that selects the restored gRPC clients that have not
+// reconnected. Their instances become unhealthy before they are removed. Without the function,
 // all clients count as away. Call it before [Keeper.Run].
 //
 // SDKs for Python connect within seconds after a restart, but register again only up to 30 s
