@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,8 @@ func (a *app) importCommand() *cobra.Command {
 		Long: `Take over once what another registry stores for good: its namespaces, the settings of
 its services (protect threshold, metadata, selector) and its persistent instances.
 Instances with a running client come by "rollcall mirror". What is at --server
-already stays; importing again changes what has changed there.`,
+already stays; importing again changes what has changed there. Services that cannot
+be imported are skipped and named at the end; the exit status is then 1.`,
 		Example: `  rollcall import --from nacos://10.0.0.1:8848`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || f.from == "" {
@@ -50,6 +52,15 @@ type imported struct {
 	Namespaces int `json:"namespaces"`
 	Services   int `json:"services"`
 	Instances  int `json:"instances"`
+	// Failed names the services that were not imported, or only in part.
+	Failed []string `json:"failed,omitempty"`
+	faults []string // one line for each of them
+}
+
+// fail records that a service was not imported.
+func (i *imported) fail(service rollcall.Service, err error) {
+	i.Failed = append(i.Failed, service.String())
+	i.faults = append(i.faults, printable(fmt.Sprintf("%s: %v", service, err)))
 }
 
 func (c *client) importFrom(ctx context.Context, from *client) error {
@@ -67,6 +78,9 @@ func (c *client) importFrom(ctx context.Context, from *client) error {
 			return err
 		}
 		if !there {
+			if n.Description, err = from.description(ctx, n); err != nil {
+				return err
+			}
 			if err := c.quietly(func(c *client) error { return c.createNamespace(ctx, n.ID, n.Name, n.Description) }); err != nil {
 				return err
 			}
@@ -86,9 +100,13 @@ func (c *client) importFrom(ctx context.Context, from *client) error {
 	if err != nil {
 		return err
 	}
-	return c.show(done, func(w io.Writer) {
+	err = c.show(done, func(w io.Writer) {
 		fmt.Fprintf(w, "imported %d namespaces, the settings of %d services and %d persistent instances\n", done.Namespaces, done.Services, done.Instances)
 	})
+	if err != nil || len(done.faults) == 0 {
+		return err
+	}
+	return fmt.Errorf("these services were not imported, or only in part:\n%s", strings.Join(done.faults, "\n"))
 }
 
 // quietly calls f with a client that prints nothing.
@@ -106,28 +124,60 @@ func (c *client) importServices(ctx context.Context, from *client, theirs, ours 
 	}
 	defer names.Close()
 	for _, service := range names.Services() {
-		changed, err := c.importSettings(ctx, from, service)
-		if err != nil {
+		switch err := c.importService(ctx, from, theirs, ours, service, done); {
+		case err == nil:
+		case ctx.Err() == nil && concernsOne(err):
+			done.fail(service, err)
+		default:
 			return fmt.Errorf("%s: %w", service, err)
-		}
-		if changed {
-			done.Services++
-		}
-		instances, err := theirs.Lookup(ctx, service)
-		if err != nil {
-			return from.worded(ctx, err)
-		}
-		for instance := range instances.All() {
-			if instance.Ephemeral || instance.Metadata[rollcall.MirroredFrom] != "" {
-				continue
-			}
-			if _, err := ours.Register(ctx, service, *instance); err != nil {
-				return c.worded(ctx, err)
-			}
-			done.Instances++
 		}
 	}
 	return nil
+}
+
+// importService takes over the settings and the persistent instances of a service.
+func (c *client) importService(ctx context.Context, from *client, theirs, ours *rollcall.Client, service rollcall.Service, done *imported) error {
+	if strings.HasSuffix(service.Group, "@") { // g@@@s would be read as service @s of group g
+		return fmt.Errorf("%w: the group ends with @", rollcall.ErrInvalidArgument)
+	}
+	// The look-up comes first because it checks the name. With @@ in it, the request for
+	// the settings would name another service.
+	instances, err := theirs.Lookup(ctx, service)
+	if err != nil {
+		return from.worded(ctx, err)
+	}
+	changed, err := c.importSettings(ctx, from, service)
+	if err != nil {
+		return err
+	}
+	if changed {
+		done.Services++
+	}
+	for instance := range instances.All() {
+		if instance.Ephemeral || instance.Metadata[rollcall.MirroredFrom] != "" {
+			continue
+		}
+		if _, err := ours.Register(ctx, service, *instance); err != nil {
+			return c.worded(ctx, err)
+		}
+		done.Instances++
+	}
+	return nil
+}
+
+// concernsOne reports whether other services may be imported after err. They cannot if a server
+// is unavailable or refuses the user.
+func concernsOne(err error) bool {
+	if refused, ok := errors.AsType[*refusedError](err); ok {
+		return !refused.forbids() && refused.status <= http.StatusInternalServerError
+	}
+	for _, general := range []error{rollcall.ErrUnauthorized, rollcall.ErrForbidden, rollcall.ErrServerNotReady} {
+		if errors.Is(err, general) {
+			return false
+		}
+	}
+	_, refused := errors.AsType[*rollcall.ServerError](err)
+	return refused || errors.Is(err, rollcall.ErrInvalidArgument) || errors.Is(err, rollcall.ErrConflict)
 }
 
 // serviceSettings are what can be set for a service. 1.x to 3.x name them alike.

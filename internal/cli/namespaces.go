@@ -68,6 +68,7 @@ type namespaceView struct {
 	ID          string `json:"id"`
 	Name        string `json:"name"`
 	Description string `json:"description,omitempty"`
+	described   bool   // whether the list of the server has descriptions
 }
 
 // namespaces returns the namespaces of the server.
@@ -79,7 +80,10 @@ func (c *client) namespaces(ctx context.Context) ([]namespaceView, error) {
 	if err != nil {
 		return nil, err
 	}
-	type listed struct{ Namespace, NamespaceShowName, NamespaceDesc string }
+	type listed struct {
+		Namespace, NamespaceShowName string
+		NamespaceDesc                json.RawMessage // absent, null or a string
+	}
 	var list []listed
 	if err := json.Unmarshal(answer, &list); err != nil { // 1.x returns an object with the list in data
 		var whole struct{ Data []listed }
@@ -90,9 +94,26 @@ func (c *client) namespaces(ctx context.Context) ([]namespaceView, error) {
 	}
 	views := []namespaceView{}
 	for _, n := range list {
-		views = append(views, namespaceView{cmp.Or(n.Namespace, publicNamespace), n.NamespaceShowName, n.NamespaceDesc})
+		views = append(views, namespaceView{cmp.Or(n.Namespace, publicNamespace), n.NamespaceShowName, plain(n.NamespaceDesc), n.NamespaceDesc != nil})
 	}
 	return views, nil
+}
+
+// description returns the description of a listed namespace. It asks the server if the list
+// does not have it, as with 1.x.
+func (c *client) description(ctx context.Context, n namespaceView) (string, error) {
+	if n.described || n.ID == publicNamespace {
+		return n.Description, nil
+	}
+	answer, err := c.read(ctx, http.MethodGet, namespacesV1, parameters("show", "all", "namespaceId", n.ID))
+	if err != nil {
+		return "", fmt.Errorf("read the description of namespace %s: %w", n.ID, err)
+	}
+	var detail struct{ NamespaceDesc string }
+	if err := json.Unmarshal(answer, &detail); err != nil {
+		return "", c.broken(ctx, err)
+	}
+	return detail.NamespaceDesc, nil
 }
 
 func (c *client) listNamespaces(ctx context.Context) error {

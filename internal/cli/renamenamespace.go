@@ -24,7 +24,9 @@ func (c *client) renameNamespace(ctx context.Context, id, name, description stri
 		return fmt.Errorf("%s has no namespace %s", c.server(), id)
 	}
 	if description == "" {
-		description = list[n].Description
+		if description, err = c.description(ctx, list[n]); err != nil {
+			return err
+		}
 	}
 	v3 := parameters("namespaceId", id, "namespaceName", name, "namespaceDesc", description)
 	return c.changeNamespaces(ctx, "renamed", id,
