@@ -98,11 +98,24 @@ func (c *client) setSwitch(ctx context.Context, name, value string) error {
 		return err
 	}
 	if !taken {
-		return fmt.Errorf("%s keeps %s at %s", c.server(), name, plain(now))
+		return fmt.Errorf("%s keeps %s at %s%s", c.server(), name, plain(now), whyKept(name))
 	}
 	return c.show(map[string]json.RawMessage{name: now}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s is %s\n", name, shownSwitch(name, now))
 	})
+}
+
+// whyKept returns the end of the error text for a switch that servers list but do not set by
+// its name, and "" for other switches.
+func whyKept(name string) string {
+	switch name {
+	case "enableStandalone", "pushCSharpVersion", "healthCheckWhiteList", "name", "checksum":
+		return ": " + name + " is read-only"
+	case "httpHealthParams", "tcpHealthParams", "mysqlHealthParams", "adWeightMap", "incrementalList":
+		return ": it can be set only together with all other switches, by PUT " + switchesV1 + "?entry=batch"
+	default:
+		return ""
+	}
 }
 
 // switchValue converts a value to the form that servers expect. was is the current value.
