@@ -134,7 +134,9 @@ func (s *Server) shareChanges(p *parts) {
 	p.core.Share(p.replica)
 	p.leader = member.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
 	p.log.Handle(callDrain, p.answerDrain)
-	p.timeSync = &member.TimeSync{Clock: p.clock, Peers: peers{p.durable}, HighestRevision: p.store.HighestRevision, Log: p.durable.slog}
+	p.timeSync = &member.TimeSync{
+		Clock: p.clock, Peers: peers{p.durable}, HighestRevision: p.store.HighestRevision, Founders: s.cfg.Cluster.Expect, Log: p.durable.slog,
+	}
 	p.durable.timeSync = p.timeSync
 	for path, answer := range map[string]func(context.Context, []byte) ([]byte, error){
 		member.CallHeard: p.leader.Answer,

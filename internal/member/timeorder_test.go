@@ -4,6 +4,8 @@ import (
 	"context"
 	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/registry"
 )
@@ -43,5 +45,38 @@ func TestOvertakenTimeIsIgnored(t *testing.T) {
 	}
 	if !s.Follow(t.Context()) || clock.wall < after {
 		t.Errorf("the time is %d, want at least %d", clock.wall, after)
+	}
+}
+
+func (*stoppedClock) Offset() time.Duration { return 0 }
+
+// lateFounders is a new cluster whose other members appear in the list at a given time.
+type lateFounders struct {
+	remoteLeader
+	listed time.Time
+}
+
+func (*lateFounders) Leads() bool { return true }
+
+func (f *lateFounders) Members() []Member {
+	if time.Now().Before(f.listed) {
+		return []Member{{Self: true}}
+	}
+	return []Member{{Self: true}, {}, {}}
+}
+
+// TestFirstLeaderWaitsForFounders starts a leader with a fast clock before the log lists the others.
+func TestFirstLeaderWaitsForFounders(t *testing.T) {
+	const right, fast = 1_000_000, 9_000_000
+	for delay, want := range map[time.Duration]int64{0: right, founderWait / 2: right, time.Hour: fast} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := &stoppedClock{wall: fast}
+			peers := &lateFounders{remoteLeader{wall: func() int64 { return right }}, time.Now().Add(delay)}
+			s := &TimeSync{Clock: clock, Peers: peers, Founders: 3, HighestRevision: func() int64 { return 0 }}
+			s.Start(t.Context())
+			if clock.wall != want {
+				t.Errorf("founders listed after %v: the time is %d, want %d", delay, clock.wall, want)
+			}
+		})
 	}
 }

@@ -33,6 +33,9 @@ const (
 	// firstSync is how long a starting member tries to get the time of the leader, which may be
 	// busy.
 	firstSync = 5 * time.Second
+	// founderWait is how long a starting leader waits for the other founders. They wait for it
+	// meanwhile, so it is less than firstSync.
+	founderWait = 2 * time.Second
 	// machineSlack is the difference up to which the time of the cluster counts as equal to the
 	// clock of a machine. It exceeds askTimeout, the error of the comparison.
 	machineSlack = time.Second
@@ -70,7 +73,9 @@ type TimeSync struct {
 	Peers TimePeers
 	// HighestRevision returns the highest revision of any service.
 	HighestRevision func() int64
-	Log             *slog.Logger
+	// Founders is the number of members that start a new cluster together.
+	Founders int
+	Log      *slog.Logger
 
 	started atomic.Bool // Start has returned
 	synced  atomic.Bool // the clock has the time of the cluster
@@ -95,11 +100,29 @@ func (s *TimeSync) Start(ctx context.Context) {
 	}
 	if s.Peers.Leads() {
 		// Begin with the median of the machines: a time that is ahead would take long to correct.
-		ahead := s.askClocks(ctx, s.Peers.Members())
+		ahead := s.askClocks(ctx, s.awaitFounders(ctx))
 		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
 			s.Clock.SetWall(s.Clock.Now().Wall + median.Milliseconds())
 		}
 		s.passRevisions()
+	}
+}
+
+// awaitFounders returns the members. The first leader can be ready before the log lists the other
+// founders, so it waits for them, for at most founderWait.
+func (s *TimeSync) awaitFounders(ctx context.Context) []Member {
+	ctx, cancel := context.WithTimeout(ctx, founderWait)
+	defer cancel()
+	for {
+		members := s.Peers.Members()
+		if len(members) >= s.Founders {
+			return members
+		}
+		select {
+		case <-ctx.Done():
+			return members
+		case <-time.After(timeSlack):
+		}
 	}
 }
 
