@@ -24,10 +24,14 @@ const repeatAfter = time.Minute
 // newHCLog returns a logger for the library that writes to logger. Messages that the
 // library logs at info are logged at debug here. Warnings and errors keep their level,
 // except those in [routine] and those with an [expected] error.
-func newHCLog(logger *slog.Logger) hclog.Logger {
+//
+// After mute has returned, nothing more is written. The library does not wait for the goroutines
+// of its connections when it shuts down, and they may still log.
+func newHCLog(logger *slog.Logger) (log hclog.Logger, mute func()) {
 	intercept := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
-	intercept.RegisterSink(&hclogSink{logger: logger, last: map[string]time.Time{}})
-	return intercept
+	sink := &hclogSink{logger: logger, last: map[string]time.Time{}}
+	intercept.RegisterSink(sink)
+	return intercept, func() { intercept.DeregisterSink(sink) }
 }
 
 // hclogSink receives the log messages of the library. It is safe for concurrent use.

@@ -52,7 +52,8 @@ type node struct {
 	logs  *logStore
 	snaps *snapshotStore
 	disk  *diskHealth
-	sole  bool // this member is the only voter
+	mute  func() // ends the logging of the library
+	sole  bool   // this member is the only voter
 	// largeEntries: the entries hold many commands, so a snapshot can be due after a few.
 	largeEntries bool
 	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
@@ -75,8 +76,8 @@ func openNode(cfg Config, fsm *machine, disk *diskHealth, logger *slog.Logger, c
 	if err := found.setAside(cfg, logger); err != nil {
 		return nil, err
 	}
-	hlog := newHCLog(logger)
-	n := &node{disk: disk}
+	hlog, mute := newHCLog(logger)
+	n := &node{disk: disk, mute: mute}
 	if n.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
 		return nil, err
 	}
@@ -275,6 +276,7 @@ func (n *node) campaign() error {
 
 // close stops the library and closes the files.
 func (n *node) close() error {
+	defer n.mute()
 	future := n.raft.Shutdown()
 	n.disk.stop() // after Shutdown: see logStore.persist
 	done := make(chan error, 1)

@@ -80,9 +80,21 @@ func TestRunCanceledBeforeReady(t *testing.T) {
 	}
 }
 
+func TestMutedLibraryLogsNothing(t *testing.T) {
+	var out bytes.Buffer
+	log, mute := newHCLog(slog.New(slog.NewTextHandler(&out, nil)))
+	named := log.Named("transport")
+	mute()
+	log.Error("late")
+	named.Error("later")
+	if out.Len() > 0 {
+		t.Errorf("logged %q", out.String())
+	}
+}
+
 func TestLibraryLogs(t *testing.T) {
 	var out bytes.Buffer
-	log := newHCLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})))
+	log, _ := newHCLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})))
 	log.Info("entering leader state")
 	log.Warn("heartbeat timeout reached, starting election")
 	log.Error("failed to decode incoming command", "error", errors.New("connection reset by peer"))

@@ -28,7 +28,8 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if found.empty() {
 		return fmt.Errorf("%s holds no data: start the server with join instead", cfg.Dir)
 	}
-	hlog := newHCLog(logger)
+	hlog, mute := newHCLog(logger)
+	defer mute()
 	m := &machine{fsm: fsm, keep: keep}
 	if m.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
 		return err
