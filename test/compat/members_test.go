@@ -5,10 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
 // secretFile returns the path of a new file with a cluster secret.
@@ -38,6 +41,15 @@ func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs st
 		}
 		cluster = append(cluster, serveWith(t, s))
 		list = append(list, s.addr)
+	}
+	// A new member serves clients before it votes. Until then, the cluster cannot lose a member.
+	for _, s := range cluster {
+		eventually(t, pollWait, "three voters at "+s.addr, func() bool {
+			var all opsv1.Members
+			s.ask("/rollcall/v1/members", nil, &all)
+			voters := slices.DeleteFunc(all.Members, func(m opsv1.Member) bool { return m.Role == "observer" })
+			return len(voters) == len(cluster)
+		})
 	}
 	return cluster, strings.Join(list[:n], ",")
 }
