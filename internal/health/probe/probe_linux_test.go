@@ -57,8 +57,7 @@ func TestProbesLeaveNothingBehind(t *testing.T) {
 		want(t, p.Probe(t.Context(), Target{Host: "127.0.0.1", Port: closed}), Refused, "")
 	}
 	for _, port := range ports {
-		// A leak adds one entry for each probe. Other processes may add a few with the same port number.
-		if n := timeWaits(t, port); n > lingering[port]+20 {
+		if n := timeWaits(t, port); n > lingering[port] {
 			t.Errorf("%d TIME_WAIT entries of port %d, %d before", n, port, lingering[port])
 		}
 	}
