@@ -22,8 +22,8 @@ func (a *API) Connections() []naming.Connection {
 	return list
 }
 
-// Away returns the clients from before a restart from whose IP address there is no connection
-// that may still register their instances again.
+// Away returns the clients from before a restart that have not come back. A client counts as back
+// if a connection from its IP address may still register its instances.
 func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 	connected := map[string]bool{}
 	now := a.core.Now()
@@ -45,8 +45,8 @@ func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 	return away
 }
 
-// redoTime is how long after connecting the SDKs for Java and Rust have registered their
-// instances again. They do so every 3 s.
+// redoTime is how long the SDKs for Java and Rust may take to register again after they
+// reconnect. They check every 3 s whether that is needed.
 const redoTime = 5 * time.Second
 
 // mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
@@ -59,10 +59,10 @@ func (c *client) mayRegisterAgain(now registry.Instant) bool {
 	if !who.naming {
 		return false
 	}
-	switch v := who.version; {
-	case strings.HasPrefix(v, ownSDK), strings.HasPrefix(v, "Nacos-Go-Client"):
+	switch naming.ParseSDK(who.version).Name {
+	case "rollcall-go", "go":
 		return false // they register as soon as they are connected
-	case strings.HasPrefix(v, "Nacos-Java-Client"), strings.HasPrefix(v, "Nacos-Rust-Client"):
+	case "java", "rust":
 		if now.Lease-c.since.Lease >= redoTime {
 			return false
 		}
