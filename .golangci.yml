@@ -28,7 +28,7 @@ linters:
     depguard:
       rules:
         core:
-          files: ["**/internal/registry/**", "!$test"]
+          files: ["**/internal/naming/registry/**", "!$test"]
           deny:
             - {pkg: net$, desc: the core does no I/O}
             - {pkg: net/http, desc: the core does no I/O}
@@ -37,21 +37,20 @@ linters:
             - {pkg: context, desc: nothing in the core blocks}
             - {pkg: github.com/rollcall-registry/rollcall, desc: the core imports nothing of ours}
         front-ends:
-          files: ["**/internal/httpapi/**", "**/internal/grpcapi/**", "**/internal/udppush/**", "**/internal/console/**", "!$test"]
+          files: ["**/internal/frontend/**", "!$test"]
           deny:
-            - {pkg: github.com/rollcall-registry/rollcall/internal/consensus, desc: a front-end knows naming only}
-            - {pkg: github.com/rollcall-registry/rollcall/internal/distro, desc: a front-end knows naming only}
-            - {pkg: github.com/rollcall-registry/rollcall/internal/store, desc: a front-end knows naming only}
+            - {pkg: github.com/rollcall-registry/rollcall/internal/storage/consensus, desc: a front-end knows naming only}
+            - {pkg: github.com/rollcall-registry/rollcall/internal/storage/datadir, desc: a front-end knows naming only}
         command-line:
           files: ["**/internal/**", "**/server/**", "!**/internal/cli/**", "!$test"]
           deny:
             - {pkg: github.com/spf13, desc: only internal/cli reads flags}
-            - {pkg: github.com/knadh, desc: only internal/cli/config reads files and the environment}
+            - {pkg: github.com/knadh, desc: only internal/cli/settings reads files and the environment}
             - {pkg: os/signal, desc: only cmd/rollcall hears signals}
         raft:
-          files: ["**/*.go", "!**/internal/consensus/**", "!$test"]
+          files: ["**/*.go", "!**/internal/storage/consensus/**", "!$test"]
           deny:
-            - {pkg: github.com/hashicorp/raft, desc: only internal/consensus knows the Raft library}
+            - {pkg: github.com/hashicorp/raft, desc: only internal/storage/consensus knows the Raft library}
     exhaustive:
       default-signifies-exhaustive: true
     nolintlint:

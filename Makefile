@@ -58,14 +58,14 @@ test-race:
 
 # With the race detector, package socket uses other system calls than in a release.
 test-rest:
-	$(GO) test -vet=off ./internal/socket ./internal/httpapi ./internal/grpcapi/h2
-	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/registry ./internal/grpcapi/... ./internal/httpapi/v1 ./server
+	$(GO) test -vet=off ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
+	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./server
 	cd bench && $(GO) test -race -vet=off ./...
 	cd release && $(GO) test -vet=off -short ./...
 
 # Recorded conversations last as long as they did; the others wait for processes, disks and
 # browsers.
-SLOW := ./test/sdk ./test/golden/... ./server ./internal/console ./internal/consensus ./internal/cli
+SLOW := ./test/sdk ./test/golden/... ./server ./internal/frontend/console ./internal/storage/consensus ./internal/cli
 
 # Tests that run without the race detector: the first two use a single goroutine, the third counts
 # allocations, and the last simulates 24 clusters, instead of one with the race detector.
@@ -108,7 +108,7 @@ generate: ## write the generated files anew (docs/config.md)
 	$(GO) generate ./...
 
 console-libraries: ## take the newest JavaScript libraries of the web console (needs npm)
-	internal/console/libraries.sh
+	internal/frontend/console/libraries.sh
 
 vuln: ## look for known vulnerabilities (needs the internet)
 	$(TOOL) govulncheck ./...

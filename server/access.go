@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/admission"
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // limitReason returns the error text for a client above the request limit.
@@ -16,11 +16,11 @@ func limitReason(rate *admission.Rate) string {
 
 // limitHTTP returns an authorizer that first checks the request limit of the client and
 // then calls next, which may be nil.
-func limitHTTP(rate *admission.Rate, next httpapi.Authorizer) httpapi.Authorizer {
-	return func(x *httpapi.Exchange, a httpapi.Access) (string, *httpapi.Denial) {
+func limitHTTP(rate *admission.Rate, next httpd.Authorizer) httpd.Authorizer {
+	return func(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
 		if !rate.Admit(x.Client()) {
 			x.SetHeader("Retry-After", "1")
-			return "", &httpapi.Denial{Status: 429, Reason: limitReason(rate)}
+			return "", &httpd.Denial{Status: 429, Reason: limitReason(rate)}
 		}
 		if next == nil {
 			return "", nil

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/transport"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -23,9 +23,9 @@ type offline struct{}
 func (offline) Peer() netip.AddrPort           { return netip.MustParseAddrPort("127.0.0.1:50001") }
 func (offline) Local() netip.AddrPort          { return netip.MustParseAddrPort("127.0.0.1:9848") }
 func (offline) Certificate() *x509.Certificate { return nil }
-func (offline) Close(transport.Status)         {}
+func (offline) Close(grpcconn.Status)          {}
 func (offline) Wake()                          {}
-func (offline) End(transport.Status)           {}
+func (offline) End(grpcconn.Status)            {}
 
 // BenchmarkAuthentication measures look-ups and heartbeats without authentication, with the
 // token of a login and with a machine token. There are no sockets, whose cost is the same for
@@ -87,19 +87,19 @@ func benchmarkCalls(b *testing.B, s *servertest.Server, way, token string) {
 			b.Fatal(err)
 		}
 		session.Open(offline{}).Received(&p)
-		buf := make([]byte, transport.Headroom, 4096)
+		buf := make([]byte, grpcconn.Headroom, 4096)
 		b.ReportAllocs()
 		for b.Loop() {
 			if err := p.Unmarshal(call); err != nil {
 				b.Fatal(err)
 			}
-			m := transport.Message{Buf: buf}
+			m := grpcconn.Message{Buf: buf}
 			session.Answer(context.Background(), &p, &m)
 			if m.Written != nil {
 				m.Written()
 			}
 			if m.Type != grpcv2.QueryServiceResponse || bytes.Contains(m.Buf, []byte(`"resultCode":500`)) {
-				b.Fatalf("%s %s", m.Type, m.Buf[transport.Headroom:])
+				b.Fatalf("%s %s", m.Type, m.Buf[grpcconn.Headroom:])
 			}
 		}
 	})

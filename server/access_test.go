@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -113,7 +113,7 @@ func aboutDev() url.Values {
 
 // allowedHTTP reports whether a request passed the access check, whatever its handler
 // answered.
-func allowedHTTP(t *testing.T, s *servertest.Server, c visitor, route httpapi.Route) bool {
+func allowedHTTP(t *testing.T, s *servertest.Server, c visitor, route httpd.Route) bool {
 	t.Helper()
 	path := strings.NewReplacer(
 		"{namespace}", "dev", "{service}", url.PathEscape("DEFAULT_GROUP@@absent"), "{key}", url.PathEscape("dev##DEFAULT_GROUP@@absent"),

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/account"
-	v1 "github.com/rollcall-registry/rollcall/internal/httpapi/v1"
-	v3 "github.com/rollcall-registry/rollcall/internal/httpapi/v3"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
+	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // AuthConfig configures authentication and the first administrator.
@@ -140,7 +140,7 @@ func (c AuthConfig) password() (password string, chosen bool, err error) {
 
 // authRoutes returns the routes for users and, if authentication is on, the authorizer for
 // all routes.
-func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpapi.Route, httpapi.Authorizer) {
+func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Route, httpd.Authorizer) {
 	if !s.cfg.Auth.Enabled {
 		return slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes(), account.OpenRoutes()), nil
 	}

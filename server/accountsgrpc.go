@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // authorizeGRPC returns the check of gRPC requests; nil if authentication is off.

@@ -1,12 +1,12 @@
 package server
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/health"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/lookup"
-	v1 "github.com/rollcall-registry/rollcall/internal/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/udppush"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // The types in this file implement interfaces that the front-ends declare, so that these

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/inspect"
-	"github.com/rollcall-registry/rollcall/internal/peer"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 const (

@@ -5,32 +5,32 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/admission"
-	"github.com/rollcall-registry/rollcall/internal/certs"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/console"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/h2"
-	"github.com/rollcall-registry/rollcall/internal/health"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/foreign"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/legacy"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/ops"
-	v1 "github.com/rollcall-registry/rollcall/internal/httpapi/v1"
-	v2 "github.com/rollcall-registry/rollcall/internal/httpapi/v2"
-	v3 "github.com/rollcall-registry/rollcall/internal/httpapi/v3"
-	"github.com/rollcall-registry/rollcall/internal/inspect"
-	"github.com/rollcall-registry/rollcall/internal/ledger"
-	"github.com/rollcall-registry/rollcall/internal/member"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/frontend/console"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/legacy"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
+	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	v2 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v2"
+	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
-	"github.com/rollcall-registry/rollcall/internal/push"
-	"github.com/rollcall-registry/rollcall/internal/recovery"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
-	"github.com/rollcall-registry/rollcall/internal/udppush"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/internal/transport/h2"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // parts holds the components of a running server.
@@ -44,15 +44,15 @@ type parts struct {
 	durable  *durableLog
 	users    *accounts
 	rate     *admission.Rate
-	ledger   *ledger.Ledger
+	ledger   *history.Ledger
 	pushes   *pushHistory // nil if pushes are not recorded
-	dir      *store.Dir
+	dir      *datadir.Dir
 	keeper   *recovery.Keeper
 	core     *naming.Core
 	members  members
 	replica  *naming.Replica // nil on a standalone server, as are leader and timeSync
-	leader   *member.Keeper
-	timeSync *member.TimeSync
+	leader   *cluster.Keeper
+	timeSync *cluster.TimeSync
 	// shares says which persistent instances this member of a cluster probes.
 	shares    probeShares
 	drainedAt atomic.Pointer[time.Time] // when this member was drained; nil if it is not
@@ -61,7 +61,7 @@ type parts struct {
 	checker   *health.Checker
 	pusher    *push.Pusher
 	udp       *udppush.Sender
-	http      *httpapi.Server
+	http      *httpd.Server
 	feed      *inspect.Feed
 	hour      *inspect.Hour
 	// inspector answers operators and, in a cluster, other members.
@@ -85,7 +85,7 @@ type members interface {
 // Events flow from the store through the gate to the history, the pusher, the health checks
 // and the metrics. Commands flow from the front-ends through naming to the store. Commands
 // that change durable data pass through the durable log first.
-func (s *Server) assemble(dir *store.Dir) (*parts, error) {
+func (s *Server) assemble(dir *datadir.Dir) (*parts, error) {
 	p := &parts{metrics: metrics.New(), machine: machine{metrics.NewMachine()}, gate: &naming.Gate{}, dir: dir, feed: &inspect.Feed{}, hour: &inspect.Hour{}, encoder: naming.NewEncoder(s.cfg.CacheBytes)}
 	p.rate = admission.NewRate(s.cfg.ClientRate)
 	p.clock = health.NewClock(s.cfg.Health, s.log)
@@ -127,7 +127,7 @@ const (
 
 // assembleStorage creates the durable log, the history and the snapshots of ephemeral
 // instances.
-func (s *Server) assembleStorage(p *parts, dir *store.Dir) error {
+func (s *Server) assembleStorage(p *parts, dir *datadir.Dir) error {
 	cfg := consensus.DefaultConfig(dir.Path("raft"), dir.ID())
 	cfg.OnWrite = func(_ int, took time.Duration) { p.metrics.DurableWrite(took) }
 	p.durable = &durableLog{store: p.store, dir: dir, slog: s.log.With("component", "server")}
@@ -149,11 +149,11 @@ func (s *Server) assembleStorage(p *parts, dir *store.Dir) error {
 	p.log, p.durable.log = log, log
 	alone := naming.NewAlone(p.clock)
 	if p.members = alone; p.replica != nil {
-		p.members = cluster{alone, log}
+		p.members = clusterMembers{alone, log}
 	}
-	history := s.cfg.History
-	history.Dir = dir.Path(historyDir)
-	if p.ledger, err = ledger.New(history, s.log); err != nil {
+	changes := s.cfg.History
+	changes.Dir = dir.Path(historyDir)
+	if p.ledger, err = history.New(changes, s.log); err != nil {
 		return err
 	}
 	if s.cfg.RecordPushes {
@@ -181,12 +181,12 @@ func (s *Server) assembleGRPC(p *parts) {
 
 // apis holds the HTTP front-ends.
 type apis struct {
-	v1      *v1.API
-	ops     *ops.API
-	foreign *foreign.API
-	legacy  *legacy.API
-	v2      *v2.API
-	v3      *v3.API
+	v1          *v1.API
+	ops         *ops.API
+	integration *integration.API
+	legacy      *legacy.API
+	v2          *v2.API
+	v3          *v3.API
 }
 
 // payload encodes a view for a UDP push, in the format of the subscriber's API.
@@ -212,7 +212,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 		ops: ops.New(ops.Config{
 			Inspector: p.inspector, Naming: p.core, Durable: p.durable, Members: roster{p}, Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
 		}),
-		foreign: foreign.New(foreign.Parts{Core: p.core, Servers: func() []string {
+		integration: integration.New(integration.Parts{Core: p.core, Servers: func() []string {
 			var addresses []string
 			for _, m := range p.members.Members() {
 				addresses = append(addresses, m.Address())
@@ -253,17 +253,17 @@ func (s *Server) assembleLegacy(p *parts, first *v1.API) *legacy.API {
 // assembleHTTP creates the HTTP server with the routes of all front-ends.
 func (s *Server) assembleHTTP(p *parts, a apis) error {
 	accounts, authorize := s.authRoutes(p, a.v1, a.v3)
-	hooks := httpapi.Hooks{Authorize: limitHTTP(p.rate, authorize), Observe: metrics.Requests(p.metrics, httpLabels)}
+	hooks := httpd.Hooks{Authorize: limitHTTP(p.rate, authorize), Observe: metrics.Requests(p.metrics, httpLabels)}
 	pages, err := console.New()
 	if err != nil {
 		return err
 	}
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), a.ops.Groups())
-	router, err := httpapi.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, a.v1.Routes(), a.legacy.Routes(),
-		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.foreign.Routes(), pages.Routes(), accounts)
+	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, a.v1.Routes(), a.legacy.Routes(),
+		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), pages.Routes(), accounts)
 	if err != nil {
 		return err
 	}
-	p.http, err = httpapi.New(s.cfg.HTTP, router, s.log)
+	p.http, err = httpd.New(s.cfg.HTTP, router, s.log)
 	return err
 }

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"github.com/rollcall-registry/rollcall/internal/certs"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // Check reports whether a server with cfg could use its data directory, and describes the
@@ -22,7 +22,7 @@ func Check(cfg Config) (string, error) {
 			return "", err
 		}
 	}
-	report, err := store.Check(cfg.DataDir)
+	report, err := datadir.Check(cfg.DataDir)
 	switch {
 	case err != nil:
 		return "", err
@@ -39,7 +39,7 @@ func Check(cfg Config) (string, error) {
 	if err := consensus.Check(filepath.Join(cfg.DataDir, "raft")); err != nil {
 		return "", err
 	}
-	space, err := store.SpaceOf(cfg.DataDir)
+	space, err := datadir.SpaceOf(cfg.DataDir)
 	if err != nil {
 		return "", err
 	}
@@ -50,7 +50,7 @@ func Check(cfg Config) (string, error) {
 }
 
 // warnOf returns a warning to append if the disk is almost full, or "".
-func warnOf(space store.Space) string {
+func warnOf(space datadir.Space) string {
 	if space.Free >= diskFloor {
 		return ""
 	}

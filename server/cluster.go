@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/health"
-	"github.com/rollcall-registry/rollcall/internal/member"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/peer"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // ClusterConfig holds the settings of a member of a cluster.
@@ -132,17 +132,17 @@ func (s *Server) shareChanges(p *parts) {
 		return
 	}
 	p.core.Share(p.replica)
-	p.leader = member.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
+	p.leader = cluster.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
 	p.log.Handle(callDrain, p.answerDrain)
-	p.timeSync = &member.TimeSync{
+	p.timeSync = &cluster.TimeSync{
 		Clock: p.clock, Peers: peers{p.durable}, HighestRevision: p.store.HighestRevision, Founders: s.cfg.Cluster.Expect, Log: p.durable.slog,
 	}
 	p.durable.timeSync = p.timeSync
 	for path, answer := range map[string]func(context.Context, []byte) ([]byte, error){
-		member.CallHeard: p.leader.Answer,
-		member.CallAway:  p.leader.AnswerAway,
-		member.CallTime:  p.timeSync.AnswerTime,
-		member.CallSync:  p.timeSync.AnswerSync,
+		cluster.CallHeard: p.leader.Answer,
+		cluster.CallAway:  p.leader.AnswerAway,
+		cluster.CallTime:  p.timeSync.AnswerTime,
+		cluster.CallSync:  p.timeSync.AnswerSync,
 	} {
 		p.log.Handle(path, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) { return answer(ctx, body) })
 	}
@@ -219,21 +219,21 @@ func (p *parts) forgetHistory(ctx context.Context) error {
 	}
 }
 
-// peers implements [member.Peers] with the log.
+// peers implements [cluster.Peers] with the log.
 type peers struct{ log *durableLog }
 
-// Leader implements member.TimePeers.
+// Leader implements cluster.TimePeers.
 func (p peers) Leader() string { return p.log.log.Leader() }
 
-// Leads implements member.Peers.
+// Leads implements cluster.Peers.
 func (p peers) Leads() bool { return p.log.log.Leads() }
 
-// Call implements member.Peers.
+// Call implements cluster.Peers.
 func (p peers) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
 	return p.log.log.Call(ctx, id, path, body)
 }
 
-// Propose implements member.Peers.
+// Propose implements cluster.Peers.
 func (p peers) Propose(ctx context.Context, commands []registry.Command) error {
 	for _, o := range p.log.ProposeAll(ctx, commands) {
 		if !o.Committed {
@@ -243,11 +243,11 @@ func (p peers) Propose(ctx context.Context, commands []registry.Command) error {
 	return nil
 }
 
-// Members implements member.Peers.
-func (p peers) Members() []member.Member {
-	var list []member.Member
+// Members implements cluster.Peers.
+func (p peers) Members() []cluster.Member {
+	var list []cluster.Member
 	for _, m := range p.log.log.Members() {
-		list = append(list, member.Member{Home: registry.Home{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen})
+		list = append(list, cluster.Member{Home: registry.Home{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen})
 	}
 	return list
 }
@@ -302,14 +302,14 @@ func publishInfo(log *consensus.Log, info memberInfo) {
 	}
 }
 
-// cluster is the membership of a server in a cluster.
-type cluster struct {
+// clusterMembers is the membership of a server in a cluster.
+type clusterMembers struct {
 	*naming.Alone // this server
 	log           *consensus.Log
 }
 
 // SetAddress sets the address at which clients reach this server.
-func (c cluster) SetAddress(host string, port int) {
+func (c clusterMembers) SetAddress(host string, port int) {
 	c.Alone.SetAddress(host, port)
 	publishInfo(c.log, memberInfo{Host: host, Port: port})
 }
@@ -318,7 +318,7 @@ func (c cluster) SetAddress(host string, port int) {
 const memberSilent = 5 * time.Second
 
 // Members returns all members with their addresses for clients, sorted by address.
-func (c cluster) Members() []naming.Member {
+func (c clusterMembers) Members() []naming.Member {
 	self := c.Self()
 	list := []naming.Member{self}
 	for _, m := range c.log.Members() {

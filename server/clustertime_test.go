@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // wantTime checks that the time of each member is ahead of the true time by ahead ± slack.

@@ -8,17 +8,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/dnsapi"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/h2"
-	"github.com/rollcall-registry/rollcall/internal/health"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/ledger"
+	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/push"
-	"github.com/rollcall-registry/rollcall/internal/recovery"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/udppush"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
+	"github.com/rollcall-registry/rollcall/internal/transport/h2"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // Config is the configuration of a server, with one struct per component. Start from
@@ -39,14 +39,14 @@ type Config struct {
 	Auth     AuthConfig    `help:"Access control and logins."`
 	TLS      TLSConfig     `help:"TLS for HTTP and gRPC. Connection limits and PROXY headers work as without TLS."`
 	UDP      udppush.Config
-	HTTP     httpapi.Config `help:"HTTP connections."`
+	HTTP     httpd.Config   `help:"HTTP connections."`
 	GRPC     grpcapi.Config `help:"gRPC connections."`
 	GRPCConn h2.Config
 	Push     push.Config     `help:"Notifications to subscribers."`
 	Expiry   registry.Config `help:"Expiry of instances whose clients stop sending heartbeats or disconnect."`
 	Health   health.Config   `help:"Health checks of persistent instances, and handling of pauses of the server process."`
 	Limits   naming.Config   `help:"Limits for the data that clients register."`
-	History  ledger.Config   `help:"The history of changes."`
+	History  history.Config  `help:"The history of changes."`
 
 	RecordPushes bool `config:"history.pushes" help:"Record in the history when each subscriber acknowledged each change. These records are in separate files, which use up to a quarter of history.total in addition."`
 
@@ -65,14 +65,14 @@ func DefaultConfig() Config {
 		Auth:       defaultAuthConfig(),
 		TLS:        defaultTLSConfig(),
 		UDP:        udppush.DefaultConfig(),
-		HTTP:       httpapi.DefaultConfig(),
+		HTTP:       httpd.DefaultConfig(),
 		GRPC:       grpcapi.DefaultConfig(),
 		GRPCConn:   h2.DefaultConfig(),
 		Push:       push.DefaultConfig(),
 		Expiry:     registry.DefaultConfig(),
 		Health:     health.DefaultConfig(),
 		Limits:     naming.DefaultConfig(),
-		History:    ledger.DefaultConfig(""),
+		History:    history.DefaultConfig(""),
 
 		RecordPushes: true,
 

@@ -3,9 +3,9 @@ package server
 import (
 	"context"
 
-	"github.com/rollcall-registry/rollcall/internal/dnsapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // dnsRegistry provides the services for DNS answers.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/member"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
 // proposeTimeout limits the wait for a commit to the disk, which usually takes
@@ -31,9 +31,9 @@ const clusterTimeWait = 3 * time.Second
 type durableLog struct {
 	log      *consensus.Log
 	store    *registry.Store
-	dir      *store.Dir
+	dir      *datadir.Dir
 	slog     *slog.Logger
-	timeSync *member.TimeSync // nil on a standalone server
+	timeSync *cluster.TimeSync // nil on a standalone server
 
 	restoring sync.Mutex // held during a restore
 	replaced  string     // file with the state that the restore replaces; guarded by restoring
@@ -93,7 +93,7 @@ func (d *durableLog) propose(ctx context.Context, data []byte) (registry.Result,
 // unavailable converts the error of a failed proposal to an answer for the client, and logs
 // the original error.
 func (d *durableLog) unavailable(err error) error {
-	var disk *store.DiskError
+	var disk *datadir.DiskError
 	var unknown *consensus.UnknownCommandError
 	var why string
 	switch {

@@ -1,15 +1,15 @@
 package server
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // Routes returns the HTTP routes of a running server.
-func (s *Server) Routes() []httpapi.Route { return s.parts.Load().http.Routes() }
+func (s *Server) Routes() []httpd.Route { return s.parts.Load().http.Routes() }
 
 // HTTP returns the HTTP server of a running server, for requests without a socket.
-func (s *Server) HTTP() *httpapi.Server { return s.parts.Load().http }
+func (s *Server) HTTP() *httpd.Server { return s.parts.Load().http }
 
 // GRPC returns the gRPC API of a running server, for calls without a socket.
 func (s *Server) GRPC() *grpcapi.API { return s.parts.Load().grpc }

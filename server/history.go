@@ -4,9 +4,9 @@ import (
 	"log/slog"
 	"math"
 
-	"github.com/rollcall-registry/rollcall/internal/inspect"
-	"github.com/rollcall-registry/rollcall/internal/ledger"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
 // pushShare: the history of pushes may use a quarter of the disk space of the history.
@@ -15,14 +15,14 @@ const pushShare = 4
 // pushHistory records which subscriber acknowledged which push. It has files of its own,
 // because a service with a thousand subscribers has a thousand records for each change,
 // which would displace the changes themselves. A nil pushHistory records nothing.
-type pushHistory struct{ *ledger.Ledger }
+type pushHistory struct{ *history.Ledger }
 
 // newPushHistory returns the history of pushes in dir. Its settings are those of the
 // history, except for the size. It does no I/O.
-func newPushHistory(cfg ledger.Config, dir string, log *slog.Logger) (*pushHistory, error) {
+func newPushHistory(cfg history.Config, dir string, log *slog.Logger) (*pushHistory, error) {
 	cfg.Dir = dir
 	cfg.TotalBytes = max(cfg.TotalBytes/pushShare, cfg.SegmentBytes)
-	l, err := ledger.New(cfg, log.With("history", "pushes"))
+	l, err := history.New(cfg, log.With("history", "pushes"))
 	if err != nil {
 		return nil, err
 	}

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/ops"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 const (
@@ -67,21 +67,21 @@ func (s *Server) serveJoinStatus(ctx context.Context, p *parts) error {
 
 // newJoinStatus returns an HTTP server with the probes and the metrics of a joining member. All
 // other requests get status 503, as from a starting Nacos server, so that SDKs try another member.
-func (s *Server) newJoinStatus(p *parts) (*httpapi.Server, error) {
+func (s *Server) newJoinStatus(p *parts) (*httpd.Server, error) {
 	m := metrics.New() // without the registry's metrics, which would show incomplete data
 	p.exposeMembership(m, false)
 	api := ops.New(ops.Config{Ready: func() error { return errJoining }, Metrics: m.Write, Log: s.log})
-	refuse := func(x *httpapi.Exchange) {
+	refuse := func(x *httpd.Exchange) {
 		x.SetHeader("Retry-After", "1")
 		x.Text(503, errJoining.Error())
 	}
 	cfg := s.cfg.HTTP
 	cfg.DrainTimeout = min(cfg.DrainTimeout, joinStatusDrain)
-	router, err := httpapi.NewRouter(cfg.ContextPath, httpapi.Hooks{}, []httpapi.Group{{NoRoute: refuse, WrongMethod: refuse}}, api.StatusRoutes())
+	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, []httpd.Group{{NoRoute: refuse, WrongMethod: refuse}}, api.StatusRoutes())
 	if err != nil {
 		return nil, err
 	}
-	return httpapi.New(cfg, router, s.log)
+	return httpd.New(cfg, router, s.log)
 }
 
 // closeOnce is a listener whose port is free when any call of Close returns, including a concurrent

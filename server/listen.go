@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-registry/rollcall/internal/portmux"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/peer/peertest"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // TestMemberChecksPortsFirst starts members that can never join. They must report a port that is in

@@ -10,14 +10,14 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/health"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/peer"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // callDrain is the path of the call that asks another member to hand over its clients
@@ -186,7 +186,7 @@ func (p *parts) answerDrain(ctx context.Context, _ peer.Identity, _ []byte) ([]b
 // majority of their voters. The server must be stopped. RecoverMembers must be called
 // for each remaining member, with the same list.
 func RecoverMembers(cfg Config, keep []string, logger *slog.Logger) (err error) {
-	dir, err := store.Open(cfg.DataDir, logger)
+	dir, err := datadir.Open(cfg.DataDir, logger)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/peer/peertest"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // team is a cluster in this process. Its members reach each other over a simulated network,

@@ -3,13 +3,13 @@ package server
 import (
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/inspect"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
-	"github.com/rollcall-registry/rollcall/internal/udppush"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // eventCounter counts registry events.
@@ -30,7 +30,7 @@ func (o pushObserver) Pushed(changes int, waited time.Duration, empty bool) {
 
 // httpLabels returns the metric labels for requests to a route. Routes for unknown paths
 // have no method.
-func httpLabels(route *httpapi.Route) (protocol, method, path string) {
+func httpLabels(route *httpd.Route) (protocol, method, path string) {
 	if len(route.Methods) > 0 {
 		method = route.Methods[0]
 	}
@@ -124,7 +124,7 @@ func declareSeries(m *metrics.Metrics) {
 }
 
 // expose registers the metrics whose values the components hold.
-func (p *parts) expose(dir *store.Dir) {
+func (p *parts) expose(dir *datadir.Dir) {
 	m := p.metrics
 	declareSeries(m)
 	counts := p.store.Counts
@@ -170,7 +170,7 @@ func (p *parts) exposeTLS() {
 		func() float64 { return float64(p.certs.NotAfter().Unix()) })
 }
 
-func (p *parts) exposeStorage(dir *store.Dir) {
+func (p *parts) exposeStorage(dir *datadir.Dir) {
 	m := p.metrics
 	m.Gauge("history_disk_bytes", "Size of the history files.", func() float64 { return float64(p.ledger.Stats().DiskBytes) })
 	m.Gauge("history_unwritten", "History entries that are not on disk yet.", func() float64 { return float64(p.ledger.Stats().Unwritten) })

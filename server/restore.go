@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/consensus"
-	"github.com/rollcall-registry/rollcall/internal/httpapi/ops"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
 // A restore saves the state that it replaces as a backup, in a file of the data directory
@@ -49,7 +49,7 @@ func (d *durableLog) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, er
 // before it replaces that state.
 func (d *durableLog) keepReplaced() error {
 	path := d.dir.Path(replacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"))
-	err := store.WriteFile(path, func(w io.Writer) error {
+	err := datadir.WriteFile(path, func(w io.Writer) error {
 		_, err := d.log.Backup(w)
 		return err
 	})

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/grpcapi"
-	v1 "github.com/rollcall-registry/rollcall/internal/httpapi/v1"
-	"github.com/rollcall-registry/rollcall/internal/peer"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // Server is one registry. Create it with [New] and start it with [Server.Run].
@@ -101,7 +101,7 @@ func (s *Server) readiness() error {
 // snapshot of ephemeral instances, flush the history, close the durable log, unlock the
 // directory.
 func (s *Server) Run(ctx context.Context) (err error) {
-	dir, err := store.Open(s.cfg.DataDir, s.log, historyDir, pushesDir)
+	dir, err := datadir.Open(s.cfg.DataDir, s.log, historyDir, pushesDir)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
-func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *store.Dir) error {
+func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *datadir.Dir) error {
 	saved, err := p.keeper.Open()
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *stor
 }
 
 // serve opens the listeners and starts all parts that need the complete state.
-func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *store.Dir) error {
+func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *datadir.Dir) error {
 	ports, err := s.listen(ctx)
 	if err != nil {
 		return err
@@ -283,6 +283,6 @@ const (
 	diskFloor    = 256 << 20
 )
 
-func watchDisk(ctx context.Context, dir *store.Dir) {
-	dir.WatchSpace(ctx, diskInterval, diskFloor, func(store.Space, bool) {})
+func watchDisk(ctx context.Context, dir *datadir.Dir) {
+	dir.WatchSpace(ctx, diskInterval, diskFloor, func(datadir.Space, bool) {})
 }

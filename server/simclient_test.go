@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // simClient is a program with one instance. Clients with even numbers use HTTP, the others

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/peer/peertest"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 	"github.com/rollcall-registry/rollcall/test/linearizable"
 )
 
@@ -218,7 +218,7 @@ func (s *site) start() {
 
 // serve does the same as [Server.Run], but without client sockets.
 func (s *site) serve(ctx context.Context, server *Server, run *simRun) error {
-	dir, err := store.Open(server.cfg.DataDir, server.log)
+	dir, err := datadir.Open(server.cfg.DataDir, server.log)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rollcall-registry/rollcall/internal/certs"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // TLSConfig configures TLS for the client ports.

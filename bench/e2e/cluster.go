@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	"github.com/rollcall-registry/rollcall/internal/bench/load"
-	proc "github.com/rollcall-registry/rollcall/internal/bench/process"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/load"
+	proc "github.com/rollcall-registry/rollcall/internal/tools/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
 // cluster is a set of servers that run as members of one cluster. They share all

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	"github.com/rollcall-registry/rollcall/internal/bench/load"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/load"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // measureMembers measures what only a cluster has: the time until a change reaches subscribers

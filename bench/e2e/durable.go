@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 )
 
 // durableRounds is the number of measurements per load, each with a new data directory.

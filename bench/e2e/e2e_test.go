@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 func TestMedian(t *testing.T) {

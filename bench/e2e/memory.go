@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // measureMemory registers many ephemeral instances and sends heartbeats for them, like clients. It

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	proc "github.com/rollcall-registry/rollcall/internal/bench/process"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	proc "github.com/rollcall-registry/rollcall/internal/tools/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 const (

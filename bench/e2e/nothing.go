@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // The stacks of the servers without logic.
@@ -72,24 +72,24 @@ func serveNothing(ctx context.Context, stack, bodyFile string, copies int) error
 // serveOurs uses Rollcall's package httpapi with its limits, router and headers, but without
 // parameters, metrics and handlers.
 func serveOurs(ctx context.Context, ln net.Listener, body *answers) error {
-	nothing := func(x *httpapi.Exchange) { x.JSON(200, body.next()) }
-	var routes []httpapi.Route
+	nothing := func(x *httpd.Exchange) { x.JSON(200, body.next()) }
+	var routes []httpd.Route
 	for path, methods := range map[string][]string{
 		"/v1/ns/instance":      {"POST", "DELETE"},
 		"/v1/ns/instance/beat": {"PUT"},
 		"/v1/ns/instance/list": {"GET"},
 	} {
-		routes = append(routes, httpapi.Route{
-			Methods: methods, Path: path, Resource: httpapi.Open, Action: httpapi.Write, Handler: nothing,
+		routes = append(routes, httpd.Route{
+			Methods: methods, Path: path, Resource: httpd.Open, Action: httpd.Write, Handler: nothing,
 		})
 	}
-	router, err := httpapi.NewRouter("/nacos", httpapi.Hooks{},
-		[]httpapi.Group{{NoRoute: httpapi.NotFound, WrongMethod: httpapi.MethodNotSupported}}, routes)
+	router, err := httpd.NewRouter("/nacos", httpd.Hooks{},
+		[]httpd.Group{{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported}}, routes)
 	if err != nil {
 		return err
 	}
-	cfg, log := httpapi.DefaultConfig(), slog.New(slog.NewTextHandler(os.Stderr, nil))
-	server, err := httpapi.New(cfg, router, log)
+	cfg, log := httpd.DefaultConfig(), slog.New(slog.NewTextHandler(os.Stderr, nil))
+	server, err := httpd.New(cfg, router, log)
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/bench/cores"
-	"github.com/rollcall-registry/rollcall/internal/bench"
-	"github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // peer is a running server of another kind.

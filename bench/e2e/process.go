@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	proc "github.com/rollcall-registry/rollcall/internal/bench/process"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
+	proc "github.com/rollcall-registry/rollcall/internal/tools/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
 // process is a server that runs as a child.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	"github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // requests returns the workloads whose units are single calls.

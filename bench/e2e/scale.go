@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // few is the number of services of a small registry.

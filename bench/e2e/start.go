@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/fleet"
-	proc "github.com/rollcall-registry/rollcall/internal/bench/process"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
+	proc "github.com/rollcall-registry/rollcall/internal/tools/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
 // starts is the number of measured starts per row and number of cores.

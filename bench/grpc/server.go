@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
 	"github.com/rollcall-registry/rollcall/server"
 )
 

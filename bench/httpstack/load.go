@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
 )
 
 // beatRequest is a full heartbeat of nacos-client 1.4.

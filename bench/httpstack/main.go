@@ -21,7 +21,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/bench/process"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
 )
 
 func main() {

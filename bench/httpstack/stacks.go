@@ -9,8 +9,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/rollcall-registry/rollcall/internal/httpapi"
-	"github.com/rollcall-registry/rollcall/internal/portmux"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // stackEntry is a server to compare.
@@ -56,10 +56,10 @@ func serveFastHTTP(reduce bool) func(net.Listener) error {
 		server := &fasthttp.Server{
 			ReduceMemoryUsage:  reduce,
 			ReadBufferSize:     64 << 10, // limits the header
-			ReadTimeout:        httpapi.DefaultConfig().HeaderTimeout,
-			WriteTimeout:       httpapi.DefaultConfig().WriteTimeout,
-			IdleTimeout:        httpapi.DefaultConfig().IdleTimeout,
-			MaxRequestBodySize: httpapi.DefaultConfig().MaxBodyBytes,
+			ReadTimeout:        httpd.DefaultConfig().HeaderTimeout,
+			WriteTimeout:       httpd.DefaultConfig().WriteTimeout,
+			IdleTimeout:        httpd.DefaultConfig().IdleTimeout,
+			MaxRequestBodySize: httpd.DefaultConfig().MaxBodyBytes,
 			Handler: func(ctx *fasthttp.RequestCtx) {
 				if string(ctx.Path()) == beatPath && ctx.IsPut() {
 					ctx.SetContentType("application/json")
@@ -72,19 +72,19 @@ func serveFastHTTP(reduce bool) func(net.Listener) error {
 }
 
 // serveHTTPAPI uses Rollcall's package httpapi with its router, headers and limits.
-func serveHTTPAPI(handler httpapi.Handler) func(net.Listener) error {
+func serveHTTPAPI(handler httpd.Handler) func(net.Listener) error {
 	return func(ln net.Listener) error {
-		router, err := httpapi.NewRouter("/nacos", httpapi.Hooks{},
-			[]httpapi.Group{{NoRoute: httpapi.NotFound, WrongMethod: httpapi.MethodNotSupported}},
-			[]httpapi.Route{{
+		router, err := httpd.NewRouter("/nacos", httpd.Hooks{},
+			[]httpd.Group{{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported}},
+			[]httpd.Route{{
 				Methods: []string{"PUT"}, Path: "/v1/ns/instance/beat",
-				Resource: httpapi.Naming, Action: httpapi.Write, Handler: handler,
+				Resource: httpd.Naming, Action: httpd.Write, Handler: handler,
 			}})
 		if err != nil {
 			return err
 		}
-		cfg, log := httpapi.DefaultConfig(), slog.New(slog.NewTextHandler(os.Stderr, nil))
-		server, err := httpapi.New(cfg, router, log)
+		cfg, log := httpd.DefaultConfig(), slog.New(slog.NewTextHandler(os.Stderr, nil))
+		server, err := httpd.New(cfg, router, log)
 		if err != nil {
 			return err
 		}
@@ -93,10 +93,10 @@ func serveHTTPAPI(handler httpapi.Handler) func(net.Listener) error {
 	}
 }
 
-func nothing(x *httpapi.Exchange) { x.JSON(200, beatAnswer) }
+func nothing(x *httpd.Exchange) { x.JSON(200, beatAnswer) }
 
 // readParams also reads the parameters that the real handler reads.
-func readParams(x *httpapi.Exchange) {
+func readParams(x *httpd.Exchange) {
 	p := x.Params()
 	for _, name := range [...]string{"serviceName", "beat"} {
 		if _, err := p.Required(name); err != nil {
@@ -104,7 +104,7 @@ func readParams(x *httpapi.Exchange) {
 			return
 		}
 	}
-	if p.Optional("namespaceId", "public") == "" || p.Optional("clusterName", "DEFAULT") == "" || x.Agent().Kind == httpapi.UnknownAgent {
+	if p.Optional("namespaceId", "public") == "" || p.Optional("clusterName", "DEFAULT") == "" || x.Agent().Kind == httpd.UnknownAgent {
 		x.Empty(500)
 		return
 	}

@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// TestCoreIsDeterministic checks that internal/registry reads no clock and starts no goroutines,
+// TestCoreIsDeterministic checks that internal/naming/registry reads no clock and starts no goroutines,
 // so that its state depends only on the commands.
 func TestCoreIsDeterministic(t *testing.T) {
 	clock := []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}
 	for _, p := range list(t) {
-		if !p.ours() || !inTree(p.name(), "internal/registry") {
+		if !p.ours() || !inTree(p.name(), "internal/naming/registry") {
 			continue
 		}
 		for _, s := range sources(t, p) {
@@ -50,7 +50,7 @@ func TestNoInit(t *testing.T) {
 
 // allowed contains the exceptions of TestNoMutableState with their reasons, by package and name.
 var allowed = map[string]string{
-	"internal/httpapi.unreadable": "a route that is compared by its address and never written to",
+	"internal/transport/httpd.unreadable": "a route that is compared by its address and never written to",
 }
 
 // TestNoMutableState checks that packages have no mutable global variables, because several

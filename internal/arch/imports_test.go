@@ -18,7 +18,7 @@ type row struct {
 // registry.
 var rows = []row{
 	{"cmd", []string{"internal/cli"}, "main only starts the command line"},
-	{"internal/cli", []string{"server", "client", "api", "internal/bench", "internal/login", "internal/mirror"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
+	{"internal/cli", []string{"server", "client", "api", "internal/tools/bench", "internal/tools/login", "internal/tools/mirror"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
 	{"server", []string{"internal", "api"}, "it creates and connects all parts"},
 	{"servertest", []string{"server", "client", "api", "internal"}, "it starts whole servers"},
 	{"client", []string{"api"}, "the SDK must build without the server"},
@@ -26,41 +26,45 @@ var rows = []row{
 	{"deploy", nil, "it has only files and their tests"},
 	{"test", []string{"server", "servertest", "client", "api", "internal"}, "tests may import everything"},
 
-	{"internal/registry", nil, "the core depends on no other package"},
-	{"internal/naming", []string{"internal/registry"}, "it reaches other parts through interfaces of its own"},
-	{"internal/health", []string{"internal/registry"}, "parts around the core do not know each other"},
-	{"internal/push", []string{"internal/registry"}, "parts around the core do not know each other"},
-	{"internal/member", []string{"internal/registry"}, "parts around the core do not know each other"},
-	{"internal/auth", []string{"internal/registry"}, "parts around the core do not know each other"},
-	{"internal/ledger", []string{"internal/registry", "internal/store"}, "the history consists of events of the core"},
-	{"internal/store", nil, "it reads and writes files without knowing their content"},
-	{"internal/recovery", []string{"internal/registry", "internal/naming", "internal/ledger", "internal/store"}, "it fills the core from the snapshot and the history, before the front-ends open"},
-	{"internal/distro", []string{"internal/registry", "internal/member", "internal/store"}, "replication does not know clients, subscribers or HTTP"},
-	{"internal/consensus", []string{"internal/peer", "internal/store"}, "the log does not know what its commands mean"},
-	{"internal/peer", nil, "it connects members without knowing their messages"},
+	{"internal/naming/registry", nil, "the core depends on no other package"},
+	{"internal/naming", []string{"internal/naming/registry"}, "it reaches other parts through interfaces of its own"},
+	{"internal/naming/health", []string{"internal/naming/registry"}, "parts around the core do not know each other"},
+	{"internal/naming/push", []string{"internal/naming/registry"}, "parts around the core do not know each other"},
+	{"internal/cluster", []string{"internal/naming/registry"}, "parts around the core do not know each other"},
+	{"internal/auth", []string{"internal/naming/registry"}, "parts around the core do not know each other"},
+	{"internal/storage/history", []string{"internal/naming/registry", "internal/storage/datadir"}, "the history consists of events of the core"},
+	{"internal/storage/datadir", nil, "it reads and writes files without knowing their content"},
+	{"internal/storage/recovery", []string{"internal/naming/registry", "internal/naming", "internal/storage/history", "internal/storage/datadir"}, "it fills the core from the snapshot and the history, before the front-ends open"},
+	{"internal/storage/consensus", []string{"internal/transport/peer", "internal/storage/datadir"}, "the log does not know what its commands mean"},
+	{"internal/transport/peer", nil, "it connects members without knowing their messages"},
 	{"internal/metrics", nil, "the parts that count import it, not the other way round"},
-	{"internal/login", nil, "it logs in to any server"},
-	{"internal/mirror", []string{"client"}, "it is a client of both registries"},
-	{"internal/bench", []string{"api", "internal/login"}, "it measures any server, only through the protocols"},
+	{"internal/tools/login", nil, "it logs in to any server"},
+	{"internal/tools/mirror", []string{"client"}, "it is a client of both registries"},
+	{"internal/tools/bench", []string{"api", "internal/tools/login"}, "it measures any server, only through the protocols"},
 	{"internal/arch", nil, "it has only tests"},
 
-	{"internal/hosts", []string{"internal/naming", "internal/registry", "api"}, "it shows instances to the front-ends that clients of 2.x call"},
-	{"internal/httpapi", []string{"internal/admission", "internal/socket", "internal/naming", "internal/registry", "internal/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/inspect", []string{"internal/naming", "internal/registry", "internal/ledger", "api"}, "the operator API, the console and other members import it, not the other way round"},
-	{"internal/httpapi/ops", []string{"internal/httpapi", "internal/inspect", "internal/naming", "internal/registry", "internal/auth", "internal/ledger", "api"}, "the operator API also reads the history"},
-	{"internal/grpcapi", []string{"internal/admission", "internal/socket", "internal/naming", "internal/registry", "internal/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/dnsapi", []string{"internal/registry"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/certs", nil, "it loads certificates for any use"},
-	{"internal/socket", nil, "it does not depend on the protocol of a connection"},
-	{"internal/admission", nil, "it does not depend on the protocol of a connection"},
-	{"internal/portmux", nil, "it distinguishes protocols by their first bytes and does not parse them"},
-	{"internal/udppush", []string{"internal/naming", "internal/registry", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/console", []string{"internal/httpapi"}, "it serves pages, which call the operator API"},
+	{"internal/frontend/hosts", []string{"internal/naming", "internal/naming/registry", "api"}, "it shows instances to the front-ends that clients of 2.x call"},
+	{"internal/transport/httpd", []string{"internal/transport/admission", "internal/transport/socket", "internal/naming/registry", "internal/auth"}, "it serves routes without knowing what they do"},
+	{"internal/transport/h2", []string{"internal/transport/admission", "internal/transport/socket", "internal/transport/grpcconn", "api"}, "it carries calls without knowing what they do"},
+	{"internal/transport/grpcconn", []string{"internal/transport/grpctest", "api"}, "it has the interfaces between the gRPC transport and its front-end"},
+	{"internal/transport/grpcgo", []string{"internal/transport", "api"}, "it carries calls without knowing what they do"},
+	{"internal/transport/grpctest", []string{"api"}, "it is a client for tests"},
+	{"internal/frontend/httpapi", []string{"internal/transport/httpd", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
+	{"internal/frontend/inspect", []string{"internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
+	{"internal/frontend/httpapi/ops", []string{"internal/frontend/httpapi", "internal/transport/httpd", "internal/frontend/inspect", "internal/naming", "internal/naming/registry", "internal/auth", "internal/storage/history", "api"}, "the operator API also reads the history"},
+	{"internal/frontend/grpcapi", []string{"internal/transport/grpcconn", "internal/transport/admission", "internal/transport/socket", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
+	{"internal/frontend/dnsapi", []string{"internal/naming/registry"}, "a front-end decodes, calls naming and encodes"},
+	{"internal/transport/certs", nil, "it loads certificates for any use"},
+	{"internal/transport/socket", nil, "it does not depend on the protocol of a connection"},
+	{"internal/transport/admission", nil, "it does not depend on the protocol of a connection"},
+	{"internal/transport/portmux", nil, "it distinguishes protocols by their first bytes and does not parse them"},
+	{"internal/frontend/udppush", []string{"internal/naming", "internal/naming/registry", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
+	{"internal/frontend/console", []string{"internal/transport/httpd"}, "it serves pages, which call the operator API"},
 }
 
 // siblings are trees that must not import each other, although they share a row.
 var siblings = []string{
-	"internal/httpapi/legacy", "internal/httpapi/v1", "internal/httpapi/v2", "internal/httpapi/v3",
+	"internal/frontend/httpapi/legacy", "internal/frontend/httpapi/v1", "internal/frontend/httpapi/v2", "internal/frontend/httpapi/v3",
 }
 
 // libraries lists the packages that may import a library directly.
@@ -69,16 +73,16 @@ var libraries = []struct {
 	only    []string
 	why     string
 }{
-	{"github.com/hashicorp/raft", []string{"internal/consensus"}, "one package uses the Raft library"},
-	{"github.com/hashicorp/raft-boltdb", []string{"internal/consensus"}, "one package uses the Raft library"},
+	{"github.com/hashicorp/raft", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
+	{"github.com/hashicorp/raft-boltdb", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
 	{"github.com/spf13", []string{"internal/cli"}, "only the command line reads flags"},
-	{"go.yaml.in/yaml", []string{"internal/cli/config", "internal/bench/plan"}, "settings are read in one place"},
+	{"go.yaml.in/yaml", []string{"internal/cli/settings", "internal/tools/bench/plan"}, "settings are read in one place"},
 	{"github.com/KimMachineGun/automemlimit", []string{"internal/cli"}, "the limit belongs to the process, not to a server in it"},
-	{"github.com/prometheus", []string{"internal/metrics", "internal/bench/process", "client/rollcallprom"}, "other parts use internal/metrics; bench reads /proc with it; a program should get the library only with the package that needs it"},
+	{"github.com/prometheus", []string{"internal/metrics", "internal/tools/bench/process", "client/rollcallprom"}, "other parts use internal/metrics; bench reads /proc with it; a program should get the library only with the package that needs it"},
 	{"go.opentelemetry.io", []string{"client/rollcallotel"}, "a program should get the library only with the package that needs it"},
-	{"google.golang.org/grpc", []string{"internal/grpcapi/grpcgo", "internal/grpcapi/grpctest", "client/internal/grpcmode", "client/rollcallgrpc"}, "the interfaces in internal/grpcapi/transport and client/internal/wire allow other transports"},
-	{"github.com/miekg/dns", []string{"internal/dnsapi"}, "one package uses the DNS library"},
-	{"golang.org/x/net/http2", []string{"internal/grpcapi/h2", "internal/grpcapi/grpcgo", "internal/grpcapi/transport/transporttest", "internal/portmux", "internal/bench"}, "only transports and their tests handle HTTP/2 frames"},
+	{"google.golang.org/grpc", []string{"internal/transport/grpcgo", "internal/transport/grpctest", "client/internal/grpcmode", "client/rollcallgrpc"}, "the interfaces in internal/transport/grpcconn and client/internal/wire allow other transports"},
+	{"github.com/miekg/dns", []string{"internal/frontend/dnsapi"}, "one package uses the DNS library"},
+	{"golang.org/x/net/http2", []string{"internal/transport/h2", "internal/transport/grpcgo", "internal/transport/grpcconn/grpcconntest", "internal/transport/portmux", "internal/tools/bench"}, "only transports and their tests handle HTTP/2 frames"},
 }
 
 // unreachable lists the packages that a tree must not depend on, directly or indirectly.
@@ -87,9 +91,9 @@ var unreachable = []struct {
 	except       string // an allowed part of banned, or empty
 	why          string
 }{
-	{"internal/registry", "net", "net/netip", "the core does no I/O"},
-	{"internal/registry", "log", "", "the core returns events and errors; callers log"},
-	{"internal/registry", "context", "", "nothing in the core blocks"},
+	{"internal/naming/registry", "net", "net/netip", "the core does no I/O"},
+	{"internal/naming/registry", "log", "", "the core returns events and errors; callers log"},
+	{"internal/naming/registry", "context", "", "nothing in the core blocks"},
 	{"client", module + "/internal", "", "the SDK must build without the server"},
 	{"client", module + "/server", "", "the SDK must build without the server"},
 	{"server", module + "/internal/cli", "", "a library does not read flags or the environment"},
@@ -100,9 +104,9 @@ var unreachable = []struct {
 var directly = []struct {
 	tree, banned, why string
 }{
-	{"internal/registry", "os", "the core does no I/O"},
-	{"internal/registry", "math/rand", "the same commands must give the same state everywhere"},
-	{"internal/registry", "math/rand/v2", "the same commands must give the same state everywhere"},
+	{"internal/naming/registry", "os", "the core does no I/O"},
+	{"internal/naming/registry", "math/rand", "the same commands must give the same state everywhere"},
+	{"internal/naming/registry", "math/rand/v2", "the same commands must give the same state everywhere"},
 	{"internal", "testing", "code for tests belongs in tests, or in a package whose name ends in test"},
 	{"server", "testing", "code for tests belongs in tests, or in a package whose name ends in test"},
 	{"server", "flag", "a library does not read flags"},
@@ -169,7 +173,7 @@ func TestLibraries(t *testing.T) {
 					t.Errorf("%s imports %s, which only %s may: %s", p.name(), path, strings.Join(rule.only, ", "), rule.why)
 				}
 			}
-			if library(path) && inTree(p.name(), "internal/registry") {
+			if library(path) && inTree(p.name(), "internal/naming/registry") {
 				t.Errorf("%s imports %s: the core may import only the standard library", p.name(), path)
 			}
 		}
@@ -193,8 +197,9 @@ func TestUnreachable(t *testing.T) {
 			}
 		}
 		for _, rule := range directly {
-			forTests := rule.banned == "testing" && strings.HasSuffix(p.name(), "test")
-			if inTree(p.name(), rule.tree) && slices.Contains(p.Imports, rule.banned) && !forTests {
+			exempt := rule.banned == "testing" && strings.HasSuffix(p.name(), "test") ||
+				rule.banned == "net" && p.name() == "internal/naming/health/probe"
+			if inTree(p.name(), rule.tree) && slices.Contains(p.Imports, rule.banned) && !exempt {
 				t.Errorf("%s imports %s: %s", p.name(), rule.banned, rule.why)
 			}
 		}

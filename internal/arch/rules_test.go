@@ -53,13 +53,13 @@ func TestFault(t *testing.T) {
 }
 
 func TestRowOf(t *testing.T) {
-	if r := rowOf("internal/cli/config"); r == nil || r.tree != "internal/cli" {
+	if r := rowOf("internal/cli/settings"); r == nil || r.tree != "internal/cli" {
 		t.Errorf("got %+v, want the row of internal/cli", r)
 	}
 	if r := rowOf("internal/climate"); r != nil {
 		t.Errorf("got %+v for internal/climate, want no row: internal/cli is a different package", r)
 	}
-	if r := rowOf("internal/registry"); r.allows("internal/naming") || !rowOf("server").allows("internal/naming") {
-		t.Error("internal/registry must not import internal/naming, and server may")
+	if r := rowOf("internal/naming/registry"); r.allows("internal/naming") || !rowOf("server").allows("internal/naming") {
+		t.Error("internal/naming/registry must not import internal/naming, and server may")
 	}
 }

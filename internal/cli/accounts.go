@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
 
 // submit sends parameters in the body of a request, because proxies log URLs, and decodes
@@ -120,7 +120,7 @@ func (a *app) newPassword(file, user string) (string, error) {
 		text, err := io.ReadAll(io.LimitReader(a.process.Stdin, 4096))
 		return strings.TrimRight(string(text), "\r\n"), err
 	}
-	text, err := config.ReadText(file)
+	text, err := settings.ReadText(file)
 	if err != nil {
 		return "", fmt.Errorf("new-password-file: %w", err)
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-registry/rollcall/internal/bench"
-	"github.com/rollcall-registry/rollcall/internal/bench/plan"
-	"github.com/rollcall-registry/rollcall/internal/bench/process"
-	benchreport "github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/target"
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/plan"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
+	benchreport "github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
 const benchHelp = `Measure a running server that speaks the protocols of Nacos: Rollcall or another.
@@ -199,13 +199,13 @@ func (b *benchCommand) plan() (*plan.Plan, error) {
 }
 
 func readScenario(file string) (*plan.Plan, error) {
-	text, err := config.ReadText(file)
+	text, err := settings.ReadText(file)
 	if err != nil {
 		return nil, err
 	}
 	p, err := plan.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, config.ExplainYAML(text, err))
+		return nil, fmt.Errorf("%s: %w", file, settings.ExplainYAML(text, err))
 	}
 	return p, nil
 }

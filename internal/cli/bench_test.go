@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/certs/certstest"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	rollcall "github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	benchreport "github.com/rollcall-registry/rollcall/internal/bench/report"
-	"github.com/rollcall-registry/rollcall/internal/bench/workload"
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	benchreport "github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
 
 // benchCompareCommand compares saved runs.
@@ -48,7 +48,7 @@ func readRun(name string) (*benchreport.Run, error) {
 		return nil, err
 	}
 	defer f.Close()
-	run, err := benchreport.Read(config.Text(f))
+	run, err := benchreport.Read(settings.Text(f))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

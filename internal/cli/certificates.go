@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
 
 func (a *app) certificatesCommand() *cobra.Command {
@@ -51,7 +51,7 @@ func certificateSubject(text string) (string, error) {
 	if strings.Contains(text, "=") {
 		return text, nil
 	}
-	content, err := config.ReadText(text)
+	content, err := settings.ReadText(text)
 	if err != nil {
 		return "", fmt.Errorf("certificate: %w", err)
 	}

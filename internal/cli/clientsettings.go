@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
 
 // Settings of the commands for running servers are looked up in this order: flag,
@@ -102,7 +102,7 @@ func (a *app) clientSettingsOf(flags *pflag.FlagSet) (*clientSettings, error) {
 			return s, nil
 		}
 	}
-	entries, err := config.ReadFile(path)
+	entries, err := settings.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flagFile, err)
 	}

@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
-	nacoslogin "github.com/rollcall-registry/rollcall/internal/login"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	nacoslogin "github.com/rollcall-registry/rollcall/internal/tools/login"
 )
 
 // login is who a command is.
@@ -58,7 +58,7 @@ func (s *clientSettings) token() (string, error) {
 
 // readSecret reads a file with one secret.
 func readSecret(flag, file string) (string, error) {
-	content, err := config.ReadText(file)
+	content, err := settings.ReadText(file)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}

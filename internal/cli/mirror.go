@@ -18,8 +18,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
-	"github.com/rollcall-registry/rollcall/internal/mirror"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
 )
 
 // mirrorFlags are the flags of `rollcall mirror`.
@@ -192,7 +192,7 @@ func (c *client) otherRegistry(f *mirrorFlags) (*client, error) {
 	if f.user == "" {
 		return &other, nil
 	}
-	password, err := config.ReadText(f.passwordFile)
+	password, err := settings.ReadText(f.passwordFile)
 	if err != nil {
 		return nil, fmt.Errorf("from-password-file: %w", err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
 	"github.com/rollcall-registry/rollcall/internal/cli/logs"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 	"github.com/rollcall-registry/rollcall/server"
 )
 
@@ -34,17 +34,17 @@ server stops within 20 s and writes all data to disk. A second signal ends it at
 // serve holds the state of one `rollcall serve`.
 type serve struct {
 	app    *app
-	schema *config.Schema[settings]
+	schema *settings.Schema[serveSettings]
 	flags  *pflag.FlagSet
 	file   *string // of the flag --config
 
-	running settings // replaced by reload
+	running serveSettings // replaced by reload
 	level   slog.LevelVar
 	log     *slog.Logger
 }
 
 func (a *app) serveCommand() (*cobra.Command, error) {
-	schema, err := config.New(defaultSettings())
+	schema, err := settings.New(defaultSettings())
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +81,8 @@ func (s *serve) completions(cmd *cobra.Command) error {
 }
 
 // load reads the settings from all sources.
-func (s *serve) load() (config.Loaded[settings], error) {
-	loaded, err := s.schema.Load(config.Sources{
+func (s *serve) load() (settings.Loaded[serveSettings], error) {
+	loaded, err := s.schema.Load(settings.Sources{
 		Flags:   s.flags,
 		Environ: s.app.process.Environ,
 		File:    s.configFile(),
@@ -131,7 +131,7 @@ func (s *serve) run(ctx context.Context) error {
 }
 
 // warn logs which environment variables and files were ignored.
-func (s *serve) warn(loaded *config.Loaded[settings]) {
+func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 	if len(loaded.UnknownEnv) > 0 {
 		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
 	}
@@ -182,7 +182,7 @@ func (s *serve) setLevel() error {
 
 // check reports whether a server with these settings could start, and prints the value of
 // each setting. The settings have already been validated.
-func (s *serve) check(loaded *config.Loaded[settings]) error {
+func (s *serve) check(loaded *settings.Loaded[serveSettings]) error {
 	found, err := server.Check(s.running.Server)
 	if err != nil {
 		return err

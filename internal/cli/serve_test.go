@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
 
 var update = flag.Bool("update", false, "write the generated files anew")
@@ -60,7 +60,7 @@ comes from.
 
 // TestReferencePage checks that docs/config.md is up to date with the structs.
 func TestReferencePage(t *testing.T) {
-	schema, err := config.New(defaultSettings())
+	schema, err := settings.New(defaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-registry/rollcall/server"
 )
 
-// settings holds all settings of `rollcall serve`.
-type settings struct {
+// serveSettings holds all settings of `rollcall serve`.
+type serveSettings struct {
 	Server server.Config
 	Access accessConfig
 	Log    logs.Config
@@ -28,12 +28,12 @@ type debugConfig struct {
 	Check       bool   `config:"check" bare:"true" help:"Check the settings and the data directory, print the value of each setting and where it comes from, and exit."`
 }
 
-func defaultSettings() settings {
-	return settings{Server: server.DefaultConfig(), Log: logs.DefaultConfig()}
+func defaultSettings() serveSettings {
+	return serveSettings{Server: server.DefaultConfig(), Log: logs.DefaultConfig()}
 }
 
 // Validate reports the faults of all parts.
-func (s settings) Validate() error {
+func (s serveSettings) Validate() error {
 	return errors.Join(
 		s.Server.Validate(),
 		checkPprof(s.Debug.PprofListen),

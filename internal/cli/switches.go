@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/config"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
 
 // The paths for switches, of Nacos 1.x and 2.x and of 3.x.
@@ -124,7 +124,7 @@ func switchValue(was json.RawMessage, value string) (string, error) {
 	if text := string(was); text != "true" && text != "false" {
 		return value, nil
 	}
-	on, err := config.ParseSwitch(value)
+	on, err := settings.ParseSwitch(value)
 	if err != nil {
 		return value, err
 	}

@@ -3,7 +3,7 @@ package naming
 import (
 	"sync/atomic"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Sinks passes every event to several sinks. See [registry.Sink] for what a sink may do.

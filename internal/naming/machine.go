@@ -3,7 +3,7 @@ package naming
 import (
 	"io"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Machine applies the durable log to a store. It is the state machine for package

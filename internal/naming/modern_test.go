@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func TestModernRegistrationsAreChecked(t *testing.T) {

@@ -3,7 +3,7 @@ package naming
 import (
 	"context"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // ChangeInstances changes several instances of a service. If one of them does not exist or

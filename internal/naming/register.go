@@ -3,7 +3,7 @@ package naming
 import (
 	"context"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Registration is a request to register an instance. Instance.Ephemeral decides whether

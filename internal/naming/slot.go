@@ -3,7 +3,7 @@ package naming
 import (
 	"context"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Slot holds all instances that a gRPC connection registers of one service.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Change contains an operator's changes to an instance. Nil fields stay as they are.

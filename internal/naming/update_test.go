@@ -3,7 +3,7 @@ package naming
 import (
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func weighing(w float64) func(*registry.Instance) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	rollcall "github.com/rollcall-registry/rollcall/client"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/faulttest"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
-	"github.com/rollcall-registry/rollcall/internal/certs/certstest"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )

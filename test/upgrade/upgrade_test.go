@@ -15,10 +15,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/consensus"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/registry"
-	"github.com/rollcall-registry/rollcall/internal/store"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
 var update = flag.Bool("update", false, "create the directory of the current format")
@@ -45,7 +45,7 @@ type durable struct {
 func open(t *testing.T, path string) *durable {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	dir, err := store.Open(path, logger)
+	dir, err := datadir.Open(path, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func write(t *testing.T) {
 
 func currentFormat(t *testing.T, path string) int {
 	t.Helper()
-	report, err := store.Check(path)
+	report, err := datadir.Check(path)
 	if err != nil {
 		t.Fatal(err)
 	}

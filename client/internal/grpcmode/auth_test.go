@@ -15,8 +15,8 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/client/internal/auth"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
-	"github.com/rollcall-registry/rollcall/internal/certs/certstest"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/client/internal/servers"
 	"github.com/rollcall-registry/rollcall/client/internal/version"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/test/faulttest"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 )
 
 // reset makes the server ask a client to reconnect to an address, or to any other server if

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/grpcapi/grpctest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 )
 
 // Limits for the time at which a frame arrives.

@@ -1,0 +1,226 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// Sources say where settings come from. Each may be empty. A flag beats the
+// environment, which beats the file, which beats the default.
+type Sources struct {
+	Flags   *pflag.FlagSet // parsed, with the flags of AddFlags
+	Environ []string       // NAME=value, as os.Environ gives it; empty values count as absent
+	File    string         // path of a YAML file
+}
+
+// Loaded is what Load read.
+type Loaded[T any] struct {
+	Config T
+	// Origins tells for each key that was given which source won, such as
+	// "--listen", "ROLLCALL_LISTEN" or "rollcall.yaml:7".
+	Origins map[string]string
+	// UnknownEnv lists the variables that begin with [EnvPrefix] and are no settings.
+	UnknownEnv []string
+	// KubernetesEnv lists the variables that have the name of a setting but were
+	// set by Kubernetes for a Service. They are ignored.
+	KubernetesEnv []string
+	// EmptyFile tells that the file has no settings.
+	EmptyFile bool
+}
+
+// A Fault is one thing that is wrong with the given settings.
+type Fault struct {
+	Key    string // the setting; empty when the source itself cannot be read
+	Value  string // as it was given
+	Source string // such as "--listen", "ROLLCALL_LISTEN" or "rollcall.yaml:7"
+	Reason string // what is wrong and what to do
+}
+
+func (f *Fault) Error() string {
+	if f.Key == "" {
+		return f.Source + ": " + f.Reason
+	}
+	return fmt.Sprintf("%s: %q (from %s) %s", f.Key, f.Value, f.Source, f.Reason)
+}
+
+// validator is what a configuration struct may implement to check its values.
+// Its error may join several; each begins with the key of the setting.
+type validator interface{ Validate() error }
+
+// given is the value that one source has for a setting.
+type given struct {
+	texts  []string
+	list   bool   // whether it was written as a list
+	source string // as in [Fault]
+}
+
+func (g *given) String() string {
+	if g.list {
+		return "[" + strings.Join(g.texts, ", ") + "]"
+	}
+	return strings.Join(g.texts, ",")
+}
+
+// Load reads the settings. Its error joins the faults of all sources: each is a
+// [*Fault], or comes from the Validate method of T if it has one.
+// Settings without a fault are loaded even then.
+func (s *Schema[T]) Load(src Sources) (Loaded[T], error) {
+	out := Loaded[T]{Config: s.defaults, Origins: make(map[string]string)}
+	values, faults := s.fromFile(src.File, &out)
+	maps.Copy(values, s.fromEnv(src.Environ, &out))
+	maps.Copy(values, s.fromFlags(src.Flags))
+	faults = append(faults, s.decode(&out, values)...)
+	if v, ok := any(out.Config).(validator); ok {
+		if err := v.Validate(); err != nil {
+			faults = append(faults, err)
+		}
+	}
+	return out, errors.Join(faults...)
+}
+
+// fromFile returns the values in a file by their keys.
+func (s *Schema[T]) fromFile(path string, out *Loaded[T]) (values map[string]given, faults []error) {
+	values = make(map[string]given)
+	if path == "" {
+		return values, nil
+	}
+	entries, err := ReadFile(path)
+	if err != nil {
+		return values, []error{err}
+	}
+	out.EmptyFile = len(entries) == 0
+	for _, e := range entries {
+		v := given{texts: e.Texts, list: e.list, source: fmt.Sprintf("%s:%d", path, e.Line)}
+		if len(e.Texts) == 0 && e.Problem == "" && !e.list {
+			e.Problem = "is empty; give a value or remove the line"
+		}
+		switch {
+		case s.byKey[e.Key] == nil:
+			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: "is not a setting; " + s.advice(e.Key)})
+		case e.Problem != "":
+			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: e.Problem})
+		default:
+			values[e.Key] = v
+		}
+	}
+	return values, faults
+}
+
+// kubernetesEnv matches the names of the variables that Kubernetes puts into each
+// container for a Service whose name begins with rollcall, and kubernetesPort the
+// value of those that end in _PORT.
+// Source: Kubernetes documentation, "Service: environment variables".
+var (
+	kubernetesEnv  = regexp.MustCompile(`^ROLLCALL_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_[0-9]+_.+)?)$`)
+	kubernetesPort = regexp.MustCompile(`^(tcp|udp|sctp)://`)
+)
+
+// fromEnv returns the values in the environment by the keys of their settings.
+func (s *Schema[T]) fromEnv(environ []string, out *Loaded[T]) map[string]given {
+	values := make(map[string]given)
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		setting := s.byEnv[name]
+		switch value = strings.TrimSpace(value); {
+		case !strings.HasPrefix(name, EnvPrefix):
+		case setting == nil:
+			if !kubernetesEnv.MatchString(name) {
+				out.UnknownEnv = append(out.UnknownEnv, name)
+			}
+		case kubernetesEnv.MatchString(name) && kubernetesPort.MatchString(value):
+			out.KubernetesEnv = append(out.KubernetesEnv, name)
+		case value != "":
+			values[setting.Key] = given{texts: []string{value}, source: name}
+		}
+	}
+	slices.Sort(out.UnknownEnv)
+	slices.Sort(out.KubernetesEnv)
+	return values
+}
+
+// fromFlags returns the values of the flags that were given, by the keys of their settings.
+func (s *Schema[T]) fromFlags(flags *pflag.FlagSet) map[string]given {
+	values := make(map[string]given)
+	if flags == nil {
+		return values
+	}
+	flags.Visit(func(f *pflag.Flag) {
+		value, ours := f.Value.(*flagValue)
+		if !ours {
+			return
+		}
+		texts := slices.Clone(value.given)
+		if !value.setting.List {
+			texts = texts[len(texts)-1:] // the last one counts, as in other programs
+		}
+		values[value.setting.Key] = given{texts: texts, source: "--" + f.Name}
+	})
+	return values
+}
+
+// decode stores the values in out.
+func (s *Schema[T]) decode(out *Loaded[T], values map[string]given) (faults []error) {
+	root := reflect.ValueOf(&out.Config).Elem()
+	for _, n := range s.settings {
+		v, ok := values[n.Key]
+		if !ok {
+			continue
+		}
+		out.Origins[n.Key] = v.source
+		if err := n.set(root, v); err != nil {
+			faults = append(faults, &Fault{Key: n.Key, Value: v.String(), Source: v.source, Reason: err.Error()})
+		}
+	}
+	return faults
+}
+
+// set stores a value in the field of the setting. Each text of a list may hold
+// several values with commas between.
+func (n *Setting) set(root reflect.Value, v given) error {
+	if v.list && !n.List {
+		return errors.New("takes one value, not a list")
+	}
+	texts := make([]string, 0, len(v.texts))
+	for _, text := range v.texts {
+		if !n.List {
+			texts = append(texts, strings.TrimSpace(text))
+			continue
+		}
+		for part := range strings.SplitSeq(text, ",") {
+			if part = strings.TrimSpace(part); part != "" {
+				texts = append(texts, part)
+			}
+		}
+	}
+	return n.codec.set(root.FieldByIndex(n.index), texts)
+}
+
+// An Effective is the value of a setting and where it comes from.
+type Effective struct {
+	Key    string
+	Value  string // as an operator would write it; "" for none
+	Origin string // as in [Loaded.Origins]; "" for the default
+}
+
+// Effective lists the values of all settings in the order of their declaration.
+func (s *Schema[T]) Effective(loaded *Loaded[T]) []Effective {
+	var list []Effective
+	root := reflect.ValueOf(loaded.Config)
+	for _, n := range s.settings {
+		value := strings.Join(n.codec.format(root.FieldByIndex(n.index)), ",")
+		list = append(list, Effective{n.Key, value, loaded.Origins[n.Key]})
+	}
+	return list
+}
+
+// oneLine is the text of err without line breaks, which YAML errors have.
+func oneLine(err error) string {
+	return strings.Join(strings.Fields(err.Error()), " ")
+}

@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// CallAway is the path of the call that asks a member which clients of a lost member are not
+// connected to it. Its handler is [Keeper.AnswerAway].
+const CallAway = "away"
+
+// maxClients is the maximum number of clients in one call of [CallAway]. The instances of
+// others become unhealthy even if they are connected.
+const maxClients = 50_000
+
+// present returns the clients of a lost member that are connected to another one, but have not
+// registered their instances there yet. SDKs for Python do that up to 30 s later.
+func (k *Keeper) present(ctx context.Context, members []Member, lost registry.Home) []registry.ClientID {
+	clients := slices.DeleteFunc(k.store.ClientsOf(lost), func(id registry.ClientID) bool {
+		return len(k.store.ClientHoldings(id)) == 0 // all its instances are registered elsewhere
+	})
+	clients = clients[:min(len(clients), maxClients)]
+	if len(clients) == 0 {
+		return nil
+	}
+	connected := map[registry.ClientID]bool{}
+	add := func(away []registry.ClientID) {
+		for _, id := range clients {
+			if _, is := slices.BinarySearch(away, id); !is {
+				connected[id] = true
+			}
+		}
+	}
+	add(k.awayHere(clients))
+	question, err := json.Marshal(clients)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var mu sync.Mutex // guards connected
+	var asking sync.WaitGroup
+	for _, m := range members {
+		if m.Self || m.Home == lost || time.Since(k.lastSeen(m)) > awayAfter {
+			continue
+		}
+		asking.Go(func() {
+			answer, err := k.peers.Call(ctx, m.Home.Member, CallAway, question)
+			var away []registry.ClientID
+			if err == nil {
+				err = json.Unmarshal(answer, &away)
+			}
+			if err != nil {
+				k.log.Debug("a member did not answer which clients are connected to it", "member", m.Home.Member, "err", err)
+				return
+			}
+			slices.Sort(away)
+			mu.Lock()
+			defer mu.Unlock()
+			add(away)
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(clients, func(id registry.ClientID) bool { return !connected[id] })
+}
+
+// awayHere returns the clients that have not reconnected to this member, sorted.
+func (k *Keeper) awayHere(clients []registry.ClientID) []registry.ClientID {
+	if k.away == nil {
+		return clients
+	}
+	away := k.away(clients)
+	slices.Sort(away)
+	return away
+}
+
+// AnswerAway handles [CallAway].
+func (k *Keeper) AnswerAway(_ context.Context, body []byte) ([]byte, error) {
+	var clients []registry.ClientID
+	if err := json.Unmarshal(body, &clients); err != nil {
+		return nil, err
+	}
+	return json.Marshal(k.awayHere(clients))
+}

@@ -1,0 +1,82 @@
+package cluster
+
+import (
+	"context"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// stoppedClock changes only when it is set.
+type stoppedClock struct {
+	WallClock
+	wall int64
+}
+
+func (c *stoppedClock) Now() registry.Instant { return registry.Instant{Wall: c.wall} }
+func (c *stoppedClock) SetWall(wall int64)    { c.wall = wall }
+
+// remoteLeader answers calls with the result of wall.
+type remoteLeader struct {
+	TimePeers
+	wall func() int64
+}
+
+func (*remoteLeader) Leader() string { return "other" }
+func (*remoteLeader) Leads() bool    { return false }
+
+func (l *remoteLeader) Call(context.Context, string, string, []byte) ([]byte, error) {
+	return strconv.AppendInt(nil, l.wall(), 10), nil
+}
+
+// TestOvertakenTimeIsIgnored lets the leader correct its time, and the member adopt it, while an
+// earlier answer is still on its way.
+func TestOvertakenTimeIsIgnored(t *testing.T) {
+	const before, after = 1_000_000, 9_000_000
+	clock, leader := &stoppedClock{wall: before}, &remoteLeader{}
+	s := &TimeSync{Clock: clock, Peers: leader}
+	leader.wall = func() int64 {
+		leader.wall = func() int64 { return after }
+		s.Follow(t.Context())
+		return before
+	}
+	if !s.Follow(t.Context()) || clock.wall < after {
+		t.Errorf("the time is %d, want at least %d", clock.wall, after)
+	}
+}
+
+func (*stoppedClock) Offset() time.Duration { return 0 }
+
+// lateFounders is a new cluster whose other members appear in the list at a given time.
+type lateFounders struct {
+	remoteLeader
+	listed time.Time
+}
+
+func (*lateFounders) Leads() bool { return true }
+
+func (f *lateFounders) Members() []Member {
+	if time.Now().Before(f.listed) {
+		return []Member{{Self: true}}
+	}
+	return []Member{{Self: true}, {}, {}}
+}
+
+// TestFirstLeaderWaitsForFounders starts a leader with a fast clock before the log lists the others.
+func TestFirstLeaderWaitsForFounders(t *testing.T) {
+	const right, fast = 1_000_000, 9_000_000
+	for delay, want := range map[time.Duration]int64{0: right, founderWait / 2: right, time.Hour: fast} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := &stoppedClock{wall: fast}
+			peers := &lateFounders{remoteLeader{wall: func() int64 { return right }}, time.Now().Add(delay)}
+			s := &TimeSync{Clock: clock, Peers: peers, Founders: 3, HighestRevision: func() int64 { return 0 }}
+			s.Start(t.Context())
+			if clock.wall != want {
+				t.Errorf("founders listed after %v: the time is %d, want %d", delay, clock.wall, want)
+			}
+		})
+	}
+}

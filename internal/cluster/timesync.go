@@ -1,0 +1,297 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// The paths of the calls about time. Both return milliseconds since the Unix epoch.
+const (
+	// CallTime asks a member for the time of the cluster.
+	CallTime = "time"
+	// CallSync makes a member adopt the leader's time, and returns the clock of its machine.
+	CallSync = "sync"
+)
+
+const (
+	// syncEvery is how often members compare their clocks. They also do so after a change of the
+	// leader or a failed attempt, which they notice after syncRetry.
+	syncEvery = 10 * time.Second
+	syncRetry = time.Second
+	// timeTimeout limits [CallTime]. A slow answer would tell little about the time.
+	timeTimeout = 200 * time.Millisecond
+	// firstTimeout replaces timeTimeout until the first answer, which is better than none.
+	firstTimeout = 2 * time.Second
+	// timeSlack is the difference up to which the times of two members count as equal.
+	timeSlack = 20 * time.Millisecond
+	// firstSync is how long a starting member tries to get the time of the leader, which may be
+	// busy.
+	firstSync = 5 * time.Second
+	// founderWait is how long a starting leader waits for the other founders. They wait for it
+	// meanwhile, so it is less than firstSync.
+	founderWait = 2 * time.Second
+	// machineSlack is the difference up to which the time of the cluster counts as equal to the
+	// clock of a machine. It exceeds askTimeout, the error of the comparison.
+	machineSlack = time.Second
+	// maxSetBack is how far the leader sets the time back at once: 1 % of syncEvery.
+	maxSetBack = 100 * time.Millisecond
+	// warnOffset is the difference between a machine's clock and the cluster that is logged.
+	warnOffset = 5 * time.Second
+)
+
+// WallClock is the clock of a member.
+type WallClock interface {
+	Clock
+	// SetWall sets the wall time and makes it independent of the machine's clock.
+	SetWall(millis int64)
+	// Offset returns how far the wall time is ahead of the machine's clock.
+	Offset() time.Duration
+}
+
+// TimePeers gives a [TimeSync] access to the other members. See [Peers] for the methods.
+type TimePeers interface {
+	// Leader returns the ID of the leader, or "" if there is none.
+	Leader() string
+	Leads() bool
+	Members() []Member
+	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
+}
+
+// TimeSync gives all members one wall time, whatever their machines show. Revisions of services
+// are times, and SDKs ignore a list whose revision is lower than that of their last one.
+//
+// Members adopt the time of the leader. The leader follows the clocks of a majority of the
+// machines: forwards at once, and backwards in small steps.
+type TimeSync struct {
+	Clock WallClock
+	Peers TimePeers
+	// HighestRevision returns the highest revision of any service.
+	HighestRevision func() int64
+	// Founders is the number of members that start a new cluster together.
+	Founders int
+	Log      *slog.Logger
+
+	started atomic.Bool // Start has returned
+	synced  atomic.Bool // the clock has the time of the cluster
+
+	asked   atomic.Uint64 // number of the last request for the time
+	mu      sync.Mutex    // guards adopted
+	adopted uint64        // number of the latest request that was answered
+}
+
+// Start sets the clock of a starting member. It must return before the member serves clients.
+func (s *TimeSync) Start(ctx context.Context) {
+	defer s.started.Store(true)
+	s.Clock.SetWall(s.Clock.Now().Wall)
+	ctx, cancel := context.WithTimeout(ctx, firstSync)
+	defer cancel()
+	for s.Peers.Leader() != "" && !s.Follow(ctx) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(timeSlack):
+		}
+	}
+	if s.Peers.Leads() {
+		// Begin with the median of the machines: a time that is ahead would take long to correct.
+		ahead := s.askClocks(ctx, s.awaitFounders(ctx))
+		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
+			s.Clock.SetWall(s.Clock.Now().Wall + median.Milliseconds())
+		}
+		s.passRevisions()
+	}
+}
+
+// awaitFounders returns the members. The first leader can be ready before the log lists the other
+// founders, so it waits for them, for at most founderWait.
+func (s *TimeSync) awaitFounders(ctx context.Context) []Member {
+	ctx, cancel := context.WithTimeout(ctx, founderWait)
+	defer cancel()
+	for {
+		members := s.Peers.Members()
+		if len(members) >= s.Founders {
+			return members
+		}
+		select {
+		case <-ctx.Done():
+			return members
+		case <-time.After(timeSlack):
+		}
+	}
+}
+
+// Run keeps the clock in step with the other members until ctx ends.
+func (s *TimeSync) Run(ctx context.Context) error {
+	ticker := time.NewTicker(syncRetry)
+	defer ticker.Stop()
+	leader, synced, warned := "", time.Time{}, false
+	for {
+		if now := s.Peers.Leader(); now != leader {
+			leader, synced = now, time.Time{}
+			if s.Peers.Leads() {
+				s.passRevisions()
+			}
+		}
+		if time.Since(synced) >= syncEvery && s.Follow(ctx) {
+			synced = time.Now()
+			s.followMachines(ctx)
+		}
+		offset := s.Clock.Offset()
+		far := offset.Abs() >= warnOffset
+		if far && !warned {
+			s.Log.Warn("the clock of this machine differs from the time that the cluster uses; synchronize the clocks of all members", "difference", offset)
+		}
+		warned = far
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+	}
+}
+
+// passRevisions moves the time of a new leader past the latest change of a service. A member that
+// leads soon after its start has only its machine's time, which may be behind.
+func (s *TimeSync) passRevisions() {
+	if latest := s.HighestRevision(); latest > s.Clock.Now().Wall {
+		s.Clock.SetWall(latest)
+	}
+}
+
+// Follow adopts the time of the leader. It returns false if there is none or it did not answer.
+func (s *TimeSync) Follow(ctx context.Context) bool {
+	leader := s.Peers.Leader()
+	switch {
+	case leader == "":
+		return false
+	case s.Peers.Leads():
+		s.synced.Store(true)
+		return true
+	case s.synced.Load():
+		return s.adopt(ctx, leader, timeTimeout)
+	}
+	// Until the first answer, any member will do: this one may reach the leader only through it.
+	return s.adopt(ctx, leader, firstTimeout) || slices.ContainsFunc(s.Peers.Members(), func(m Member) bool {
+		return !m.Self && m.Home.Member != leader && s.adopt(ctx, m.Home.Member, firstTimeout)
+	})
+}
+
+// Await returns the time of the cluster. If this member has started without a leader, it waits until
+// it has learned that time or ctx ends.
+func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
+	for !s.synced.Load() {
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(timeSlack):
+		}
+	}
+	return s.Clock.Now().Wall, nil
+}
+
+// adopt sets the clock to the time of another member, and reports whether that one answered.
+func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
+	begun, number := time.Now(), s.asked.Add(1)
+	wall, err := s.ask(ctx, id, CallTime, timeout)
+	if err != nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if number < s.adopted {
+		return true // outdated: a later request was answered first
+	}
+	s.adopted = number
+	delay := time.Since(begun) / 2
+	if wall += delay.Milliseconds(); s.until(wall).Abs() > timeSlack+delay {
+		s.Clock.SetWall(wall)
+	}
+	s.synced.Store(true)
+	return true
+}
+
+// followMachines corrects the time of the cluster, if this member is the leader and the clocks of
+// most machines are ahead of it or behind it.
+func (s *TimeSync) followMachines(ctx context.Context) {
+	if !s.Peers.Leads() {
+		return
+	}
+	members := s.Peers.Members()
+	if by := correction(s.askClocks(ctx, members), len(members)); by != 0 && s.Peers.Leads() {
+		s.Clock.SetWall(s.Clock.Now().Wall + by.Milliseconds())
+		s.askClocks(ctx, members) // so that they adopt the new time at once
+	}
+}
+
+// correction returns what to add to the time of a cluster. ahead says how far the machines of the
+// members that answered are ahead of that time, in ascending order.
+func correction(ahead []time.Duration, members int) time.Duration {
+	majority := members/2 + 1
+	switch {
+	case len(ahead) < majority:
+		return 0
+	case ahead[len(ahead)-majority] > machineSlack:
+		return ahead[len(ahead)-majority]
+	case ahead[majority-1] < -machineSlack:
+		return -maxSetBack
+	}
+	return 0
+}
+
+// askClocks returns how far the machines of the members that answer are ahead of this member's
+// time, in ascending order.
+func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Duration {
+	ahead := []time.Duration{-s.Clock.Offset()}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, m := range members {
+		if m.Self {
+			continue
+		}
+		asking.Go(func() {
+			if wall, err := s.ask(ctx, m.Home.Member, CallSync, askTimeout); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				ahead = append(ahead, s.until(wall))
+			}
+		})
+	}
+	asking.Wait()
+	slices.Sort(ahead)
+	return ahead
+}
+
+// until returns the duration from now to a wall time.
+func (s *TimeSync) until(wall int64) time.Duration {
+	return time.Duration(wall-s.Clock.Now().Wall) * time.Millisecond
+}
+
+func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Duration) (wall int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	text, err := s.Peers.Call(ctx, id, path, nil)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(text), 10, 64)
+}
+
+// AnswerTime handles [CallTime].
+func (s *TimeSync) AnswerTime(context.Context, []byte) ([]byte, error) {
+	if !s.started.Load() || !s.synced.Load() {
+		return nil, errors.New("this member has not set its clock yet")
+	}
+	return strconv.AppendInt(nil, s.Clock.Now().Wall, 10), nil
+}
+
+// AnswerSync handles [CallSync].
+func (s *TimeSync) AnswerSync(ctx context.Context, _ []byte) ([]byte, error) {
+	s.Follow(ctx)
+	return strconv.AppendInt(nil, s.Clock.Now().Wall-s.Clock.Offset().Milliseconds(), 10), nil
+}

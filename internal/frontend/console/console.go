@@ -1,0 +1,89 @@
+// Package console serves Rollcall's web console: one HTML page and its files, which are
+// embedded in the binary. The page runs in the browser and gets its data from the operator
+// API (/rollcall/v1). The package is safe for concurrent use.
+package console
+
+import (
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Console serves the web console. Create it with [New].
+type Console struct {
+	files   map[string]file // by their path below web
+	version string          // of all files together
+	page    []byte
+}
+
+// New reads the embedded files.
+func New() (*Console, error) {
+	files, version, err := readFiles()
+	if err != nil {
+		return nil, err
+	}
+	c := &Console{files: files, version: version}
+	c.page, err = c.renderPage()
+	return c, err
+}
+
+// Routes returns the routes of the page and of its files.
+func (c *Console) Routes() []httpd.Route {
+	routes := []httpd.Route{
+		httpd.Get("/", httpd.Open, c.home),
+		httpd.Get("/index.html", httpd.Open, c.home),
+	}
+	// A path variable matches one segment. Files are at most three segments below web.
+	path := filesPath + "{version}"
+	for _, segment := range []string{"/{a}", "/{b}", "/{c}"} {
+		path += segment
+		routes = append(routes, httpd.Get(path, httpd.Open, c.file))
+	}
+	return routes
+}
+
+// filesPath is the prefix of the paths of files. The version follows it.
+const filesPath = "/console/"
+
+// policy is the Content-Security-Policy: the page can only load files from and send requests
+// to its own server, and only the templates of lit-html, which escape all values, can create
+// HTML.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types lit-html"
+
+// home answers / and the context path, where Nacos has its console. Browsers get the console,
+// other programs a short help page. /nacos redirects to /nacos/, so that relative links work.
+func (c *Console) home(x *httpd.Exchange) {
+	if path := x.Path(); !strings.HasSuffix(path, "/") && !strings.HasSuffix(path, ".html") {
+		x.Redirect(path + "/")
+		return
+	}
+	x.SetHeader("Vary", "Accept")
+	x.SetHeader("Cache-Control", "no-cache")
+	if !strings.Contains(x.Header("Accept"), "text/html") {
+		x.Answer(200, typeHTML, helpPage)
+		return
+	}
+	x.SetHeader("Content-Security-Policy", policy)
+	x.SetHeader("Referrer-Policy", "no-referrer")
+	x.SetHeader("Cross-Origin-Opener-Policy", "same-origin")
+	x.Answer(200, typeHTML, c.page)
+}
+
+// file answers a file of the console. Its path contains the version, so browsers can cache it
+// forever.
+func (c *Console) file(x *httpd.Exchange) {
+	name := x.PathValue("a")
+	for _, segment := range []string{"b", "c"} {
+		if value := x.PathValue(segment); value != "" {
+			name += "/" + value
+		}
+	}
+	f, ok := c.files[name]
+	if !ok || x.PathValue("version") != c.version {
+		httpd.NotFound(x)
+		return
+	}
+	x.SetHeader("Cache-Control", "public, max-age=31536000, immutable")
+	x.Answer(200, f.contentType, f.body)
+}

@@ -1,0 +1,523 @@
+package console_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// post sends a form to a server.
+func post(t *testing.T, s *servertest.Server, method, path string, pairs ...string) {
+	t.Helper()
+	form := url.Values{}
+	for _, pair := range pairs {
+		name, value, _ := strings.Cut(pair, "=")
+		form.Add(name, value)
+	}
+	req, err := http.NewRequestWithContext(t.Context(), method, s.URL()+path, strings.NewReader(form.Encode()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("User-Agent", "Nacos-Java-Client:v1.4.7")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	if resp.StatusCode != 200 {
+		t.Fatalf("%s %s %v: %s", method, path, pairs, resp.Status)
+	}
+}
+
+// register registers a persistent instance, which needs no heartbeats. Its health does not change,
+// because test servers probe only addresses of this machine.
+func register(t *testing.T, s *servertest.Server, service, address string, more ...string) {
+	t.Helper()
+	ip, port, _ := strings.Cut(address, ":")
+	post(t, s, "POST", "/nacos/v1/ns/instance", append([]string{"serviceName=" + service, "ip=" + ip, "port=" + port, "ephemeral=false"}, more...)...)
+}
+
+// TestConsole uses the console in a browser. All subtests share it, because it takes longer to start
+// than most of them run.
+func TestConsole(t *testing.T) {
+	chromium := browser(t)
+	for name, test := range map[string]func(t *testing.T, chromium context.Context){
+		"find a failing instance and take it out": testOperate,
+		"live updates":              testLive,
+		"late start":                testLateStart,
+		"escaping":                  testEscaping,
+		"page Why":                  testWhy,
+		"many instances":            testManyInstances,
+		"registry in the past":      testPast,
+		"callers and callees":       testCalls,
+		"login, expired in a form":  testLogin,
+		"settings and namespaces":   testSettings,
+		"languages":                 testLanguages,
+		"accessible at every width": testAccessibility,
+		"narrow lists":              testNarrowLists,
+		"same name, other group":    testNamesakes,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // each in a tab of its own
+			test(t, chromium)
+		})
+	}
+}
+
+func testOperate(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "billing", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.2:80", "healthy=false")
+	p := newTab(t, chromium, s.URL())
+	p.click("a.tile", "Unhealthy instances")
+	p.see("#services", "1 unhealthy")
+	p.until(`!document.querySelector('#services').innerText.includes('billing')`)
+	p.click("#services a", "orders")
+	p.see("#instances tr", "10.0.0.2:80")
+	p.click(".filters label", "With problems only")
+	p.until(`document.querySelectorAll('#instances tbody tr').length === 1`)
+	p.script(`document.querySelector('#instances tbody input').click()`)
+	p.click("main .actions button", "Drain")
+	p.see("dialog pre", "rollcall drain orders 10.0.0.2:80 --server "+s.URL())
+	p.click("dialog footer button", "Drain")
+	p.see("#messages", "10.0.0.2:80 drained")
+	p.see("#instances tbody tr", "Drained")
+	p.click("#messages button", "Undo")
+	p.until(`!document.querySelector('#instances tbody tr').innerText.includes('Drained')`)
+
+	// Another operator changes the weight while the dialog is open.
+	p.click("main .actions button", "Weight")
+	post(t, s, "PATCH", "/rollcall/v1/instances?service=orders", "instance=10.0.0.2:80", "weight=5")
+	p.fill("dialog input[name=weight]", "7")
+	p.click("dialog footer button", "Set weight")
+	p.see("dialog .fault", "set the weight to 5")
+	p.click("dialog footer button", "Set weight")
+	p.see("#messages", "10.0.0.2:80: 7")
+	p.click("#messages p:last-child button", "Undo")
+	p.see("#instances tbody tr .number", "5")
+
+	p.click("main .actions button", "Disable")
+	p.see("dialog pre", "rollcall disable orders 10.0.0.2:80")
+	p.click("dialog footer button", "Disable")
+	p.see("#instances tbody tr", "by an operator")
+	p.click("main .actions button", "Metadata")
+	p.fill("dialog textarea", "zone=a\nnote=<b>= &")
+	p.see("dialog pre", "rollcall label orders 10.0.0.2:80 zone=a 'note=<b>= &'")
+	p.click("dialog footer button", "Set metadata")
+	p.see("#instances tbody tr", "note=<b>= &")
+	p.click("main .actions button", "Reset")
+	p.click("dialog footer button", "Reset")
+	p.until(`!document.querySelector('#instances tbody tr').innerText.includes('zone=a')`)
+	p.click("main .actions button", "Deregister")
+	p.click("dialog footer button", "Deregister")
+	p.see("main .empty", "No instance matches")
+}
+
+// testLive registers instances while the page shows the list, also after a restart of the server.
+func testLive(t *testing.T, chromium context.Context) {
+	data := t.TempDir()
+	s := servertest.New(t, servertest.WithDataDir(data), servertest.WithOwnHost())
+	address := s.Addr()
+	register(t, s, "orders", "10.0.0.1:80")
+	// While the server is stopped, the browser logs each attempt to connect.
+	p := newTab(t, chromium, s.URL()+"/#/services", "ERR_CONNECTION", "ERR_INCOMPLETE", "ERR_EMPTY")
+	p.see("#services", "orders")
+	register(t, s, "payments", "10.0.0.1:80")
+	p.see("#services", "payments")
+	s.Stop(t)
+	p.see(".state", "Reconnecting")
+	p.see("#services", "payments")
+	s = servertest.New(t, servertest.WithDataDir(data), func(c *server.Config) { c.Listen = []string{address} })
+	p.see(".state", "Live")
+	register(t, s, "users", "10.0.0.1:80")
+	p.see("#services", "users")
+}
+
+// testLateStart opens the console while the server cannot answer its first request. The console must
+// show the error and then try again.
+func testLateStart(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	target, err := url.Parse(s.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	forward := httputil.NewSingleHostReverseProxy(target)
+	var ready atomic.Bool
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/self") && !ready.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+	p := newTab(t, chromium, front.URL+"/#/services", "status of 503")
+	p.see(".fault", "status 503")
+	ready.Store(true)
+	p.see("h1", "Services")
+}
+
+// testEscaping shows texts from clients that contain HTML, quotes, and characters that change the
+// direction of text.
+func testEscaping(t *testing.T, chromium context.Context) {
+	const nasty = `"><img src=x onerror=alert(1)><script>alert(2)</script>`
+	s := servertest.New(t)
+	metadata, err := json.Marshal(map[string]string{nasty: nasty, "name": "abc\u202edef", "long": strings.Repeat("x", 4000)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	register(t, s, "orders", "10.0.0.1:80", "metadata="+string(metadata))
+	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/orders", "status of 404")
+	p.see("#instances", "<script>alert(2)</script>")
+	p.see("#instances", "abc‹202e›def")
+	p.click("#instances a", "10.0.0.1:80")
+	p.see(".facts", "<script>alert(2)</script>")
+	p.open("#/service/public/" + url.PathEscape(nasty) + "/" + url.PathEscape(nasty))
+	p.see("main .fault", "there is no service "+nasty)
+	p.open("#/why?" + url.Values{"ip": {nasty}}.Encode())
+	p.see("h1", "Why")
+	if found := evaluate[int](p, `document.querySelectorAll('main img, main script').length`); found > 0 {
+		t.Errorf("%d elements on the page come from the name of a service", found)
+	}
+}
+
+func testWhy(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.2:80")
+	post(t, s, "DELETE", "/rollcall/v1/instances?service=orders", "instance=10.0.0.2:80")
+	p := newTab(t, chromium, s.URL()+"/#/why")
+	p.fill("main input[name=service]", "orders")
+	p.fill("main input[name=address]", "10.0.0.2:80")
+	p.click("main button", "Explain")
+	p.see(".answer", "10.0.0.2:80 is not in orders")
+	p.see(".answer", "from 127.0.0.1")
+	p.see(".timeline .current", "Removed")
+	p.see(".timeline .current", "from 127.0.0.1")
+	p.see(".command pre", "rollcall why orders 10.0.0.2:80")
+
+	post(t, s, "POST", "/nacos/v1/ns/instance", "serviceName=orders", "ip=2001:db8::7", "port=80", "ephemeral=false")
+	for _, address := range []struct{ entered, shown string }{
+		{"2001:db8::7", "2001:db8::7"}, {"[2001:db8::7]:80", "[2001:db8::7]:80"}, {"[2001:db8::7]", "2001:db8::7"},
+	} {
+		p.fill("main input[name=address]", address.entered)
+		p.click("main button", "Explain")
+		p.until(`document.querySelector('h1').innerText === %q`, address.shown)
+		p.see(".answer", "[2001:db8::7]:80 is in orders")
+	}
+	p.fill("main input[name=address]", "10.0.0.2:80")
+	p.click("main button", "Explain")
+	p.see(".answer", "10.0.0.2:80 is not in orders")
+	p.click("main a", "All of the history")
+	p.see(".history tbody tr", "Removed")
+	p.fill("main select[name=kind]", "registered")
+	p.until(`document.querySelectorAll('.history tbody tr').length === 1`)
+}
+
+func testPast(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.2:80")
+	at := time.Now().UnixMilli()
+	for time.Now().UnixMilli() == at { // changes of the same millisecond count as before
+		runtime.Gosched()
+	}
+	post(t, s, "DELETE", "/rollcall/v1/instances?service=orders", "instance=10.0.0.2:80")
+	p := newTab(t, chromium, s.URL()+"/#/past", "status of 400")
+	p.see("#past tbody tr", "New service") // the page begins with the start of the history
+	for _, odd := range []string{"abc", "-5", "99999999999999999"} {
+		p.open("#/past?at=" + odd)
+		p.see("main .fault", "at: ")
+	}
+	p.open(fmt.Sprint("#/past?at=", at))
+	p.see("#past tbody tr", "1 removed")
+	p.see(".command pre", "--different")
+	p.click("#past a", "orders")
+	p.see("main", "2 instances then, 1 now")
+	p.see("#past tbody tr", "from 127.0.0.1")
+	p.click(".filters label", "Show what is unchanged, too")
+	p.see("#past tbody tr", "Unchanged")
+	p.click("#past a", "10.0.0.2:80")
+	p.see(".answer", "is not in")
+}
+
+// testCalls shows a service with two applications that subscribe to it.
+func testCalls(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour }) // these clients do not answer
+	register(t, s, "stock", "10.0.0.1:80")
+	for _, app := range []string{"shop", "returns"} {
+		c := grpctest.Dial(t, s.Addr())
+		stream := c.Open(t)
+		stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"module":"naming","AppName":"`+app+`"},"abilityTable":{}}`)
+		stream.Expect(t, grpcv2.SetupAck)
+		c.Call(t, "SubscribeServiceRequest", `{"namespace":"public","serviceName":"stock","groupName":"DEFAULT_GROUP","subscribe":true}`)
+		if app == "returns" {
+			c.Call(t, "InstanceRequest", `{"namespace":"public","serviceName":"returns","groupName":"DEFAULT_GROUP","type":"registerInstance","instance":{"ip":"127.0.0.1","port":81,"ephemeral":true}}`)
+		}
+	}
+	p := newTab(t, chromium, s.URL()+"/#/calls")
+	p.fill(".chooser input", "sto")
+	p.until(`document.querySelectorAll('.chooser li').length === 1`)
+	p.click(".chooser a", "called by 2")
+	p.see(".callers li", "shop")
+	p.until(`document.querySelectorAll('.edges path').length === 2`)
+	p.click(".callers a", "returns")
+	p.see(".centre", "returns")
+	p.click(".callees a", "stock")
+	p.click(".centre a", "stock")
+	p.see("#instances", "10.0.0.1:80")
+}
+
+func testManyInstances(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	const lasting = "metadata=preserved.heart.beat.timeout=600000,preserved.ip.delete.timeout=600000"
+	for n := range 1000 {
+		post(t, s, "POST", "/nacos/v1/ns/instance", "serviceName=big", fmt.Sprintf("ip=10.1.%d.%d", n/100, 100+n%100), "port=80", lasting)
+	}
+	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/big")
+	p.see(".filters output", "1,000 instances")
+	p.script(`scrollTo(0, document.body.scrollHeight)`)
+	p.see("#instances a", "10.1.9.199:80")
+	if rows := evaluate[int](p, `document.querySelectorAll('#instances tr').length`); rows > 100 {
+		t.Errorf("%d rows are drawn, want only the visible ones", rows)
+	}
+	// A new instance above the visible rows does not move them.
+	const place = `(() => { const a = [...document.querySelectorAll('#instances a')].find((a) => a.innerText === '10.1.9.170:80'); return a ? Math.round(a.getBoundingClientRect().top) : 0 })()`
+	p.script(`scrollTo(0, document.body.scrollHeight - 1800)`)
+	p.until(`%s !== 0`, place)
+	before := evaluate[int](p, place)
+	post(t, s, "POST", "/nacos/v1/ns/instance", "serviceName=big", "ip=10.0.0.1", "port=80", lasting)
+	p.see(".filters output", "1,001 instances")
+	p.until(`%s === %d`, place, before)
+	// Disable more instances than one request can change.
+	p.script(`document.querySelector('#instances thead input').click()`)
+	p.click("main .actions button", "Disable")
+	p.click("dialog footer button", "Disable")
+	p.see(".head", "1,001 disabled")
+	p.click("main .actions button", "Select none")
+	p.fill("main input[type=search]", "10.1.7.107:")
+	p.see(".filters output", "1 instance")
+	p.see("#instances a", "10.1.7.107:80")
+}
+
+// testNarrowLists shows long lists in a narrow window, which hides some columns. The names must fit.
+func testNarrowLists(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	for n := range 60 {
+		register(t, s, fmt.Sprint("orders-", n), "10.0.0.1:80")
+		register(t, s, "big", fmt.Sprint("10.0.1.", n, ":80"))
+	}
+	p := newTab(t, chromium, s.URL())
+	p.size(400, 800, "light")
+	for view, list := range map[string]string{"#/services": "#services", "#/service/public/DEFAULT_GROUP/big": "#instances"} {
+		p.open(view)
+		p.see(list+" td.main a", "")
+		if cut := evaluate[int](p, fmt.Sprintf(`[...document.querySelectorAll('%s td.main')].filter((e) => e.scrollWidth > e.clientWidth).length`, list)); cut > 0 {
+			t.Errorf("%s: %d names do not fit", view, cut)
+		}
+	}
+}
+
+// testNamesakes checks that the overview shows the group and the namespace of a service whose name
+// exists twice.
+func testNamesakes(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.2:80", "healthy=false", "namespaceId=dev", "groupName=returns")
+	post(t, s, "DELETE", "/rollcall/v1/instances?service=orders&namespace=dev&group=returns", "instance=10.0.0.2:80")
+	register(t, s, "orders", "10.0.0.3:80", "healthy=false", "namespaceId=dev", "groupName=returns")
+	p := newTab(t, chromium, s.URL())
+	for _, heading := range []string{"Needs attention", "Latest changes"} {
+		p.until(`[...document.querySelectorAll('main section')].some((e) => e.innerText.startsWith(%q) && /returns\s+dev/.test(e.innerText))`, heading)
+	}
+	p.open("#/members")
+	p.see("main td", "Single server")
+}
+
+const password = "a-long-enough-one"
+
+func testLogin(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	// The browser logs each refused request.
+	p := newTab(t, chromium, s.URL()+"/#/services", "status of 403", "status of 401")
+	login := func(password string) {
+		t.Helper()
+		p.see("dialog.login h2", "Log in")
+		p.fill("dialog.login input[name=username]", "nacos")
+		p.fill("dialog.login input[name=password]", password)
+		p.click("dialog.login button", "Log in")
+	}
+	login("a-wrong-password")
+
+	p.see("dialog.login .fault", "Unknown user or wrong password")
+	login(password)
+	p.see("main .empty", "No service is registered")
+	p.see(".user", "nacos")
+	if refused := evaluate[string](p, `fetch('rollcall/v1/history?kind=access-refused').then((r) => r.text())`); strings.Contains(refused, "/self") || !strings.Contains(refused, "wrong password") {
+		t.Errorf("the history has other refusals than the wrong password: %s", refused)
+	}
+
+	// The session ends. The page notices it when it opens its event stream again.
+	evaluate[int](p, `fetch('rollcall/v1/logout', { method: 'POST' }).then((r) => r.status)`)
+	p.script(`document.dispatchEvent(new Event('visibilitychange'))`)
+	login(password)
+	p.see(".state", "Live")
+
+	if cookie := evaluate[string](p, `document.cookie`); cookie != "" {
+		t.Errorf("scripts can read the session: %s", cookie)
+	}
+
+	p.click("main button", "Create service")
+	p.fill("dialog input[name=service]", "orders")
+	// The session ends while the form is open.
+	evaluate[int](p, `fetch('rollcall/v1/logout', { method: 'POST' }).then((r) => r.status)`)
+	p.click("dialog footer button", "Create")
+	login(password)
+	p.see("h1", "orders")
+	p.open("#/access")
+	p.do(chromedp.Reload())
+	p.see("main", "ROLE_ADMIN")
+	p.see(".state", "Live")
+	p.click("main button", "Create user")
+	p.fill("dialog input[name=name]", "alice")
+	p.fill("dialog input[name=password]", "alice-has-a-password")
+	p.see("dialog pre", "rollcall users add alice")
+	p.click("dialog footer button", "Create")
+	p.see("main td", "alice")
+
+	// A user with a permission for one namespace sees only that one.
+	p.click("main button", "Add role")
+	p.fill("dialog input[name=role]", "dev")
+	p.click("dialog footer button", "Add role")
+	p.until(`document.querySelector('dialog') === null`)
+	p.click("main button", "Create permission")
+	p.fill("dialog input[name=role]", "dev")
+	p.fill("dialog input[name=resource]", "dev:*:*")
+	p.click("dialog footer button", "Create")
+	p.see("main code", "dev:*:*")
+	p.click(".user button", "Log out")
+	p.see("dialog.login h2", "Log in")
+	p.fill("dialog.login input[name=username]", "alice")
+	p.fill("dialog.login input[name=password]", "alice-has-a-password")
+	p.click("dialog.login button", "Log in")
+	p.see(".user", "alice")
+	p.open("#/services")
+	p.see("main .empty", "No service")
+	p.until(`!document.querySelector('main .fault') && !document.querySelector('a[href="#/access"]')`)
+}
+
+func testSettings(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80")
+	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/orders?tab=settings")
+	p.fill("main input[name=protectThreshold]", "0.5")
+	p.fill("main textarea", "team=a")
+	p.click("main form button", "Save")
+	p.see("#messages", "Saved")
+	p.click("main table button", "Change")
+	p.fill("dialog select", "none")
+	p.click("dialog footer button", "Save")
+	p.see("main table", "None")
+	p.open("#/namespaces")
+	p.click("main button", "Create namespace")
+	p.fill("dialog input[name=id]", "dev")
+	p.fill("dialog input[name=name]", "Development")
+	p.see("dialog pre", "rollcall namespaces create dev")
+	p.click("dialog footer button", "Create")
+	p.see("main table", "Development")
+	p.open("#/switches")
+	p.click("main tr:first-child button", "Change")
+	p.see("dialog pre", "rollcall switches pushEnabled false")
+	p.click("dialog footer button", "Turn off")
+	p.see("main tr", "Off")
+	p.open("#/nothing")
+	p.see("h1", "Overview")
+}
+
+func testLanguages(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	p := newTab(t, chromium, s.URL()+"/nacos/#/serviceManagement") // a bookmark of the console of Nacos
+	p.see("h1", "Services")
+	p.fill(".settings label:nth-child(2) select", "zh")
+	p.see("h1", "服务")
+	if language := evaluate[string](p, `document.documentElement.lang`); language != "zh" {
+		t.Errorf("the page says that its language is %s", language)
+	}
+	p.script(`localStorage.clear()`)
+}
+
+// testAccessibility checks every page with axe-core.
+func testAccessibility(t *testing.T, chromium context.Context) {
+	axe, err := os.ReadFile("testdata/axe/axe.min.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80", "healthy=false", "metadata=zone=a")
+	register(t, s, "orders", "10.0.0.2:80", "enabled=false")
+	p := newTab(t, chromium, s.URL())
+	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
+	look := func(what string) {
+		t.Helper()
+		found := evaluate[string](p, `axe.run().then((r) => r.violations.map((v) => v.id + ': ' + v.help + ': ' + v.nodes.map((n) => n.html.slice(0, 200)).slice(0, 3).join(' and ')).join('\n'))`)
+		if found != "" {
+			t.Errorf("%s:\n%s", what, found)
+		}
+	}
+	views := []struct{ path, shown string }{
+		{"overview", ".plot canvas"},
+		{"services", "#services td a"},
+		{"service/public/DEFAULT_GROUP/orders", "#instances td a"},
+		{"service/public/DEFAULT_GROUP/orders?tab=settings", "main textarea"},
+		{"why/public/DEFAULT_GROUP/orders?ip=10.0.0.1&port=80", ".timeline li"},
+		{"history", ".history td"},
+		{"clients", "main h1"},
+		{"past", "#past td a"},
+		{"calls", ".chooser"},
+		{"namespaces", "main td"},
+		{"switches", "main td"},
+	}
+	// Each check takes seconds, so only the first three pages are checked in a narrow window.
+	for _, tt := range []struct {
+		width   int64
+		theme   string
+		checked int // the number of pages
+	}{{1280, "light", len(views)}, {400, "dark", 3}} {
+		p.size(tt.width, 900, tt.theme)
+		for n, view := range views {
+			p.open("#/" + view.path)
+			p.until(`document.querySelector(%q) !== null`, view.shown)
+			if n < tt.checked {
+				look(fmt.Sprint(view.path, " at ", tt.width))
+			}
+			if wide := evaluate[int](p, `document.documentElement.scrollWidth`); wide > int(tt.width) {
+				t.Errorf("%s at %d: it is %d wide", view.path, tt.width, wide)
+			}
+		}
+	}
+	p.open("#/service/public/DEFAULT_GROUP/orders")
+	p.until(`document.querySelector('#instances tbody input') !== null`)
+	p.script(`document.querySelector('#instances tbody input').click()`)
+	p.click("main .actions button", "Weight")
+	p.see("dialog h2", "Weight of")
+	look("a dialog")
+}

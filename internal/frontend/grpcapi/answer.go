@@ -1,0 +1,226 @@
+package grpcapi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// call is one unary call. Its memory is reused once it is answered.
+type call struct {
+	ctx    context.Context
+	client *client
+	who    *identity // nil before the client is registered
+	access Access    // what is asked of the Authorizer
+	permit Permit
+	*grpcv2.Payload
+	answer *grpcconn.Message
+	route  *route
+	code   int32 // error code of the answer, 0 for success
+
+	// Memory for a request about one instance, as decoded and as converted.
+	decoded grpcv2.Instance
+	slot    [1]registry.Instance
+}
+
+// route defines how requests of one type are answered, and which permission they need.
+type route struct {
+	request  string // request type; a constant, because a call's Type is request memory
+	response string
+	touches  resource
+	action   Action // empty if touches is open
+	serve    func(*call) error
+	// refuse appends a failure as JSON, in the form of the response type.
+	refuse func([]byte, *grpcv2.Failure) []byte
+}
+
+// routes has every request type that is served. Other types are answered with an error;
+// clients send lock, AI and MCP requests only to servers that announce these abilities.
+// Configuration requests need no permission, because Rollcall has no configurations.
+var routes = []*route{
+	{grpcv2.HealthCheck, grpcv2.HealthCheckResponse, open, "", (*call).health, grpcv2.AppendFailure},
+	{grpcv2.InstanceType, grpcv2.InstanceResponse, service, Write, (*call).instance, grpcv2.AppendFailure},
+	{grpcv2.BatchInstance, grpcv2.BatchInstanceResponse, service, Write, (*call).batch, grpcv2.AppendFailure},
+	{grpcv2.PersistentInstance, grpcv2.InstanceResponse, service, Write, (*call).persistent, grpcv2.AppendFailure},
+	{grpcv2.ServiceQuery, grpcv2.QueryServiceResponse, service, Read, (*call).query, grpcv2.AppendFailure},
+	{grpcv2.SubscribeService, grpcv2.SubscribeServiceResponse, service, Read, (*call).subscribe, grpcv2.AppendFailure},
+	{grpcv2.ServiceList, grpcv2.ServiceListResponse, group, Read, (*call).list, grpcv2.AppendServicesRefused},
+	{grpcv2.FuzzyWatch, grpcv2.FuzzyWatchResponse, matching, Read, (*call).fuzzyWatch, grpcv2.AppendFailure},
+	{grpcv2.ConfigQuery, grpcv2.ConfigQueryResponse, open, "", (*call).configQuery, grpcv2.AppendConfigMissing},
+	{grpcv2.ConfigListen, grpcv2.ConfigListenResponse, open, "", (*call).configListen, grpcv2.AppendFailure},
+	{grpcv2.ConfigPublish, grpcv2.ConfigPublishResponse, open, "", (*call).configWrite, grpcv2.AppendFailure},
+	{grpcv2.ConfigRemove, grpcv2.ConfigRemoveResponse, open, "", (*call).configWrite, grpcv2.AppendFailure},
+}
+
+// forMembers reports whether requests of a type are only for servers of a cluster. Source:
+// Nacos, the handlers with @InvokeSource.
+func forMembers(requestType string) bool {
+	switch requestType {
+	case "ServerLoaderInfoRequest", "ServerReloadRequest", "DistroDataRequest", "MemberReportRequest", "ConfigChangeClusterSyncRequest":
+		return true
+	}
+	return false
+}
+
+// Blocks implements grpcconn.Session. Changes of durable data wait for the disk. So may a
+// deregistration, because it also deletes an operator's override of the instance; usually
+// there are no overrides at all.
+func (c *client) Blocks(request *grpcv2.Payload) bool {
+	switch request.Type {
+	case grpcv2.PersistentInstance:
+		return true
+	case grpcv2.BatchInstance:
+		return c.api.core.IsShared()
+	case grpcv2.InstanceType:
+		return c.api.core.IsShared() || c.api.core.Store().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
+	default:
+		return false
+	}
+}
+
+// Answer implements grpcconn.Session.
+func (c *client) Answer(ctx context.Context, request *grpcv2.Payload, answer *grpcconn.Message) {
+	started := time.Now()
+	c = c.clientOf(request)
+	x := c.api.calls.Get().(*call)
+	*x = call{ctx: ctx, client: c, who: c.identity.Load(), Payload: request, answer: answer}
+	kind := x.dispatch()
+	c.api.observer.Answered(kind, int(x.code), time.Since(started))
+	*x = call{}
+	c.api.calls.Put(x)
+}
+
+// dispatch answers the call and returns its type, or "other" if that is unknown. The type is not
+// request memory. The checks come in the order of Nacos, because each has its own answer.
+func (x *call) dispatch() (kind string) {
+	const other = "other"
+	defer x.recovered()
+	a := x.client.api
+	if forMembers(x.Type) {
+		x.fail(grpcv2.ResultFailure, grpcv2.CodeBadRequest, " invoke "+x.Type+" from sdk is forbidden")
+		return other
+	}
+	if err := a.ready(); err != nil && (x.who == nil || !errors.Is(err, ErrStopping)) {
+		x.fail(grpcv2.ResultFailure, grpcv2.CodeStarting, "Server is starting,please try later.")
+		return other
+	}
+	if x.Type == grpcv2.ServerCheck {
+		if x.who == nil { // keeps an unregistered client from being evicted as idle
+			x.client.touch(a.core.Now())
+		}
+		x.answer.Type = grpcv2.ServerCheckResponse
+		x.answer.Buf = grpcv2.AppendServerCheck(x.answer.Buf, string(x.client.id))
+		return grpcv2.ServerCheck
+	}
+	if x.route = x.find(); x.route == nil {
+		x.fail(grpcv2.ResultFailure, grpcv2.CodeNoHandler, "RequestHandler Not Found")
+		return other
+	}
+	if x.who == nil {
+		x.refuseUnregistered()
+		return x.route.request
+	}
+	kind = x.route.request
+	x.client.touch(a.core.Now())
+	allowed, err := x.authorize()
+	if allowed {
+		err = x.route.serve(x)
+	}
+	if err != nil {
+		x.fault(err)
+	}
+	if n, most := messageLen(x.answer), x.who.maxMessage(); n > most {
+		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError,
+			fmt.Sprintf("the answer has %d bytes, and this client takes no more than %d", n, most))
+	}
+	return kind
+}
+
+// refuseUnregistered answers a call of a client that is not registered. The Go and Python
+// SDKs take CodeUnregistered in the answer to a health check for a starting server, and wait.
+// The Python 2.0 SDK, whose channel reconnects without the SDK's knowledge, would never
+// register again. So a client that repeats its health check gets a code that makes it
+// reconnect.
+func (x *call) refuseUnregistered() {
+	code := int32(grpcv2.CodeUnregistered)
+	if x.Type == grpcv2.HealthCheck && x.client.keepsChecking(x.client.api.core.Now()) {
+		code = grpcv2.CodeDisconnected
+	}
+	x.fail(grpcv2.ResultFailure, code, "Connection is unregistered.")
+}
+
+// messageLen returns the approximate length of a message on the wire.
+func messageLen(m *grpcconn.Message) int { return len(m.Buf) + len(m.Tail) }
+
+// find returns the route of the call, nil if the type is not served. Fuzzy watches are served
+// only for clients with abilities of 3.x; for others the server behaves like 2.x.
+func (x *call) find() *route {
+	if x.Type == grpcv2.FuzzyWatch && (x.who == nil || !x.who.newer) {
+		return nil
+	}
+	for _, r := range routes {
+		if r.request == x.Type {
+			return r
+		}
+	}
+	return nil
+}
+
+// fail answers with an ErrorResponse and drops what was written before.
+func (x *call) fail(result, code int32, message string) {
+	x.code = code
+	x.answer.Type, x.answer.Tail = grpcv2.ErrorResponse, nil
+	x.answer.Buf = grpcv2.AppendFailure(x.answer.Buf[:grpcconn.Headroom], &grpcv2.Failure{Result: result, Code: code, Message: message})
+}
+
+// refuse answers with a failure that has the response type of the request.
+func (x *call) refuse(code int32, message string) {
+	x.code = code
+	x.answer.Type, x.answer.Tail = x.route.response, nil
+	f := grpcv2.Failure{Result: grpcv2.ResultFailure, Code: code, Message: message}
+	x.answer.Buf = x.route.refuse(x.answer.Buf[:grpcconn.Headroom], &f)
+}
+
+// succeed answers with success and nothing else.
+func (x *call) succeed() {
+	x.answer.Type = x.route.response
+	x.answer.Buf = grpcv2.AppendSuccess(x.answer.Buf)
+}
+
+// health answers a health check.
+func (x *call) health() error {
+	if err := grpcv2.DecodeEmpty(x.Body); err != nil {
+		return decoded(err)
+	}
+	x.client.touchOthers(x.Payload)
+	x.succeed()
+	return nil
+}
+
+// recovered turns a panic into an error answer. The answer and the log have the same ID.
+func (x *call) recovered() {
+	if p := recover(); p != nil {
+		id := x.client.logPanic("a call", x.Payload, p)
+		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError, "internal error; see the server's log for id "+id)
+	}
+}
+
+// recovered logs a panic in the handling of one message. The connection stays open.
+func (c *client) recovered(what string, p *grpcv2.Payload) {
+	if r := recover(); r != nil {
+		c.logPanic(what, p, r)
+	}
+}
+
+func (c *client) logPanic(what string, p *grpcv2.Payload, r any) (id string) {
+	id = fmt.Sprintf("%x-%d", c.api.requests.Add(1), c.api.core.Now().Wall)
+	c.api.log.Error("panic recovered", "id", id, "where", what, "client_id", c.id, "type", shorten(p.Type), "panic", fmt.Sprint(r), "stack", string(debug.Stack()))
+	return id
+}

@@ -1,0 +1,206 @@
+package grpcapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// ErrStopping is returned by [Parts.Ready] while the clients of a stopping server connect to
+// other servers. Their requests are still answered.
+var ErrStopping = errors.New("stopping")
+
+// Parts is what an [API] works with. History, Ready, Limit and Authorize may be nil.
+type Parts struct {
+	Core    *naming.Core
+	Encoder *naming.Encoder
+	// Later pushes the state of a service to one subscriber after a delay. It is
+	// push.Pusher.Schedule.
+	Later    func(sub *registry.Subscriber, delay time.Duration, changed registry.Instant)
+	Observer Observer
+	// History, if set, receives the end of each push.
+	History registry.Sink
+	// Servers returns where clients reach the members of the cluster, as host:port; nil on a
+	// standalone server.
+	Servers func() []string
+	// Ready returns why the server does not answer; nil means that it always does. With
+	// [ErrStopping] it accepts no new clients.
+	Ready func() error
+	// ReconnectTime is how long the instances of a client that was asked to go to another
+	// server wait for it. With 0 they end with the connection.
+	ReconnectTime time.Duration
+	// Limit returns why a client address must wait before its next request, or "" if it need
+	// not. It is called for requests that need a permission, even without Authorize.
+	Limit func(netip.Addr) string
+	// Authorize is called for every request that needs a permission; nil allows all.
+	Authorize Authorizer
+	Log       *slog.Logger
+}
+
+// Observer receives metrics. Its methods are called concurrently and must not block.
+// Durations of pushes are the time since the change in the push, 0 if it has none.
+type Observer interface {
+	// Answered is called for each unary call with its error code, 0 for success. requestType
+	// is "other" for unknown types. It may be kept.
+	Answered(requestType string, code int, took time.Duration)
+	// Sent is called when a push has been passed to the transport.
+	Sent(sinceChange time.Duration)
+	// PushEnded is called once for each push with one of the outcomes below.
+	PushEnded(outcome string, sinceChange time.Duration)
+}
+
+// Outcomes of a push, for an [Observer].
+const (
+	Acked      = "acked"
+	Refused    = "refused"    // the client says that it failed
+	Failed     = "failed"     // not acknowledged in time
+	Superseded = "superseded" // a newer one was sent meanwhile
+	TooLarge   = "too_large"  // for the client; it was not sent
+	Gone       = "gone"       // the connection or the subscription ended
+)
+
+// API is the gRPC front-end: the handler of a transport, the push sender for gRPC
+// subscribers, and a sink for events of the registry. Create it with [New].
+type API struct {
+	cfg      Config
+	core     *naming.Core
+	encoder  *naming.Encoder
+	later    func(*registry.Subscriber, time.Duration, registry.Instant)
+	observer Observer
+	history  registry.Sink
+	ready    func() error
+	servers  func() []string // nil on a standalone server
+	log      *slog.Logger
+
+	limit      func(netip.Addr) string // nil allows everything
+	authorizer Authorizer              // nil allows everything
+
+	requests atomic.Uint64 // the last ID of a request to a client
+	fuzzies  fuzzies
+	shedding chan shed // holds the latest call of Shed that has not begun
+	calls    sync.Pool // *call; zero while nobody uses it
+	// Pushes allocate nothing: a garbage collection would delay thousands of them.
+	deliveries sync.Pool // *delivery
+	events     sync.Pool // *registry.Event
+
+	reconnectTime time.Duration
+
+	mu      sync.RWMutex
+	clients map[registry.ClientID]*client
+	// away are clients that have gone to another server, and until when their instances
+	// wait for them, on the lease clock.
+	away map[registry.ClientID]time.Duration
+}
+
+// New returns an API without clients. It starts nothing; cfg must be valid.
+func New(cfg Config, p Parts) *API {
+	a := &API{
+		cfg: cfg, core: p.Core, encoder: p.Encoder, later: p.Later, observer: p.Observer,
+		history: p.History, ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
+		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
+	}
+	a.calls.New = func() any { return new(call) }
+	a.deliveries.New = func() any { return new(delivery) }
+	a.events.New = func() any { return new(registry.Event) }
+	a.fuzzies.init()
+	if a.history == nil {
+		a.history = naming.Sinks{}
+	}
+	if a.ready == nil {
+		a.ready = func() error { return nil }
+	}
+	return a
+}
+
+// Accept implements grpcconn.Handler.
+func (a *API) Accept(conn grpcconn.Conn) grpcconn.Session { return a.newClient(conn) }
+
+// newClient adds a client that uses a connection.
+func (a *API) newClient(conn grpcconn.Conn) *client {
+	c := &client{api: a, conn: conn, peer: conn.Peer(), since: a.core.Now()}
+	c.local = conn.Local().Addr().String()
+	c.touch(c.since)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c.id = a.newID(c.peer, c.since.Wall)
+	a.clients[c.id] = c
+	return c
+}
+
+// newID returns the ID of a client, <milliseconds>_<address>_<port>. It contains no #, which
+// marks the IDs of HTTP clients in Nacos. The caller holds a.mu.
+func (a *API) newID(peer netip.AddrPort, millis int64) registry.ClientID {
+	for ; ; millis++ {
+		id := registry.ClientID(fmt.Sprintf("%d_%s_%d", millis, peer.Addr().WithZone(""), peer.Port()))
+		if a.clients[id] == nil {
+			return id
+		}
+	}
+}
+
+// client returns the client with this ID; nil if it has left.
+func (a *API) client(id registry.ClientID) *client {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return a.clients[id]
+}
+
+// forget removes a client from the list.
+func (a *API) forget(c *client) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.clients, c.id)
+}
+
+// snapshot returns all clients, in no particular order.
+func (a *API) snapshot() []*client {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	list := make([]*client, 0, len(a.clients))
+	for _, c := range a.clients {
+		list = append(list, c)
+	}
+	return list
+}
+
+// Run evicts silent clients, repeats pushes without an acknowledgement, serves fuzzy watches
+// and moves clients to other servers. It returns nil when ctx ends.
+func (a *API) Run(ctx context.Context) error {
+	var others sync.WaitGroup
+	others.Go(func() { a.watchServices(ctx) })
+	others.Go(func() { a.shedClients(ctx) })
+	defer others.Wait()
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	recheck := time.NewTicker(recheckInterval)
+	defer recheck.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-recheck.C:
+			if a.authorizer != nil {
+				a.endRevoked(ctx)
+			}
+		case <-ticker.C:
+			now := a.core.Now()
+			a.endWaits(now)
+			for _, c := range a.snapshot() {
+				c.expireRequests(now)
+				c.checkSilence(now)
+			}
+			for _, f := range a.fuzzies.all(func(*pattern) bool { return true }) {
+				f.resume()
+			}
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package grpcapi
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// client is one gRPC client. Usually it is the only one on its connection, and is also the
+// transport's [grpcconn.Session]. If a proxy lets several clients share a connection, the
+// first one is the session and passes the calls of the others on; see [client.clientOf].
+type client struct {
+	api    *API
+	conn   grpcconn.Conn
+	id     registry.ClientID
+	peer   netip.AddrPort
+	local  string // the address that the client connected to
+	since  registry.Instant
+	active atomic.Int64 // when the client last sent anything, on the lease clock
+	// identity is how the client describes itself in its setup; nil while it is not
+	// registered.
+	identity atomic.Pointer[identity]
+	// shared is set when several clients use the connection.
+	shared atomic.Pointer[sharedConn]
+	warned atomic.Bool // whether clients that cannot be distinguished were logged
+	// moving is until when the client counts as asked to go to another server, on the
+	// lease clock; 0 if it was not asked.
+	moving atomic.Int64
+
+	// firstCheck is when a client that is not registered first made a health check, on
+	// the lease clock; 0 if it has not.
+	firstCheck atomic.Int64
+
+	// probed is when the client was sent a ClientDetectionRequest, on the lease clock; 0
+	// if there is none without a sign of life since. Only [API.Run] uses it.
+	probed time.Duration
+
+	// subscribing is held while a call changes subscriptions, so that only one does at a
+	// time.
+	subscribing sync.Mutex
+
+	mu       sync.Mutex
+	gone     bool             // the client has left and cannot register again
+	streams  []*clientStream  // those on which it sent a setup, oldest first
+	requests []*serverRequest // requests to the client that have not been sent
+	watches  map[registry.ServiceKey]*watch
+	pushes   []*watch // watches with a push that has not been sent
+	pending  map[uint64]pendingAnswer
+	// taken is the time when the transport last asked for a message, or when a message began
+	// to wait, on the lease clock.
+	taken time.Duration
+}
+
+// touch notes that the client has sent something.
+func (c *client) touch(now registry.Instant) { c.active.Store(int64(now.Lease)) }
+
+// silence returns how long ago the client last sent anything.
+func (c *client) silence(now registry.Instant) time.Duration {
+	return now.Lease - time.Duration(c.active.Load())
+}
+
+// keepsChecking reports whether a client that is not registered repeats its health checks. It
+// then believes that it is registered.
+func (c *client) keepsChecking(now registry.Instant) bool {
+	at := max(int64(now.Lease), 1)
+	if c.firstCheck.CompareAndSwap(0, at) {
+		return false
+	}
+	return time.Duration(at-c.firstCheck.Load()) >= repeatedCheck
+}
+
+// cause returns the cause of a change that the client asked for.
+func (c *client) cause(op string) registry.Cause {
+	return registry.Cause{Kind: registry.CauseRequest, API: "grpc", Op: op, From: c.peer.Addr()}
+}
+
+// Closed implements grpcconn.Session. When the server stops, the instances of its
+// clients stay, so that the clients find them when both are back.
+func (c *client) Closed(stopping bool) {
+	for _, each := range c.onConnection() {
+		if stopping {
+			c.api.forget(each)
+		} else {
+			each.leave("by the client")
+		}
+	}
+}
+
+// leave unregisters the client and removes its instances and subscriptions. It reports
+// false if the client has left before.
+func (c *client) leave(why string) bool {
+	c.mu.Lock()
+	if c.gone {
+		c.mu.Unlock()
+		return false
+	}
+	c.gone = true
+	who := c.identity.Swap(nil)
+	pending := c.pending
+	c.pending, c.watches, c.pushes, c.requests = nil, nil, nil, nil
+	c.mu.Unlock()
+	c.api.forget(c)
+	c.leaveConnection()
+	c.api.fuzzies.dropAll(c)
+	if who != nil && who.naming {
+		c.release(registry.Cause{Kind: registry.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
+	}
+	for _, p := range pending {
+		p.request.finished(disconnected)
+	}
+	return true
+}
+
+// release removes what the client registered and subscribed to. If it was asked to go to
+// another server, its instances stay until it is back; see [API.Reset].
+func (c *client) release(cause registry.Cause) {
+	now := c.api.core.Now().Lease
+	if until := time.Duration(c.moving.Load()); until > now {
+		c.api.core.Detach(cause, c.id)
+		c.api.awaitReturn(c.id, now+c.api.reconnectTime)
+		return
+	}
+	c.api.core.Close(cause, c.id)
+}
+
+// hasLeft reports whether the client has left.
+func (c *client) hasLeft() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.gone
+}
+
+// evict removes a client that is still connected. It closes the connection, or only
+// the client's streams if other clients use the connection too.
+func (c *client) evict(why string) {
+	shared := c.sharesConnection()
+	c.mu.Lock()
+	streams := slices.Clone(c.streams)
+	c.mu.Unlock()
+	if !c.leave(why) {
+		return
+	}
+	c.api.log.Info("connection evicted", "client_id", c.id, "reason", why)
+	status := grpcconn.Status{Code: grpcconn.Unavailable, Message: "connection evicted: " + why}
+	if !shared {
+		c.conn.Close(status)
+		return
+	}
+	for _, s := range streams {
+		s.stream.End(status)
+	}
+}
+
+// checkSilence sends a ClientDetectionRequest to a silent client, and evicts one that
+// does not answer. A client without a stream cannot be asked.
+func (c *client) checkSilence(now registry.Instant) {
+	silence, cfg := c.silence(now), &c.api.cfg
+	switch {
+	case c.identity.Load() == nil:
+		if silence >= cfg.SetupTimeout && !c.sharesConnection() {
+			c.evict("not registered for " + cfg.SetupTimeout.String())
+		}
+	case c.isStuck(now):
+		c.evict("it reads nothing of its stream for " + stuckMax.String())
+	case silence >= cfg.ProbeTimeout && c.shared.Load() != nil && !c.hasStream():
+		// A proxy keeps a pooled connection open when its clients have gone. The end of a
+		// client's stream is the only sign.
+		c.evict("its stream on a shared connection has ended")
+	case silence < cfg.ProbeAfter:
+		c.probed = 0
+	case c.probed == 0:
+		c.probed = now.Lease
+		if !c.send(&serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: cfg.ProbeTimeout}) {
+			c.evict("silent for " + cfg.ProbeAfter.String() + ", and without a stream")
+		}
+	case now.Lease-c.probed >= cfg.ProbeTimeout:
+		c.evict("no answer to a probe for " + cfg.ProbeTimeout.String())
+	}
+}
+
+// isStuck reports whether messages have been waiting too long for the client to read
+// its stream.
+func (c *client) isStuck(now registry.Instant) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.requests)+len(c.pushes) > 0 && now.Lease-c.taken >= stuckMax
+}
+
+// hasStream reports whether the client has a stream with a setup.
+func (c *client) hasStream() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.streams) > 0
+}
+
+// queued tells the transport that a message has been queued. The caller holds c.mu.
+func (c *client) queued() {
+	if len(c.requests)+len(c.pushes) == 1 {
+		c.taken = c.api.core.Now().Lease
+	}
+	c.wake()
+}
+
+// wake has the transport ask for messages on the client's main stream. The caller
+// holds c.mu.
+func (c *client) wake() {
+	if len(c.streams) > 0 {
+		c.streams[0].stream.Wake()
+	}
+}

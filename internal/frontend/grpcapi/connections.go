@@ -1,0 +1,151 @@
+package grpcapi
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Connections returns the registered clients, sorted by ID.
+func (a *API) Connections() []naming.Connection {
+	var list []naming.Connection
+	now := a.core.Now()
+	for _, c := range a.snapshot() {
+		if who := c.identity.Load(); who != nil {
+			list = append(list, c.describe(who, now))
+		}
+	}
+	slices.SortFunc(list, func(a, b naming.Connection) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	return list
+}
+
+// Away returns the clients from before a restart that have not come back. A client counts as back
+// if a connection from its IP address may still register its instances.
+func (a *API) Away(before []registry.ClientID) []registry.ClientID {
+	connected := map[string]bool{}
+	now := a.core.Now()
+	for _, c := range a.snapshot() {
+		if c.mayRegisterAgain(now) {
+			connected[c.peer.Addr().WithZone("").String()] = true
+		}
+	}
+	var away []registry.ClientID
+	for _, id := range before {
+		_, address, _ := strings.Cut(string(id), "_") // see newID
+		if port := strings.LastIndexByte(address, '_'); port >= 0 {
+			address = address[:port]
+		}
+		if !connected[address] {
+			away = append(away, id)
+		}
+	}
+	return away
+}
+
+// redoTime is how long the SDKs for Java and Rust may take to register again after they
+// reconnect. They check every 3 s whether that is needed.
+const redoTime = 5 * time.Second
+
+// mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
+// register its instances again.
+func (c *client) mayRegisterAgain(now registry.Instant) bool {
+	who := c.identity.Load()
+	if who == nil {
+		return true
+	}
+	if !who.naming {
+		return false
+	}
+	switch naming.ParseSDK(who.version).Name {
+	case "rollcall-go", "go":
+		return false // they register as soon as they are connected
+	case "java", "rust":
+		if now.Lease-c.since.Lease >= redoTime {
+			return false
+		}
+	}
+	return len(c.api.core.Store().ClientHoldings(c.id)) == 0
+}
+
+// Connection returns the registered client with this ID; ok is false if there is none.
+func (a *API) Connection(id registry.ClientID) (conn naming.Connection, ok bool) {
+	c := a.client(id)
+	if c == nil {
+		return conn, false
+	}
+	who := c.identity.Load()
+	if who == nil {
+		return conn, false
+	}
+	return c.describe(who, a.core.Now()), true
+}
+
+func (c *client) describe(who *identity, now registry.Instant) naming.Connection {
+	conn := naming.Connection{
+		ID: c.id, Peer: c.peer, IP: who.ip, Version: who.version, App: who.app, Module: who.module, Tenant: who.tenant,
+		Labels: make(map[string]string, len(who.labels)), Since: c.since.Wall,
+		LastActive: now.Wall - c.silence(now).Milliseconds(),
+	}
+	for _, l := range who.labels {
+		conn.Labels[l.name] = l.value
+	}
+	conn.Untold, conn.Lag = c.lag(now)
+	return conn
+}
+
+// lag returns how many services have a push that the client has not acknowledged, and how
+// long the oldest of their changes has been waiting.
+func (c *client) lag(now registry.Instant) (untold int, oldest time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.watches {
+		since, waiting := w.waiting()
+		if waiting {
+			untold++
+		}
+		if since.Wall != 0 {
+			oldest = max(oldest, now.Lease-since.Lease)
+		}
+	}
+	return untold, oldest
+}
+
+// waiting reports whether the newest state of the service has not been acknowledged, and
+// the time of the oldest change in it; zero if there is none. The caller holds the client's
+// mutex.
+func (w *watch) waiting() (since registry.Instant, waiting bool) {
+	if w.sent != 0 && w.sentChange.Wall != 0 {
+		return w.sentChange, true
+	}
+	return w.changed, w.queued || w.sent != 0
+}
+
+// Waiting implements [naming.Waiting].
+func (a *API) Waiting(sub *registry.Subscriber) (since registry.Instant, waiting bool) {
+	c := a.client(sub.Client)
+	if c == nil {
+		return registry.Instant{}, false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if w := c.watches[sub.Service]; w != nil && w.sub == sub {
+		return w.waiting()
+	}
+	return registry.Instant{}, false
+}
+
+// Agents counts the registered clients by name and version of their SDK.
+func (a *API) Agents() map[string]int {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	counts := map[string]int{}
+	for _, c := range a.clients {
+		if who := c.identity.Load(); who != nil {
+			counts[who.version]++
+		}
+	}
+	return counts
+}

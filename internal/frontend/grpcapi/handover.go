@@ -1,0 +1,223 @@
+package grpcapi
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A client that is asked to go to another server closes its connection and registers its
+// instances there. Until then they stay listed, for [Parts.ReconnectTime] at most, so that
+// nobody sees a gap.
+
+// Reset asks a client to reconnect to the server at redirect, host:port, or to any other
+// one if redirect is empty or not an address. It waits up to three seconds for the
+// client's answer. The client closes the connection itself. Reset returns false if there
+// is no such client.
+func (a *API) Reset(ctx context.Context, id registry.ClientID, redirect string) bool {
+	c := a.client(id)
+	if c == nil || c.identity.Load() == nil {
+		return false
+	}
+	to := grpcv2.ResetTarget{Connection: string(id)}
+	if host, port, err := net.SplitHostPort(redirect); err == nil {
+		to.Host, to.Port = host, port
+	}
+	answered := make(chan struct{})
+	asked := c.send(&serverRequest{
+		kind:    grpcv2.ConnectReset,
+		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
+		timeout: resetTimeout,
+		done:    func(outcome) { close(answered) },
+	})
+	if !asked {
+		return true
+	}
+	c.moving.Store(int64(a.core.Now().Lease + a.reconnectTime))
+	ctx, cancel := context.WithTimeout(ctx, resetTimeout)
+	defer cancel()
+	select {
+	case <-answered:
+	case <-ctx.Done():
+	}
+	return true
+}
+
+// awaitReturn keeps the instances of a client that has left for another server until a
+// time on the lease clock.
+func (a *API) awaitReturn(id registry.ClientID, until time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.away[id] = until
+}
+
+// endWaits removes the instances of clients that have not come back in time.
+func (a *API) endWaits(now registry.Instant) {
+	var late []registry.ClientID
+	a.mu.Lock()
+	for id, until := range a.away {
+		if now.Lease >= until {
+			late = append(late, id)
+			delete(a.away, id)
+		}
+	}
+	a.mu.Unlock()
+	cause := registry.Cause{
+		Kind: registry.CauseDisconnect, API: "grpc",
+		Detail: "asked to go to another server, and not back within " + a.reconnectTime.String(),
+	}
+	for _, id := range late {
+		a.core.Close(cause, id)
+	}
+}
+
+// Handover says how clients are asked to go to other servers.
+type Handover struct {
+	// Servers are the addresses to choose from, host:port. The clients are spread over
+	// them. Without any, each client chooses from the servers that it knows.
+	Servers []string
+	// PerSecond is how many clients are asked in a second, at least 1.
+	PerSecond int
+	// Evict closes the connections of clients that do not go.
+	Evict bool
+}
+
+// evictAfter is how long a client may stay connected after it was asked to leave. SDKs first
+// connect to the other server, which takes up to three attempts of a few seconds.
+const evictAfter = 10 * time.Second
+
+// HandOver asks every registered client once to move to another server, and returns how many
+// it asked. With Evict, it also asks clients that connect meanwhile, and returns after every
+// client that it asked has left or was evicted. It stops when ctx ends.
+func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
+	a.log.Info("clients are asked to go to other servers", "clients", len(a.Connections()), "servers", len(h.Servers), "per_second", h.PerSecond)
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	room := make(chan struct{}, shedAtOnce)
+	pace := time.NewTicker(time.Second / time.Duration(max(h.PerSecond, 1)))
+	defer pace.Stop()
+	done := map[registry.ClientID]bool{}
+	for {
+		list := slices.DeleteFunc(a.Connections(), func(c naming.Connection) bool { return done[c.ID] })
+		if len(list) == 0 || asked > 0 && !h.Evict {
+			return asked
+		}
+		for _, c := range list {
+			select {
+			case <-ctx.Done():
+				return asked
+			case <-pace.C:
+			}
+			server := ""
+			if len(h.Servers) > 0 {
+				server = h.Servers[asked%len(h.Servers)]
+			}
+			select {
+			case <-ctx.Done():
+				return asked
+			case room <- struct{}{}:
+			}
+			done[c.ID] = true
+			asked++
+			waiting.Go(func() {
+				defer func() { <-room }()
+				if a.Reset(ctx, c.ID, server) && h.Evict {
+					a.evictAfter(ctx, c.ID, evictAfter)
+				}
+			})
+		}
+	}
+}
+
+// evictAfter evicts a client that is still connected after a time.
+func (a *API) evictAfter(ctx context.Context, id registry.ClientID, d time.Duration) {
+	left := time.NewTicker(tick)
+	defer left.Stop()
+	for end := a.core.Now().Lease + d; ; {
+		c := a.client(id)
+		if c == nil {
+			return
+		}
+		if a.core.Now().Lease >= end {
+			c.evict("asked to go to another server")
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-left.C:
+		}
+	}
+}
+
+// shed is a request to have no more than target clients.
+type shed struct {
+	target   int
+	redirect string
+}
+
+// Shed asks as many clients to go to the server at redirect as are above target, in the
+// background and [shedAtOnce] at a time. A target below 1 does nothing. A later call
+// replaces one that has not begun.
+func (a *API) Shed(target int, redirect string) {
+	if target < 1 {
+		return
+	}
+	select {
+	case <-a.shedding:
+	default:
+	}
+	select {
+	case a.shedding <- shed{target, redirect}:
+	default: // another call came first
+	}
+}
+
+// shedClients serves calls of [API.Shed] until ctx ends.
+func (a *API) shedClients(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case s := <-a.shedding:
+			a.shedDown(ctx, s)
+		}
+	}
+}
+
+// shedAtOnce bounds the clients that have been asked to go and have not answered. Most
+// answer within milliseconds; those that hang delay the others by three seconds together.
+const shedAtOnce = 256
+
+// shedDown asks the clients that connected last to go. It returns when all have answered
+// or their time is over.
+func (a *API) shedDown(ctx context.Context, s shed) {
+	list := a.Connections()
+	surplus := len(list) - s.target
+	if surplus <= 0 {
+		return
+	}
+	slices.SortFunc(list, func(a, b naming.Connection) int { return cmp.Compare(b.Since, a.Since) })
+	a.log.Info("clients are asked to go to another server", "clients", surplus, "redirect", s.redirect)
+	var asked sync.WaitGroup
+	defer asked.Wait()
+	room := make(chan struct{}, shedAtOnce)
+	for _, c := range list[:surplus] {
+		select {
+		case <-ctx.Done():
+			return
+		case room <- struct{}{}:
+		}
+		asked.Go(func() {
+			a.Reset(ctx, c.ID, s.redirect)
+			<-room
+		})
+	}
+}

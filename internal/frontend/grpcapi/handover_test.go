@@ -1,0 +1,156 @@
+package grpcapi
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+func TestReset(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		done := make(chan bool)
+		go func() { done <- r.Reset(t.Context(), c.id(), "10.0.0.2:8848") }()
+		reset := s.one(grpcv2.ConnectReset)
+		if !strings.Contains(reset.text, `"serverIp":"10.0.0.2","serverPort":"8848","connectionId":"`+string(c.id())+`"`) {
+			t.Errorf("got %v", reset)
+		}
+		s.say("ConnectResetResponse", `{"resultCode":200,"requestId":"`+reset.body["requestId"].(string)+`"}`)
+		if !<-done {
+			t.Error("Reset found no client")
+		}
+		if c.status() != nil {
+			t.Error("the server closed the connection")
+		}
+		start := time.Now()
+		if !r.Reset(t.Context(), c.id(), "nonsense") || time.Since(start) != 3*time.Second {
+			t.Errorf("without an answer it took %v", time.Since(start))
+		}
+		if got := s.one(grpcv2.ConnectReset); strings.Contains(got.text, "serverIp") {
+			t.Errorf("got %v", got)
+		}
+		if r.Reset(t.Context(), "nobody", "") {
+			t.Error("Reset did not find a client that has left")
+		}
+	})
+}
+
+func TestShed(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		var streams []*stream
+		for range 5 {
+			_, s := r.join()
+			streams = append(streams, s)
+			time.Sleep(time.Millisecond)
+		}
+		r.Shed(0, "")
+		r.Shed(2, "10.0.0.2:8848")
+		// No client answers. They are asked concurrently, so that the timeouts do not add up.
+		time.Sleep(time.Second)
+		for n, s := range streams {
+			want := 0
+			if n >= 2 {
+				want = 1
+			}
+			if got := s.take(); len(got) != want {
+				t.Errorf("client %d: got %v, want %d resets", n, got, want)
+			}
+		}
+	})
+}
+
+// The instances of a client stay listed while it moves to another server.
+func TestInstancesStayWhileTheirClientMoves(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		watcher, seen := r.join()
+		c, s := r.join()
+		c.register(1)
+		c.instance(grpcv2.Register, `{"ip":"10.1.1.1","port":1}`)
+		c.call(grpcv2.InstanceType, `{"namespace":"public","serviceName":"other","groupName":"g","type":"registerInstance","instance":{"ip":"10.1.1.1","port":9}}`)
+		watcher.subscribe(true, "")
+		waitForPushes()
+		seen.ack(seen.one(grpcv2.NotifySubscriber))
+
+		go r.Reset(t.Context(), c.id(), "10.0.0.2:8848")
+		s.ack(s.one(grpcv2.ConnectReset))
+		c.session.Closed(false)
+		waitForPushes()
+		if r.listed() != "1" {
+			t.Fatal("the instance was removed with the connection")
+		}
+		back, _ := r.join()
+		back.register(1)
+		waitForPushes()
+		for _, push := range seen.take() {
+			if push.ports() != "1" {
+				t.Errorf("the watcher was pushed %v", push)
+			}
+			seen.ack(push)
+		}
+		for range 46 {
+			time.Sleep(time.Second)
+			back.call(grpcv2.HealthCheck, "{}")
+		}
+		if r.listed() != "1" {
+			t.Error("the instance was removed after the reconnect time, although its client has returned")
+		}
+		if view := r.store.View(registry.ServiceKey{Namespace: "public", Group: "g", Name: "other"}); view != nil && len(view.Instances) > 0 {
+			t.Error("an instance that was not registered again was not removed")
+		}
+		back.session.Closed(false)
+		if r.listed() != "" {
+			t.Error("the instance was not removed with its client")
+		}
+	})
+}
+
+func TestHandOver(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		var clients []*connection
+		var streams []*stream
+		for range 6 {
+			c, s := r.join()
+			clients, streams = append(clients, c), append(streams, s)
+		}
+		clients[5].register(1)
+		start := time.Now()
+		done := make(chan int)
+		go func() {
+			done <- r.HandOver(t.Context(), Handover{Servers: []string{"10.0.0.2:8848", "10.0.0.3:8848"}, PerSecond: 2, Evict: true})
+		}()
+		servers := map[string]int{}
+		for range 40 { // all clients but the last one leave
+			time.Sleep(100 * time.Millisecond)
+			for n, s := range streams {
+				for _, a := range s.take() {
+					servers[fmt.Sprint(a.body["serverIp"])]++
+					if n < 5 {
+						s.ack(a)
+						clients[n].session.Closed(false)
+					}
+				}
+			}
+		}
+		if servers["10.0.0.2"] != 3 || servers["10.0.0.3"] != 3 {
+			t.Errorf("sent to %v, want 3 to each server", servers)
+		}
+		if asked := <-done; asked != 6 {
+			t.Errorf("%d clients were asked, want 6", asked)
+		}
+		if took := time.Since(start); took < 13*time.Second || took > 20*time.Second {
+			t.Errorf("it took %v, want 3 s to ask and up to 13 s for the one that stays", took)
+		}
+		synctest.Wait()
+		if status := clients[5].status(); status == nil || !strings.Contains(status.Message, "go to another server") {
+			t.Errorf("the client that stayed was closed with %v", status)
+		}
+		if r.listed() != "1" {
+			t.Error("the instance of the evicted client was removed at once")
+		}
+	})
+}

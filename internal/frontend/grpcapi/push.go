@@ -1,0 +1,264 @@
+package grpcapi
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// pushCost is roughly the processor time of one push and its acknowledgement. The merge
+// window of a service with many subscribers grows with it.
+const pushCost = 10 * time.Microsecond
+
+// Push implements push.Sender. It queues a push for each subscriber, which is sent as
+// soon as the client reads its stream.
+func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) time.Duration {
+	for _, sub := range subs {
+		if c := a.client(sub.Client); c != nil {
+			c.notify(view, key, changed)
+		}
+	}
+	return time.Duration(len(subs)) * pushCost
+}
+
+// notify queues a push of a service. If one is queued already, that one will carry the
+// newer state.
+func (c *client) notify(view *registry.View, key registry.ServiceKey, changed registry.Instant) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := c.watches[key]
+	if w == nil || w.sub == nil {
+		return
+	}
+	w.view = view
+	if w.changed.Wall == 0 {
+		w.changed = changed
+	}
+	if w.queued {
+		return
+	}
+	w.queued = true
+	c.pushes = append(c.pushes, w)
+	if w.held == 0 {
+		c.queued()
+	}
+}
+
+// delivery is one push to one client.
+type delivery struct {
+	client   *client
+	watch    *watch
+	id       uint64
+	sub      *registry.Subscriber
+	view     *registry.View // nil when there is no such service
+	revision int64
+	changed  registry.Instant // of the oldest change in it; zero if there is none
+	// superseded: an earlier push had not been acknowledged; before is the time of its
+	// change.
+	superseded bool
+	before     registry.Instant
+	// copied: it repeats a push on a further stream, and is not counted.
+	copied bool
+}
+
+// readView sets the state to be sent, which is the newest one.
+func (d *delivery) readView() {
+	core := d.client.api.core
+	if d.view == nil || d.view.Stale() {
+		d.view = core.Store().View(d.sub.Service)
+	}
+	if d.view != nil {
+		d.revision = d.view.Revision
+	} else {
+		d.revision = core.AbsentRevision()
+	}
+}
+
+// nextPush removes the first push that may be sent from the queue. The caller holds
+// c.mu.
+func (c *client) nextPush(now registry.Instant) (d delivery, found bool) {
+	n := slices.IndexFunc(c.pushes, func(w *watch) bool { return w.held == 0 })
+	if n < 0 {
+		return d, false
+	}
+	w := c.pushes[n]
+	if n == 0 && len(c.pushes) > 1 {
+		c.pushes[0] = nil
+		c.pushes = c.pushes[1:]
+	} else { // keeps the memory of a queue of one, the usual length
+		c.pushes = slices.Delete(c.pushes, n, n+1)
+	}
+	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
+	d.readView()
+	if w.sent != 0 {
+		d.superseded, d.before = true, w.sentChange
+		delete(c.pending, w.sent)
+	}
+	// The pending request is a copy of d, because it may finish while the caller still uses d.
+	awaited := c.api.deliveries.Get().(*delivery)
+	d.id = c.expectAnswer(awaited, ackTimeout, now)
+	*awaited = d
+	w.queued, w.view, w.changed = false, nil, registry.Instant{}
+	w.sent, w.sentChange = d.id, d.changed
+	if len(c.streams) > 1 {
+		c.copyPush(w)
+	}
+	return d, true
+}
+
+// write writes the push. It returns false, and drops the push, if the client does not
+// accept such a large message.
+func (d *delivery) write(m *grpcconn.Message) bool {
+	c, a := d.client, d.client.api
+	if d.superseded {
+		a.observer.PushEnded(Superseded, a.since(d.before))
+	}
+	m.Type, m.ClientIP = grpcv2.NotifySubscriber, c.local
+	if d.view != nil {
+		m.Tail = a.tail(d.view, d.sub.Clusters, false)
+	} else {
+		m.Tail = absent(d.revision)
+	}
+	given := func(s string) grpcv2.Optional { return grpcv2.Optional{Value: s, Given: true} }
+	head := grpcv2.ServiceHead{
+		Name: given(d.sub.Service.Name), Group: given(d.sub.Service.Group), Clusters: given(d.sub.Clusters),
+		CacheMillis: a.core.Store().Switches().DefaultPushCacheMillis,
+	}
+	who := c.identity.Load()
+	if who != nil {
+		head.Newer = who.newer
+	}
+	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
+	if who != nil && messageLen(m) > who.maxMessage() {
+		if !d.copied {
+			d.drop(messageLen(m))
+		}
+		m.Buf, m.Tail = m.Buf[:grpcconn.Headroom], nil
+		return false
+	}
+	if !d.copied {
+		a.observer.Sent(a.since(d.changed))
+	}
+	return true
+}
+
+// drop ends a push that is too large. It is not repeated: the client gets the next
+// state that is small enough.
+func (d *delivery) drop(size int) {
+	c, a := d.client, d.client.api
+	c.mu.Lock()
+	delete(c.pending, d.id)
+	c.mu.Unlock()
+	d.acknowledged()
+	a.log.Warn("a push is larger than the client accepts", "service", d.sub.Service.Grouped(), "namespace", d.sub.Service.Namespace,
+		"bytes", size, "client_id", c.id, "agent", d.sub.Agent)
+	a.observer.PushEnded(TooLarge, a.since(d.changed))
+	d.record(registry.PushFailed, "larger than the client takes", a.since(d.changed))
+}
+
+// since returns the time since a change, 0 without one.
+func (a *API) since(changed registry.Instant) time.Duration {
+	if changed.Wall == 0 {
+		return 0
+	}
+	return a.core.Now().Lease - changed.Lease
+}
+
+// finished implements answerable. A push that failed is repeated after a growing delay,
+// as long as the client is subscribed. finished returns d to its pool.
+func (d *delivery) finished(how outcome) {
+	a, took := d.client.api, d.client.api.since(d.changed)
+	switch how {
+	case accepted:
+		d.acknowledged()
+		a.observer.PushEnded(Acked, took)
+		d.record(registry.PushAcknowledged, "", took)
+	case refused, timedOut:
+		result, problem := Failed, "not acknowledged within 5s"
+		if how == refused {
+			result, problem = Refused, "the client says that it failed"
+		}
+		a.observer.PushEnded(result, took)
+		d.record(registry.PushFailed, problem, took)
+		if failures := d.failed(); failures > 0 {
+			a.later(d.sub, backOff(failures), d.changed)
+		}
+	case disconnected:
+		a.observer.PushEnded(Gone, took)
+	}
+	*d = delivery{}
+	a.deliveries.Put(d)
+}
+
+// acknowledged notes that the client knows the state of this push.
+func (d *delivery) acknowledged() {
+	d.client.mu.Lock()
+	defer d.client.mu.Unlock()
+	if d.end() {
+		d.watch.failures = 0
+	}
+}
+
+// failed returns how many pushes of the subscription have failed in a row; 0 if this one
+// must not be repeated.
+func (d *delivery) failed() int {
+	d.client.mu.Lock()
+	defer d.client.mu.Unlock()
+	if !d.end() || d.watch.sub != d.sub {
+		return 0 // the answer to a newer subscription has told the client the state
+	}
+	d.watch.failures++
+	return d.watch.failures
+}
+
+// end marks the push of the watch as no longer pending. It returns false if a newer push
+// has been sent or the subscription has ended. The caller holds the client's mutex.
+//
+// The subscription may have been replaced by one with other clusters since the push was
+// sent: the push has ended all the same.
+func (d *delivery) end() bool {
+	w := d.watch
+	if w.sent != d.id {
+		return false
+	}
+	w.sent, w.sentChange = 0, registry.Instant{}
+	return true
+}
+
+// backOff returns how long to wait before a push is repeated that has failed that many times.
+func backOff(failures int) time.Duration {
+	return min(retryDelay<<min(failures-1, 16), retryMax)
+}
+
+// record writes the end of a push to the history, once per subscriber and revision. A
+// service that does not exist has no revision to record.
+func (d *delivery) record(kind registry.EventKind, problem string, took time.Duration) {
+	if d.view == nil {
+		return
+	}
+	now := d.client.api.core.Now()
+	var isNew bool
+	if kind == registry.PushAcknowledged {
+		isNew = d.sub.Acknowledge(d.revision, now.Wall, took)
+	} else {
+		isNew = d.sub.PushFailed(d.revision, problem)
+	}
+	if isNew {
+		d.client.api.emit(registry.Event{
+			Kind: kind, At: now, Service: d.sub.Service, Revision: d.revision, Detail: problem,
+			Subscriber: d.sub, Took: took,
+		})
+	}
+}
+
+// emit passes an event to the history without allocating it.
+func (a *API) emit(e registry.Event) {
+	pooled := a.events.Get().(*registry.Event)
+	*pooled = e
+	a.history.Emit(pooled)
+	*pooled = registry.Event{}
+	a.events.Put(pooled)
+}

@@ -1,0 +1,103 @@
+package grpcapi
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// outcome is how a request to a client ended.
+type outcome uint8
+
+const (
+	accepted     outcome = iota // the client answered with success
+	refused                     // the client answered with a failure
+	timedOut                    // no answer came in time
+	disconnected                // the connection or the subscription ended first
+)
+
+// answerable is a request to a client that expects an answer.
+type answerable interface {
+	// finished is called once with how the request ended. No lock is held, and it must
+	// not block.
+	finished(outcome)
+}
+
+// pendingAnswer is a request that has been sent and not answered.
+type pendingAnswer struct {
+	request  answerable
+	deadline time.Duration // on the lease clock
+}
+
+// serverRequest is a request to a client other than a push.
+type serverRequest struct {
+	kind    string
+	write   func(b []byte, id uint64) []byte // appends the JSON body
+	timeout time.Duration
+	done    func(outcome) // called when the request has ended; may be nil
+}
+
+func (r *serverRequest) finished(how outcome) {
+	if r.done != nil {
+		r.done(how)
+	}
+}
+
+// maxRequests bounds the requests that wait to be sent to one client. A client with so
+// many does not read its stream.
+const maxRequests = 64
+
+// send queues a request to the client. It returns false, and r.done is never called, if
+// the client has no stream or too many requests are waiting.
+func (c *client) send(r *serverRequest) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.streams) == 0 || len(c.requests) >= maxRequests {
+		return false
+	}
+	c.requests = append(c.requests, r)
+	c.queued()
+	return true
+}
+
+// expectAnswer registers a request that is about to be sent, and returns its ID. The
+// caller holds c.mu.
+func (c *client) expectAnswer(r answerable, timeout time.Duration, now registry.Instant) uint64 {
+	id := c.api.requests.Add(1)
+	if c.pending == nil {
+		c.pending = map[uint64]pendingAnswer{}
+	}
+	c.pending[id] = pendingAnswer{r, now.Lease + timeout}
+	return id
+}
+
+// answered finishes the request with this ID. Late and unknown answers are ignored.
+func (c *client) answered(id uint64, ok bool) {
+	c.mu.Lock()
+	p, found := c.pending[id]
+	delete(c.pending, id)
+	c.mu.Unlock()
+	switch {
+	case !found:
+	case ok:
+		p.request.finished(accepted)
+	default:
+		p.request.finished(refused)
+	}
+}
+
+// expireRequests finishes the requests that were not answered in time.
+func (c *client) expireRequests(now registry.Instant) {
+	var late []answerable
+	c.mu.Lock()
+	for id, p := range c.pending {
+		if now.Lease >= p.deadline {
+			late = append(late, p.request)
+			delete(c.pending, id)
+		}
+	}
+	c.mu.Unlock()
+	for _, r := range late {
+		r.finished(timedOut)
+	}
+}

@@ -1,0 +1,233 @@
+package grpcapi
+
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// watch is a client's subscription to one service and the state of its pushes. The
+// client's mutex guards it.
+type watch struct {
+	// sub is the subscription in the store; nil if there is none.
+	sub *registry.Subscriber
+	// held counts the client's calls about the service that have not been answered.
+	// Until then no push is sent, because it could overtake the answer.
+	held int
+	// queued: a push waits to be sent. view is the state to send, or an older one;
+	// changed is the time of the first change since the last push, zero if there is none.
+	queued  bool
+	view    *registry.View
+	changed registry.Instant
+	// sent is the ID of the push that has not been acknowledged, 0 if there is none;
+	// sentChange is the time of its change.
+	sent       uint64
+	sentChange registry.Instant
+	// failures counts the pushes that have failed in a row.
+	failures int
+	// holds reports whether the subscription is still allowed; see [Permit].
+	holds func() bool
+}
+
+// maxWatches bounds the subscriptions of one connection. A gateway that subscribes
+// to everything has some thousands.
+const maxWatches = 1 << 16
+
+// subscribe answers SubscribeServiceRequest, which begins or ends a subscription. The service
+// need not exist.
+func (x *call) subscribe() error {
+	q, err := grpcv2.DecodeSubscribe(x.Body)
+	if err != nil {
+		return decoded(err)
+	}
+	if err := checkLookup(&q.Service, q.Clusters.Value); err != nil {
+		return err
+	}
+	switch {
+	case isBlank(q.Name.Value):
+		x.blank("serviceName")
+		return nil
+	case isBlank(q.Group.Value):
+		x.blank("groupName")
+		return nil
+	}
+	key := keyOf(&q.Service)
+	if q.Subscribe {
+		err = x.beginSubscription(key, q.Clusters.Value)
+	} else {
+		err = x.endSubscription(key)
+	}
+	if err != nil {
+		return err
+	}
+	// The state is read after the subscription began, so that no change is missed between.
+	tail, err := x.client.api.lookup(key, q.Clusters.Value, false)
+	if err != nil {
+		return err
+	}
+	head := x.head(&q.Service, q.Clusters)
+	x.answer.Type, x.answer.Tail = x.route.response, tail
+	x.answer.Buf = grpcv2.AppendSubscribeHead(x.answer.Buf, &head)
+	return nil
+}
+
+// beginSubscription subscribes the client, or changes the clusters of its subscription. Only a
+// new subscription gets a first push.
+func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error {
+	c, core := x.client, x.client.api.core
+	if !x.who.naming {
+		return c.closed()
+	}
+	c.subscribing.Lock()
+	defer c.subscribing.Unlock()
+	w, err := c.watch(x.answer, key)
+	if err != nil {
+		return err
+	}
+	before := w.sub // changed only with c.subscribing held
+	wanted := c.subscriberKey(x.who, clusters)
+	if before != nil && before.SubscriberKey == wanted {
+		c.setPermit(w, x.permit)
+		return nil
+	}
+	err = core.Subscribe(x.ctx, x.cause("subscribe"), &registry.Subscriber{
+		SubscriberKey: wanted, Service: key, Protocol: registry.ProtocolGRPC, App: x.who.app,
+	})
+	if err != nil {
+		return err
+	}
+	sub := core.Store().Subscriber(key, wanted)
+	if sub == nil || !c.setSubscription(w, sub) {
+		return c.closed()
+	}
+	c.setPermit(w, x.permit)
+	if before != nil {
+		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
+	}
+	c.api.later(sub, welcomeDelay, registry.Instant{})
+	return nil
+}
+
+// endSubscription ends the client's subscription, if there is one.
+func (x *call) endSubscription(key registry.ServiceKey) error {
+	c := x.client
+	if !x.who.naming {
+		return c.closed()
+	}
+	c.subscribing.Lock()
+	defer c.subscribing.Unlock()
+	sub := c.dropSubscription(key)
+	if sub == nil {
+		return nil
+	}
+	return c.api.core.Unsubscribe(x.ctx, x.cause("unsubscribe"), key, sub.SubscriberKey)
+}
+
+// closed returns the refusal for a client that may not register or subscribe: it has left, or
+// its connection is for another module.
+func (c *client) closed() error {
+	return registry.Refuse(registry.ClientClosed, "", string(c.id), "connection %s is closed", c.id)
+}
+
+// watch returns the client's watch of a service, a new one if there is none. No push is sent
+// for it until answer has been written.
+func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watch, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.gone {
+		return nil, c.closed()
+	}
+	w := c.watches[key]
+	if w == nil {
+		if len(c.watches) >= maxWatches {
+			return nil, registry.Refuse(registry.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
+		}
+		w = &watch{}
+		if c.watches == nil {
+			c.watches = map[registry.ServiceKey]*watch{}
+		}
+		c.watches[key.Clone()] = w
+	}
+	c.holdUntilWritten(answer, w, key)
+	return w, nil
+}
+
+// hold delays pushes of a service until answer has been written, if the client has subscribed
+// to the service.
+func (c *client) hold(answer *grpcconn.Message, key registry.ServiceKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if w := c.watches[key]; w != nil {
+		c.holdUntilWritten(answer, w, key)
+	}
+}
+
+// holdUntilWritten is called with c.mu held.
+func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key registry.ServiceKey) {
+	w.held++
+	if w.sub != nil {
+		key = w.sub.Service // whose memory is not the request's
+	} else {
+		key = key.Clone()
+	}
+	answer.Written = func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		w.held--
+		switch {
+		case w.held > 0:
+		case w.queued:
+			c.queued()
+		case w.sub == nil && c.watches[key] == w:
+			delete(c.watches, key)
+		}
+	}
+}
+
+// setSubscription sets the subscription of a watch. It returns false if the client has left.
+func (c *client) setSubscription(w *watch, sub *registry.Subscriber) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.sub = sub
+	return !c.gone
+}
+
+// setPermit stores the permission with which a subscription was made or renewed.
+func (c *client) setPermit(w *watch, p Permit) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.holds = p.Holds
+}
+
+// dropSubscription removes the subscription to a service and its pending push. It returns the
+// subscription, nil if there was none.
+func (c *client) dropSubscription(key registry.ServiceKey) *registry.Subscriber {
+	sub, unanswered := c.takeSubscription(key)
+	if unanswered != nil {
+		unanswered.finished(disconnected)
+	}
+	return sub
+}
+
+// takeSubscription removes the subscription to a service. It returns the subscription and the
+// push that has not been acknowledged, nil if there is none.
+func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber, answerable) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := c.watches[key]
+	if w == nil || w.sub == nil {
+		return nil, nil
+	}
+	sub, unanswered := w.sub, c.pending[w.sent].request
+	if w.queued {
+		c.pushes = slices.DeleteFunc(c.pushes, func(r *watch) bool { return r == w })
+	}
+	delete(c.pending, w.sent)
+	*w = watch{held: w.held}
+	if w.held == 0 {
+		delete(c.watches, key)
+	}
+	return sub, unanswered
+}

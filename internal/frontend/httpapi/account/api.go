@@ -1,0 +1,342 @@
+package account
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// API serves the calls for users and their rights. Create it with [New].
+type API struct {
+	accounts *auth.Accounts
+	guard    *auth.Guard
+	audit    Audit
+	log      *slog.Logger
+}
+
+// New returns an API.
+func New(accounts *auth.Accounts, guard *auth.Guard, audit Audit, logger *slog.Logger) *API {
+	return &API{accounts, guard, audit, logger.With("component", "auth")}
+}
+
+const (
+	resourceUsers       httpd.Resource = "console/users"
+	resourceRoles       httpd.Resource = "console/roles"
+	resourcePermissions httpd.Resource = "console/permissions"
+)
+
+// Routes returns the routes of all generations, without the context path.
+func (a *API) Routes() []httpd.Route {
+	old, modern := nacosAPI{a, oldForm{}}, nacosAPI{a, modernForm{}}
+	return slices.Concat(
+		[]httpd.Route{
+			httpd.Change("POST", "/v1/auth/login", httpd.Open, old.login),
+			httpd.Change("POST", "/v1/auth/users/login", httpd.Open, old.login),
+			httpd.Change("POST", "/v3/auth/user/login", httpd.Open, modern.login),
+			httpd.Change("POST", "/v1/auth/users/admin", httpd.Open, refuseFirstAdmin("have admin user cannot use it")),
+			httpd.Change("POST", "/v3/auth/user/admin", httpd.Open, refuseFirstAdmin("have admin user cannot use it.")),
+		},
+		old.routes("/v1/auth/users", "/v1/auth/roles", "/v1/auth/permissions", ""),
+		modern.routes("/v3/auth/user", "/v3/auth/role", "/v3/auth/permission", "/list"),
+		a.operatorRoutes(),
+	)
+}
+
+// nacosAPI are the calls of one generation of Nacos.
+type nacosAPI struct {
+	*API
+	form form
+}
+
+func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
+	return []httpd.Route{
+		httpd.Get(user+list, resourceUsers, a.users),
+		httpd.Get(user+"/search", resourceUsers, a.searchUsers),
+		httpd.Change("POST", user, resourceUsers, a.createUser),
+		httpd.Change("PUT", user, resourcePassword, a.setPassword),
+		httpd.Change("DELETE", user, resourceUsers, a.deleteUser),
+
+		httpd.Get(role+list, resourceRoles, a.roles),
+		httpd.Get(role+"/search", resourceRoles, a.searchRoles),
+		httpd.Change("POST", role, resourceRoles, a.addRole),
+		httpd.Change("DELETE", role, resourceRoles, a.dropRole),
+
+		httpd.Get(permission+list, resourcePermissions, a.permissions),
+		httpd.Change("POST", permission, resourcePermissions, a.addPermission),
+		httpd.Change("DELETE", permission, resourcePermissions, a.dropPermission),
+	}
+}
+
+// login answers every login of Nacos clients, which send user and password in the
+// query, in the form, or one in each.
+func (a nacosAPI) login(x *httpd.Exchange) {
+	p := x.Params()
+	c := auth.Credentials{User: p.Optional("username", ""), Password: p.Optional("password", ""), Address: x.Client()}
+	login, err := a.guard.Login(c)
+	if err != nil {
+		a.refuseLogin(x, c, err)
+		return
+	}
+	values.Login(x, values.LoginAnswer{User: login.User, Token: login.Token, TTL: login.TTL, Admin: login.Admin})
+}
+
+// refuseFirstAdmin answers the call that creates the first administrator of a Nacos server.
+// Rollcall creates it at the first start, so there always is one.
+func refuseFirstAdmin(message string) httpd.Handler {
+	return func(x *httpd.Exchange) { answerJSON(x, 200, envelope{Code: 409, Message: message}) }
+}
+
+func (a nacosAPI) refuseLogin(x *httpd.Exchange, c auth.Credentials, err error) {
+	refusal, ok := errors.AsType[*auth.Error](err)
+	if !ok {
+		a.log.Error("login failed", "err", err)
+		x.Text(503, "logins cannot be checked now, see the server's log")
+		return
+	}
+	a.auditLogin(x, "http", c.User, refusal)
+	explain(x, refusal)
+	a.form.refuseLogin(x, refusal)
+}
+
+// auditLogin records a refused login in the history. The user name is quoted: anybody can
+// send one.
+func (a *API) auditLogin(x *httpd.Exchange, api, user string, refusal *auth.Error) {
+	a.audit(registry.Cause{Kind: registry.CauseRequest, API: api, Op: "login", From: x.Client()}, "login of "+strconv.Quote(clip(user))+": "+refusal.Text)
+}
+
+// clip returns at most the first 64 bytes of text, with an ellipsis if it is longer.
+func clip(text string) string {
+	if len(text) > 64 {
+		return strings.ToValidUTF8(text[:64], "") + "…"
+	}
+	return text
+}
+
+// change answers a request for a change: with the message done, or with err.
+func (a nacosAPI) change(x *httpd.Exchange, done string, err error) {
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	a.form.done(x, done)
+}
+
+// fail answers an error. Unexpected errors are logged; the client gets a generic 500.
+func (a nacosAPI) fail(x *httpd.Exchange, err error) {
+	if missing, ok := errors.AsType[*httpd.ParamError](err); ok {
+		a.form.refuseParam(x, missing)
+		return
+	}
+	if refusal, ok := errors.AsType[*auth.Error](err); ok {
+		a.form.refuse(x, refusal.Text)
+		return
+	}
+	if refusal, ok := errors.AsType[*registry.Error](err); ok { // the durable log accepts no changes now
+		x.ErrorPage(503, refusal.Msg)
+		return
+	}
+	a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
+	x.ErrorPage(500, "internal error, see the server's log")
+}
+
+// required returns the values of required parameters, in memory that stays valid after the
+// handler returns.
+func required(x *httpd.Exchange, names ...string) ([]string, error) {
+	list := make([]string, len(names))
+	for i, name := range names {
+		value, err := x.Params().Bound(name)
+		if err != nil {
+			return nil, err
+		}
+		list[i] = strings.Clone(value)
+	}
+	return list, nil
+}
+
+// cause returns the cause of a change that a request makes.
+func cause(x *httpd.Exchange, op string) registry.Cause {
+	return registry.Cause{Kind: registry.CauseRequest, API: "http", Op: op, From: x.Client(), Actor: x.User()}
+}
+
+func (a nacosAPI) createUser(x *httpd.Exchange) {
+	p, err := required(x, "username", "password")
+	if err == nil {
+		_, err = a.accounts.CreateUser(x.Context(), cause(x, "create user"), p[0], p[1])
+	}
+	a.change(x, "create user ok!", err)
+}
+
+func (a nacosAPI) setPassword(x *httpd.Exchange) {
+	p, err := required(x, "username", "newPassword")
+	if err == nil {
+		_, err = a.accounts.SetPassword(x.Context(), cause(x, "set password"), p[0], p[1])
+	}
+	a.change(x, "update user ok!", err)
+}
+
+// deleteUser succeeds for a user that does not exist, as in Nacos.
+func (a nacosAPI) deleteUser(x *httpd.Exchange) {
+	p, err := required(x, "username")
+	if err == nil {
+		err = a.accounts.DeleteUser(x.Context(), cause(x, "delete user"), p[0])
+	}
+	a.change(x, "delete user ok!", ignoreMissing(err))
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, &auth.Error{Reason: auth.NotFound}) {
+		return nil
+	}
+	return err
+}
+
+// addRole refuses the role of administrators, as Nacos does. Rollcall's own API can give it.
+func (a nacosAPI) addRole(x *httpd.Exchange) {
+	p, err := required(x, "role", "username")
+	if err == nil && p[0] == auth.AdminRole {
+		err = &auth.Error{Reason: auth.Forbidden, Text: "role '" + auth.AdminRole + "' is not permitted to create! Use: rollcall roles add " + auth.AdminRole + " USER"}
+	}
+	if err == nil {
+		err = a.accounts.AddRole(x.Context(), cause(x, "add role"), p[0], p[1])
+	}
+	a.change(x, "add role ok!", err)
+}
+
+func (a nacosAPI) dropRole(x *httpd.Exchange) {
+	p, err := required(x, "role")
+	user := strings.Clone(x.Params().Optional("username", ""))
+	if err == nil {
+		err = a.accounts.DropRole(x.Context(), cause(x, "delete role"), p[0], user)
+	}
+	a.change(x, "delete role of user "+user+" ok!", ignoreMissing(err))
+}
+
+func permission(x *httpd.Exchange) (auth.Permission, error) {
+	p, err := required(x, "role", "resource", "action")
+	if err != nil {
+		return auth.Permission{}, err
+	}
+	return auth.Permission{Role: p[0], Resource: p[1], Action: p[2]}, nil
+}
+
+func (a nacosAPI) addPermission(x *httpd.Exchange) {
+	p, err := permission(x)
+	if err == nil {
+		err = a.accounts.AddPermission(x.Context(), cause(x, "add permission"), p)
+	}
+	a.change(x, "add permission ok!", err)
+}
+
+func (a nacosAPI) dropPermission(x *httpd.Exchange) {
+	p, err := permission(x)
+	if err == nil {
+		err = a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), p)
+	}
+	a.change(x, "delete permission ok!", ignoreMissing(err))
+}
+
+// user is a user in the answers of Nacos. Password is always empty: Nacos sends the hash.
+type user struct {
+	Username string `json:"username"`
+	Password string `json:"password"`
+}
+
+func (a nacosAPI) users(x *httpd.Exchange) {
+	list := []user{}
+	for _, name := range a.accounts.Users() {
+		if matches(x, "username", name) {
+			list = append(list, user{Username: name})
+		}
+	}
+	answerPage(a, x, list)
+}
+
+func (a nacosAPI) roles(x *httpd.Exchange) {
+	answerPage(a, x, slices.DeleteFunc(a.accounts.Roles(), func(m auth.RoleMember) bool {
+		return !matches(x, "username", m.User) || !matches(x, "role", m.Role)
+	}))
+}
+
+func (a nacosAPI) permissions(x *httpd.Exchange) {
+	answerPage(a, x, slices.DeleteFunc(a.accounts.Permissions(), func(p auth.Permission) bool { return !matches(x, "role", p.Role) }))
+}
+
+// matches reports whether value equals the parameter param, or contains it if the request has
+// search=blur. Without the parameter everything matches.
+func matches(x *httpd.Exchange, param, value string) bool {
+	p := x.Params()
+	filter := p.Optional(param, "")
+	if p.Optional("search", "") == "blur" {
+		return strings.Contains(value, strings.Trim(filter, "*"))
+	}
+	return filter == "" || filter == value
+}
+
+func (a nacosAPI) searchUsers(x *httpd.Exchange) { a.search(x, "username", a.accounts.Users()) }
+
+func (a nacosAPI) searchRoles(x *httpd.Exchange) {
+	var roles []string
+	for _, m := range a.accounts.Roles() { // sorted by role
+		roles = append(roles, m.Role)
+	}
+	a.search(x, "role", slices.Compact(roles))
+}
+
+// search answers those of names that contain the value of the parameter param.
+func (a nacosAPI) search(x *httpd.Exchange, param string, names []string) {
+	p, err := required(x, param)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	found := []string{}
+	for _, name := range names {
+		if strings.Contains(name, p[0]) {
+			found = append(found, name)
+		}
+	}
+	a.form.data(x, found)
+}
+
+// page is a page of a list in the answers of Nacos.
+type page[T any] struct {
+	Total  int `json:"totalCount"`
+	Number int `json:"pageNumber"`
+	Pages  int `json:"pagesAvailable"`
+	Items  []T `json:"pageItems"`
+}
+
+// answerPage answers the page of items that the parameters pageNo and pageSize ask for.
+func answerPage[T any](a nacosAPI, x *httpd.Exchange, items []T) {
+	number, err := x.Params().BoundInt("pageNo")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	size, err := x.Params().BoundInt("pageSize")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	number, size = max(number, 1), max(size, 1)
+	from := min(uint64(number-1)*uint64(size), uint64(len(items)))
+	to := min(from+uint64(size), uint64(len(items)))
+	a.form.data(x, page[T]{Total: len(items), Number: number, Pages: (len(items) + size - 1) / size, Items: append([]T{}, items[from:to]...)})
+}
+
+// answerJSON answers with v as JSON.
+func answerJSON(x *httpd.Exchange, status int, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic("account: an answer must encode: " + err.Error())
+	}
+	x.JSON(status, body)
+}

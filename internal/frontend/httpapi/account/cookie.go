@@ -1,0 +1,84 @@
+package account
+
+import (
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// The web console keeps its session token in a cookie. Scripts cannot read it, and the browser
+// sends it only with requests from the console's own pages to the operator API. The cookie has
+// no Path attribute: browsers then use the path of the login request, which is right also
+// behind a proxy that adds a prefix.
+
+// operatorAPI is the prefix of the paths for which the cookie is accepted.
+const operatorAPI = "/rollcall/v1/"
+
+// cookieName returns the name of the cookie. It contains the port, because browsers share
+// cookies between the ports of a host.
+func cookieName(x *httpd.Exchange) string {
+	_, port, err := net.SplitHostPort(x.Header("Host"))
+	if err != nil || port == "" {
+		return "rollcall"
+	}
+	return "rollcall-" + strings.Map(func(r rune) rune {
+		if r < '0' || r > '9' {
+			return -1
+		}
+		return r
+	}, port)
+}
+
+// setCookie sets the session cookie, which expires after ttl. A negative ttl deletes it.
+func setCookie(x *httpd.Exchange, token string, ttl time.Duration) {
+	c := http.Cookie{Name: cookieName(x), Value: token, MaxAge: int(ttl / time.Second), HttpOnly: true, SameSite: http.SameSiteStrictMode}
+	c.Secure = strings.HasPrefix(x.Header("Origin"), "https://")
+	x.SetHeader("Set-Cookie", c.String())
+}
+
+// cookieToken returns the session token in the cookie of a request, or "".
+func cookieToken(x *httpd.Exchange) string {
+	line := x.Header("Cookie")
+	if line == "" || !strings.HasPrefix(x.Route().Path, operatorAPI) {
+		return ""
+	}
+	cookies, err := http.ParseCookie(line)
+	if err != nil {
+		return ""
+	}
+	name := cookieName(x)
+	for _, c := range cookies {
+		if c.Name == name {
+			return c.Value
+		}
+	}
+	return ""
+}
+
+// logout answers POST /rollcall/v1/logout. It deletes the cookie; the token stays valid until
+// it expires.
+func (a *API) logout(x *httpd.Exchange) (any, error) {
+	setCookie(x, "", -time.Second)
+	return opsv1.Done{}, nil
+}
+
+// OpenRoutes returns the account routes of Rollcall's own API for a server without
+// authentication. They answer that it is off, because a 404 would suggest that the server does
+// not know them.
+func OpenRoutes() []httpd.Route {
+	routes := new(API).operatorRoutes()
+	for i := range routes {
+		routes[i].Resource = httpd.Open
+		routes[i].Handler = func(x *httpd.Exchange) {
+			answerJSON(x, 409, opsv1.Error{Error: "authentication is off: start the server with --auth=on to manage users, permissions, tokens and keys"})
+		}
+		if routes[i].Path == operatorAPI+"self" {
+			routes[i].Handler = func(x *httpd.Exchange) { answerJSON(x, 200, opsv1.Self{Admin: true, HidesCopies: true}) }
+		}
+	}
+	return routes
+}

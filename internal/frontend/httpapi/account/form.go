@@ -1,0 +1,71 @@
+package account
+
+import (
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// form writes answers in the format of one generation of Nacos.
+type form interface {
+	done(x *httpd.Exchange, message string)
+	data(x *httpd.Exchange, v any)
+	refuse(x *httpd.Exchange, why string)
+	refuseParam(x *httpd.Exchange, err *httpd.ParamError)
+	refuseLogin(x *httpd.Exchange, e *auth.Error)
+}
+
+// oldForm is the format of 1.x and 2.x: data without an envelope, messages in one with code 200.
+type oldForm struct{}
+
+type envelope struct {
+	Code    int    `json:"code"`
+	Message string `json:"message"`
+	Data    any    `json:"data"`
+}
+
+func (oldForm) done(x *httpd.Exchange, message string) {
+	answerJSON(x, 200, envelope{Code: 200, Message: message})
+}
+
+func (oldForm) data(x *httpd.Exchange, v any) { answerJSON(x, 200, v) }
+
+func (oldForm) refuse(x *httpd.Exchange, why string) { x.Caused(400, why) }
+
+func (oldForm) refuseParam(x *httpd.Exchange, err *httpd.ParamError) { x.RefuseParam(err) }
+
+// refuseLogin answers as 2.5.1 does to a wrong password, also for an unknown user,
+// so that nobody can find out which users exist.
+func (oldForm) refuseLogin(x *httpd.Exchange, e *auth.Error) {
+	x.Text(refusalStatus(e), nacosReason(e, "user not found!", ""))
+}
+
+// refusalStatus returns the HTTP status of a refused request or login: 429 while logins are
+// throttled, so that clients can tell it from a wrong password.
+func refusalStatus(e *auth.Error) int {
+	if e.Reason == auth.Throttled {
+		return 429
+	}
+	return 403
+}
+
+// modernForm is the format of 3.x: everything except the answer to a login is in an envelope.
+type modernForm struct{}
+
+func (modernForm) done(x *httpd.Exchange, message string) { modernForm{}.data(x, message) }
+
+func (modernForm) data(x *httpd.Exchange, v any) {
+	answerJSON(x, 200, envelope{Code: int(result.Success), Message: result.Success.Message(), Data: v})
+}
+
+func (modernForm) refuse(x *httpd.Exchange, why string) {
+	answerJSON(x, 400, envelope{Code: int(result.ParameterInvalid), Message: result.ParameterInvalid.Message(), Data: why})
+}
+
+func (modernForm) refuseParam(x *httpd.Exchange, err *httpd.ParamError) {
+	modernForm{}.refuse(x, err.Error())
+}
+
+func (modernForm) refuseLogin(x *httpd.Exchange, e *auth.Error) {
+	x.ErrorPage(refusalStatus(e), nacosReason(e, "Access Denied", ""))
+}

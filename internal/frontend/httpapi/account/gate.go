@@ -1,0 +1,203 @@
+package account
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Audit records a refused request or login in the history. It must not block.
+type Audit func(cause registry.Cause, why string)
+
+// Gate checks requests against the permissions of their callers.
+type Gate struct {
+	guard *auth.Guard
+	audit Audit
+	log   *slog.Logger
+}
+
+// NewGate returns a Gate that checks credentials and permissions with guard.
+func NewGate(guard *auth.Guard, audit Audit, logger *slog.Logger) *Gate {
+	return &Gate{guard, audit, logger.With("component", "auth")}
+}
+
+// resourcePassword is the password of a user. Users may change their own.
+const resourcePassword httpd.Resource = "console/user/password"
+
+// Authorize implements [httpd.Authorizer].
+func (g *Gate) Authorize(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
+	id, err := g.guard.Identify(credentials(x, a))
+	if err == nil && a.Resource != resourceSelf && !(a.Resource == resourcePassword && owns(x, id)) {
+		err = g.guard.Allow(id, resourceOf(a), actionOf(a.Action))
+	}
+	if err == nil {
+		return id.Name, nil
+	}
+	return "", g.deny(x, a, id, err)
+}
+
+// owns reports whether a request changes the caller's own account. It must read the account's
+// name as the handlers do: Optional would convert it by the parameter "encoding".
+func owns(x *httpd.Exchange, id auth.Identity) bool {
+	username, _ := x.Params().Raw("username")
+	name, err := auth.UserName(cmp.Or(x.PathValue("name"), username))
+	return err == nil && name == id.Name
+}
+
+// deny converts an error to an answer in the format of the requested API, and records it in the
+// history.
+func (g *Gate) deny(x *httpd.Exchange, a httpd.Access, id auth.Identity, err error) *httpd.Denial {
+	refusal, ok := errors.AsType[*auth.Error](err)
+	if !ok {
+		g.log.Error("cannot check credentials", "path", x.Path(), "err", err)
+		return &httpd.Denial{Status: 503, Reason: "credentials cannot be checked now, see the server's log"}
+	}
+	// The console requests the caller's identity to find out whether it has to show the login
+	// page. The history does not need these requests.
+	if loggedOut := refusal.Reason == auth.NoCredentials || refusal.Reason == auth.TokenExpired; a.Resource != resourceSelf || !loggedOut {
+		g.audit(registry.Cause{
+			Kind: registry.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: id.Name,
+		}, refusal.Text)
+	}
+	explain(x, refusal)
+	return &httpd.Denial{Status: refusalStatus(refusal), Reason: reasonText(x.Route().Path, refusal)}
+}
+
+// reasonHeader is the response header with the full reason of a refusal.
+const reasonHeader = "X-Rollcall-Reason"
+
+// explain sets the headers that say why a request is refused, and how long to wait. The body
+// has the text that Nacos clients expect, which may say less.
+func explain(x *httpd.Exchange, refusal *auth.Error) {
+	x.SetHeader(reasonHeader, refusal.Text)
+	setRetryAfter(x, refusal)
+}
+
+// setRetryAfter tells clients how long to wait after too many failed logins.
+func setRetryAfter(x *httpd.Exchange, refusal *auth.Error) {
+	if refusal.RetryAfter > 0 {
+		x.SetHeader("Retry-After", strconv.Itoa(int(refusal.RetryAfter/time.Second)+1))
+	}
+}
+
+// resourceOf returns the resource for which the caller needs a permission.
+func resourceOf(a httpd.Access) auth.Resource {
+	if a.Resource != httpd.Naming || a.Target.Admin {
+		return auth.Resource{Admin: true}
+	}
+	return auth.Resource{Namespace: a.Target.Namespace, Group: a.Target.Group, Service: a.Target.Service}
+}
+
+func actionOf(a httpd.Action) auth.Action {
+	if a == httpd.Write {
+		return auth.Write
+	}
+	return auth.Read
+}
+
+// credentials returns the credentials of a request. Nacos clients send a token in the query,
+// the form or a header, or a user and password, or a signature. Browsers send a cookie or a
+// certificate.
+func credentials(x *httpd.Exchange, a httpd.Access) auth.Credentials {
+	c := auth.Credentials{Service: a.Target.Service, Address: x.Client()}
+	if scheme, token, _ := strings.Cut(x.Header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		c.Token = strings.TrimSpace(token)
+	}
+	if c.Token == "" {
+		c.Token = x.Header("accessToken")
+	}
+	p := x.Params()
+	if sent, _ := p.Get("accessToken"); sent != "" {
+		if c.Token != "" && c.Token != sent {
+			c.Token = "contradiction" // an invalid token: the request is refused
+			return c
+		}
+		c.Token = sent
+	}
+	if c.Token != "" {
+		return c
+	}
+	if c.Signature = signature(x); c.Signature != nil {
+		return c
+	}
+	if c.User = p.Optional("username", ""); c.User == "" {
+		// Without a user name, the parameter "password" is not the caller's, but the new
+		// password of an account.
+		if c.Token = cookieToken(x); c.Token != "" {
+			return c
+		}
+	}
+	// Browsers also send the certificate with requests from pages of other sites, which must not
+	// act for the user.
+	if certificate := x.Certificate(); certificate != nil && !x.FromOtherSite() {
+		c.Certificate = certificate
+		if aboutAccounts(a.Resource) {
+			c.User = "" // the parameter names the account that the request changes
+			return c
+		}
+	}
+	c.Password = p.Optional("password", "")
+	return c
+}
+
+// signature reads the signature of a request, or returns nil. Most SDKs send it in
+// parameters, nacos-sdk-go 1.x in headers.
+func signature(x *httpd.Exchange) *auth.Signature {
+	p := x.Params()
+	read := func(name string) string { return p.Optional(name, "") }
+	if read("ak") == "" {
+		read = x.Header
+	}
+	key := read("ak")
+	if key == "" {
+		return nil
+	}
+	return &auth.Signature{AccessKey: key, Data: read("data"), Value: read("signature"), Version: read("signatureVersion")}
+}
+
+// aboutAccounts reports whether the parameters of requests for r name accounts other than the
+// caller's.
+func aboutAccounts(r httpd.Resource) bool {
+	return slices.Contains([]httpd.Resource{resourceUsers, resourcePassword, resourceRoles, resourcePermissions, resourceAccounts}, r)
+}
+
+// reasonText returns the text of a refusal that Nacos sends for the path. Sources: the
+// recordings v1-1.4.8-auth, auth-2.5.1 and auth-3.0.3.
+func reasonText(path string, e *auth.Error) string {
+	switch {
+	case strings.HasPrefix(path, "/v1/"):
+		return nacosReason(e, "unknown user!", "token invalid!")
+	case strings.HasPrefix(path, "/v2/"):
+		return nacosReason(e, "user not found!", "Invalid signature")
+	case strings.HasPrefix(path, "/v3/"):
+		text := nacosReason(e, "User not found! Please check user exist or password is right!", "Invalid signature")
+		if e.Reason == auth.Forbidden {
+			return "Code: 403, Message: " + text + "."
+		}
+		return "Code: 401, Message: " + text + "."
+	}
+	return e.Text
+}
+
+func nacosReason(e *auth.Error, unknown, badToken string) string {
+	switch e.Reason {
+	case auth.NoCredentials, auth.BadCredentials:
+		return unknown
+	case auth.BadToken:
+		return badToken
+	case auth.TokenExpired:
+		return "token expired!"
+	case auth.Forbidden:
+		return "authorization failed!"
+	case auth.Throttled, auth.Invalid, auth.NotFound, auth.Exists:
+	}
+	return e.Text
+}

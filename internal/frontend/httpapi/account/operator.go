@@ -1,0 +1,318 @@
+package account
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// resourceSelf is the resource of routes that every caller with valid credentials may use.
+const resourceSelf httpd.Resource = "rollcall/self"
+
+// resourceAccounts is the resource of routes for administrators.
+const resourceAccounts httpd.Resource = "rollcall/accounts"
+
+// operatorRoutes are the calls of Rollcall's own API. The commands and the console
+// use them.
+func (a *API) operatorRoutes() []httpd.Route {
+	const base = "/rollcall/v1"
+	get := func(path string, h httpd.Handler) httpd.Route {
+		return httpd.Get(base+path, resourceAccounts, h)
+	}
+	change := func(method, path string, h func(x *httpd.Exchange) (any, error)) httpd.Route {
+		return httpd.Change(method, base+path, resourceAccounts, a.answer(h))
+	}
+	login := httpd.Change("POST", base+"/login", httpd.Open, a.answer(a.operatorLogin))
+	return []httpd.Route{
+		login,
+		httpd.Change("POST", base+"/logout", httpd.Open, a.answer(a.logout)),
+		httpd.Get(base+"/self", resourceSelf, a.self),
+
+		get("/users", a.listUsers),
+		change("POST", "/users", a.newUser),
+		change("DELETE", "/users/{name}", a.removeUser),
+		httpd.Change("PUT", base+"/users/{name}/password", resourcePassword, a.answer(a.newPassword)),
+		change("DELETE", "/users/{name}/sessions", a.endSessions),
+
+		change("POST", "/roles", a.giveRole),
+		change("DELETE", "/roles", a.takeRole),
+
+		get("/permissions", a.listPermissions),
+		change("POST", "/permissions", a.givePermission),
+		change("DELETE", "/permissions", a.takePermission),
+
+		get("/access-keys", a.listAccessKeys),
+		change("POST", "/access-keys", a.newAccessKey),
+		change("DELETE", "/access-keys/{id}", a.removeAccessKey),
+
+		get("/tokens", a.listTokens),
+		change("POST", "/tokens", a.newToken),
+		change("DELETE", "/tokens/{name}", a.removeToken),
+
+		get("/certificates", a.listCertificates),
+		change("POST", "/certificates", a.mapCertificate),
+		change("DELETE", "/certificates", a.unmapCertificate),
+
+		get("/signing-keys", a.listSigningKeys),
+		change("POST", "/signing-keys", a.rotate),
+	}
+}
+
+// answer returns a handler that calls change and answers with its result. It refuses requests
+// from web pages of other sites, because browsers add the user's certificate to them.
+func (a *API) answer(change func(x *httpd.Exchange) (any, error)) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		if x.FromOtherSite() {
+			answerJSON(x, 403, opsv1.Error{Error: "a web page of another site may not ask for this"})
+			return
+		}
+		v, err := change(x)
+		if err == nil {
+			answerJSON(x, 200, v)
+			return
+		}
+		if refusal, ok := errors.AsType[*auth.Error](err); ok {
+			setRetryAfter(x, refusal)
+			answerJSON(x, statusOf(refusal.Reason), opsv1.Error{Error: refusal.Text})
+			return
+		}
+		if refusal, ok := errors.AsType[*registry.Error](err); ok {
+			answerJSON(x, 503, opsv1.Error{Error: refusal.Msg})
+			return
+		}
+		a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
+		answerJSON(x, 500, opsv1.Error{Error: "internal error, see the server's log"})
+	}
+}
+
+func statusOf(r auth.Reason) int {
+	switch r {
+	case auth.NoCredentials, auth.BadCredentials, auth.BadToken, auth.TokenExpired:
+		return 401
+	case auth.Forbidden:
+		return 403
+	case auth.Throttled:
+		return 429
+	case auth.NotFound:
+		return 404
+	case auth.Exists:
+		return 409
+	case auth.Invalid:
+	}
+	return 400
+}
+
+// param returns the value of a parameter, in memory that stays valid after the handler returns.
+func param(x *httpd.Exchange, name string) string {
+	return strings.Clone(x.Params().Optional(name, ""))
+}
+
+func pathValue(x *httpd.Exchange, name string) string { return strings.Clone(x.PathValue(name)) }
+
+// operatorLogin answers POST /rollcall/v1/login. With cookie=true, for browsers, it sends the
+// token as a cookie and not in the body.
+func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
+	c := auth.Credentials{User: param(x, "username"), Password: param(x, "password"), Address: x.Client()}
+	login, err := a.guard.Login(c)
+	if err != nil {
+		if refusal, ok := errors.AsType[*auth.Error](err); ok {
+			a.auditLogin(x, "operator", c.User, refusal)
+		}
+		return nil, err
+	}
+	token := login.Token
+	if param(x, "cookie") == "true" {
+		setCookie(x, token, login.TTL)
+		token = ""
+	}
+	return opsv1.Login{
+		Token: token, Expires: x.Received().Add(login.TTL).UnixMilli(),
+		Warning: auth.WeakPassword(login.User, c.Password), Self: a.selfOf(login.User),
+	}, nil
+}
+
+func (a *API) self(x *httpd.Exchange) {
+	name := x.User()
+	answerJSON(x, 200, a.selfOf(name))
+}
+
+// selfOf returns the rights of a user.
+func (a *API) selfOf(name string) opsv1.Self {
+	self := opsv1.Self{User: name, Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true}
+	roles := map[string]bool{}
+	for _, m := range a.accounts.Roles() {
+		roles[m.Role] = roles[m.Role] || m.User == name
+	}
+	for _, p := range a.accounts.Permissions() {
+		if namespace, _, _ := strings.Cut(p.Resource, ":"); roles[p.Role] {
+			self.Namespaces = append(self.Namespaces, registry.NamespaceID(namespace))
+		}
+	}
+	slices.Sort(self.Namespaces)
+	self.Namespaces = slices.Compact(self.Namespaces)
+	return self
+}
+
+func (a *API) listUsers(x *httpd.Exchange) {
+	roles := map[string][]string{}
+	for _, m := range a.accounts.Roles() {
+		roles[m.User] = append(roles[m.User], m.Role)
+	}
+	list := opsv1.Users{Users: []opsv1.User{}}
+	for _, name := range a.accounts.Users() {
+		list.Users = append(list.Users, opsv1.User{
+			Name: name, Roles: append([]string{}, roles[name]...), Admin: slices.Contains(roles[name], auth.AdminRole),
+		})
+	}
+	answerJSON(x, 200, list)
+}
+
+func (a *API) newUser(x *httpd.Exchange) (any, error) {
+	warning, err := a.accounts.CreateUser(x.Context(), cause(x, "create user"), param(x, "name"), param(x, "password"))
+	return opsv1.Done{Warning: warning}, err
+}
+
+func (a *API) newPassword(x *httpd.Exchange) (any, error) {
+	warning, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), pathValue(x, "name"), param(x, "password"))
+	return opsv1.Done{Warning: warning}, err
+}
+
+func (a *API) removeUser(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.DeleteUser(x.Context(), cause(x, "delete user"), pathValue(x, "name"))
+}
+
+func (a *API) endSessions(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.RevokeTokens(x.Context(), cause(x, "end sessions"), pathValue(x, "name"))
+}
+
+func (a *API) giveRole(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.AddRole(x.Context(), cause(x, "add role"), param(x, "role"), param(x, "user"))
+}
+
+func (a *API) takeRole(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.DropRole(x.Context(), cause(x, "delete role"), param(x, "role"), param(x, "user"))
+}
+
+func (a *API) listPermissions(x *httpd.Exchange) {
+	list := opsv1.Permissions{Permissions: []opsv1.Permission{}}
+	for _, p := range a.accounts.Permissions() {
+		list.Permissions = append(list.Permissions, opsv1.Permission(p))
+	}
+	answerJSON(x, 200, list)
+}
+
+func permissionOf(x *httpd.Exchange) auth.Permission {
+	return auth.Permission{Role: param(x, "role"), Resource: param(x, "resource"), Action: param(x, "action")}
+}
+
+func (a *API) givePermission(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.AddPermission(x.Context(), cause(x, "add permission"), permissionOf(x))
+}
+
+func (a *API) takePermission(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), permissionOf(x))
+}
+
+func (a *API) listAccessKeys(x *httpd.Exchange) {
+	list := opsv1.AccessKeys{AccessKeys: []opsv1.AccessKey{}}
+	for _, k := range a.accounts.AccessKeys() {
+		list.AccessKeys = append(list.AccessKeys, opsv1.AccessKey(k))
+	}
+	answerJSON(x, 200, list)
+}
+
+func (a *API) newAccessKey(x *httpd.Exchange) (any, error) {
+	key, err := a.accounts.CreateAccessKey(x.Context(), cause(x, "create access key"), param(x, "user"), param(x, "region"))
+	return opsv1.AccessKey(key), err
+}
+
+func (a *API) removeAccessKey(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.DeleteAccessKey(x.Context(), cause(x, "delete access key"), pathValue(x, "id"))
+}
+
+func wireToken(t auth.MachineToken) opsv1.Token {
+	token := opsv1.Token{Name: t.Name, Grants: []opsv1.Grant{}, Created: t.Created, Expires: t.Expires}
+	for _, g := range t.Grants {
+		token.Grants = append(token.Grants, opsv1.Grant(g))
+	}
+	return token
+}
+
+func (a *API) listTokens(x *httpd.Exchange) {
+	list := opsv1.Tokens{Tokens: []opsv1.Token{}}
+	for _, t := range a.accounts.MachineTokens() {
+		list.Tokens = append(list.Tokens, wireToken(t))
+	}
+	answerJSON(x, 200, list)
+}
+
+// newToken answers POST /rollcall/v1/tokens. Parameters: name; ttl, such as 720h (without it,
+// the token does not expire); grant, once for each permission, with the action and the
+// resource, as in "rw dev:*:*".
+func (a *API) newToken(x *httpd.Exchange) (any, error) {
+	var ttl time.Duration
+	if text := param(x, "ttl"); text != "" {
+		parsed, err := time.ParseDuration(text)
+		if err != nil || parsed <= 0 {
+			return nil, &auth.Error{Reason: auth.Invalid, Field: "ttl", Text: "ttl: write a duration such as 720h"}
+		}
+		ttl = parsed
+	}
+	var grants []auth.Grant
+	for name, value := range x.Params().All() {
+		if name != "grant" {
+			continue
+		}
+		action, resource, ok := strings.Cut(strings.TrimSpace(strings.Clone(value)), " ")
+		if !ok {
+			return nil, &auth.Error{Reason: auth.Invalid, Field: "grant", Text: `grant: write the action and the resource, such as "r public:*:*"`}
+		}
+		grants = append(grants, auth.Grant{Resource: strings.TrimSpace(resource), Action: action})
+	}
+	secret, token, err := a.accounts.CreateToken(x.Context(), cause(x, "create token"), param(x, "name"), grants, ttl)
+	created := wireToken(token)
+	created.Token = secret
+	return created, err
+}
+
+func (a *API) removeToken(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.DeleteToken(x.Context(), cause(x, "delete token"), pathValue(x, "name"))
+}
+
+func (a *API) listCertificates(x *httpd.Exchange) {
+	list := opsv1.Certificates{Certificates: []opsv1.Certificate{}}
+	for _, c := range a.accounts.Certificates() {
+		list.Certificates = append(list.Certificates, opsv1.Certificate{Subject: c.Subject, User: c.User})
+	}
+	answerJSON(x, 200, list)
+}
+
+func (a *API) mapCertificate(x *httpd.Exchange) (any, error) {
+	subject, user := param(x, "subject"), param(x, "user")
+	if subject == "" || user == "" {
+		return nil, &auth.Error{Reason: auth.Invalid, Text: "subject and user are required"}
+	}
+	return opsv1.Done{}, a.accounts.MapCertificate(x.Context(), cause(x, "map certificate"), subject, user)
+}
+
+func (a *API) unmapCertificate(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.MapCertificate(x.Context(), cause(x, "unmap certificate"), param(x, "subject"), "")
+}
+
+func (a *API) listSigningKeys(x *httpd.Exchange) {
+	list := opsv1.SigningKeys{SigningKeys: []opsv1.SigningKey{}}
+	for _, k := range a.accounts.SigningKeys() {
+		list.SigningKeys = append(list.SigningKeys, opsv1.SigningKey{ID: k.ID, Created: k.Created})
+	}
+	answerJSON(x, 200, list)
+}
+
+func (a *API) rotate(x *httpd.Exchange) (any, error) {
+	return opsv1.Done{}, a.accounts.RotateKey(x.Context(), cause(x, "rotate signing key"))
+}

@@ -1,0 +1,34 @@
+package httpapitest
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// AccessOf returns the permission that a request needs. The request is refused, so its
+// handler does not run.
+func AccessOf(t *testing.T, groups []httpd.Group, routes []httpd.Route, method, target string, headers ...string) (asked httpd.Access) {
+	t.Helper()
+	hooks := httpd.Hooks{Authorize: func(_ *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
+		// The strings are memory of the request.
+		a.Target.Namespace, a.Target.Group = strings.Clone(a.Target.Namespace), strings.Clone(a.Target.Group)
+		a.Target.Service = strings.Clone(a.Target.Service)
+		asked = a
+		return "", &httpd.Denial{Status: 403, Reason: "refused by the test"}
+	}}
+	router, err := httpd.NewRouter("/nacos", hooks, groups, routes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := httpd.New(httpd.DefaultConfig(), router, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := Ask(t, server, WireRequest{Method: method, Target: target, Headers: headers}); got.Status != 403 {
+		t.Fatalf("%s %s was answered %d without asking for a permission", method, target, got.Status)
+	}
+	return asked
+}

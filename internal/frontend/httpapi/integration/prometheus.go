@@ -1,0 +1,143 @@
+package integration
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// typeDiscovery is the content type that http_sd of Prometheus requires.
+const typeDiscovery = "application/json; charset=UTF-8"
+
+// discoveryRoutes returns the routes of http_sd.
+func discoveryRoutes(a *API) []httpd.Route {
+	return httpd.WithTarget(discoveredTarget,
+		httpd.Get("/prometheus", httpd.Naming, a.allTargets),
+		httpd.Get("/prometheus/namespaceId/{namespace}", httpd.Naming, a.namespaceTargets),
+		httpd.Get("/prometheus/namespaceId/{namespace}/service/{service}", httpd.Naming, a.serviceTargets),
+	)
+}
+
+// discoveredTarget returns what the path names: a service, a namespace or everything. A
+// service without a group is looked for in all groups.
+func discoveredTarget(x *httpd.Exchange) httpd.Target {
+	namespace := x.PathValue("namespace")
+	if namespace == "" {
+		return httpd.Target{}
+	}
+	group, name, _ := registry.ParseGrouped(x.PathValue("service"))
+	return httpd.Target{Namespace: registry.NamespaceID(namespace), Group: group, Service: name}
+}
+
+// allTargets answers GET /prometheus: every instance of every namespace.
+func (a *API) allTargets(x *httpd.Exchange) {
+	a.targets(x, a.parts.Core.Store().ServiceNamespaces(), everyService)
+}
+
+// namespaceTargets answers GET /prometheus/namespaceId/{namespace}. An unknown namespace
+// has no instances.
+func (a *API) namespaceTargets(x *httpd.Exchange) {
+	a.targets(x, []string{registry.NamespaceID(x.PathValue("namespace"))}, everyService)
+}
+
+// serviceTargets answers GET /prometheus/namespaceId/{namespace}/service/{service} with
+// the service of that name in every group, or for group@@service in that group.
+func (a *API) serviceTargets(x *httpd.Exchange) {
+	want := x.PathValue("service")
+	group, name, grouped := registry.ParseGrouped(want)
+	a.targets(x, []string{registry.NamespaceID(x.PathValue("namespace"))}, func(key registry.ServiceKey) bool {
+		return key.Name == name && (!grouped || key.Group == group)
+	})
+}
+
+func everyService(registry.ServiceKey) bool { return true }
+
+// targets answers with the instances of the services that match, as an http_sd array. It
+// includes unhealthy and disabled instances, as Nacos does: Prometheus finds out itself
+// which are up.
+func (a *API) targets(x *httpd.Exchange, namespaces []string, match func(registry.ServiceKey) bool) {
+	store := a.parts.Core.Store()
+	b := append(x.Scratch[:0], '[')
+	for _, ns := range namespaces {
+		keys, _ := store.Services(ns, "", 0, -1)
+		for _, key := range keys {
+			if !match(key) {
+				continue
+			}
+			view := store.View(key)
+			if view == nil {
+				continue
+			}
+			for _, i := range view.Instances {
+				if len(b) > 1 {
+					b = append(b, ',')
+				}
+				b = appendTarget(b, key, i)
+			}
+		}
+	}
+	x.Scratch = append(b, ']')
+	x.Answer(200, typeDiscovery, x.Scratch)
+}
+
+// appendTarget appends one instance. Its metadata become labels, as in Nacos. The names
+// of the service are in __meta labels, which Prometheus drops unless it is told to keep
+// them.
+func appendTarget(b []byte, key registry.ServiceKey, i *registry.Instance) []byte {
+	b = append(b, `{"targets":[`...)
+	b = registry.AppendJSONString(b, hostPort(i))
+	b = append(b, `],"labels":{"__meta_clusterName":`...)
+	b = registry.AppendJSONString(b, i.Cluster)
+	b = append(b, `,"__meta_namespaceId":`...)
+	b = registry.AppendJSONString(b, key.Namespace)
+	b = append(b, `,"__meta_groupName":`...)
+	b = registry.AppendJSONString(b, key.Group)
+	b = append(b, `,"__meta_serviceName":`...)
+	b = registry.AppendJSONString(b, key.Name)
+	b = appendLabels(b, i.Metadata)
+	return append(b, "}}"...)
+}
+
+// appendLabels appends metadata as labels. If several keys give the same label, the first
+// one counts. Metadata cannot replace the labels of the service.
+func appendLabels(b []byte, m registry.Metadata) []byte {
+	seen := map[string]bool{}
+	for key, value := range m.All() {
+		name := label(key)
+		if name == "" || strings.HasPrefix(name, "__meta_") || seen[name] {
+			continue
+		}
+		seen[name] = true
+		b = append(b, ',')
+		b = registry.AppendJSONString(b, name)
+		b = append(b, ':')
+		b = registry.AppendJSONString(b, value)
+	}
+	return b
+}
+
+// hostPort returns the address to scrape, IPv6 in brackets.
+func hostPort(i *registry.Instance) string {
+	host := registry.CanonicalIP(i.IP)
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return host + ":" + strconv.Itoa(int(i.Port))
+}
+
+// label returns a metadata key as the name of a label, with _ for every character that is
+// not allowed. Nacos replaces only . and -.
+func label(key string) string {
+	name := []byte(key)
+	for n, c := range name {
+		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') {
+			name[n] = '_'
+		}
+	}
+	if len(name) > 0 && name[0] >= '0' && name[0] <= '9' {
+		name = append([]byte{'_'}, name...)
+	}
+	return string(name)
+}

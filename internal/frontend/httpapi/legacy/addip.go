@@ -1,0 +1,118 @@
+package legacy
+
+import (
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// addIP4Dom registers several instances of an existing service. Its other instances
+// stay.
+func (a *API) addIP4Dom(x *httpd.Exchange) {
+	p := x.Params()
+	list, err := ipListOf(p)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	view, err := a.domOfIPs(p, list)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	setPorts(view, list)
+	if err := checkIPs(view, list, p.BoolStrict("updateOnly", false)); err != nil {
+		a.fail(x, err)
+		return
+	}
+	by := cause(x, "addIP4Dom")
+	for _, i := range list {
+		if err := a.registerAt(x.Context(), by, view.Key, i); err != nil {
+			a.fail(x, err)
+			return
+		}
+	}
+	x.OK()
+}
+
+// remvIP4Dom deregisters several instances of a service. Unknown instances are ignored.
+func (a *API) remvIP4Dom(x *httpd.Exchange) {
+	p := x.Params()
+	if _, err := p.Required("dom"); err != nil {
+		a.fail(x, err)
+		return
+	}
+	list, err := ipListOf(p)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	view, err := a.domOfIPs(p, list)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	setPorts(view, list)
+	by := cause(x, "remvIP4Dom")
+	for _, gone := range list {
+		for _, i := range instancesAt(view, gone.IP, gone.Port) {
+			if err := a.deregister(x.Context(), by, view.Key, i); err != nil {
+				a.fail(x, err)
+				return
+			}
+		}
+	}
+	x.OK()
+}
+
+// domOfIPs returns the service for a list of instances, which must not be empty.
+func (a *API) domOfIPs(p *httpd.Params, list []registry.Instance) (*registry.View, error) {
+	key, err := domOf(p, "dom")
+	if err != nil {
+		return nil, err
+	}
+	view, err := a.existing(key, func(name string) error { return impossible("dom doesn't exist: %s", name) })
+	if err == nil && len(list) == 0 {
+		err = illegal("Empty ip list")
+	}
+	return view, err
+}
+
+// setPorts sets the port of instances that have none to the default port of their
+// cluster.
+func setPorts(view *registry.View, list []registry.Instance) {
+	for n := range list {
+		if list[n].Port != 0 {
+			continue
+		}
+		list[n].Port = defaultIPPort
+		if c := view.Cluster(list[n].Cluster); c != nil && c.DefaultPort > 0 {
+			list[n].Port = c.DefaultPort
+		}
+	}
+}
+
+// checkIPs checks a list before any of it is registered, so that an invalid instance
+// refuses the whole list. With updateOnly it also refuses instances that do not exist.
+func checkIPs(view *registry.View, list []registry.Instance, updateOnly bool) error {
+	var unknown []string
+	for _, i := range list {
+		if err := registry.CheckIP(i.IP); err != nil {
+			return err
+		}
+		if view.Cluster(i.Cluster) == nil {
+			if err := registry.CheckCluster(i.Cluster); err != nil {
+				return err
+			}
+		}
+		if updateOnly && len(instancesAt(view, i.IP, i.Port)) == 0 {
+			unknown = append(unknown, describe(&i))
+		}
+	}
+	if len(unknown) > 0 {
+		return illegal("these IPs are not present: [%s], if you want to add them, remove updateOnly flag",
+			strings.Join(unknown, ", "))
+	}
+	return nil
+}

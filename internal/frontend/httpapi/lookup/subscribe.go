@@ -1,0 +1,102 @@
+package lookup
+
+import (
+	"errors"
+	"net/netip"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// PacketRequest asks whether a client may receive UDP packets. It and [PacketVerdict]
+// have the same fields as the types in package udppush, so that they can be converted.
+type PacketRequest struct {
+	// ClientIP is the address that the client names, "" if it names none. Port is the
+	// port on which it listens.
+	ClientIP string
+	Port     int
+	// Peer is the address from which the request comes.
+	Peer netip.Addr
+	// Eligible reports whether this kind and version of client may receive pushes.
+	Eligible bool
+	Switches *registry.Switches
+}
+
+// PacketVerdict is the answer to a [PacketRequest].
+type PacketVerdict struct {
+	// Subscribe reports whether the client becomes a subscriber.
+	Subscribe bool
+	// Target is the address to which its packets are sent.
+	Target netip.AddrPort
+	// Refused is the reason why no packets may be sent to Target, "" if they may. Such
+	// a subscriber is listed, but has to poll.
+	Refused string
+}
+
+// PacketPolicy decides about a [PacketRequest]. It must not block or keep the request.
+type PacketPolicy func(PacketRequest) PacketVerdict
+
+// Outcome is the result of [Query.Subscribe].
+type Outcome int
+
+// The results of Subscribe.
+const (
+	// Polls: the client is not subscribed. It wants no packets, cannot read them, or a
+	// limit of subscriptions is reached.
+	Polls Outcome = iota
+	// Refused: the client is listed as a subscriber but gets no packets, because its
+	// requests do not come from the address that it names.
+	Refused
+	// Pushed: the client is subscribed and gets packets, so it need not poll often.
+	Pushed
+)
+
+// maxSubscriber limits the texts of one subscription, in bytes. Names and agents of
+// real clients are much shorter.
+const maxSubscriber = 8 << 10
+
+// Subscribe subscribes a client that wants UDP pushes and may receive them. The service
+// need not exist. form is the [registry.Subscriber.Form] of its packets. It must be
+// called before the instances are read, so that no change is missed in between.
+func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause registry.Cause) (Outcome, error) {
+	if q.UDPPort <= 0 || q.size(x.UserAgent()) > maxSubscriber {
+		return Polls, nil
+	}
+	s := core.Store().Switches()
+	verdict := admit(PacketRequest{
+		ClientIP: q.ClientIP, Port: q.UDPPort, Peer: x.Client(), Switches: s,
+		Eligible: x.Agent().PushEligible(httpd.ParsePushVersions(
+			s.PushJavaVersion, s.PushPythonVersion, s.PushCVersion, s.PushGoVersion, s.PushCSharpVersion)),
+	})
+	if !verdict.Subscribe {
+		return Polls, nil
+	}
+	err := core.Subscribe(x.Context(), cause, &registry.Subscriber{
+		SubscriberKey: registry.SubscriberKey{Addr: verdict.Target, Agent: x.UserAgent(), Clusters: q.Clusters},
+		Service:       q.Key, Protocol: registry.ProtocolUDP, App: q.App, Form: form, Refused: verdict.Refused,
+	})
+	switch {
+	case beyondLimit(err):
+		return Polls, nil // the look-up itself succeeds
+	case err != nil:
+		return Polls, err
+	case verdict.Refused != "":
+		return Refused, nil
+	default:
+		return Pushed, nil
+	}
+}
+
+func beyondLimit(err error) bool {
+	if err == nil { // the usual case, without the allocation of errors.As
+		return false
+	}
+	var refusal *registry.Error
+	return errors.As(err, &refusal) && refusal.Code == registry.LimitExceeded
+}
+
+// size returns the length of the texts that a subscription would store, in bytes.
+func (q *Query) size(agent string) int {
+	return len(q.Key.Namespace) + len(q.Key.Group) + len(q.Key.Name) + len(q.Clusters) + len(q.App) + len(agent)
+}

@@ -1,0 +1,170 @@
+package modern
+
+import (
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Client is a client as the calls of this API show it.
+type Client struct {
+	ID        string
+	Ephemeral bool
+	Updated   int64 // milliseconds since the epoch
+	// Connection is that of a client that speaks gRPC; nil for an address, which is
+	// IP and Port.
+	Connection *naming.Connection
+	IP         string
+	Port       int32
+}
+
+// Clients answers with the IDs of all clients: first connections, then addresses.
+func (a *API) Clients(x *httpd.Exchange) {
+	var ids []string
+	for _, c := range a.Connections.Connections() {
+		ids = append(ids, string(c.ID))
+	}
+	ids = append(ids, a.Core.AddressClients()...)
+	a.Data(x, javajson.AppendStrings(result.Begin(x.Scratch[:0]), ids))
+}
+
+// Client returns the client that a request names, or an error that says that it does not
+// exist.
+func (a *API) Client(x *httpd.Exchange) (Client, error) {
+	f := result.NewParams(x)
+	id := f.Need("clientId")
+	if err := f.Err(); err != nil {
+		return Client{}, err
+	}
+	if c, ok := a.Connections.Connection(registry.ClientID(id)); ok {
+		return Client{ID: id, Ephemeral: true, Updated: c.LastActive, Connection: &c, IP: c.IP, Port: int32(c.Peer.Port())}, nil
+	}
+	c, ok := a.Core.AddressClient(id)
+	if !ok {
+		return Client{}, &result.Fault{Status: 404, Code: result.ResourceNotFound, Data: "clientId [ " + id + " ] not exist"}
+	}
+	return Client{ID: id, Ephemeral: c.Ephemeral, Updated: c.Updated, IP: c.IP, Port: c.Port}, nil
+}
+
+// ShowClient returns a handler that shows one client. rest appends the members that differ
+// between 2.x and 3.x.
+func (a *API) ShowClient(rest func([]byte, *Client) []byte) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		c, err := a.Client(x)
+		if err != nil {
+			a.Fail(x, err)
+			return
+		}
+		b := AppendText(append(result.Begin(x.Scratch[:0]), '{'), "clientId", c.ID)
+		b = strconv.AppendBool(append(b, `,"ephemeral":`...), c.Ephemeral)
+		b = strconv.AppendInt(append(b, `,"lastUpdatedTime":`...), c.Updated, 10)
+		if conn := c.Connection; conn != nil {
+			b = append(b, `,"clientType":"connection","connectType":"GRPC"`...)
+			b = AppendText(b, "appName", conn.App)
+			b = AppendText(b, "version", conn.Version)
+		} else {
+			b = append(b, `,"clientType":"ipPort"`...)
+		}
+		a.Data(x, append(rest(b, &c), '}'))
+	}
+}
+
+// ListPublished returns a handler that lists the instances of a client; each appends one.
+func (a *API) ListPublished(each func([]byte, naming.Publication) []byte) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		c, err := a.Client(x)
+		if err != nil {
+			a.Fail(x, err)
+			return
+		}
+		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), a.Core.Publications(c.ID), each))
+	}
+}
+
+// ListSubscribed returns a handler that lists the subscriptions of a client; each appends
+// one.
+func (a *API) ListSubscribed(each func([]byte, *registry.Subscriber) []byte) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		c, err := a.Client(x)
+		if err != nil {
+			a.Fail(x, err)
+			return
+		}
+		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), a.Core.Subscriptions(c.ID), each))
+	}
+}
+
+// ParseClients reads the parameters of a call that lists the clients of a service.
+type ParseClients func(*httpd.Exchange) (registry.ServiceKey, Address, error)
+
+// ListPublishers returns a handler that lists the clients with instances in a service whose
+// address matches.
+func (a *API) ListPublishers(parse ParseClients, match func(*Address, registry.InstanceKey) bool, each func([]byte, naming.Publication) []byte) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		key, address, err := parse(x)
+		if err != nil {
+			a.Fail(x, err)
+			return
+		}
+		var list []naming.Publication
+		for _, p := range a.Core.Publishers(key) {
+			if match(&address, p.Instance) {
+				list = append(list, p)
+			}
+		}
+		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), list, each))
+	}
+}
+
+// ListSubscribers returns a handler that lists the subscribers of a service.
+func (a *API) ListSubscribers(parse ParseClients, each func([]byte, *registry.Subscriber) []byte) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		key, address, err := parse(x)
+		if err != nil {
+			a.Fail(x, err)
+			return
+		}
+		var list []*registry.Subscriber
+		for _, s := range a.Core.Store().Subscribers(key) {
+			if address.Is(SubscriberAddress(s)) {
+				list = append(list, s)
+			}
+		}
+		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), list, each))
+	}
+}
+
+// Address selects clients by address. A nil field matches any value.
+type Address struct {
+	IP   *string
+	Port *int32
+}
+
+// ParseAddress reads the parameters ip and port.
+func ParseAddress(f *result.Form) (a Address) {
+	if ip := f.Text("ip", ""); ip != "" {
+		a.IP = &ip
+	}
+	if f.Text("port", "") != "" {
+		a.Port = new(int32(f.Int("port", 0)))
+	}
+	return a
+}
+
+// Is reports whether an address matches a.
+func (a *Address) Is(ip string, port int32) bool {
+	return (a.IP == nil || registry.CanonicalIP(*a.IP) == registry.CanonicalIP(ip)) && (a.Port == nil || *a.Port == port)
+}
+
+// SubscriberAddress returns the address of a subscriber as lists show it. The port of a
+// gRPC client is 0.
+func SubscriberAddress(s *registry.Subscriber) (ip string, port int32) {
+	if s.Client != "" {
+		return s.Addr.Addr().String(), 0
+	}
+	return s.Addr.Addr().String(), int32(s.Addr.Port())
+}

@@ -1,0 +1,91 @@
+package modern
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// AppendConnections appends a JSON object with all gRPC connections by their IDs.
+func (a *API) AppendConnections(b []byte) []byte {
+	b = append(b, '{')
+	for n, c := range a.Connections.Connections() {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		b = registry.AppendJSONString(b, string(c.ID))
+		b = appendConnection(append(b, ':'), c)
+	}
+	return append(b, '}')
+}
+
+// appendConnection appends a connection in the format of Nacos.
+func appendConnection(b []byte, c naming.Connection) []byte {
+	b = append(b, `{"traced":false,"connected":true,"labels":`...)
+	b = appendLabels(b, c.Labels)
+	b = append(b, `,"metaInfo":{"connectType":"GRPC"`...)
+	b = AppendText(b, "clientIp", c.IP)
+	b = AppendText(b, "remoteIp", c.Peer.Addr().String())
+	b = append(b, `,"remotePort":`...)
+	b = strconv.AppendInt(b, int64(c.Peer.Port()), 10)
+	b = AppendText(b, "version", c.Version)
+	b = AppendText(b, "connectionId", string(c.ID))
+	b = AppendText(b, "createTime", time.UnixMilli(c.Since).UTC().Format("2006-01-02T15:04:05.000+00:00"))
+	b = append(b, `,"lastActiveTime":`...)
+	b = strconv.AppendInt(b, c.LastActive, 10)
+	b = AppendText(b, "appName", c.App)
+	b = AppendText(b, "tenant", c.Tenant)
+	b = append(b, `,"labels":`...)
+	b = appendLabels(b, c.Labels)
+	return append(b, "}}"...)
+}
+
+func appendLabels(b []byte, labels map[string]string) []byte {
+	return registry.NewMetadata(labels).AppendJSON(b)
+}
+
+// ServerLoad is the load of this server, as Nacos' load balancing of connections shows
+// it.
+type ServerLoad struct {
+	Address      string
+	Connections  int
+	CPU, Average float64
+}
+
+// ServerLoad returns the load of this server.
+func (a *API) ServerLoad() ServerLoad {
+	cpu, average, _ := a.Load()
+	return ServerLoad{a.Members.Self().Address(), len(a.Connections.Connections()), finite(cpu), finite(average)}
+}
+
+func finite(f float64) float64 {
+	if math.IsNaN(f) || math.IsInf(f, 0) {
+		return 0
+	}
+	return f
+}
+
+// overload: a server with this many times the average number of connections counts as
+// overloaded. Source: Nacos ServerLoaderController.
+const overload = 1.1
+
+// Threshold returns the number of connections at which a server counts as overloaded, if
+// all servers have as many as this one.
+func (l ServerLoad) Threshold() float64 { return float64(l.Connections) * overload }
+
+// ShedTo asks clients to reconnect to another server until count connections are left.
+func (a *API) ShedTo(count int, redirect string) {
+	if count > 0 { // live 2.5.1: 0 does nothing
+		a.Connections.Shed(count, redirect)
+	}
+}
+
+// ResetClient asks one gRPC client to reconnect to another server. It does nothing if
+// there is no such connection.
+func (a *API) ResetClient(x *httpd.Exchange, id, redirect string) {
+	a.Connections.Reset(x.Context(), registry.ClientID(id), redirect)
+}

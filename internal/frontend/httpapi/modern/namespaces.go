@@ -1,0 +1,232 @@
+package modern
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// NamespaceStyle holds the differences between 2.x and 3.x in showing namespaces.
+type NamespaceStyle struct {
+	// PublicID is the ID of the default namespace in lists.
+	PublicID string
+	// CustomType is the number of the type of all others.
+	CustomType int
+}
+
+// Values that Nacos shows of a namespace and that have no effect here. Source: Nacos
+// NamespaceOperationService.
+const (
+	publicDescription = "Default Namespace"
+	namespaceQuota    = 200
+)
+
+// NamespaceList answers with all namespaces, the default one first.
+func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		b := append(result.Begin(x.Scratch[:0]), '[')
+		b = s.appendPublic(b, s.PublicID)
+		for _, n := range a.Core.Store().Namespaces() {
+			b = s.append(append(b, ','), n)
+		}
+		a.Data(x, append(b, ']'))
+	}
+}
+
+// Namespace answers with one namespace. The default one is shown with the ID in the
+// request.
+func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		f := result.NewParams(x)
+		id := f.Need("namespaceId")
+		if err := f.Err(); err != nil {
+			a.Fail(x, err)
+			return
+		}
+		if id == "" || id == s.PublicID {
+			a.Data(x, s.appendPublic(result.Begin(x.Scratch[:0]), id))
+			return
+		}
+		n, ok := a.Core.Store().NamespaceByID(id)
+		if !ok {
+			a.Fail(x, registry.Refuse(registry.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
+			return
+		}
+		a.Data(x, s.append(result.Begin(x.Scratch[:0]), n))
+	}
+}
+
+func (s NamespaceStyle) appendPublic(b []byte, id string) []byte {
+	return s.appendAs(b, registry.Namespace{ID: id, Name: registry.DefaultNamespace, Description: new(publicDescription)}, 0)
+}
+
+func (s NamespaceStyle) append(b []byte, n registry.Namespace) []byte {
+	return s.appendAs(b, n, s.CustomType)
+}
+
+func (s NamespaceStyle) appendAs(b []byte, n registry.Namespace, kind int) []byte {
+	b = append(b, `{"namespace":`...)
+	b = registry.AppendJSONString(b, n.ID)
+	b = append(b, `,"namespaceShowName":`...)
+	b = registry.AppendJSONString(b, n.Name)
+	b = append(b, `,"namespaceDesc":`...)
+	if n.Description == nil {
+		b = append(b, "null"...)
+	} else {
+		b = registry.AppendJSONString(b, *n.Description)
+	}
+	b = append(b, `,"quota":`...)
+	b = strconv.AppendInt(b, namespaceQuota, 10)
+	b = append(b, `,"configCount":0,"type":`...)
+	return append(strconv.AppendInt(b, int64(kind), 10), '}')
+}
+
+// CreateNamespace creates a namespace. Without an ID the server chooses one. exists returns
+// the error for an ID that is in use.
+func (a *API) CreateNamespace(exists func(id string) error) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		n, err := namespaceForm(x, "namespaceId")
+		if err == nil {
+			err = checkNamespaceID(n.ID)
+		}
+		if err == nil {
+			err = a.createNamespace(x, n, exists)
+		}
+		a.True(x, err)
+	}
+}
+
+// CreateNamespaceConsole is [API.CreateNamespace] for the console, whose parameter for
+// the ID is customNamespaceId.
+func (a *API) CreateNamespaceConsole(x *httpd.Exchange) {
+	n, err := namespaceForm(x, "")
+	if err == nil {
+		n.ID, _ = x.Params().Get("customNamespaceId")
+		err = a.createNamespace(x, n, RefuseTaken)
+	}
+	a.True(x, err)
+}
+
+// RefuseTaken returns the error with which 3.x says that a namespace exists.
+func RefuseTaken(id string) error {
+	if id == registry.DefaultNamespace {
+		return &result.Fault{
+			Status: 400, Code: result.NamespaceExists,
+			Data: "namespaceId [" + id + "] is default namespace id and already exist.",
+		}
+	}
+	return registry.Refuse(registry.NamespaceExists, "namespaceId", id, "namespace %s exists", id)
+}
+
+func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists func(id string) error) error {
+	n.ID = cmp.Or(n.ID, values.NewNamespaceID())
+	if err := checkNamespaceName(n.Name); err != nil {
+		return err
+	}
+	if n.ID == registry.DefaultNamespace {
+		return exists(n.ID)
+	}
+	err := a.Core.CreateNamespace(x.Context(), a.Cause(x, "create namespace"), n)
+	if IsRefusal(err, registry.NamespaceExists) {
+		return exists(n.ID)
+	}
+	return err
+}
+
+// UpdateNamespace changes the name and the description of a namespace. The answer is true
+// even if it does not exist, as in Nacos.
+func (a *API) UpdateNamespace(x *httpd.Exchange) {
+	n, err := namespaceForm(x, "namespaceId")
+	if err == nil {
+		err = checkNamespaceName(n.Name)
+	}
+	if err == nil {
+		err = a.Core.UpdateNamespace(x.Context(), a.Cause(x, "update namespace"), n)
+	}
+	a.True(x, unlessMissing(err))
+}
+
+// DeleteNamespace deletes a namespace without services. The answer is true even if it
+// does not exist, as in Nacos.
+func (a *API) DeleteNamespace(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	id := f.Need("namespaceId")
+	err := f.Err()
+	if err == nil {
+		err = a.Core.DeleteNamespace(x.Context(), a.Cause(x, "delete namespace"), id)
+	}
+	a.True(x, unlessMissing(err))
+}
+
+func unlessMissing(err error) error {
+	if IsRefusal(err, registry.NamespaceNotFound) {
+		return nil
+	}
+	return err
+}
+
+// HasNamespace reports whether a namespace with this ID was created.
+func (a *API) HasNamespace(id string) bool {
+	_, taken := a.Core.Store().NamespaceByID(id)
+	return taken
+}
+
+// namespaceForm reads a namespace. idParam is the name of the parameter with its ID;
+// empty if the caller reads that. Parameters are required, but may be empty.
+func namespaceForm(x *httpd.Exchange, idParam string) (n registry.Namespace, err error) {
+	p := x.Params()
+	for _, field := range []struct {
+		name string
+		to   *string
+	}{{idParam, &n.ID}, {"namespaceName", &n.Name}} {
+		value, sent := p.Get(field.name)
+		if !sent && field.name != "" {
+			return n, result.Missing(field.name)
+		}
+		*field.to = value
+	}
+	if desc, sent := p.Get("namespaceDesc"); sent {
+		n.Description = &desc
+		return n, refuseLabel(values.CheckNamespaceDesc("namespaceDesc", desc))
+	}
+	return n, nil
+}
+
+// longestNamespaceID is the length above which Nacos answers that the ID is too long, in
+// bytes. [registry.CheckNamespace] has a lower limit.
+const longestNamespaceID = 128
+
+// checkNamespaceID refuses an invalid ID with the texts of this call. Most calls check
+// names earlier, in [result.CheckNamespace].
+func checkNamespaceID(id string) error {
+	if len(id) > longestNamespaceID {
+		return illegalNamespace("too long namespaceId, over " + strconv.Itoa(longestNamespaceID))
+	}
+	if id != "" && registry.CheckNamespace(id) != nil {
+		return illegalNamespace("namespaceId [" + id + "] mismatch the pattern")
+	}
+	return nil
+}
+
+func checkNamespaceName(name string) error {
+	if name == "" || registry.CheckNamespaceNameV2(name) != nil {
+		return illegalNamespace("namespaceName [" + name + "] contains illegal char")
+	}
+	return refuseLabel(values.CheckNamespaceName("namespaceName", name))
+}
+
+func illegalNamespace(text string) error {
+	return &result.Fault{Status: 400, Code: result.IllegalNamespace, Data: text}
+}
+
+// refuseLabel returns the answer to an invalid name or description; nil if err is nil.
+func refuseLabel(err error) error {
+	if err == nil {
+		return nil
+	}
+	return illegalNamespace(err.Error())
+}

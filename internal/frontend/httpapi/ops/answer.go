@@ -1,0 +1,66 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// answer answers with status 200 and v as JSON.
+func (a *API) answer(x *httpd.Exchange, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		a.fail(x, "write the answer", err)
+		return
+	}
+	x.JSON(200, body)
+}
+
+// refuse answers with an error, as an [opsv1.Error].
+func refuse(x *httpd.Exchange, status int, text string) {
+	refuseWith(x, status, opsv1.Error{Error: text})
+}
+
+func refuseWith(x *httpd.Exchange, status int, e opsv1.Error) {
+	body, err := json.Marshal(e)
+	if err != nil {
+		panic("ops: strings must encode: " + err.Error())
+	}
+	x.JSON(status, body)
+}
+
+// unanswered returns a clause that names the members of a cluster that did not answer, or "".
+func unanswered(members []opsv1.Unanswered) string {
+	if len(members) == 0 {
+		return ""
+	}
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = m.Server
+	}
+	return "; these members did not answer: " + strings.Join(names, ", ")
+}
+
+// noService answers that a service does not exist, with the services of the same name in other
+// groups and namespaces.
+func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
+	refuseWith(x, 404, opsv1.Error{
+		Error: "there is no service " + key.Grouped() + " in namespace " + key.Namespace, Elsewhere: a.cfg.Inspector.Namesakes(key),
+	})
+}
+
+// fail logs an unexpected error and answers with a generic 500, or with 503 if the request was
+// cancelled or took too long.
+func (a *API) fail(x *httpd.Exchange, action string, err error) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		refuse(x, 503, action+": the server is stopping, or it took too long; try again")
+		return
+	}
+	a.log.Error("request failed", "action", action, "err", err)
+	refuse(x, 500, action+": failed; the server's log says why")
+}

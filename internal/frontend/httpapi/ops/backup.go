@@ -1,0 +1,83 @@
+package ops
+
+import (
+	"errors"
+	"io"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// ErrCluster is returned by [Durable].Restore on a member of a cluster.
+var ErrCluster = errors.New("a member of a cluster cannot restore a backup, because all members share one log; stop them, " +
+	"restore the backup on a standalone server with an empty data directory, restart that one with cluster-listen, " +
+	"and let the others join it with empty data directories")
+
+// backup answers GET /rollcall/v1/backup with a copy of the durable state. It ends with an end
+// mark, without which a restore refuses it as incomplete.
+func (a *API) backup(x *httpd.Exchange) {
+	err := x.Stream("application/octet-stream", func(w io.Writer) error {
+		_, err := a.cfg.Durable.Backup(w)
+		return err
+	})
+	if err != nil {
+		a.fail(x, "backup", err)
+	}
+}
+
+// export answers GET /rollcall/v1/export with the durable state, one JSON object a line.
+// If it fails after it has begun, the connection is closed before the end of the body.
+func (a *API) export(x *httpd.Exchange) {
+	if err := x.Stream("application/x-ndjson", a.cfg.Durable.Export); err != nil {
+		a.fail(x, "export", err)
+	}
+}
+
+// restore answers POST /rollcall/v1/restore, whose body is a backup.
+func (a *API) restore(x *httpd.Exchange) {
+	select {
+	case a.restoring <- struct{}{}:
+		defer func() { <-a.restoring }()
+	default:
+		refuse(x, 409, "nothing was restored: another restore is running")
+		return
+	}
+	body := counted{r: x.BodyReader()}
+	info, sound, err := a.cfg.Durable.Restore(&body)
+	if err == nil {
+		a.log.Warn("durable state restored from a backup",
+			"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
+		a.answer(x, info)
+		return
+	}
+	status, text, cut := httpd.BodyFault(err)
+	refusal, refused := errors.AsType[*registry.Error](err)
+	switch {
+	case body.n == 0 && errors.Is(body.err, io.EOF):
+		refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
+	case cut:
+		refuse(x, status, "nothing was restored: "+text)
+	case !sound:
+		refuse(x, 400, "nothing was restored: "+err.Error())
+	case errors.Is(err, ErrCluster):
+		refuse(x, 409, "nothing was restored: "+err.Error())
+	case refused:
+		refuse(x, 500, "nothing was restored: "+refusal.Msg)
+	default:
+		a.fail(x, "restore", err)
+	}
+}
+
+// counted counts the bytes read from r and keeps its last error.
+type counted struct {
+	r   io.Reader
+	n   int64
+	err error
+}
+
+func (c *counted) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	c.n += int64(n)
+	c.err = err
+	return n, err
+}

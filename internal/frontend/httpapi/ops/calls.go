@@ -1,0 +1,35 @@
+package ops
+
+import (
+	"cmp"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// calls answers GET /rollcall/v1/calls: which applications subscribe to which services.
+// Parameters: service and group for the callers and callees of one service; namespace, search,
+// offset, limit. Without a service and a namespace it covers all namespaces.
+func (a *API) calls(x *httpd.Exchange) {
+	p := x.Params()
+	q := inspect.CallsQuery{Service: service(p), Search: p.Optional("search", "")}
+	if q.Service.Name == "" {
+		q.Service.Namespace = p.Optional("namespace", "")
+	}
+	if q.Within = within(p); q.Within != "" {
+		q.Service.Namespace = q.Within
+	}
+	var err error
+	q.Offset, q.Limit, err = window(p)
+	in, localErr := a.inspector(p)
+	if err = cmp.Or(err, localErr); err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.Calls(x.Context(), &q)
+	if err != nil {
+		a.fail(x, "list the clients", err)
+		return
+	}
+	a.answer(x, out)
+}

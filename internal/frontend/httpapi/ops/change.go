@@ -1,0 +1,198 @@
+package ops
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// changeInstances answers PATCH /rollcall/v1/instances. Parameters: service, group and
+// namespace; instance, once for each, see [instances]; weight, enabled, and metadata, a
+// JSON object whose entries are set, or removed if they are null. Without a parameter, its field
+// stays as it is. If an instance does not exist, none is changed. Metadata entries are removed
+// in a second step, which can fail after the first.
+func (a *API) changeInstances(x *httpd.Exchange) {
+	p := x.Params()
+	key, targets, err := a.targets(p)
+	var change naming.Change
+	var removed []string
+	if err == nil {
+		change, removed, err = readChange(p)
+	}
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	cause := cause(x, "change instances")
+	err = a.cfg.Naming.ChangeInstances(x.Context(), cause, key, change, targets)
+	if err == nil && len(removed) > 0 {
+		entries := make(map[string]string, len(removed))
+		for _, k := range removed {
+			entries[k] = ""
+		}
+		err = a.cfg.Naming.ChangeInstances(x.Context(), cause, key,
+			naming.Change{Metadata: registry.NewMetadata(entries), MetadataOp: naming.RemoveMetadata}, targets)
+	}
+	if err != nil {
+		a.refuseChange(x, "change the instances", err)
+		return
+	}
+	a.answer(x, opsv1.InstancesChanged{
+		Service:   opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
+		Instances: a.cfg.Inspector.InstanceStates(key, targets),
+	})
+}
+
+// deregister answers DELETE /rollcall/v1/instances. Parameters: service, group, namespace,
+// and instance, once for each, see [instances].
+func (a *API) deregister(x *httpd.Exchange) {
+	key, targets, err := a.targets(x.Params())
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out := opsv1.Deregistered{
+		Service:      opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
+		Deregistered: []opsv1.InstanceName{}, Kept: []opsv1.InstanceName{},
+	}
+	for _, target := range targets {
+		removed, err := a.cfg.Naming.Remove(x.Context(), cause(x, "deregister"), key, target)
+		if refusal, ok := errors.AsType[*registry.Error](err); ok && refusal.Code == registry.InstanceNotFound && len(targets) > 1 {
+			continue // it expired or was deregistered meanwhile
+		}
+		if err != nil {
+			a.refuseChange(x, "deregister the instances", err)
+			return
+		}
+		if name := opsv1.InstanceName(target); removed {
+			out.Deregistered = append(out.Deregistered, name)
+		} else {
+			out.Kept = append(out.Kept, name)
+		}
+	}
+	a.answer(x, out)
+}
+
+// targets reads the service and the instances that a request changes.
+func (a *API) targets(p *httpd.Params) (registry.ServiceKey, []registry.InstanceKey, error) {
+	key := service(p)
+	if key.Name == "" {
+		return key, nil, errors.New("service: the name of the service is missing")
+	}
+	targets, err := instances(p)
+	return key, targets, err
+}
+
+// maxTargets is the number of instances that one request can change.
+const maxTargets = 1000
+
+// instances reads the parameter instance, which may be sent more than once: IP:PORT or
+// IP:PORT/CLUSTER.
+func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
+	var list []registry.InstanceKey
+	for name, value := range p.All() {
+		if name != "instance" {
+			continue
+		}
+		address, cluster, _ := strings.Cut(strings.TrimSpace(value), "/")
+		if cluster == "" {
+			cluster = registry.DefaultCluster
+		}
+		ip, digits, err := net.SplitHostPort(address)
+		port, portErr := strconv.ParseUint(digits, 10, 16)
+		if err != nil || portErr != nil || ip == "" {
+			return nil, fmt.Errorf("instance: %q is not an instance; write 10.0.0.7:8080, or 10.0.0.7:8080/CLUSTER", value)
+		}
+		list = append(list, registry.InstanceKey{IP: strings.Clone(ip), Port: int32(port), Cluster: strings.Clone(cluster)})
+	}
+	if len(list) == 0 {
+		return nil, errors.New("instance: the instance is missing, such as 10.0.0.7:8080")
+	}
+	if len(list) > maxTargets { // package httpapi drops parameters beyond a slightly higher limit
+		return nil, fmt.Errorf("instance: a request takes at most %d instances; send the others in further requests", maxTargets)
+	}
+	return list, nil
+}
+
+// readChange reads the parameters weight, enabled and metadata. removed are the keys to
+// remove from the metadata.
+func readChange(p *httpd.Params) (change naming.Change, removed []string, err error) {
+	if text := p.Optional("weight", ""); text != "" {
+		weight, err := strconv.ParseFloat(text, 64)
+		if err != nil {
+			return change, nil, fmt.Errorf("weight: %q is not a number", text)
+		}
+		change.Weight = &weight
+	}
+	if p.Optional("enabled", "") != "" {
+		enabled, err := boolean(p, "enabled")
+		if err != nil {
+			return change, nil, err
+		}
+		change.Enabled = &enabled
+	}
+	set, removed, err := entries(p, "metadata")
+	if err != nil {
+		return change, nil, err
+	}
+	if len(set) > 0 {
+		change.Metadata, change.MetadataOp = registry.NewMetadata(set), naming.MergeMetadata
+	}
+	if change.Weight == nil && change.Enabled == nil && len(set)+len(removed) == 0 {
+		return change, nil, errors.New("weight, enabled, metadata: nothing to change was sent")
+	}
+	return change, removed, nil
+}
+
+// entries reads a parameter with a JSON object whose values are strings or null. removed are the
+// keys with null.
+func entries(p *httpd.Params, name string) (set map[string]string, removed []string, err error) {
+	text := p.Optional(name, "")
+	if text == "" {
+		return nil, nil, nil
+	}
+	var all map[string]*string
+	if err := json.Unmarshal([]byte(text), &all); err != nil {
+		return nil, nil, fmt.Errorf(`%s: write a JSON object with strings as values, such as {"zone":"a","old":null}`, name)
+	}
+	set = map[string]string{}
+	for key, value := range all {
+		if value == nil {
+			removed = append(removed, key)
+		} else {
+			set[key] = *value
+		}
+	}
+	return set, removed, nil
+}
+
+// refuseChange answers a request whose change failed with err.
+func (a *API) refuseChange(x *httpd.Exchange, action string, err error) {
+	refusal, ok := errors.AsType[*registry.Error](err)
+	if !ok {
+		a.fail(x, action, err)
+		return
+	}
+	refuse(x, statusOf(refusal.Code), refusal.Msg)
+}
+
+func statusOf(code registry.Code) int {
+	switch code {
+	case registry.ServiceNotFound, registry.ClusterNotFound, registry.InstanceNotFound, registry.NamespaceNotFound, registry.UnknownSwitch:
+		return 404
+	case registry.ServiceExists, registry.ServiceNotEmpty, registry.NamespaceExists, registry.NamespaceNotEmpty:
+		return 409
+	case registry.Unavailable:
+		return 503
+	default:
+		return 400
+	}
+}

@@ -1,0 +1,91 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// clients answers GET /rollcall/v1/clients. Parameters: sdk, version (2.5 matches every 2.5.x),
+// protocol (grpc, http or udp), service, group, namespace, within, offset, limit. Without a namespace it
+// lists the clients of all namespaces, or of the public one if a service is given.
+func (a *API) clients(x *httpd.Exchange) {
+	p := x.Params()
+	f, err := clientFilter(p)
+	var offset, limit int
+	if err == nil {
+		offset, limit, err = window(p)
+	}
+	in, localErr := a.inspector(p)
+	if err = cmp.Or(err, localErr); err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.Clients(x.Context(), f, offset, limit)
+	if err != nil {
+		a.fail(x, "list the clients", err)
+		return
+	}
+	if namespace := within(p); namespace != "" {
+		for i := range out.Clients {
+			limitTo(namespace, &out.Clients[i])
+		}
+	}
+	a.answer(x, out)
+}
+
+// limitTo removes from a client what it has in other namespaces than the given one, but for the
+// counts.
+func limitTo(namespace string, c *opsv1.Client) {
+	c.Namespaces = slices.DeleteFunc(c.Namespaces, func(other string) bool { return other != namespace })
+	c.Instances = slices.DeleteFunc(c.Instances, func(i opsv1.ClientInstance) bool { return i.Namespace != namespace })
+	c.Subscriptions = slices.DeleteFunc(c.Subscriptions, func(s opsv1.ClientSubscription) bool { return s.Namespace != namespace })
+}
+
+func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
+	key := service(p)
+	f := naming.ClientFilter{
+		Protocol: registry.Protocol(p.Optional("protocol", "")), SDK: p.Optional("sdk", ""),
+		Version:   strings.TrimPrefix(p.Optional("version", ""), "v"),
+		Namespace: key.Namespace, Group: key.Group, Service: key.Name,
+	}
+	if key.Name == "" && p.Optional("namespace", "") == "" {
+		f.Namespace = ""
+	}
+	if namespace := within(p); namespace != "" {
+		f.Namespace = namespace
+	}
+	switch f.Protocol {
+	case "", registry.ProtocolGRPC, naming.ProtocolHTTP, registry.ProtocolUDP:
+		return f, nil
+	default:
+		return f, fmt.Errorf("protocol: %q is none of grpc, http and udp", f.Protocol)
+	}
+}
+
+// client answers GET /rollcall/v1/clients/{id}: one client with a page of its
+// instances and one of its subscriptions. Parameters: offset, limit.
+func (a *API) client(x *httpd.Exchange) {
+	offset, limit, err := window(x.Params())
+	in, localErr := a.inspector(x.Params())
+	if err = cmp.Or(err, localErr); err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	id := x.PathValue("id")
+	out, ok, err := in.Client(x.Context(), id, offset, limit)
+	switch {
+	case err != nil:
+		a.fail(x, "look at the clients", err)
+	case !ok:
+		refuse(x, 404, "there is no client "+id+unanswered(out.Unanswered))
+	default:
+		a.answer(x, out)
+	}
+}

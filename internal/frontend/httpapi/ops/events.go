@@ -1,0 +1,169 @@
+package ops
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+const (
+	// maxFollowers limits the readers of the event stream. Each occupies a connection and a
+	// goroutine.
+	maxFollowers = 256
+	// eventsIdle is the time without events after which the stream sends a comment, so that
+	// proxies do not close the connection, and the server notices when the reader has gone.
+	eventsIdle = 10 * time.Second
+	// recheckAccess is the shortest time between two checks of a reader's permission. They
+	// are made before something is sent, so a revoked permission ends the stream within
+	// recheckAccess + eventsIdle. That must be at most 15 seconds.
+	recheckAccess = 5 * time.Second
+)
+
+// errRevoked ends a stream whose reader has lost the permission.
+var errRevoked = errors.New("the permission to follow the events was revoked")
+
+// events answers GET /rollcall/v1/events: a stream of server-sent events with the changes
+// of the registry; see [opsv1.EventsReady]. Parameters: namespace, group, service,
+// cluster, ip, port, client and kind as for the history. The header Last-Event-ID, or the
+// parameter after, names the last change that the reader knows. In a cluster, the stream has
+// the changes of all members, unless local is true.
+func (a *API) events(x *httpd.Exchange) {
+	f, err := readFollow(x)
+	var in *inspect.Inspector
+	if err == nil {
+		in, err = a.inspector(x.Params())
+	}
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	select {
+	case a.following <- struct{}{}:
+		defer func() { <-a.following }()
+	default:
+		refuse(x, 503, fmt.Sprintf("too many readers of the event stream; at most %d are possible", maxFollowers))
+		return
+	}
+	x.SetHeader("Cache-Control", "no-store")
+	x.SetHeader("X-Accel-Buffering", "no") // nginx would delay the events
+	var gone error                         // why the stream ended, if the reader is the reason
+	checked := x.Received()
+	err = x.Stream("text/event-stream", func(w io.Writer) error {
+		return in.Follow(x.Context(), f, func(u inspect.Update) error {
+			if now := time.Now(); now.Sub(checked) >= recheckAccess {
+				if checked = now; !x.StillAllowed() {
+					gone = errRevoked
+					return gone
+				}
+			}
+			gone = writeUpdate(w, &u)
+			return gone
+		})
+	})
+	if err != nil && gone == nil {
+		a.fail(x, "follow the events", err)
+	}
+}
+
+func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
+	p := x.Params()
+	f := inspect.Follow{Idle: eventsIdle, Stop: x.Draining()}
+	key := service(p)
+	f.Filter.Namespace, f.Filter.Group, f.Filter.Service = p.Optional("namespace", ""), key.Group, key.Name
+	if key.Name != "" {
+		f.Filter.Namespace = key.Namespace
+	}
+	if err := changeFilter(p, &f.Filter); err != nil {
+		return f, err
+	}
+	if id := x.Header("Last-Event-ID"); id != "" {
+		if !readID(id, &f) {
+			return f, fmt.Errorf("Last-Event-ID: %q is not the ID of an event of this stream", id)
+		}
+		return f, nil
+	}
+	if after := p.Optional("after", ""); inspect.IsPosition(after) {
+		if !readID(after, &f) {
+			return f, fmt.Errorf("after: %q is not the ID of an event of this stream", after)
+		}
+		return f, nil
+	}
+	after, err := number(p, "after", 1<<62)
+	f.After = uint64(after)
+	return f, err
+}
+
+// readID reads the ID of an event: a sequence number of this server, or a position in the
+// histories of a cluster.
+func readID(id string, f *inspect.Follow) (ok bool) {
+	var err error
+	if inspect.IsPosition(id) {
+		var position inspect.Position
+		position, err = inspect.ParsePosition(id)
+		f.Position = &position
+	} else {
+		f.After, err = strconv.ParseUint(id, 10, 64)
+	}
+	return err == nil
+}
+
+// writeUpdate writes the events of an update, or a comment if it has none, and flushes w.
+// In a cluster, the position after the update is the ID of its last event.
+func writeUpdate(w io.Writer, u *inspect.Update) error {
+	type event struct {
+		seq  uint64
+		name string
+		data any
+	}
+	var events []event
+	position := opsv1.EventsPosition{Seq: u.Seq}
+	if u.Ready {
+		events = append(events, event{u.Seq, opsv1.EventsReady, position})
+	}
+	if u.Missed {
+		events = append(events, event{u.Seq, opsv1.EventsMissed, position})
+	}
+	if u.Unanswered != nil {
+		events = append(events, event{u.Seq, opsv1.EventsUnanswered, opsv1.MissingMembers{Unanswered: u.Unanswered}})
+	}
+	for i := range u.Events {
+		events = append(events, event{u.Events[i].Seq, opsv1.EventsChange, &u.Events[i]})
+	}
+	var b []byte
+	for i, e := range events {
+		id := ""
+		if u.Position == "" {
+			id = strconv.FormatUint(e.seq, 10)
+		} else if i == len(events)-1 {
+			id = u.Position
+		}
+		b = appendEvent(b, id, e.name, e.data)
+	}
+	if len(b) == 0 {
+		b = append(b, ":\n\n"...)
+	}
+	if _, err := w.Write(b); err != nil {
+		return err
+	}
+	return w.(httpd.Flusher).Flush()
+}
+
+// appendEvent appends a server-sent event. With an empty id, readers keep the ID of the previous
+// event. The JSON in it has no line breaks, which would end the field.
+func appendEvent(b []byte, id, name string, data any) []byte {
+	text, err := json.Marshal(data)
+	if err != nil {
+		panic("ops: the types of the API must encode: " + err.Error())
+	}
+	if id != "" {
+		b = fmt.Appendf(b, "id: %s\n", id)
+	}
+	return fmt.Appendf(b, "event: %s\ndata: %s\n\n", name, text)
+}

@@ -1,0 +1,54 @@
+package ops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// explain answers GET /rollcall/v1/explain. Parameters: service, group and namespace;
+// clusters, healthyOnly and api (v1, v2, v3 or grpc) of the look-up to explain; ip,
+// port and cluster to ask about one instance; limit, the number of candidates.
+func (a *API) explain(x *httpd.Exchange) {
+	q, err := readQuestion(x.Params())
+	in, localErr := a.inspector(x.Params())
+	if err = cmp.Or(err, localErr); err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.Explain(x.Context(), q)
+	if err != nil {
+		a.fail(x, "read the history", err)
+		return
+	}
+	a.answer(x, out)
+}
+
+func readQuestion(p *httpd.Params) (inspect.Question, error) {
+	q := inspect.Question{Service: service(p)}
+	if q.Service.Name == "" {
+		return q, errors.New("service: the name of the service is missing")
+	}
+	q.Query.Clusters = list(p, "clusters")
+	switch api := p.Optional("api", "v1"); api {
+	case "v1":
+	case "v2", "v3", "grpc":
+		q.Query.Policy = registry.PolicyV2
+	default:
+		return q, fmt.Errorf("api: %q is none of v1, v2, v3 and grpc", api)
+	}
+	var err error
+	if q.Query.HealthyOnly, err = boolean(p, "healthyOnly"); err != nil {
+		return q, err
+	}
+	q.Instance.IP, q.Instance.Cluster = p.Optional("ip", ""), p.Optional("cluster", "")
+	if q.Instance.Port, err = port(p); err != nil {
+		return q, err
+	}
+	_, q.Limit, err = window(p)
+	return q, err
+}

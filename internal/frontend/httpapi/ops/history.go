@@ -1,0 +1,149 @@
+package ops
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// history answers GET /rollcall/v1/history. Parameters: namespace, group, service,
+// cluster, ip, port, client, actor, kind (separated by commas), since and until (RFC 3339,
+// milliseconds since the epoch, or an age such as 15m), order (newest or oldest),
+// limit, cursor. Without a service and a namespace it covers all namespaces.
+//
+// A page can be short or empty although more pages follow: the last page is the one without
+// next.
+func (a *API) history(x *httpd.Exchange) {
+	p := x.Params()
+	f, in, from, err := a.commonFilter(p, x.Received())
+	if err == nil {
+		err = changeFilter(p, &f)
+	}
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.History(x.Context(), f, from)
+	if err != nil {
+		a.fail(x, "read the history", err)
+		return
+	}
+	a.answer(x, out)
+}
+
+// pushes answers GET /rollcall/v1/pushes. Parameters: subscriber (address:port), and
+// namespace, group, service, kind, since, until, order, limit and cursor as for the
+// history of changes.
+func (a *API) pushes(x *httpd.Exchange) {
+	p := x.Params()
+	f, in, from, err := a.commonFilter(p, x.Received())
+	if err == nil {
+		f.Subscriber, err = endpoint(p, "subscriber")
+	}
+	if err == nil {
+		f.Kinds, err = kinds(p, inspect.PushKinds())
+	}
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.Pushes(x.Context(), f, from)
+	switch {
+	case errors.Is(err, inspect.ErrNoPushes):
+		refuse(x, 404, err.Error())
+	case err != nil:
+		a.fail(x, "read the history of pushes", err)
+	default:
+		a.answer(x, out)
+	}
+}
+
+// commonFilter reads the parameters that history and pushes share. It also returns the inspector
+// to ask, and the position in the histories of a cluster where the page begins.
+func (a *API) commonFilter(p *httpd.Params, now time.Time) (f history.Filter, in *inspect.Inspector, from inspect.Position, err error) {
+	key := service(p)
+	f = history.Filter{Namespace: p.Optional("namespace", ""), Group: key.Group, Service: key.Name}
+	if f.Service != "" {
+		f.Namespace = key.Namespace
+	}
+	if f.Since, err = instant(p, "since", now); err != nil {
+		return f, nil, from, err
+	}
+	if f.Until, err = instant(p, "until", now); err != nil {
+		return f, nil, from, err
+	}
+	limit, err := number(p, "limit", history.MaxLimit)
+	if err != nil {
+		return f, nil, from, err
+	}
+	f.Limit = int(limit)
+	if in, err = a.inspector(p); err != nil {
+		return f, nil, from, err
+	}
+	from, err = order(p, &f)
+	if f.Before != 0 || f.After != 0 {
+		in = in.Local() // a sequence number of this server
+	}
+	return f, in, from, err
+}
+
+// changeFilter reads the parameters that only the history of changes has.
+func changeFilter(p *httpd.Params, f *history.Filter) (err error) {
+	f.Cluster, f.IP = p.Optional("cluster", ""), p.Optional("ip", "")
+	f.ClientID, f.Actor = registry.ClientID(p.Optional("client", "")), p.Optional("actor", "")
+	if f.Port, err = port(p); err != nil {
+		return err
+	}
+	f.Kinds, err = kinds(p, inspect.ChangeKinds())
+	return err
+}
+
+// order reads the parameters order and cursor. A cursor is a sequence number of this
+// server or a position in the histories of a cluster.
+func order(p *httpd.Params, f *history.Filter) (from inspect.Position, err error) {
+	var cursor int64
+	if text := p.Optional("cursor", ""); inspect.IsPosition(text) {
+		if from, err = inspect.ParsePosition(text); err != nil {
+			return from, fmt.Errorf("cursor: %w", err)
+		}
+	} else if cursor, err = number(p, "cursor", 1<<62); err != nil {
+		return from, err
+	}
+	switch order := p.Optional("order", "newest"); order {
+	case "newest":
+		f.Before = uint64(cursor)
+	case "oldest":
+		f.OldestFirst, f.After = true, uint64(cursor)
+	default:
+		return from, fmt.Errorf("order: %q is neither newest nor oldest", order)
+	}
+	return from, nil
+}
+
+// kinds reads the parameter kind: names of events, in which hyphens may stand for spaces.
+func kinds(p *httpd.Params, known []registry.EventKind) ([]registry.EventKind, error) {
+	var chosen []registry.EventKind
+	for _, name := range list(p, "kind") {
+		kind := registry.EventKind(strings.ReplaceAll(name, "-", " "))
+		if !slices.Contains(known, kind) {
+			return nil, fmt.Errorf("kind: %q is none of %s", name, names(known))
+		}
+		chosen = append(chosen, kind)
+	}
+	return chosen, nil
+}
+
+func names(kinds []registry.EventKind) string {
+	var out []string
+	for _, k := range kinds {
+		out = append(out, string(k))
+	}
+	return strings.Join(out, ", ")
+}

@@ -1,0 +1,45 @@
+package ops
+
+import (
+	"context"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// resourceMembers is the resource of requests that change the cluster.
+const resourceMembers httpd.Resource = "rollcall/members"
+
+// Members lists and changes the members of the cluster. Its errors are sent to the caller.
+type Members interface {
+	List() opsv1.Members
+	// Leaderless reports whether this server is a member of a cluster without a leader.
+	Leaderless() bool
+	// Remove takes a member out of the cluster for good.
+	Remove(ctx context.Context, id string) error
+	// Drain moves the clients of a member, and the leadership if it has it, to other members.
+	// It returns when the clients have moved, or when ctx ends.
+	Drain(ctx context.Context, id string) (opsv1.MemberDrained, error)
+}
+
+// members answers GET /rollcall/v1/members.
+func (a *API) members(x *httpd.Exchange) { a.answer(x, a.cfg.Members.List()) }
+
+// removeMember answers DELETE /rollcall/v1/members/{id}.
+func (a *API) removeMember(x *httpd.Exchange) {
+	if err := a.cfg.Members.Remove(x.Context(), x.PathValue("id")); err != nil {
+		refuse(x, 409, err.Error())
+		return
+	}
+	a.answer(x, struct{}{})
+}
+
+// drainMember answers POST /rollcall/v1/members/{id}/drain.
+func (a *API) drainMember(x *httpd.Exchange) {
+	drained, err := a.cfg.Members.Drain(x.Context(), x.PathValue("id"))
+	if err != nil {
+		refuse(x, 409, err.Error())
+		return
+	}
+	a.answer(x, drained)
+}

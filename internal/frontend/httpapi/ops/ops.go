@@ -1,0 +1,175 @@
+// Package ops implements Rollcall's own operator API, /rollcall/v1: lists, changes, the history,
+// explanations and backups. It also serves the health and metrics paths. It reads parameters and
+// writes JSON; package inspect computes the answers. An [API] is safe for concurrent use.
+package ops
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Durable is the store of persistent data.
+type Durable interface {
+	// Backup writes a checked copy of the durable state.
+	Backup(w io.Writer) (opsv1.BackupInfo, error)
+	// Restore replaces the durable state with a backup, which it reads and checks first.
+	// If it fails, sound reports whether the backup was valid. After an invalid backup
+	// nothing has changed.
+	Restore(r io.Reader) (info opsv1.BackupInfo, sound bool, err error)
+	// Export writes the durable state, one JSON object a line.
+	Export(w io.Writer) error
+}
+
+// Config configures an [API].
+type Config struct {
+	Inspector *inspect.Inspector
+	Naming    *naming.Core // makes the changes
+	Durable   Durable
+	Members   Members
+	// Ready returns the reason why the server is not ready for requests, or nil.
+	Ready func() error
+	// Metrics writes the Prometheus text form.
+	Metrics func(w io.Writer) (contentType string, err error)
+	Log     *slog.Logger
+}
+
+// API serves /rollcall/v1.
+type API struct {
+	cfg Config
+	log *slog.Logger
+	// restoring holds a token during a restore. Only one runs at a time, because each needs
+	// disk space for a copy of the backup.
+	restoring chan struct{}
+	// following holds a token for each reader of the event stream.
+	following chan struct{}
+}
+
+// New returns the API.
+func New(cfg Config) *API {
+	return &API{cfg: cfg, log: cfg.Log.With("component", "ops"), restoring: make(chan struct{}, 1), following: make(chan struct{}, maxFollowers)}
+}
+
+// maxBackup is the largest backup that can be restored, in bytes.
+const maxBackup = 1 << 30
+
+// base is the beginning of the paths of the API.
+const base = "/rollcall/v1"
+
+// Groups returns the common settings of the API's paths. Unlike with the paths of Nacos, web pages
+// of other origins cannot read the answers.
+func (a *API) Groups() []httpd.Group {
+	return []httpd.Group{{
+		Prefix: base, Private: true, Multipart: true, NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported,
+	}}
+}
+
+// Routes returns the routes of the API. Changes, backups and exports refuse requests from pages of
+// other sites: a browser sends such requests even if the page cannot read the answer.
+func (a *API) Routes() []httpd.Route {
+	routes := a.routes()
+	for i := range routes {
+		if r := &routes[i]; r.Action == httpd.Write || r.Resource == resourceBackup {
+			r.Handler = sameSite(r.Handler)
+		}
+	}
+	return append(routes, a.StatusRoutes()...)
+}
+
+// sameSite returns a handler that refuses requests from web pages of other sites, and calls h for
+// all others.
+func sameSite(h httpd.Handler) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		if x.FromOtherSite() {
+			refuse(x, 403, "a web page of another site may not ask for this")
+			return
+		}
+		h(x)
+	}
+}
+
+func (a *API) routes() []httpd.Route {
+	return []httpd.Route{
+		on(groupTarget, httpd.Get(base+"/services", httpd.Naming, a.services)),
+		on(serviceTarget, httpd.Get(base+"/instances", httpd.Naming, a.instances)),
+		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.changeInstances)),
+		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.deregister)),
+		on(serviceTarget, httpd.Get(base+"/service", httpd.Naming, a.settings)),
+		on(serviceTarget, httpd.Change("POST", base+"/service", httpd.Naming, a.changeService("create service", a.createService))),
+		on(serviceTarget, httpd.Change("PATCH", base+"/service", httpd.Naming, a.changeService("update service", a.updateService))),
+		on(serviceTarget, httpd.Change("DELETE", base+"/service", httpd.Naming, a.changeService("delete service", a.deleteService))),
+		on(serviceTarget, httpd.Change("PATCH", base+"/cluster", httpd.Naming, a.changeService("update cluster", a.updateCluster))),
+		on(serviceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.subscribers)),
+		on(everything, httpd.Get(base+"/overview", httpd.Naming, a.overview)),
+		on(serviceTarget, httpd.Change("DELETE", base+"/override", httpd.Naming, a.endOverride)),
+		on(withinTarget, httpd.Get(base+"/clients", httpd.Naming, a.clients)),
+		on(everything, httpd.Get(base+"/clients/{id}", httpd.Naming, a.client)),
+		on(withinTarget, httpd.Get(base+"/calls", httpd.Naming, a.calls)),
+		on(everything, httpd.Get(base+"/members", httpd.Naming, a.members)),
+		httpd.Change("DELETE", base+"/members/{id}", resourceMembers, a.removeMember),
+		httpd.Change("POST", base+"/members/{id}/drain", resourceMembers, a.drainMember),
+		on(historyTarget, httpd.Get(base+"/history", httpd.Naming, a.history)),
+		on(historyTarget, httpd.Get(base+"/past", httpd.Naming, a.past)),
+		on(historyTarget, httpd.Get(base+"/events", httpd.Naming, sameSite(a.events))),
+		on(historyTarget, httpd.Get(base+"/pushes", httpd.Naming, a.pushes)),
+		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.explain)),
+		httpd.Get(base+"/namespaces", resourceNamespaces, a.namespaces),
+		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.createNamespace),
+		httpd.Change("PUT", base+"/namespaces/{id}", resourceNamespaces, a.updateNamespace),
+		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.deleteNamespace),
+		httpd.Get(base+"/switches", resourceSwitches, a.switches),
+		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.setSwitch),
+		httpd.Get(base+"/backup", resourceBackup, a.backup),
+		httpd.Get(base+"/export", resourceBackup, a.export),
+		{
+			Methods: []string{"POST"}, Path: base + "/restore", Resource: resourceBackup, Action: httpd.Write,
+			Handler: a.restore, MaxBodyBytes: maxBackup,
+		},
+	}
+}
+
+// StatusRoutes returns the routes for probes and metrics, a subset of [API.Routes]. They need only
+// Config.Ready, Metrics and Log.
+func (a *API) StatusRoutes() []httpd.Route {
+	return []httpd.Route{
+		httpd.Get("/livez", httpd.Open, a.livez),
+		httpd.Get("/readyz", httpd.Open, a.readyz),
+		// The probes of Spring Boot, which Kubernetes manifests for Nacos use.
+		httpd.Get("/actuator/health/liveness", httpd.Open, a.livez),
+		httpd.Get("/actuator/health/readiness", httpd.Open, a.readyz),
+		httpd.Get("/metrics", httpd.Open, a.metrics),
+		httpd.Get("/actuator/prometheus", httpd.Open, a.metrics),
+	}
+}
+
+// livez answers as long as the process serves requests.
+func (a *API) livez(x *httpd.Exchange) { x.Text(200, "ok") }
+
+func (a *API) readyz(x *httpd.Exchange) {
+	if err := a.cfg.Ready(); err != nil {
+		x.Text(503, err.Error())
+		return
+	}
+	// A member without a leader is ready: it still answers look-ups. Otherwise the loss of the
+	// majority would also take the remaining members out of the load balancer.
+	if a.cfg.Members != nil && a.cfg.Members.Leaderless() {
+		x.Text(200, "ok; this member has no contact with a leader: it gets no changes of other members, and persistent data cannot be changed")
+		return
+	}
+	x.Text(200, "ok")
+}
+
+func (a *API) metrics(x *httpd.Exchange) {
+	var body bytes.Buffer
+	contentType, err := a.cfg.Metrics(&body)
+	if err != nil {
+		a.fail(x, "write metrics", err)
+		return
+	}
+	x.Answer(200, contentType, body.Bytes())
+}

@@ -1,0 +1,41 @@
+package ops
+
+import (
+	"net"
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// endOverride answers DELETE /rollcall/v1/override. Parameters: service, group, namespace, ip,
+// port and cluster. The instance has the values again that its client registered.
+func (a *API) endOverride(x *httpd.Exchange) {
+	p := x.Params()
+	key := service(p)
+	target := registry.InstanceKey{IP: p.Optional("ip", ""), Cluster: p.Optional("cluster", registry.DefaultCluster)}
+	if key.Name == "" || target.IP == "" {
+		refuse(x, 400, "service, ip: the service or the address of the instance is missing")
+		return
+	}
+	var err error
+	if target.Port, err = port(p); err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	cause := cause(x, "end override")
+	ended, err := a.cfg.Naming.EndOverride(x.Context(), cause, key, target)
+	switch {
+	case err != nil:
+		a.fail(x, "end the override", err)
+	case !ended:
+		refuse(x, 404, "nothing is overridden of "+net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))+" in cluster "+target.Cluster+" of "+
+			key.Grouped()+", namespace "+key.Namespace)
+	default:
+		a.answer(x, opsv1.OverrideEnded{
+			Service: opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
+			IP:      target.IP, Port: target.Port, Cluster: target.Cluster,
+		})
+	}
+}

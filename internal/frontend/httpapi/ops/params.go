@@ -1,0 +1,111 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// service reads the parameters service, which may be group@@service, group and namespace.
+// Without a service the group is empty unless it was sent.
+func service(p *httpd.Params) registry.ServiceKey {
+	name := p.Optional("service", "")
+	group := p.Optional("group", "")
+	if g, n, ok := registry.ParseGrouped(name); ok {
+		group, name = g, n
+	}
+	if group == "" && name != "" {
+		group = registry.DefaultGroup
+	}
+	return registry.ServiceKey{
+		Namespace: registry.NamespaceID(p.Optional("namespace", "")), Group: group, Name: name,
+	}
+}
+
+// list reads a parameter with values separated by commas.
+func list(p *httpd.Params, name string) []string {
+	var parts []string
+	for part := range strings.SplitSeq(p.Optional(name, ""), ",") {
+		if part = strings.TrimSpace(part); part != "" {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+// number reads a parameter with a whole number from 0 to most. It returns 0 if it is missing.
+func number(p *httpd.Params, name string, most int64) (int64, error) {
+	text := p.Optional(name, "")
+	if text == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 || n > most {
+		return 0, fmt.Errorf("%s: %q is not a whole number from 0 to %d", name, text, most)
+	}
+	return n, nil
+}
+
+// window reads offset and limit, which select a page of a list.
+func window(p *httpd.Params) (offset, limit int, err error) {
+	from, err := number(p, "offset", 1<<31-1)
+	if err != nil {
+		return 0, 0, err
+	}
+	n, err := number(p, "limit", maxPage)
+	return int(from), int(cmp.Or(n, defaultPage)), err
+}
+
+// port reads the parameter port. It returns 0 if it is missing.
+func port(p *httpd.Params) (int32, error) {
+	n, err := number(p, "port", 65535)
+	return int32(n), err
+}
+
+// instant reads a parameter with a point in time. It returns the zero time if it is missing.
+func instant(p *httpd.Params, name string, now time.Time) (time.Time, error) {
+	text := p.Optional(name, "")
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if age, err := time.ParseDuration(text); err == nil {
+		return now.Add(-age.Abs()), nil
+	}
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return time.UnixMilli(ms), nil
+	}
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%s: %q is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m", name, text)
+	}
+	return t, nil
+}
+
+// endpoint reads a parameter with an address and a port. It returns the zero value if it is missing.
+func endpoint(p *httpd.Params, name string) (netip.AddrPort, error) {
+	text := p.Optional(name, "")
+	if text == "" {
+		return netip.AddrPort{}, nil
+	}
+	addr, err := netip.ParseAddrPort(text)
+	if err != nil {
+		return addr, fmt.Errorf("%s: %q is not an address with a port; write 10.0.0.7:4444 or [::1]:4444", name, text)
+	}
+	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
+}
+
+// boolean reads a parameter with true or false. It returns false if it is missing.
+func boolean(p *httpd.Params, name string) (bool, error) {
+	text := p.Optional(name, "false")
+	b, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, fmt.Errorf("%s: %q is neither true nor false", name, text)
+	}
+	return b, nil
+}

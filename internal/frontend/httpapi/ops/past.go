@@ -1,0 +1,55 @@
+package ops
+
+import (
+	"errors"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// past answers GET /rollcall/v1/past: the registry at a time in the past, compared with now.
+// Parameters: at (in the formats of since in the history), service, group, namespace, search,
+// different (only what has changed), offset, limit. Without a service and a namespace it covers
+// all namespaces. A member of a cluster answers with the histories of all members
+// where its own is incomplete, unless local is true.
+func (a *API) past(x *httpd.Exchange) {
+	q, err := readPast(x)
+	var in *inspect.Inspector
+	if err == nil {
+		in, err = a.inspector(x.Params())
+	}
+	if err != nil {
+		refuse(x, 400, err.Error())
+		return
+	}
+	out, err := in.Past(x.Context(), &q)
+	if refused, ok := errors.AsType[*inspect.PastError](err); ok {
+		refuse(x, 400, refused.Error()+unanswered(out.Unanswered))
+		return
+	}
+	if err != nil {
+		a.fail(x, "read the history", err)
+		return
+	}
+	a.answer(x, out)
+}
+
+func readPast(x *httpd.Exchange) (q inspect.PastQuery, err error) {
+	p := x.Params()
+	q.Service = service(p)
+	if q.Service.Name == "" {
+		q.Service.Namespace = p.Optional("namespace", "")
+	}
+	q.Search = p.Optional("search", "")
+	if q.At, err = instant(p, "at", x.Received()); err != nil {
+		return q, err
+	}
+	if q.At.IsZero() {
+		return q, errors.New("at: the time is missing, such as 1h for an hour ago")
+	}
+	if q.Different, err = boolean(p, "different"); err != nil {
+		return q, err
+	}
+	q.Offset, q.Limit, err = window(p)
+	return q, err
+}

@@ -1,0 +1,133 @@
+package v1
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Parts are the dependencies of an [API]. All but Levels are required.
+type Parts struct {
+	Core *naming.Core
+	// Encoder caches encoded instance lists for answers and UDP packets.
+	Encoder *naming.Encoder
+	// Admit decides which clients receive UDP pushes. Pushes counts the packets.
+	Admit  lookup.PacketPolicy
+	Pushes PushCounter
+	// Probes measures how long health checks take. Machine measures the load of the
+	// host.
+	Probes  ProbeTimer
+	Machine Machine
+	Members Members
+	// Connections counts the gRPC clients, for the metrics.
+	Connections naming.Connected
+	// Ready returns nil if the server may receive traffic, otherwise the reason why
+	// not.
+	Ready func() error
+	// Levels changes log levels. If it is nil, requests to change a level succeed
+	// without effect.
+	Levels LogLevels
+	Log    *slog.Logger
+}
+
+// PushCounter counts UDP packets.
+type PushCounter interface {
+	// PushState returns the counts since the start, and up to maxUnacked packets that
+	// wait for an acknowledgement.
+	PushState(maxUnacked int) PushState
+	// ResetPushState forgets the packets that wait for an acknowledgement.
+	ResetPushState()
+}
+
+// PushState holds the counts of sent and acknowledged packets.
+type PushState struct {
+	Total, Succeed int64
+	Unacked        []string // texts of packets that wait for an acknowledgement
+}
+
+// ProbeTimer measures how long the health checks of clusters take.
+type ProbeTimer interface {
+	// ProbeTime returns the times of one cluster, which need not exist.
+	ProbeTime(key registry.ServiceKey, cluster string) ProbeTime
+}
+
+// ProbeTime is how long health checks took, in milliseconds. Before the first one it
+// has the initial values of Nacos 1.x, see package health.
+type ProbeTime struct{ Best, Worst, Normalized int64 }
+
+// Machine measures the load of the host.
+type Machine interface {
+	// Load may read a file of the kernel, but must not block for longer.
+	Load() MachineLoad
+}
+
+// MachineLoad is the load of a host: the used share of its processors and of its
+// memory, from 0 to 1, and the load average of one minute.
+type MachineLoad struct{ CPU, Average, Memory float64 }
+
+// API serves the 1.x calls. Create it with [New].
+type API struct {
+	core    *naming.Core
+	encoder *naming.Encoder
+	admit   lookup.PacketPolicy
+	pushes  PushCounter
+	probes  ProbeTimer
+	machine Machine
+	members Members
+	clients naming.Connected
+	ready   func() error
+	levels  LogLevels
+	log     *slog.Logger
+}
+
+// New returns an API over p.
+func New(p Parts) *API {
+	return &API{
+		core: p.Core, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Machine,
+		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
+	}
+}
+
+// Routes returns the routes of the API, without the context path. Routes that touch
+// services use [ServiceTarget] unless they have a Target of their own.
+func (a *API) Routes() []httpd.Route {
+	var routes []httpd.Route
+	// 1.4.8 also serves the instance calls below /v1/ns/api (recorded:
+	// legacy-twins).
+	for _, base := range []string{"/v1/ns/instance", "/v1/ns/api"} {
+		routes = append(routes, a.instanceRoutes(base)...)
+	}
+	return httpd.WithTarget(ServiceTarget, slices.Concat(routes,
+		a.serviceRoutes(), a.catalogRoutes(), a.clusterRoutes(), a.healthRoutes(), a.operatorRoutes(),
+		a.peerRoutes(), a.consoleRoutes(), a.coreRoutes())...)
+}
+
+func (a *API) instanceRoutes(base string) []httpd.Route {
+	read := func(path string, h httpd.Handler) httpd.Route {
+		return httpd.Get(base+path, httpd.Naming, h)
+	}
+	write := func(method, path string, h httpd.Handler) httpd.Route {
+		return httpd.Change(method, base+path, httpd.Naming, h)
+	}
+	return []httpd.Route{
+		write("POST", "", a.register),
+		write("DELETE", "", a.deregister),
+		write("PUT", "", a.replace),
+		write("PATCH", "", a.patch),
+		write("PUT", "/beat", a.beat),
+		write("PUT", "/metadata/batch", a.mergeMetadata),
+		write("DELETE", "/metadata/batch", a.removeMetadata),
+		read("", a.instance),
+		read("/list", a.list),
+		withTarget(statusesTarget, read("/statuses", a.instanceStatuses)),
+	}
+}
+
+// cause returns the cause of a change that a request to this API makes.
+func cause(x *httpd.Exchange, op string) registry.Cause {
+	return registry.Cause{Kind: registry.CauseRequest, API: "http-v1", Op: op, From: x.Client(), Actor: x.User()}
+}

@@ -1,0 +1,75 @@
+package v1
+
+import (
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+func lookupOf(p *httpd.Params) (lookup.Query, error) {
+	key, err := serviceKey(p)
+	if err != nil {
+		return lookup.Query{}, err
+	}
+	return lookup.Parse(p, key)
+}
+
+// list answers GET /instance/list with the instances of a service. A request with a UDP
+// port also subscribes to the service, even if it does not exist yet.
+func (a *API) list(x *httpd.Exchange) {
+	q, err := lookupOf(x.Params())
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	cacheMillis, err := a.cacheMillis(x, &q)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	view, err := a.core.View(q.Key)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	if view == nil {
+		x.Scratch = appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis)
+		x.JSON(200, x.Scratch)
+		return
+	}
+	a.answer(x, view, &q, cacheMillis)
+}
+
+func (a *API) answer(x *httpd.Exchange, view *registry.View, q *lookup.Query, cacheMillis int64) {
+	f := form{grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
+	f.inClusters(view, q.Clusters)
+	l := listing{
+		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
+		cacheMillis: cacheMillis, clusters: q.Clusters, env: q.Env,
+	}
+	switch {
+	case q.IsCheck && l.hosts.array != nil: // recorded: list-ischeck
+		x.JSON(200, []byte("{}"))
+	case l.hosts.array != nil: // the hosts are shared by all answers with the same form
+		x.Scratch = append(x.Scratch[:0], beforeHosts...)
+		x.Scratch = l.appendAfterHosts(x.Scratch)
+		x.JSONParts(200, x.Scratch[:len(beforeHosts)], l.hosts.array, x.Scratch[len(beforeHosts):])
+	default:
+		x.Scratch = l.append(x.Scratch[:0])
+		x.JSON(200, x.Scratch)
+	}
+}
+
+// cacheMillis subscribes a client that wants UDP pushes, and returns how long the
+// client may use the answer before it polls again: longer if it receives pushes.
+func (a *API) cacheMillis(x *httpd.Exchange, q *lookup.Query) (int64, error) {
+	outcome, err := q.Subscribe(x, a.core, a.admit, "", cause(x, "subscribe"))
+	if err != nil {
+		return 0, err
+	}
+	switches := a.core.Store().Switches()
+	if outcome == lookup.Pushed {
+		return switches.DefaultPushCacheMillis, nil
+	}
+	return switches.DefaultCacheMillis, nil
+}

@@ -1,0 +1,137 @@
+package v1
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Members lists the servers of this registry.
+type Members interface {
+	// Self returns this server.
+	Self() naming.Member
+	// Members returns all servers including this one, sorted by address.
+	Members() []naming.Member
+}
+
+// Version is the release of Nacos that this API reports. Consoles and clients compare
+// it with the version they need. The operator API and the command line report the
+// version of Rollcall.
+const Version = "1.4.8"
+
+// raftPortOffset is the difference between the ports for HTTP and Raft in Nacos 1.x.
+const raftPortOffset = 1000
+
+// appendMember appends a member as JSON.
+func appendMember(b []byte, m naming.Member) []byte {
+	b = append(b, `{"ip":`...)
+	b = registry.AppendJSONString(b, m.Host)
+	b = append(b, `,"port":`...)
+	b = strconv.AppendInt(b, int64(m.Port), 10)
+	b = append(b, `,"state":`...)
+	b = registry.AppendJSONString(b, m.State)
+	b = append(b, `,"extendInfo":{"lastRefreshTime":`...)
+	b = strconv.AppendInt(b, m.Seen, 10)
+	b = append(b, `,"raftPort":"`...)
+	b = strconv.AppendInt(b, int64(max(m.Port-raftPortOffset, 0)), 10)
+	b = append(b, `","version":"`+Version+`"},"address":`...)
+	b = registry.AppendJSONString(b, m.Address())
+	b = append(b, `,"failAccessCnt":`...)
+	b = strconv.AppendInt(b, int64(m.Failures), 10)
+	return append(b, '}')
+}
+
+func appendMembers(b []byte, list []naming.Member) []byte {
+	return javajson.AppendArray(b, list, appendMember)
+}
+
+// isMember reports whether there is a member at an address.
+func (a *API) isMember(address string) bool {
+	return slices.ContainsFunc(a.members.Members(), func(m naming.Member) bool { return m.Address() == address })
+}
+
+// responsibleServer answers GET /operator/distro/server, which asks for the member that
+// handles the heartbeats of a service. Here every member does, so it answers with
+// itself.
+func (a *API) responsibleServer(x *httpd.Exchange) {
+	key, err := boundService(x.Params())
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	if a.core.Store().View(key) == nil {
+		a.failAs(x, 400,
+			registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "service not found"), registry.ServiceNotFound)
+		return
+	}
+	b := append(x.Scratch[:0], `{"responsibleServer":`...)
+	b = registry.AppendJSONString(b, a.members.Self().Address())
+	x.Scratch = append(b, '}')
+	x.JSON(200, x.Scratch)
+}
+
+// distroStatus answers GET /operator/distro/status.
+func (a *API) distroStatus(x *httpd.Exchange) {
+	b := append(x.Scratch[:0], '{')
+	if x.Params().BoundOptional("action", "view") == "view" {
+		b = append(b, `"status":`...)
+		b = appendMembers(b, a.members.Members())
+	}
+	x.Scratch = append(b, '}')
+	x.JSON(200, x.Scratch)
+}
+
+// servers answers GET /operator/servers with the members, or with healthy=true those
+// that are up.
+func (a *API) servers(x *httpd.Exchange) {
+	healthy, err := x.Params().BoundBool("healthy", false)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	list := a.members.Members()
+	if healthy {
+		list = slices.DeleteFunc(list, func(m naming.Member) bool { return m.State != naming.MemberUp })
+	}
+	b := append(x.Scratch[:0], `{"servers":`...)
+	b = appendMembers(b, list)
+	x.Scratch = append(b, '}')
+	x.JSON(200, x.Scratch)
+}
+
+// clusterState answers GET /operator/cluster/state about the Raft protocol of releases
+// before 1.4. Like 1.4.8, which no longer runs it, the server shows itself as a
+// follower without a term.
+func (a *API) clusterState(x *httpd.Exchange) {
+	b := append(x.Scratch[:0], `{"ip":`...)
+	b = registry.AppendJSONString(b, a.members.Self().Address())
+	x.Scratch = append(b, `,"term":-1,"leaderDueMs":0,"heartbeatDueMs":0,"state":"FOLLOWER"}`...)
+	x.JSON(200, x.Scratch)
+}
+
+// serverStatus answers GET /operator/server/status, by which old members announced each
+// other in lines of site#ip:port#time#weight. Malformed lines are ignored. A line about
+// a server that is not a member is an error.
+func (a *API) serverStatus(x *httpd.Exchange) {
+	text, err := x.Params().Bound("serverStatus")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	for line := range strings.SplitSeq(text, "\r\n") {
+		fields := strings.Split(line, "#")
+		if len(fields) < 4 {
+			continue
+		}
+		if !a.isMember(fields[1]) {
+			a.fail(x, registry.Refuse(registry.InvalidArgument, "serverStatus", fields[1], "server: %s is not in serverlist", fields[1]))
+			return
+		}
+	}
+	x.OK()
+}

@@ -1,0 +1,192 @@
+package v1
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Values that 1.x shows for a namespace and that have no effect here. Source: Nacos
+// NamespaceController.
+const (
+	namespaceQuota = 200
+	globalType     = 0 // type of the default namespace
+	customType     = 2 // type of all others
+)
+
+// namespaceViews answers GET /console/namespaces with the list of namespaces, with one
+// namespace (show=all), or with whether an ID is in use (checkNamespaceIdExist=true).
+func (a *API) namespaceViews(x *httpd.Exchange) {
+	p := x.Params()
+	show, _ := p.Raw("show")
+	exists, _ := p.Raw("checkNamespaceIdExist")
+	switch {
+	case show == "all":
+		a.namespaceView(x)
+	case exists == "true":
+		a.namespaceExists(x)
+	default:
+		a.namespaceList(x)
+	}
+}
+
+// namespaceList answers with all namespaces, the default one first. Its ID is empty
+// here.
+func (a *API) namespaceList(x *httpd.Exchange) {
+	b := values.AppendRestResult(x.Scratch[:0], 200, "")
+	b = append(b, '[')
+	b = appendNamespace(b, "", registry.DefaultNamespace, globalType)
+	b = append(b, '}')
+	for _, n := range a.core.Store().Namespaces() {
+		b = append(b, ',')
+		b = appendNamespace(b, n.ID, n.Name, customType)
+		b = append(b, '}')
+	}
+	x.Scratch = append(b, "]}"...)
+	x.JSON(200, x.Scratch)
+}
+
+// namespaceView answers with one namespace and its description.
+func (a *API) namespaceView(x *httpd.Exchange) {
+	id, err := x.Params().Bound("namespaceId")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	if strings.TrimSpace(id) == "" {
+		b := appendNamespace(x.Scratch[:0], "", "Public", globalType)
+		x.Scratch = append(b, `,"namespaceDesc":"Public Namespace"}`...)
+		x.JSON(200, x.Scratch)
+		return
+	}
+	n, ok := a.core.Store().NamespaceByID(id)
+	if !ok { // recorded: console-ns-bad; also for the ID public
+		a.failAs(x, 500,
+			registry.Refuse(registry.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), registry.NamespaceNotFound)
+		return
+	}
+	b := appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
+	b = append(b, `,"namespaceDesc":`...)
+	if n.Description == nil {
+		b = append(b, "null"...)
+	} else {
+		b = registry.AppendJSONString(b, *n.Description)
+	}
+	x.Scratch = append(b, '}')
+	x.JSON(200, x.Scratch)
+}
+
+// namespaceExists answers whether a namespace with this ID was created.
+func (a *API) namespaceExists(x *httpd.Exchange) {
+	id, err := x.Params().Bound("customNamespaceId")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	_, ok := a.core.Store().NamespaceByID(id)
+	answerBool(x, ok)
+}
+
+// createNamespace answers POST /console/namespaces: false if the ID is invalid or in
+// use. Without an ID the server chooses one.
+func (a *API) createNamespace(x *httpd.Exchange) {
+	p := x.Params()
+	id, err := p.Bound("customNamespaceId")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	n, err := namespaceOf(p, "namespaceName")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	if n.ID = strings.TrimSpace(id); n.ID == "" {
+		n.ID = values.NewNamespaceID()
+	}
+	if registry.CheckNamespace(n.ID) != nil {
+		answerBool(x, false)
+		return
+	}
+	err = a.core.CreateNamespace(x.Context(), cause(x, "create namespace"), n)
+	if err != nil && !isRefusal(err, registry.NamespaceExists) {
+		a.fail(x, err)
+		return
+	}
+	answerBool(x, err == nil)
+}
+
+// updateNamespace answers PUT /console/namespaces. As in 1.4.8, the answer is true even
+// if the namespace does not exist.
+func (a *API) updateNamespace(x *httpd.Exchange) {
+	p := x.Params()
+	id, err := p.Bound("namespace")
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	n, err := namespaceOf(p, "namespaceShowName")
+	if err == nil {
+		n.ID = id
+		err = a.core.UpdateNamespace(x.Context(), cause(x, "update namespace"), n)
+	}
+	if err != nil && !isRefusal(err, registry.NamespaceNotFound) {
+		a.fail(x, err)
+		return
+	}
+	answerBool(x, true)
+}
+
+// deleteNamespace answers DELETE /console/namespaces. As in 1.4.8, the answer is true
+// even if the namespace does not exist.
+func (a *API) deleteNamespace(x *httpd.Exchange) {
+	id, err := x.Params().Bound("namespaceId")
+	if err == nil {
+		err = a.core.DeleteNamespace(x.Context(), cause(x, "delete namespace"), id)
+	}
+	if err != nil && !isRefusal(err, registry.NamespaceNotFound) {
+		a.fail(x, err)
+		return
+	}
+	answerBool(x, true)
+}
+
+// namespaceOf reads the name and the description of a namespace. The parameter for the
+// name differs between calls.
+func namespaceOf(p *httpd.Params, nameParam string) (registry.Namespace, error) {
+	name, err := p.Bound(nameParam)
+	if err != nil {
+		return registry.Namespace{}, err
+	}
+	n := registry.Namespace{Name: name}
+	if err := values.CheckNamespaceName(nameParam, name); err != nil {
+		return n, err
+	}
+	desc, sent := p.Raw("namespaceDesc")
+	if !sent {
+		return n, nil
+	}
+	n.Description = &desc
+	return n, values.CheckNamespaceDesc("namespaceDesc", desc)
+}
+
+// appendNamespace appends the beginning of a namespace as JSON. A closing brace must
+// follow.
+func appendNamespace(b []byte, id, name string, kind int) []byte {
+	b = append(b, `{"namespace":`...)
+	b = registry.AppendJSONString(b, id)
+	b = append(b, `,"namespaceShowName":`...)
+	b = registry.AppendJSONString(b, name)
+	b = append(b, `,"quota":`...)
+	b = strconv.AppendInt(b, namespaceQuota, 10)
+	b = append(b, `,"configCount":0,"type":`...)
+	return strconv.AppendInt(b, int64(kind), 10)
+}
+
+func answerBool(x *httpd.Exchange, b bool) {
+	x.Scratch = strconv.AppendBool(x.Scratch[:0], b)
+	x.JSON(200, x.Scratch)
+}

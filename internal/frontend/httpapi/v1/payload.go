@@ -1,0 +1,112 @@
+package v1
+
+import (
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// listing is the result of a look-up, sent in an HTTP answer or a UDP packet.
+type listing struct {
+	view        *registry.View
+	hosts       encodedHosts
+	grouped     bool // whether dom includes the group
+	cacheMillis int64
+	clusters    string // as in the request: clients use it as a cache key
+	env         string
+}
+
+// beforeHosts is the beginning of a listing that has candidates.
+const beforeHosts = `{"hosts":`
+
+// append appends the listing as JSON. As in 1.x, an empty array of hosts is in another
+// place if the service has no candidates.
+func (l *listing) append(b []byte) []byte {
+	if l.hosts.array != nil {
+		b = append(b, beforeHosts...)
+		return l.appendAfterHosts(append(b, l.hosts.array...))
+	}
+	b = l.appendSettings(append(b, '{'))
+	b = append(b, `,"hosts":[],"metadata":`...)
+	b = l.view.Info.Metadata.AppendJSON(b)
+	return append(b, '}')
+}
+
+// appendAfterHosts appends the members after the hosts.
+func (l *listing) appendAfterHosts(b []byte) []byte {
+	b = l.appendSettings(append(b, ','))
+	b = append(b, `,"metadata":`...)
+	b = l.view.Info.Metadata.AppendJSON(b)
+	return append(b, '}')
+}
+
+// size estimates the length of the encoded listing.
+func (l *listing) size() int {
+	const fixed = 200
+	return fixed + len(l.hosts.array) + 2*len(l.view.Grouped) + len(l.clusters) + len(l.env) + len(l.view.Info.Metadata)
+}
+
+func (l *listing) appendSettings(b []byte) []byte {
+	b = append(b, `"dom":`...)
+	if l.grouped {
+		b = registry.AppendJSONString(b, l.view.Grouped)
+	} else {
+		b = registry.AppendJSONString(b, plainName(l.view.Key))
+	}
+	b = append(b, `,"name":`...)
+	b = registry.AppendJSONString(b, l.view.Grouped)
+	b = append(b, `,"cacheMillis":`...)
+	b = strconv.AppendInt(b, l.cacheMillis, 10)
+	b = append(b, `,"lastRefTime":`...)
+	b = strconv.AppendInt(b, l.view.Revision, 10)
+	b = append(b, `,"checksum":"`...)
+	b = append(b, l.hosts.checksum...)
+	b = append(b, `","useSpecifiedURL":false,"clusters":`...)
+	b = registry.AppendJSONString(b, l.clusters)
+	b = append(b, `,"env":`...)
+	return registry.AppendJSONString(b, l.env)
+}
+
+// appendMissing appends the answer for a service that does not exist.
+func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
+	b = append(b, `{"name":`...)
+	b = appendGrouped(b, key)
+	b = append(b, `,"clusters":`...)
+	b = registry.AppendJSONString(b, clusters)
+	b = append(b, `,"cacheMillis":`...)
+	b = strconv.AppendInt(b, cacheMillis, 10)
+	return append(b, `,"hosts":[]}`...)
+}
+
+// Payload returns the content of a UDP packet that tells a subscriber about a service:
+// the same list as in a look-up by that subscriber. The caller owns the memory. view is
+// nil if the service does not exist any more. For a disabled service the list has no
+// hosts member, and clients ignore it.
+func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+	cacheMillis := a.core.Store().Switches().DefaultPushCacheMillis
+	switch {
+	case view == nil:
+		return appendMissing(nil, key, sub.Clusters, cacheMillis)
+	case view.Info.Disabled:
+		return appendDisabled(nil, view, cacheMillis)
+	}
+	f := form{grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
+	f.inClusters(view, sub.Clusters)
+	l := listing{
+		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
+		cacheMillis: cacheMillis, clusters: sub.Clusters,
+	}
+	return l.append(make([]byte, 0, l.size()))
+}
+
+// appendDisabled appends what 1.4.8 pushes for a disabled service.
+func appendDisabled(b []byte, view *registry.View, cacheMillis int64) []byte {
+	b = append(b, `{"name":`...)
+	b = registry.AppendJSONString(b, view.Grouped)
+	b = append(b, `,"lastRefTime":`...)
+	b = strconv.AppendInt(b, view.Revision, 10)
+	b = append(b, `,"cacheMillis":`...)
+	b = strconv.AppendInt(b, cacheMillis, 10)
+	return append(b, '}')
+}

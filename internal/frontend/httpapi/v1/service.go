@@ -1,0 +1,247 @@
+package v1
+
+import (
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+func (a *API) serviceRoutes() []httpd.Route {
+	const base = "/v1/ns/service"
+	return []httpd.Route{
+		httpd.Change("POST", base, httpd.Naming, a.createService),
+		httpd.Change("PUT", base, httpd.Naming, a.updateService),
+		httpd.Change("DELETE", base, httpd.Naming, a.deleteService),
+		httpd.Get(base, httpd.Naming, a.service),
+		withTarget(groupTarget, httpd.Get(base+"/list", httpd.Naming, a.serviceList)),
+		withTarget(namesTarget, httpd.Get(base+"/names", httpd.Naming, a.serviceNames)),
+		withTarget(namespaceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.subscribers)),
+		httpd.Get(base+"/selector/types", httpd.Naming, a.selectorTypes),
+		{Methods: []string{"PUT"}, Path: base + "/checksum", Resource: httpd.Naming, Action: httpd.Read, Handler: a.checksum},
+		httpd.Change("POST", base+"/status", httpd.Open, a.peerOnly),
+	}
+}
+
+// boundService reads a service whose name is required but may be blank; a blank name
+// gives the zero key, which no service has. A missing one is answered 500, see
+// [httpd.ParamError].
+func boundService(p *httpd.Params) (registry.ServiceKey, error) {
+	group, name, found := groupedName(p)
+	if !found {
+		_, err := p.Bound("serviceName")
+		return registry.ServiceKey{}, err
+	}
+	return registry.ServiceKey{Namespace: namespace(p), Group: group, Name: name}, nil
+}
+
+// shown returns the grouped name of a service for error texts, or "" for the zero key.
+func shown(key registry.ServiceKey) string {
+	if key.Name == "" && key.Group == "" {
+		return ""
+	}
+	return key.Grouped()
+}
+
+// createService answers POST /service. A service that exists because of a registration
+// is an error, too.
+func (a *API) createService(x *httpd.Exchange) {
+	p := x.Params()
+	key, err := newService(p)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	var info registry.ServiceInfo
+	// As in 1.4.8, "already exists" comes before errors in the settings.
+	if info.ProtectThreshold, err = boundThreshold(p); err == nil && a.core.Store().View(key) == nil {
+		err = serviceSettings(p, &info)
+	}
+	if err == nil {
+		err = a.core.CreateService(x.Context(), cause(x, "create service"), key, info, nil)
+	}
+	if err != nil {
+		a.failAs(x, 500, err, registry.InvalidSelector)
+		return
+	}
+	x.OK()
+}
+
+// newService reads the name of a service to create. Unlike 1.4.8 it refuses an empty
+// group or name, because such a service breaks the lists of 1.4.8.
+func newService(p *httpd.Params) (registry.ServiceKey, error) {
+	key, err := boundService(p)
+	if err != nil {
+		return key, err
+	}
+	if shown(key) == "" {
+		return key, registry.Refuse(registry.InvalidServiceName, "serviceName", "",
+			"dom name can only have these characters: 0-9a-zA-Z-._:, current: ")
+	}
+	return checkedKey(key.Namespace, key.Group, key.Name)
+}
+
+// updateService answers PUT /service. It replaces threshold, metadata and selector;
+// missing ones become empty.
+func (a *API) updateService(x *httpd.Exchange) {
+	p := x.Params()
+	key, err := namedService(p)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	var next registry.ServiceInfo
+	if _, err = p.Required("protectThreshold"); err == nil && a.core.Store().View(key) != nil { // UpdateService refuses it otherwise
+		if next.ProtectThreshold, err = requiredThreshold(p); err == nil {
+			err = serviceSettings(p, &next)
+		}
+	}
+	if err == nil {
+		err = a.core.UpdateService(x.Context(), cause(x, "update service"), key, func(info *registry.ServiceInfo) {
+			info.ProtectThreshold, info.Metadata, info.Selector = next.ProtectThreshold, next.Metadata, next.Selector
+		})
+	}
+	if err != nil {
+		a.failAs(x, 500, err, registry.InvalidSelector)
+		return
+	}
+	x.OK()
+}
+
+// namedService reads a service whose name is required, without validating it: a
+// malformed name is answered like a service that does not exist.
+func namedService(p *httpd.Params) (registry.ServiceKey, error) {
+	group, name, found := groupedName(p)
+	if !found {
+		if _, err := p.Required("serviceName"); err != nil {
+			return registry.ServiceKey{}, err
+		}
+	}
+	return registry.ServiceKey{Namespace: namespace(p), Group: group, Name: name}, nil
+}
+
+// deleteService answers DELETE /service.
+func (a *API) deleteService(x *httpd.Exchange) {
+	key, err := boundService(x.Params())
+	if err == nil && shown(key) == "" {
+		err = registry.Refuse(registry.ServiceNotFound, "serviceName", "", "specified service not exist, serviceName : ")
+	}
+	if err == nil {
+		err = a.core.DeleteService(x.Context(), cause(x, "delete service"), key)
+	}
+	if err != nil {
+		a.failAs(x, 400, err, registry.ServiceNotFound)
+		return
+	}
+	x.OK()
+}
+
+// service answers GET /service.
+func (a *API) service(x *httpd.Exchange) {
+	view, err := a.boundView(x.Params())
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	key := view.Key
+	b := append(x.Scratch[:0], `{"name":`...)
+	b = registry.AppendJSONString(b, plainName(key))
+	b = append(b, `,"namespaceId":`...)
+	b = registry.AppendJSONString(b, key.Namespace)
+	b = append(b, `,"protectThreshold":`...)
+	b = javajson.AppendFloat(b, view.Info.ProtectThreshold)
+	b = append(b, `,"metadata":`...)
+	b = view.Info.Metadata.AppendJSON(b)
+	b = append(b, `,"selector":`...)
+	b = appendSelector(b, view.Info.Selector)
+	b = append(b, `,"groupName":`...)
+	b = registry.AppendJSONString(b, key.Group)
+	b = append(b, `,"clusters":[`...)
+	for n, c := range view.Clusters {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		b = append(b, `{"name":`...)
+		b = registry.AppendJSONString(b, c.Name)
+		b = append(b, `,"healthChecker":`...)
+		b = values.AppendChecker(b, c.Checker)
+		b = append(b, `,"metadata":`...)
+		b = c.Metadata.AppendJSON(b)
+		b = append(b, '}')
+	}
+	x.Scratch = append(b, "]}"...)
+	x.JSON(200, x.Scratch)
+}
+
+// existing returns the view of a service, or the error of 1.4.8 for a service that does
+// not exist.
+func (a *API) existing(key registry.ServiceKey) (*registry.View, error) {
+	view := a.core.Store().View(key)
+	if view == nil {
+		return nil, registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "service %s is not found!", shown(key))
+	}
+	return view, nil
+}
+
+// boundView returns the view of the service that [boundService] reads.
+func (a *API) boundView(p *httpd.Params) (*registry.View, error) {
+	key, err := boundService(p)
+	if err != nil {
+		return nil, err
+	}
+	return a.existing(key)
+}
+
+// checksum answers PUT /service/checksum with the checksum that lists show. In Nacos
+// the call also recomputes it; here it is always current.
+func (a *API) checksum(x *httpd.Exchange) {
+	key, err := namedService(x.Params())
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	view := a.core.Store().View(key)
+	if view == nil {
+		a.fail(x, registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "serviceName not found: %s", shown(key)))
+		return
+	}
+	b := append(x.Scratch[:0], `{"checksum":"`...)
+	b = appendChecksum(b, view)
+	x.Scratch = append(b, `"}`...)
+	x.JSON(200, x.Scratch)
+}
+
+// selectorTypes answers GET /service/selector/types, which Nacos has since 2.x.
+func (a *API) selectorTypes(x *httpd.Exchange) {
+	b := values.AppendRestResult(x.Scratch[:0], 200, "")
+	b = append(b, '[')
+	for n, kind := range []string{registry.SelectorNone, registry.SelectorLabel} {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		b = registry.AppendJSONString(b, kind)
+	}
+	x.Scratch = append(b, "]}"...)
+	x.JSON(200, x.Scratch)
+}
+
+// serviceSettings reads the metadata and the selector of a POST or PUT. Missing ones
+// are empty.
+func serviceSettings(p *httpd.Params, info *registry.ServiceInfo) (err error) {
+	if info.Metadata, err = registry.ParseMetadata(p.Optional("metadata", "")); err != nil {
+		return err
+	}
+	text := p.Optional("selector", "")
+	if strings.TrimSpace(text) == "" {
+		info.Selector, err = registry.NewSelector(registry.SelectorNone, "")
+		return err
+	}
+	s, err := values.ParseEscapedSelector(text)
+	if err != nil {
+		return err
+	}
+	info.Selector, err = registry.NewSelector(s.Kind, s.Expression)
+	return err
+}

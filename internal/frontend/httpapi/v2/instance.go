@@ -1,0 +1,262 @@
+package v2
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// instance answers GET /instance. It shows the real health, whatever lists show under the
+// protect threshold.
+func (a *API) instance(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	key := modern.ParseService(f)
+	if key.Name == "" {
+		f.Refuse(blankName())
+	}
+	id := registry.InstanceKey{Cluster: f.Text("clusterName", registry.DefaultCluster), IP: f.Need("ip"), Port: int32(f.NeedInt("port"))}
+	err := f.Err()
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view, i, err := a.Find(key, id)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	b := append(result.Begin(x.Scratch[:0]), '{')
+	b = modern.AppendText(b, "serviceName", view.Grouped)
+	b = modern.AppendText(b, "ip", i.IP)
+	b = strconv.AppendInt(append(b, `,"port":`...), int64(i.Port), 10)
+	b = modern.AppendText(b, "clusterName", i.Cluster)
+	b = javajson.AppendDouble(append(b, `,"weight":`...), i.Weight)
+	b = strconv.AppendBool(append(b, `,"healthy":`...), i.Healthy)
+	if i.HideID {
+		b = append(b, `,"instanceId":null`...)
+	} else {
+		b = modern.AppendText(b, "instanceId", i.ID(view.Grouped))
+	}
+	b = i.Metadata.AppendJSON(append(b, `,"metadata":`...))
+	a.Data(x, append(b, '}'))
+}
+
+// blankName returns the error for an empty service name.
+func blankName() error {
+	return result.Invalid("Param 'serviceName' is illegal, serviceName is blank")
+}
+
+// patch answers PATCH /instance, in plain text without an envelope.
+func (a *API) patch(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	key := modern.ParseGroupedService(f)
+	id := registry.InstanceKey{IP: f.Need("ip"), Cluster: f.Text("cluster", registry.DefaultCluster), Port: int32(f.NeedInt("port"))}
+	weight, enabled, text := f.NeedFloat("weight"), f.NeedBool("enabled"), f.Need("metadata")
+	change := naming.Change{Weight: &weight, Enabled: &enabled}
+	err := f.Err()
+	if err == nil && text != "" {
+		change.MetadataOp = naming.OverlayMetadata
+		change.Metadata, err = registry.ParseMetadata(text)
+	}
+	if err == nil {
+		err = a.Patch(x, key, id, change)
+	}
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	x.OK()
+}
+
+// statuses answers GET /instance/statuses/{key} with addresses and health, for old
+// consoles.
+func (a *API) statuses(x *httpd.Exchange) {
+	key, ok := statusesKey(x)
+	if !ok {
+		a.Fail(x, result.Invalid("Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"))
+		return
+	}
+	var texts []string
+	if view := a.Core.Store().View(key); view != nil {
+		for _, i := range view.Instances {
+			texts = append(texts, i.IP+":"+strconv.Itoa(int(i.Port))+"_"+strconv.FormatBool(i.Healthy))
+		}
+	}
+	x.Scratch = append(javajson.AppendStrings(append(x.Scratch[:0], `{"ips":`...), texts), '}')
+	x.JSON(200, x.Scratch)
+}
+
+// statusesKey reads the {key} of the path: namespace##group@@service, or group@@service
+// in the default namespace.
+func statusesKey(x *httpd.Exchange) (key registry.ServiceKey, ok bool) {
+	ns, grouped, found := strings.Cut(x.PathValue("key"), "##")
+	if !found {
+		ns, grouped = registry.DefaultNamespace, ns
+	}
+	group, name, ok := registry.ParseGrouped(grouped)
+	return registry.ServiceKey{Namespace: registry.NamespaceID(ns), Group: group, Name: name}, ok && name != "" && group != ""
+}
+
+// statusesTarget returns the service that statuses is asked about.
+func statusesTarget(x *httpd.Exchange) httpd.Target {
+	key, ok := statusesKey(x)
+	if !ok { // the handler refuses the request
+		return httpd.Target{}
+	}
+	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+}
+
+// list answers GET /instance/list. With an address and the User-Agent of a client that
+// gets UDP pushes, it also subscribes.
+func (a *API) list(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	key := modern.ParseService(f)
+	filter := hosts.Filter{Clusters: f.Text("clusterName", "")}
+	ip := f.Text("ip", "")
+	port := f.Int("port", 0)
+	filter.HealthyOnly = f.Bool("healthyOnly", false)
+	if key.Name == "" {
+		f.Refuse(blankName())
+	}
+	err := f.Err()
+	if err == nil {
+		q := lookup.Query{Key: key, Clusters: filter.Clusters, App: f.Text("app", ""), UDPPort: port, ClientIP: ip}
+		_, err = q.Subscribe(x, a.Core, a.Admit, "", a.Cause(x, "subscribe"))
+	}
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view, err := a.Core.View(key)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.answerList(x, key, view, filter)
+}
+
+func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *registry.View, filter hosts.Filter) {
+	list := hosts.Select(a.Encoder, view, filter)
+	revision := a.Core.AbsentRevision()
+	if view != nil {
+		revision = view.Revision
+	}
+	b := append(result.Begin(x.Scratch[:0]), '{')
+	b = modern.AppendText(b, "name", key.Grouped())
+	b = modern.AppendText(b, "groupName", key.Group)
+	b = modern.AppendText(b, "clusters", filter.Clusters)
+	b = strconv.AppendInt(append(b, `,"cacheMillis":`...), a.Core.Store().Switches().DefaultPushCacheMillis, 10)
+	b = append(append(b, `,"hosts":`...), list.Array...)
+	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), revision, 10)
+	b = append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
+	b = strconv.AppendBool(b, list.Protected)
+	a.Data(x, append(b, `,"valid":true}`...))
+}
+
+// catalog answers GET /catalog/instances with a page of instances, including disabled
+// ones. healthyOnly and enabledOnly select by their value: false selects the unhealthy or
+// disabled ones.
+func (a *API) catalog(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	f.Need("serviceName")
+	healthy, enabled := tristateOf(f, "healthyOnly"), tristateOf(f, "enabledOnly")
+	page, size := f.NeedInt("pageNo"), f.NeedInt("pageSize")
+	if err := f.Err(); err != nil {
+		failCatalog(x, err)
+		return
+	}
+	key := modern.ParseService(f)
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view := a.Core.Store().View(key)
+	if view == nil {
+		a.Data(x, append(result.Begin(x.Scratch[:0]), `{"count":0}`...))
+		return
+	}
+	var list []*registry.Instance
+	for _, i := range view.Instances {
+		if healthy.is(i.Healthy) && enabled.is(i.Enabled) {
+			list = append(list, i)
+		}
+	}
+	from, to := modern.PageOf(page, size, len(view.Instances))
+	if len(list) > from && to > len(list) {
+		// 2.5.1 cuts the page of all instances out of those that are left, and fails
+		// (recorded: v2-catalog).
+		x.Caused(500, "toIndex = "+strconv.Itoa(to))
+		return
+	}
+	b := append(result.Begin(x.Scratch[:0]), '{')
+	if len(list) > from {
+		b = hosts.AppendAll(append(b, `"instances":`...), list[from:to], view.Grouped)
+		b = append(b, ',')
+	}
+	b = strconv.AppendInt(append(b, `"count":`...), int64(len(list)), 10)
+	a.Data(x, append(b, '}'))
+}
+
+// tristate is a flag that may be missing.
+type tristate struct{ sent, value bool }
+
+func tristateOf(f *result.Form, name string) tristate {
+	return tristate{f.Text(name, "") != "", f.Bool(name, false)}
+}
+
+func (t tristate) is(value bool) bool { return !t.sent || t.value == value }
+
+// failCatalog answers a missing or invalid parameter of the catalog, without an envelope
+// as 2.5.1 does.
+func failCatalog(x *httpd.Exchange, err error) {
+	if missing, ok := errors.AsType[*result.Fault](err); ok {
+		x.Text(missing.Status, missing.Data)
+		return
+	}
+	x.Caused(500, err.Error())
+}
+
+// beat answers PUT /instance/beat, without the envelope.
+func (a *API) beat(x *httpd.Exchange) {
+	b, err := a.readBeat(x)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	answer, err := a.Core.Beat(x.Context(), a.Cause(x, "beat"), b.service, b.instance, b.full)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	if answer.Unnamed {
+		a.Core.Introduce(b.service, b.instance, x.UserAgent())
+	}
+	x.Scratch = appendBeat(x.Scratch[:0], answer)
+	x.JSON(200, x.Scratch)
+}
+
+// The codes in the answer to a heartbeat. Source: Nacos NamingResponseCode.
+const (
+	beatTaken    = 10200
+	beatNotFound = 20404
+)
+
+func appendBeat(b []byte, answer naming.BeatAnswer) []byte {
+	code := int64(beatNotFound)
+	if answer.Known {
+		code = beatTaken
+	}
+	b = strconv.AppendInt(append(b, `{"clientBeatInterval":`...), answer.Interval.Milliseconds(), 10)
+	b = strconv.AppendInt(append(b, `,"code":`...), code, 10)
+	b = strconv.AppendBool(append(b, `,"lightBeatEnabled":`...), answer.Light)
+	return append(b, '}')
+}

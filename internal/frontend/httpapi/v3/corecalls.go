@@ -1,0 +1,194 @@
+package v3
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// countNamespace answers GET /admin/core/namespace/check with 1 if the namespace was created,
+// else 0, also for the default namespace.
+func (a *API) countNamespace(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	id := f.Need("namespaceId")
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	n := 0
+	if a.HasNamespace(id) {
+		n = 1
+	}
+	a.Data(x, strconv.AppendInt(result.Begin(x.Scratch[:0]), int64(n), 10))
+}
+
+// namespaceExists answers GET /console/core/namespace/exist: whether the ID is taken.
+func (a *API) namespaceExists(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	id := f.Need("customNamespaceId")
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	taken := id == style.PublicID || id != "" && a.HasNamespace(id)
+	a.Data(x, strconv.AppendBool(result.Begin(x.Scratch[:0]), taken))
+}
+
+// nodes answers GET /console/core/cluster/nodes.
+func (a *API) nodes(x *httpd.Exchange) {
+	keyword := result.NewParams(x).Text("keyword", "")
+	a.AnswerMembers(x, Version, func(m naming.Member) bool { return strings.HasPrefix(m.Address(), keyword) })
+}
+
+// lookup answers PUT /admin/core/cluster/lookup, which changes how the members of a Nacos
+// cluster find each other.
+func (a *API) lookup(x *httpd.Exchange) {
+	switch kind, sent := x.Params().Get("type"); {
+	case !sent:
+		a.Fail(x, result.Missing("type"))
+	case kind != "file" && kind != "address-server":
+		a.Fail(x, result.Invalid("The addressing mode exists : "+kind+", just support : [[FILE_CONFIG, ADDRESS_SERVER]]"))
+	default:
+		a.NoSuchOperation(x)
+	}
+}
+
+// connections answers GET /admin/core/loader/current.
+func (a *API) connections(x *httpd.Exchange) {
+	a.Data(x, a.AppendConnections(result.Begin(x.Scratch[:0])))
+}
+
+// loads answers GET /admin/core/loader/cluster.
+func (a *API) loads(x *httpd.Exchange) {
+	load, members := a.ServerLoad(), len(a.Members.Members())
+	count := strconv.Itoa(load.Connections)
+	b := modern.AppendText(append(result.Begin(x.Scratch[:0]), `{"detail":[{`...), "address", load.Address)
+	b = append(b, `,"sdkConCount":`+count+`,"conCount":`+count+`,"load":"`...)
+	b = javajson.AppendFloat(b, float32(load.Average))
+	b = append(b, `","cpu":"`...)
+	b = javajson.AppendFloat(b, float32(load.CPU))
+	b = append(b, `"}],"memberCount":`+strconv.Itoa(members)+`,"metricsCount":1,"completed":`+strconv.FormatBool(members == 1)+
+		`,"max":`+count+`,"min":`+count+`,"avg":`+count+`,"threshold":"`...)
+	b = javajson.AppendDouble(b, load.Threshold())
+	a.Data(x, append(b, `","total":`+count+`}`...))
+}
+
+// answerNull answers with success and null as data.
+func (a *API) answerNull(x *httpd.Exchange) {
+	a.Data(x, append(result.Begin(x.Scratch[:0]), "null"...))
+}
+
+// shed answers POST /admin/core/loader/reloadCurrent.
+func (a *API) shed(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	count := f.NeedInt("count")
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.ShedTo(count, f.Text("redirectAddress", ""))
+	a.answerNull(x)
+}
+
+// resetClient answers POST /admin/core/loader/reloadClient.
+func (a *API) resetClient(x *httpd.Exchange) {
+	f := result.NewParams(x)
+	id := f.Need("connectionId")
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.ResetClient(x, id, f.Text("redirectAddress", ""))
+	a.answerNull(x)
+}
+
+// balance answers POST /admin/core/loader/smartReloadCluster. A single server has no
+// others to send clients to.
+func (a *API) balance(x *httpd.Exchange) { a.answerNull(x) }
+
+// ids answers GET /admin/core/ops/ids with an empty list. Nacos lists its generators of
+// database IDs.
+func (a *API) ids(x *httpd.Exchange) {
+	a.Data(x, append(result.Begin(x.Scratch[:0]), "[]"...))
+}
+
+// setCoreLogLevel answers PUT /admin/core/ops/log, whose body is JSON.
+func (a *API) setCoreLogLevel(x *httpd.Exchange) {
+	kind := x.Header("Content-Type")
+	if !strings.Contains(kind, "json") {
+		a.Fail(x, &result.Fault{Status: 400, Code: result.MediaType, Data: "Content-Type '" + mediaType(kind) + "' is not supported"})
+		return
+	}
+	var body struct {
+		Name  string `json:"logName"`
+		Level string `json:"logLevel"`
+	}
+	if err := json.Unmarshal(x.Body(), &body); err != nil {
+		a.Fail(x, &result.Fault{Status: 400, Code: result.ParameterMissing, Data: "the body is not a JSON object"})
+		return
+	}
+	a.SetLogLevel(body.Name, body.Level)
+	a.answerNull(x)
+}
+
+// mediaType formats the type of a body as Nacos does, with the encoding that it assumes.
+func mediaType(kind string) string {
+	if kind == "" {
+		return "application/octet-stream"
+	}
+	if !strings.Contains(kind, "charset") {
+		kind += ";charset=UTF-8"
+	}
+	return kind
+}
+
+// state answers GET /admin/core/state.
+func (a *API) state(x *httpd.Exchange) {
+	a.Data(x, a.appendState(result.Begin(x.Scratch[:0])))
+}
+
+// bareState answers GET /console/server/state, without the envelope.
+func (a *API) bareState(x *httpd.Exchange) {
+	x.Scratch = a.appendState(x.Scratch[:0])
+	x.JSON(200, x.Scratch)
+}
+
+// appendState appends what consoles and clients of 3.x ask about a server. The values
+// about configurations are the defaults of Nacos, because consoles always read them.
+func (a *API) appendState(b []byte) []byte {
+	b = append(b, `{"function_mode":null`...)
+	for _, s := range []struct{ name, value string }{
+		{"version", Version},
+		{"startup_mode", "standalone"},
+		{"server_port", strconv.Itoa(a.Members.Self().Port)},
+		{"auth_enabled", strconv.FormatBool(a.Auth)},
+		{"auth_system_type", "nacos"},
+		{"auth_admin_request", "false"},
+		{"login_page_enabled", "false"},
+		{"console_ui_enabled", "false"},
+		{"config_retention_days", "30"},
+		{"datasource_platform", ""},
+		{"plugin_datasource_log_enabled", "false"},
+		{"isManageCapacity", "true"},
+		{"isCapacityLimitCheck", "false"},
+		{"isHealthCheck", "true"},
+		{"maxHealthCheckFailCount", "12"},
+		{"maxContent", "10485760"},
+		{"defaultMaxSize", "102400"},
+		{"defaultMaxAggrSize", "1024"},
+		{"defaultMaxAggrCount", "10000"},
+		{"defaultGroupQuota", "200"},
+		{"defaultClusterQuota", "100000"},
+		{"notifyConnectTimeout", "100"},
+		{"notifySocketTimeout", "200"},
+	} {
+		b = modern.AppendText(b, s.name, s.value)
+	}
+	return append(b, '}')
+}

@@ -1,0 +1,169 @@
+package v3
+
+import (
+	"cmp"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// registerOrBeat answers POST /client/ns/instance: a registration, or with heartBeat=true
+// the heartbeat of a registered instance.
+func (a *API) registerOrBeat(x *httpd.Exchange) {
+	r, err := modern.InstanceForm(x, true)
+	f := result.NewParams(x)
+	isBeat := f.Bool("heartBeat", false)
+	if err := cmp.Or(err, f.Err()); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	if !isBeat {
+		a.Register(x)
+		return
+	}
+	instance := a.Core.Locate(r.Service, r.Instance.Key())
+	answer, err := a.Core.Beat(x.Context(), a.Cause(x, "beat"), r.Service, instance, nil)
+	if answer.Unnamed {
+		a.Core.Introduce(r.Service, instance, r.Agent)
+	}
+	switch {
+	case err != nil:
+		a.Fail(x, err)
+	case !answer.Known:
+		a.FailCode(x, result.InstanceNotFound)
+	default:
+		a.Done(x, nil)
+	}
+}
+
+// patch answers PUT /admin/ns/instance/partial: the fields that were sent change.
+func (a *API) patch(x *httpd.Exchange) {
+	r, err := modern.InstanceForm(x, true)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.Done(x, a.Patch(x, r.Service, r.Instance.Key(), modern.SentFields(x, &r.Instance)))
+}
+
+// instance answers GET /admin/ns/instance. It shows the real health, whatever lists show
+// under the protect threshold.
+func (a *API) instance(x *httpd.Exchange) {
+	r, err := modern.InstanceForm(x, true)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view, i, err := a.Find(r.Service, r.Instance.Key())
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.Data(x, hosts.Append(result.Begin(x.Scratch[:0]), i, i.Healthy, view.Grouped))
+}
+
+// listForm is a decoded list of instances.
+type listForm struct {
+	key         registry.ServiceKey
+	clusters    string
+	healthyOnly bool
+}
+
+func readList(x *httpd.Exchange) (listForm, error) {
+	f := result.NewForm(x)
+	l := listForm{
+		healthyOnly: f.Bool("healthyOnly", false),
+		clusters:    f.Text("clusterName", registry.DefaultCluster),
+		key:         modern.ParseService(f),
+	}
+	return l, f.Err()
+}
+
+// list answers GET /client/ns/instance/list with the enabled instances, under the protect
+// threshold. healthyOnly has no effect (live 3.0.3).
+func (a *API) list(x *httpd.Exchange) {
+	l, err := readList(x)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view, err := a.Core.View(l.key)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	list := hosts.Select(a.Encoder, view, hosts.Filter{Clusters: l.clusters})
+	a.Data(x, append(result.Begin(x.Scratch[:0]), list.Array...))
+}
+
+// adminList answers GET /admin/ns/instance/list: all instances of one cluster.
+func (a *API) adminList(x *httpd.Exchange) {
+	l, err := readList(x)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	view, list, err := a.inCluster(l)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.Data(x, hosts.AppendAll(result.Begin(x.Scratch[:0]), list, view.Grouped))
+}
+
+// consoleList answers GET /console/ns/instance/list with a page of what adminList shows.
+// An invalid page number means the first page.
+func (a *API) consoleList(x *httpd.Exchange) {
+	l, err := readList(x)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	f := result.NewForm(x)
+	p := page{f.Int("pageNo", 1), f.Int("pageSize", defaultPageSize)}
+	if err := f.Err(); err != nil {
+		a.Fail(x, err)
+		return
+	}
+	l.healthyOnly = false // has no effect here
+	view, list, err := a.inCluster(l)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	from, to := modern.PageOf(p.number, p.size, len(list))
+	b := p.begin(result.Begin(x.Scratch[:0]), len(list))
+	a.Data(x, append(hosts.AppendAll(b, list[from:to], view.Grouped), '}'))
+}
+
+// inCluster returns the instances of the cluster in the request. A cluster without
+// instances does not exist for these calls.
+func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error) {
+	view := a.Core.Store().View(l.key)
+	if view == nil {
+		return nil, nil, missingService(l.key)
+	}
+	var list []*registry.Instance
+	found := false
+	for _, i := range view.Instances {
+		if i.Cluster != l.clusters {
+			continue
+		}
+		found = true
+		if !l.healthyOnly || i.Healthy {
+			list = append(list, i)
+		}
+	}
+	if !found {
+		return nil, nil, registry.Refuse(registry.ClusterNotFound, "clusterName", l.clusters, "cluster %s is not found!", l.clusters)
+	}
+	return view, list, nil
+}
+
+// missingService returns the error of these calls for a service that does not exist.
+func missingService(key registry.ServiceKey) error {
+	return &result.Fault{Status: 404, Code: result.ServerError, Data: "service " + key.Grouped() + " is not found!"}
+}

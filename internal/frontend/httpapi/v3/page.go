@@ -1,0 +1,43 @@
+package v3
+
+import (
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// page is the part of a list that a request asks for.
+type page struct{ number, size int }
+
+// defaultPageSize is the size of a page if the request has none. Source: Nacos PageForm.
+const defaultPageSize = 100
+
+// readPage returns the page of a list, the first being 1.
+func readPage(x *httpd.Exchange) (page, error) {
+	f := result.NewForm(x)
+	p := page{f.Int("pageNo", 1), f.Int("pageSize", defaultPageSize)}
+	for _, field := range []struct {
+		name string
+		n    int
+	}{{"pageNo", p.number}, {"pageSize", p.size}} {
+		if field.n < 1 {
+			f.Refuse(result.Invalid("Required parameter '" + field.name + "' should be positive integer, current is " + strconv.Itoa(field.n)))
+		}
+	}
+	return p, f.Err()
+}
+
+// begin appends the beginning of a page of a list with total items. The array of the
+// items and a closing brace must follow. When the last page is full, the number of pages
+// is one too high, as in Nacos (live 3.0.3).
+func (p page) begin(b []byte, total int) []byte {
+	pages := 0
+	if total > 0 {
+		pages = total/max(p.size, 1) + 1
+	}
+	b = strconv.AppendInt(append(b, `{"totalCount":`...), int64(total), 10)
+	b = strconv.AppendInt(append(b, `,"pageNumber":`...), int64(p.number), 10)
+	b = strconv.AppendInt(append(b, `,"pagesAvailable":`...), int64(pages), 10)
+	return append(b, `,"pageItems":`...)
+}

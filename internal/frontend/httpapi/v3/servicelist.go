@@ -1,0 +1,177 @@
+package v3
+
+import (
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// serviceQuery is a decoded GET /ns/service/list.
+type serviceQuery struct {
+	namespace     string
+	name, group   *values.Search
+	nonEmpty      bool
+	withInstances bool
+	page          page
+}
+
+func readServiceQuery(x *httpd.Exchange) (serviceQuery, error) {
+	f := result.NewForm(x)
+	q := serviceQuery{
+		namespace:     registry.NamespaceID(f.Text("namespaceId", "")),
+		nonEmpty:      f.Bool("ignoreEmptyService", false),
+		withInstances: f.Bool("withInstances", false),
+	}
+	err := f.Err()
+	if err == nil {
+		q.page, err = readPage(x)
+	}
+	group, name := searchTerms(f)
+	if err == nil {
+		q.name, err = values.NewSearch("serviceNameParam", name)
+	}
+	if err == nil {
+		q.group, err = values.NewSearch("groupNameParam", group)
+	}
+	return q, err
+}
+
+// searchTerms returns the texts to search for in groups and service names. The name may have
+// the form group@@service, as in the lists of 1.x.
+func searchTerms(f *result.Form) (group, name string) {
+	group, name = f.Text("groupNameParam", ""), f.Text("serviceNameParam", "")
+	if g, n, grouped := registry.ParseGrouped(name); grouped && (group == "" || group == g) {
+		return g, n
+	}
+	return group, name
+}
+
+// serviceListRoute returns the route of a list of services. It is a search, so it needs
+// a permission for all groups of the namespace.
+func (a *API) serviceListRoute(path string) httpd.Route {
+	r := httpd.Get(path, httpd.Naming, a.Named(a.serviceList))
+	r.Target = func(x *httpd.Exchange) httpd.Target {
+		return httpd.Target{Namespace: registry.NamespaceID(result.NewParams(x).Text("namespaceId", ""))}
+	}
+	return r
+}
+
+// serviceList answers GET /ns/service/list with a page of services and their counts, or
+// with withInstances=true their instances.
+func (a *API) serviceList(x *httpd.Exchange) {
+	q, err := readServiceQuery(x)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	views, total, err := a.services(&q)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	show := appendCounts
+	if q.withInstances {
+		show = appendWithInstances
+	}
+	b := q.page.begin(result.Begin(x.Scratch[:0]), total)
+	a.Data(x, append(javajson.AppendArray(b, views, show), '}'))
+}
+
+// services returns the services on the requested page and the number of all that match.
+// It reads only the instances of the page.
+func (a *API) services(q *serviceQuery) (views []*registry.View, total int, err error) {
+	if q.name.All() && q.group.All() {
+		_, total = a.listed(q, 0, 0)
+		from, to := modern.PageOf(q.page.number, q.page.size, total)
+		keys, _ := a.listed(q, from, to-from)
+		return a.views(keys), total, nil
+	}
+	keys, err := a.search(q)
+	if err != nil {
+		return nil, 0, err
+	}
+	from, to := modern.PageOf(q.page.number, q.page.size, len(keys))
+	return a.views(keys[from:to]), len(keys), nil
+}
+
+// listed returns a page of the services of the namespace, whatever their names. Services
+// without instances are left out on request, except from a list with instances.
+func (a *API) listed(q *serviceQuery, offset, limit int) (keys []registry.ServiceKey, total int) {
+	if q.nonEmpty && !q.withInstances {
+		return a.Core.Store().UsedServices(q.namespace, offset, limit)
+	}
+	return a.Core.Store().Services(q.namespace, "", offset, limit)
+}
+
+// search returns the services whose names match the search expressions.
+func (a *API) search(q *serviceQuery) ([]registry.ServiceKey, error) {
+	keys, _ := a.listed(q, 0, -1)
+	kept := keys[:0]
+	for _, key := range keys {
+		ok, err := q.name.Matches(key.Name)
+		if err == nil && ok {
+			ok, err = q.group.Matches(key.Group)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			kept = append(kept, key)
+		}
+	}
+	return kept, nil
+}
+
+// views returns the current views of services. Services that were removed meanwhile are left
+// out.
+func (a *API) views(keys []registry.ServiceKey) []*registry.View {
+	var views []*registry.View
+	for _, key := range keys {
+		if view := a.Core.Store().View(key); view != nil {
+			views = append(views, view)
+		}
+	}
+	return views
+}
+
+// appendCounts appends a service with its counts, in which disabled instances are
+// included. triggerFlag says as a string whether the protect threshold is reached.
+func appendCounts(b []byte, view *registry.View) []byte {
+	healthy := 0
+	for _, i := range view.Instances {
+		if i.Healthy {
+			healthy++
+		}
+	}
+	sel := registry.Select(view, registry.Query{Policy: registry.PolicyV1, WithDisabled: true})
+	b = modern.AppendText(append(b, '{'), "name", view.Key.Name)
+	b = modern.AppendText(b, "groupName", view.Key.Group)
+	b = strconv.AppendInt(append(b, `,"clusterCount":`...), int64(len(modern.UsedClusters(view))), 10)
+	b = strconv.AppendInt(append(b, `,"ipCount":`...), int64(len(view.Instances)), 10)
+	b = strconv.AppendInt(append(b, `,"healthyInstanceCount":`...), int64(healthy), 10)
+	return append(modern.AppendText(b, "triggerFlag", strconv.FormatBool(sel.Protected)), '}')
+}
+
+// appendWithInstances appends a service with its instances. Members that Nacos does not fill
+// in this list are null or have their defaults (recorded: v3-service-list-instances).
+func appendWithInstances(b []byte, view *registry.View) []byte {
+	b = modern.AppendText(append(b, `{"namespaceId":null`...), "serviceName", view.Key.Name)
+	b = modern.AppendText(b, "groupName", view.Key.Group)
+	b = append(b, `,"clusterMap":{`...)
+	for n, c := range modern.UsedClusters(view) {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		b = registry.AppendJSONString(b, c.Name)
+		b = append(b, `:{"clusterName":null,"healthChecker":null,"healthyCheckPort":80,"useInstancePortForCheck":true,"metadata":null,"hosts":`...)
+		b = append(hosts.AppendAll(b, c.Instances, view.Grouped), '}')
+	}
+	b = view.Info.Metadata.AppendJSON(append(b, `},"metadata":`...))
+	return append(b, `,"protectThreshold":0.0,"selector":null,"ephemeral":null}`...)
+}

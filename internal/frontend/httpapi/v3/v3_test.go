@@ -1,0 +1,106 @@
+package v3
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+func TestNotReady(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	s.Fake.Ready = errors.New("still reading")
+	for path, status := range map[string]int{
+		"/v3/admin/core/state/readiness": 200, "/v3/console/health/readiness": 500,
+	} {
+		got := s.Call(t, "GET", path, "")
+		if got.Status != status || got.Body != `{"code":30000,"message":"still reading","data":null}` {
+			t.Errorf("%s: got %d %s", path, got.Status, got.Body)
+		}
+	}
+	for _, path := range []string{"/v3/admin/core/state/liveness", "/v3/console/health/liveness"} {
+		if got := s.Call(t, "GET", path, ""); got.Status != 200 || !strings.Contains(got.Body, `"ok"`) {
+			t.Errorf("%s: got %d %s", path, got.Status, got.Body)
+		}
+	}
+}
+
+func TestLoaderAndLogCalls(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	s.Connect(t)
+	const loader = "/v3/admin/core/loader"
+	s.Call(t, "POST", loader+"/reloadCurrent", "count=0")
+	s.Call(t, "POST", loader+"/reloadCurrent", "count=3")
+	s.Call(t, "POST", loader+"/reloadClient", "connectionId=1700000000000_10.0.0.5_51234&redirectAddress=10.0.0.6:8848")
+	s.Call(t, "PUT", "/v3/admin/ns/ops/log", "logName=naming&logLevel=WARN")
+	if !slices.Equal(s.Fake.Sheds, []int{3}) {
+		t.Errorf("shed %v", s.Fake.Sheds)
+	}
+	if !slices.Equal(s.Fake.Resets, []string{"1700000000000_10.0.0.5_51234 to 10.0.0.6:8848"}) {
+		t.Errorf("reset %q", s.Fake.Resets)
+	}
+	if s.Fake.Level != slog.LevelWarn {
+		t.Errorf("level %v", s.Fake.Level)
+	}
+	s.Call(t, "PUT", "/v3/admin/ns/ops/log", "logName=naming&logLevel=nonsense")
+	if s.Fake.Level != slog.LevelWarn {
+		t.Errorf("level %v", s.Fake.Level)
+	}
+}
+
+func TestPages(t *testing.T) {
+	for _, tt := range []struct {
+		p     page
+		total int
+		want  string
+	}{
+		{page{1, 10}, 0, `{"totalCount":0,"pageNumber":1,"pagesAvailable":0,"pageItems":`},
+		{page{2, 10}, 19, `{"totalCount":19,"pageNumber":2,"pagesAvailable":2,"pageItems":`},
+		{page{1, 10}, 20, `{"totalCount":20,"pageNumber":1,"pagesAvailable":3,"pageItems":`},
+		{page{1, 0}, 2, `{"totalCount":2,"pageNumber":1,"pagesAvailable":3,"pageItems":`},
+	} {
+		if got := string(tt.p.begin(nil, tt.total)); got != tt.want {
+			t.Errorf("got %s, want %s", got, tt.want)
+		}
+	}
+}
+
+func TestMultipart(t *testing.T) { moderntest.Multipart(t, newAPI, "/v3/client/ns/instance") }
+
+func TestGroupedNames(t *testing.T) {
+	const admin, console = "/v3/admin/ns", "/v3/console/ns"
+	moderntest.GroupedNames(t, newAPI, "/v3/client/ns/instance",
+		admin+"/service/list", admin+"/service/selector/types", admin+"/health/checkers",
+		admin+"/ops/switches", admin+"/ops/metrics", admin+"/ops/log",
+		admin+"/client/list", admin+"/client", admin+"/client/publish/list", admin+"/client/subscribe/list", admin+"/client/distro",
+		console+"/service/list", console+"/service/selector/types")
+}
+
+func TestSearchGroupedName(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	for _, name := range []string{"g@@orders", "g@@stock", "h@@orders"} {
+		s.Call(t, "POST", "/v3/admin/ns/service", "serviceName="+name)
+	}
+	for query, want := range map[string]string{
+		"serviceNameParam=orders":                     `"totalCount":2`,
+		"serviceNameParam=g@@orders":                  `"totalCount":1`,
+		"serviceNameParam=g@@":                        `"totalCount":2`,
+		"serviceNameParam=g@@orders&groupNameParam=g": `"totalCount":1`,
+		"serviceNameParam=g@@orders&groupNameParam=h": `"totalCount":0`,
+	} {
+		if got := s.Call(t, "GET", "/v3/admin/ns/service/list", query); !strings.Contains(got.Body, want) {
+			t.Errorf("%s: got %s, want %s", query, got.Body, want)
+		}
+	}
+}
+
+func TestTargets(t *testing.T) {
+	moderntest.Targets(t, newAPI, map[string]httpd.Target{
+		"/v3/admin/ns/service/list":   {Namespace: "dev"},
+		"/v3/console/ns/service/list": {Namespace: "dev"},
+	})
+}

@@ -1,0 +1,146 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// callerServices is how many of its services each caller has in an answer.
+const callerServices = 10
+
+// CallsQuery selects services by their calls. The zero value of a field selects all.
+type CallsQuery struct {
+	// Service asks for the callers and callees of one service if it has a name.
+	Service registry.ServiceKey
+	// Within is the only namespace that the answer may tell of.
+	Within string
+	// Search is a part of the name or the group, in any case.
+	Search        string
+	Offset, Limit int
+}
+
+// Calls returns which applications subscribe to which services, at all members of a cluster:
+// for one service its callers and callees, otherwise the services that have any.
+func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, error) {
+	calls, err := in.cfg.Roster.Calls(ctx)
+	if err != nil {
+		return opsv1.Calls{}, err
+	}
+	parts, missing := askOthers[[]naming.Call](ctx, in, &question{Calls: true})
+	if len(parts) > 0 {
+		calls = addCalls(calls, parts)
+	}
+	if q.Within != "" {
+		calls = slices.DeleteFunc(calls, func(c naming.Call) bool { return c.Service.Namespace != q.Within })
+	}
+	var out opsv1.Calls
+	if q.Service.Name != "" {
+		out = in.neighbours(calls, q)
+	} else {
+		out = summarizeCalls(calls, q)
+	}
+	out.Unanswered = missing
+	return out, nil
+}
+
+// addCalls adds the calls that other members know. Clients of one application may be connected
+// to several members.
+func addCalls(calls []naming.Call, parts []part[[]naming.Call]) []naming.Call {
+	type edge struct {
+		caller  string
+		service registry.ServiceKey
+	}
+	known := map[edge]int{}
+	var all []naming.Call
+	add := func(list []naming.Call) {
+		for _, c := range list {
+			if c.Caller == nil {
+				continue
+			}
+			e := edge{c.Caller.ID(), c.Service}
+			if n, ok := known[e]; ok {
+				all[n].Clients += c.Clients
+				continue
+			}
+			known[e] = len(all)
+			all = append(all, c)
+		}
+	}
+	add(calls)
+	for _, p := range parts {
+		add(p.answer)
+	}
+	return all
+}
+
+// neighbours returns the callers and the callees of a service.
+func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls {
+	out := opsv1.Calls{}
+	callees := map[registry.ServiceKey]int{}
+	for _, c := range calls {
+		if c.Service == q.Service {
+			caller := opsv1.Caller{Name: c.Caller.Name, Clients: c.Clients}
+			for _, s := range c.Caller.Services[:min(len(c.Caller.Services), callerServices)] {
+				if q.Within == "" || s.Namespace == q.Within {
+					caller.Services = append(caller.Services, wireService(s))
+				}
+			}
+			out.Callers = append(out.Callers, caller)
+		}
+		if slices.Contains(c.Caller.Services, q.Service) {
+			callees[c.Service] += c.Clients
+		}
+	}
+	for key, clients := range callees {
+		callee := opsv1.Callee{Service: wireService(key), Clients: clients}
+		if view := in.cfg.Naming.Store().View(key); view != nil {
+			callee.Instances, callee.Healthy = len(view.Instances), countHealthy(view.Instances)
+		}
+		out.Callees = append(out.Callees, callee)
+	}
+	slices.SortFunc(out.Callers, func(a, b opsv1.Caller) int {
+		return cmp.Or(cmp.Compare(b.Clients, a.Clients), cmp.Compare(a.Name, b.Name))
+	})
+	slices.SortFunc(out.Callees, func(a, b opsv1.Callee) int {
+		return cmp.Or(cmp.Compare(b.Clients, a.Clients), compareService(a.Service, b.Service))
+	})
+	out.Callers, out.Callees = page(out.Callers, q.Offset, q.Limit), page(out.Callees, q.Offset, q.Limit)
+	return out
+}
+
+// summarizeCalls counts the neighbours of each service.
+func summarizeCalls(calls []naming.Call, q *CallsQuery) opsv1.Calls {
+	found := map[registry.ServiceKey]*opsv1.CallsSummary{}
+	count := func(key registry.ServiceKey) *opsv1.CallsSummary {
+		if found[key] == nil {
+			found[key] = &opsv1.CallsSummary{Service: wireService(key)}
+		}
+		return found[key]
+	}
+	for _, c := range calls {
+		count(c.Service).Callers++
+		for _, s := range c.Caller.Services {
+			count(s).Callees++
+		}
+	}
+	list, selected := []opsv1.CallsSummary{}, searchFor(q.Search)
+	for key, s := range found {
+		if (q.Service.Namespace == "" || q.Service.Namespace == key.Namespace) && (q.Service.Group == "" || q.Service.Group == key.Group) &&
+			selected(key) {
+			list = append(list, *s)
+		}
+	}
+	slices.SortFunc(list, func(a, b opsv1.CallsSummary) int {
+		return cmp.Or(cmp.Compare(b.Callers, a.Callers), cmp.Compare(b.Callees, a.Callees), compareService(a.Service, b.Service))
+	})
+	return opsv1.Calls{Services: page(list, q.Offset, q.Limit), Total: len(list)}
+}
+
+func compareService(a, b opsv1.Service) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Service, b.Service))
+}

@@ -1,0 +1,148 @@
+package inspect
+
+import (
+	"context"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+const (
+	// togetherPage is how many entries of the merged histories are read at once. Members
+	// shorten their pages to some thousand entries.
+	togetherPage = 5000
+	// loadTime is longer than a starting member needs to load the log. It records no changes
+	// until then.
+	loadTime = time.Minute
+)
+
+// changesReader reads the changes of services and instances. All members of a cluster record
+// them, but only while they run, so the histories of all members are merged if this member
+// did not run all the time.
+type changesReader struct {
+	in *Inspector
+	// together is true if the histories of all members are read.
+	together   bool
+	unanswered []opsv1.Unanswered
+}
+
+// pastChange is an entry of the history.
+type pastChange struct {
+	record *history.Record
+	// wire is the entry as the operator API shows it, if it comes from the histories of all
+	// members; nil otherwise.
+	wire *opsv1.Event
+}
+
+// event returns the entry as the operator API shows it.
+func (c pastChange) event() *opsv1.Event {
+	if c.wire != nil {
+		return c.wire
+	}
+	event := wireEvent(c.record)
+	return &event
+}
+
+// begin returns the time of the oldest entry that any member has. own is that of this member.
+func (r *changesReader) begin(ctx context.Context, own int64) (int64, error) {
+	if r.in.cfg.Ask == nil {
+		return own, nil
+	}
+	c := r.in.changes()
+	oldest, err := c.readAll(ctx, r.in, history.Filter{OldestFirst: true, Limit: 1}, Position{})
+	r.unanswered = oldest.unanswered
+	if err != nil || len(oldest.entries) == 0 {
+		return own, err
+	}
+	return min(own, oldest.entries[0].Time), nil
+}
+
+// choose decides whose histories are read for the changes since a time. own is the time of
+// the oldest entry of this member.
+func (r *changesReader) choose(ctx context.Context, since time.Time, own int64) error {
+	if r.in.cfg.Ask == nil {
+		return nil
+	}
+	if since.UnixMilli() < own {
+		r.together = true
+		return nil
+	}
+	f := history.Filter{OldestFirst: true, Limit: 1, Since: since.Add(-loadTime), Kinds: []registry.EventKind{history.Started, history.Lost}}
+	return r.each(ctx, f, func(pastChange) (bool, error) {
+		r.together = true
+		return false, nil
+	})
+}
+
+// each calls visit for the entries that f selects, until visit returns false.
+func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
+	if r.together {
+		return r.eachTogether(ctx, f, visit)
+	}
+	if f.Limit == 0 {
+		f.Limit = history.MaxLimit
+	}
+	for {
+		page, err := r.in.cfg.Changes.Query(ctx, f)
+		if err != nil {
+			return err
+		}
+		for i := range page.Records {
+			if more, err := visit(pastChange{record: &page.Records[i]}); err != nil || !more {
+				return err
+			}
+		}
+		if !page.Truncated {
+			return nil
+		}
+		if f.OldestFirst {
+			f.After = page.Cursor
+		} else {
+			f.Before = page.Cursor
+		}
+	}
+}
+
+// eachTogether is each for the merged histories of all members.
+func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
+	c := r.in.changes()
+	f.Limit = togetherPage
+	for from := (Position{}); ; {
+		page, err := c.readAll(ctx, r.in, f, from, r.unanswered...)
+		if err != nil {
+			return err
+		}
+		r.unanswered = append(r.unanswered, page.unanswered...)
+		for i := range page.entries {
+			e := &page.entries[i]
+			if more, err := visit(pastChange{record: recordOf(e), wire: e}); err != nil || !more {
+				return err
+			}
+		}
+		if !page.more {
+			return nil
+		}
+		from = page.position
+	}
+}
+
+// recordOf returns an entry of another member's history with the fields that
+// [Inspector.Past] reads.
+func recordOf(e *opsv1.Event) *history.Record {
+	r := &history.Record{Seq: e.Seq, Count: e.Lost, Event: registry.Event{
+		Kind: registry.EventKind(e.Kind), At: registry.Instant{Wall: e.Time}, Revision: e.Revision,
+		Service: registry.ServiceKey{Namespace: e.Namespace, Group: e.Group, Name: e.Service.Service},
+	}}
+	if i := e.Instance; i != nil {
+		r.Event.Instance = &registry.Instance{
+			IP: i.IP, Port: i.Port, Cluster: i.Cluster, Healthy: i.Healthy, Ephemeral: i.Ephemeral,
+			Metadata: registry.NewMetadata(i.Metadata),
+		}
+		if i.Weight != nil && i.Enabled != nil {
+			r.Event.Instance.Weight, r.Event.Instance.Enabled = *i.Weight, *i.Enabled
+		}
+	}
+	return r
+}

@@ -1,0 +1,202 @@
+package inspect
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+const (
+	// followPage is how many changes a follower gets at once.
+	followPage = 500
+	// followPause is the shortest time between two reads of the history for one
+	// follower, so that a storm of changes is read in large pages.
+	followPause = 20 * time.Millisecond
+	// maxBehind is how many entries of the history a follower may be behind, once it has
+	// caught up, before it skips them. They take some 25 MB of the history.
+	maxBehind = 100_000
+)
+
+// Feed wakes followers when something changes. It is a [registry.Sink] that comes after
+// the history, so that a woken follower finds the change there.
+type Feed struct {
+	// wake is closed with the next change; nil while nobody waits.
+	wake atomic.Pointer[chan struct{}]
+}
+
+// Emit implements [registry.Sink]. It costs one atomic load while nobody waits.
+func (f *Feed) Emit(e *registry.Event) {
+	if f.wake.Load() == nil || e.Kind == registry.InstanceRenewed { // the history leaves renewals out
+		return
+	}
+	if c := f.wake.Swap(nil); c != nil {
+		close(*c)
+	}
+}
+
+// next returns a channel that is closed with the next change.
+func (f *Feed) next() <-chan struct{} {
+	fresh := make(chan struct{})
+	for {
+		if c := f.wake.Load(); c != nil {
+			return *c
+		}
+		if f.wake.CompareAndSwap(nil, &fresh) {
+			return fresh
+		}
+	}
+}
+
+// Follow says which changes a follower gets.
+type Follow struct {
+	// Filter selects the changes; its order, limit and sequence numbers are not used.
+	Filter history.Filter
+	// After is the sequence number of the last change that the follower knows; 0 for one
+	// that wants the changes from now on.
+	After uint64
+	// Position is the position of the last update that the follower knows, which it may have
+	// from another member of the cluster; nil if it has none. It replaces After.
+	Position *Position
+	// Idle is the longest time between two updates.
+	Idle time.Duration
+	// Stop ends the following when it is closed.
+	Stop <-chan struct{}
+}
+
+// Update is what a follower gets: changes, or none after [Follow.Idle].
+type Update struct {
+	// Seq is the position after the update in the history of this server.
+	Seq uint64
+	// Position is the text of the position after the update in the histories of all members
+	// of a cluster; empty for a standalone server.
+	Position string
+	// Ready is set in the first update, Missed when changes were skipped before this one.
+	Ready, Missed bool
+	Events        []opsv1.Event
+	// Unanswered are the members that no longer answer; nil if that has not changed. What
+	// only they record is missing until they answer again.
+	Unanswered []opsv1.Unanswered
+}
+
+// Follow passes changes to deliver as they happen, until deliver fails, f.Stop is closed
+// or ctx ends. It reads them from the history, so a slow follower costs no memory; one
+// that is too far behind misses changes and is told so. In a cluster, it asks the other
+// members every second for what only they record.
+func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) error) error {
+	at, missed, err := in.begin(ctx, &f)
+	if err != nil {
+		return err
+	}
+	others, stop := in.followOthers(ctx, &f)
+	defer stop()
+	position := Position{Time: in.now()}
+	if f.Position != nil {
+		position = *f.Position
+	}
+	send := func(u Update) error {
+		if in.cfg.Ask != nil {
+			u.Position = position.with(in.self().ID, u.Seq, u.Events)
+		}
+		return deliver(u)
+	}
+	if err := send(Update{Seq: at, Ready: true, Missed: missed}); err != nil {
+		return err
+	}
+	filter := f.Filter
+	filter.OldestFirst, filter.Limit, filter.Before = true, followPage, 0
+	idle, pause := time.NewTimer(f.Idle), time.NewTimer(0)
+	defer idle.Stop()
+	defer pause.Stop()
+	for live := f.After == 0 && f.Position == nil; ; {
+		select { // not again at once
+		case <-pause.C:
+		case <-f.Stop:
+			return nil
+		}
+		pause.Reset(followPause)
+		changed := in.cfg.Feed.next() // before the history is read, so that no change is overlooked
+		update := Update{Seq: at}
+		if live {
+			if update.Seq, update.Missed, err = in.skip(ctx, at); err != nil {
+				return err
+			}
+		}
+		filter.After = update.Seq
+		page, err := in.cfg.Changes.Query(ctx, filter)
+		if err != nil {
+			return err
+		}
+		update.Seq = max(update.Seq, page.Cursor)
+		at, update.Events = update.Seq, wireEvents(page.Records)
+		if len(update.Events) > 0 || update.Missed {
+			if err := send(update); err != nil {
+				return err
+			}
+			idle.Reset(f.Idle)
+		}
+		if page.Truncated {
+			continue
+		}
+		live = true
+		update = Update{Seq: at}
+		select {
+		case <-changed:
+			continue
+		case found := <-others:
+			position.Seqs = found.seqs
+			update.Events, update.Unanswered = found.events, found.unanswered
+		case <-idle.C:
+		case <-f.Stop:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if err := send(update); err != nil {
+			return err
+		}
+		idle.Reset(f.Idle)
+	}
+}
+
+// begin returns the position in the history of this server at which a follower begins, and
+// whether changes are missing between what it knows and that position.
+func (in *Inspector) begin(ctx context.Context, f *Follow) (at uint64, missed bool, err error) {
+	newest, err := in.edge(ctx, false)
+	if err != nil || f.After == 0 && f.Position == nil {
+		return newest, false, err
+	}
+	if f.Position != nil {
+		return in.beginAt(ctx, *f.Position, newest)
+	}
+	oldest, err := in.edge(ctx, true)
+	if err != nil {
+		return 0, false, err
+	}
+	if f.After > newest || f.After+1 < oldest { // of another history, or longer ago than this one reaches
+		return newest, true, nil
+	}
+	return f.After, false, nil
+}
+
+// skip returns the position from which a follower at at goes on: there, unless it is too
+// far behind.
+func (in *Inspector) skip(ctx context.Context, at uint64) (next uint64, skipped bool, err error) {
+	newest, err := in.edge(ctx, false)
+	if err != nil || newest <= at+maxBehind {
+		return at, false, err
+	}
+	return newest, true, nil
+}
+
+// edge returns the sequence number of the oldest or the newest entry of the history.
+func (in *Inspector) edge(ctx context.Context, oldest bool) (uint64, error) {
+	page, err := in.cfg.Changes.Query(ctx, history.Filter{OldestFirst: oldest, Limit: 1})
+	if err != nil || len(page.Records) == 0 {
+		return page.Cursor, err
+	}
+	return page.Records[0].Seq, nil
+}

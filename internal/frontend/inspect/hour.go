@@ -1,0 +1,157 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// minutes is how many minutes an [Hour] shows: those that are over, and the present one.
+const minutes = 61
+
+// Hour counts changes and pushes by the minute. It is a [registry.Sink].
+type Hour struct {
+	mu   sync.Mutex // held while a minute is begun
+	ring [minutes]minute
+}
+
+// minute is what happened in one minute of the wall clock.
+type minute struct {
+	number                                  atomic.Int64 // since the epoch
+	changes, registered, removed, unhealthy atomic.Int64
+	pushes, nanos, slowest                  atomic.Int64
+}
+
+// at returns the counters of a time in milliseconds.
+func (h *Hour) at(wall int64) *minute {
+	number := wall / time.Minute.Milliseconds()
+	m := &h.ring[number%minutes]
+	if m.number.Load() >= number {
+		return m
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if m.number.Load() < number {
+		for _, n := range []*atomic.Int64{&m.changes, &m.registered, &m.removed, &m.unhealthy, &m.pushes, &m.nanos, &m.slowest} {
+			n.Store(0)
+		}
+		m.number.Store(number)
+	}
+	return m
+}
+
+// Emit implements [registry.Sink].
+func (h *Hour) Emit(e *registry.Event) {
+	if e.Kind == registry.InstanceRenewed {
+		return
+	}
+	m := h.at(e.At.Wall)
+	m.changes.Add(1)
+	switch e.Kind {
+	case registry.InstanceRegistered:
+		m.registered.Add(1)
+	case registry.InstanceRemoved:
+		m.removed.Add(1)
+	case registry.InstanceUnhealthy:
+		m.unhealthy.Add(1)
+	default: // counted as a change only
+	}
+}
+
+// PushAcked counts an acknowledged push and the time since the change in it; 0 for a
+// push that tells of none, which is not counted.
+func (h *Hour) PushAcked(took time.Duration) {
+	if took <= 0 {
+		return
+	}
+	m := h.at(time.Now().UnixMilli())
+	m.pushes.Add(1)
+	m.nanos.Add(int64(took))
+	for slowest := m.slowest.Load(); int64(took) > slowest && !m.slowest.CompareAndSwap(slowest, int64(took)); {
+		slowest = m.slowest.Load()
+	}
+}
+
+// read returns the minutes up to now, oldest first, quiet ones too.
+func (h *Hour) read(now int64) []opsv1.Minute {
+	list := make([]opsv1.Minute, minutes)
+	first := now/time.Minute.Milliseconds() - minutes + 1
+	for i := range list {
+		number := first + int64(i)
+		out := &list[i]
+		out.Time = number * time.Minute.Milliseconds()
+		m := &h.ring[number%minutes]
+		if m.number.Load() != number {
+			continue
+		}
+		out.Changes, out.Registered, out.Removed, out.Unhealthy = m.changes.Load(), m.registered.Load(), m.removed.Load(), m.unhealthy.Load()
+		if out.Pushes = m.pushes.Load(); out.Pushes > 0 {
+			out.PushTime = millis(time.Duration(m.nanos.Load() / out.Pushes))
+			out.SlowestPush = millis(time.Duration(m.slowest.Load()))
+		}
+	}
+	return list
+}
+
+// Overview returns the present totals and what happened in the last hour. In a cluster, the
+// numbers of clients, subscribers and pushes are those of all members.
+func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
+	reader, now := in.cfg.Naming.Store(), in.cfg.Naming.Now().Wall
+	counts := reader.Counts()
+	out := opsv1.Overview{
+		Time: now, Namespaces: len(reader.ServiceNamespaces()), Services: counts.Services,
+		Instances: counts.Ephemeral + counts.Persistent, Healthy: counts.Healthy, Subscribers: counts.Subscribers,
+		Clients: []opsv1.ClientCount{}, Minutes: in.cfg.Hour.read(now), Warnings: in.warnings(),
+	}
+	if out.Members = 1; in.cfg.Members != nil {
+		out.Members = in.cfg.Members()
+	}
+	for _, c := range naming.CountSDKs(in.cfg.Agents()) {
+		out.Clients = append(out.Clients, opsv1.ClientCount{SDK: c.Name, Version: c.Series, Clients: c.Clients})
+	}
+	parts, missing := askOthers[opsv1.Overview](ctx, in, &question{Overview: true})
+	for i := range parts {
+		addOverview(&out, &parts[i].answer, parts[i].Server)
+	}
+	out.Unanswered = missing
+	return out
+}
+
+// addOverview adds what another member alone counts: its clients and pushes, and what is wrong
+// with its machine.
+func addOverview(out, other *opsv1.Overview, server string) {
+	out.Subscribers += other.Subscribers
+	for _, c := range other.Clients {
+		i := slices.IndexFunc(out.Clients, func(have opsv1.ClientCount) bool { return have.SDK == c.SDK && have.Version == c.Version })
+		if i < 0 {
+			out.Clients = append(out.Clients, c)
+		} else {
+			out.Clients[i].Clients += c.Clients
+		}
+	}
+	pushes := make(map[int64]*opsv1.Minute, len(other.Minutes))
+	for i := range other.Minutes {
+		pushes[other.Minutes[i].Time] = &other.Minutes[i]
+	}
+	for i := range out.Minutes {
+		m, o := &out.Minutes[i], pushes[out.Minutes[i].Time]
+		if o == nil || o.Pushes == 0 {
+			continue
+		}
+		m.PushTime = (m.PushTime*float64(m.Pushes) + o.PushTime*float64(o.Pushes)) / float64(m.Pushes+o.Pushes)
+		m.Pushes += o.Pushes
+		m.SlowestPush = max(m.SlowestPush, o.SlowestPush)
+	}
+	for _, w := range other.Warnings {
+		if w.Kind == opsv1.WarnDurable || w.Kind == opsv1.WarnDisk || w.Kind == opsv1.WarnCertificate {
+			w.Text = "member " + server + ": " + w.Text
+			out.Warnings = append(out.Warnings, w)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+// Package inspect answers operators' questions about the registry: which services,
+// instances and clients there are, what changed, and why a look-up gives what it
+// gives. The answers are the types of the operator API (api/opsv1), so that its HTTP
+// front-end, the web console and other members of a cluster can all use them.
+//
+// It only reads. The rules that it explains are applied by [registry.Explain].
+package inspect
+
+import (
+	"context"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+// History answers queries of a history; [history.Ledger] is one.
+type History interface {
+	// Query returns one page, which may be short or empty although more follows:
+	// see [history.Page]. It waits while too many queries run, until ctx ends.
+	Query(ctx context.Context, f history.Filter) (history.Page, error)
+}
+
+// Config says where an [Inspector] reads.
+type Config struct {
+	Naming *naming.Core
+	Roster *naming.Roster
+	// Changes is the history of changes.
+	Changes History
+	// Pushes is the history of pushes; nil when none is kept.
+	Pushes History
+	// Feed is told of every change after Changes was.
+	Feed *Feed
+	// Hour counts changes and pushes.
+	Hour *Hour
+	// Agents counts the connected gRPC clients by what they call themselves.
+	Agents func() map[string]int
+	// Members counts the servers of the cluster; nil for a standalone one.
+	Members func() int
+	// Warnings returns what needs attention of the server itself, such as a full disk; may
+	// be nil.
+	Warnings func() []opsv1.Warning
+	// Ask sends a question to all other members of the cluster at the same time, except those
+	// with the IDs in except, and returns their replies, sorted by server. It returns within
+	// seconds even if members do not answer. They answer with [Inspector.Answer]. Ask is nil
+	// on a standalone server.
+	Ask func(ctx context.Context, question []byte, except []string) []Reply
+	// Self returns this member of the cluster; nil on a standalone server.
+	Self func() PeerName
+}
+
+// Inspector answers questions about one server, or about all members of a cluster. Only
+// the member that a client is connected to knows what was pushed to it and when it was
+// last heard from, so the others are asked. It is safe for concurrent use.
+type Inspector struct{ cfg Config }
+
+// New returns an inspector.
+func New(cfg Config) *Inspector { return &Inspector{cfg: cfg} }

@@ -1,0 +1,93 @@
+package inspect
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// awaiting returns the override that is kept for the next instance at the address
+// that was asked about; nil when there is none, or an instance is there.
+func (in *Inspector) awaiting(q *Question) *opsv1.Override {
+	if !q.aboutOne() {
+		return nil
+	}
+	reader := in.cfg.Naming.Store()
+	target := registry.InstanceKey{IP: q.Instance.IP, Port: q.Instance.Port, Cluster: cmp.Or(q.Instance.Cluster, registry.DefaultCluster)}
+	if view := reader.View(q.Service); view != nil && view.Find(target) != nil {
+		return nil
+	}
+	if o, ok := reader.Override(q.Service, target); ok {
+		return wireOverride(&o)
+	}
+	return nil
+}
+
+// overrides tells which fields of the instances that were asked about are not their
+// clients'.
+func (s *sentences) overrides(q *Question, e *opsv1.Explanation) {
+	if !q.aboutOne() {
+		return
+	}
+	if e.Override != nil {
+		s.add("An operator's override is kept for the next instance at %s: %s.", q.address(), overridden(e.Override))
+	}
+	for i := range e.Candidates {
+		c := &e.Candidates[i]
+		if c.Override == nil {
+			continue
+		}
+		command := "rollcall reset " + q.Service.Grouped() + " " + hostPort(c.IP, c.Port)
+		if c.Cluster != registry.DefaultCluster {
+			command += " --cluster " + c.Cluster
+		}
+		if q.Service.Namespace != registry.DefaultNamespace {
+			command += " --namespace " + q.Service.Namespace
+		}
+		s.add("An operator overrides what its client registers: %s; `%s` ends that.", overridden(c.Override), command)
+	}
+}
+
+// overridden lists the overridden fields.
+func overridden(o *opsv1.Override) string {
+	var fields []string
+	if o.Enabled != nil {
+		fields = append(fields, "enabled="+strconv.FormatBool(*o.Enabled))
+	}
+	if o.Weight != nil {
+		fields = append(fields, "weight="+strconv.FormatFloat(*o.Weight, 'f', -1, 64))
+	}
+	if o.App != nil {
+		fields = append(fields, "app="+*o.App)
+	}
+	if o.MetadataReplaced {
+		fields = append(fields, "all metadata")
+	}
+	if o.Metadata != nil {
+		for _, key := range slices.Sorted(maps.Keys(*o.Metadata)) {
+			fields = append(fields, "metadata "+key+"="+shorten((*o.Metadata)[key]))
+		}
+	}
+	for _, key := range o.MetadataRemoved {
+		fields = append(fields, "no metadata "+key)
+	}
+	const most = 10
+	if more := len(fields) - most; more > 0 {
+		fields = append(fields[:most], plural(more, "more field"))
+	}
+	return strings.Join(fields, ", ")
+}
+
+// shorten cuts a value that is long for a sentence.
+func shorten(value string) string {
+	const most = 40
+	if runes := []rune(value); len(runes) > most {
+		return string(runes[:most]) + "…"
+	}
+	return value
+}

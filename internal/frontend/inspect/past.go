@@ -1,0 +1,95 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+const (
+	// explainHistory is how many entries of the history an explanation carries.
+	explainHistory = 20
+	// maxPages bounds how much of the history is read for one explanation. One page
+	// reads up to 32 MiB, and the whole history has 256 MiB by default.
+	maxPages = 16
+)
+
+// past is what the history says about a question.
+type past struct {
+	records   []history.Record // newest first
+	partial   bool             // not all of the stored history was searched
+	change    *history.Record  // see [opsv1.Explanation.Change]; may be nil
+	elsewhere []opsv1.Service
+}
+
+// readPast finds out how the present state came about.
+func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Explanation) (past, error) {
+	var p past
+	var err error
+	f := history.Filter{
+		Namespace: q.Service.Namespace, Group: q.Service.Group, Service: q.Service.Name,
+		IP: q.Instance.IP, Port: q.Instance.Port, Cluster: q.Instance.Cluster,
+	}
+	if p.records, p.partial, err = in.newest(ctx, f, explainHistory); err != nil {
+		return p, err
+	}
+	if now.Exists && (len(now.Candidates) > 0 || !q.aboutOne()) {
+		p.change = find(p.records, func(e *registry.Event) bool { return e.Revision != 0 })
+		return p, nil
+	}
+	if p.change, err = in.findRemoval(ctx, q, f, p.records); err != nil {
+		return p, err
+	}
+	p.elsewhere, err = in.elsewhere(ctx, q)
+	return p, err
+}
+
+// findRemoval returns the record that explains why an instance, or a whole service,
+// does not exist: its removal, or its creation when the history has no removal. It
+// returns nil when there is neither. f selects the records of the instance or the
+// service; known holds the newest of them.
+func (in *Inspector) findRemoval(ctx context.Context, q *Question, f history.Filter, known []history.Record) (*history.Record, error) {
+	f.Kinds = []registry.EventKind{registry.InstanceRemoved, registry.InstanceRegistered}
+	if !q.aboutOne() {
+		f.Kinds = []registry.EventKind{registry.ServiceRemoved, registry.ServiceCreated}
+	}
+	if r := find(known, func(e *registry.Event) bool { return slices.Contains(f.Kinds, e.Kind) }); r != nil {
+		return r, nil
+	}
+	found, _, err := in.newest(ctx, f, 1)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
+}
+
+// find returns the first record whose event matches, nil when there is none.
+func find(records []history.Record, match func(*registry.Event) bool) *history.Record {
+	for i := range records {
+		if match(&records[i].Event) {
+			return &records[i]
+		}
+	}
+	return nil
+}
+
+// newest returns the newest n records that f selects. partial is true when it found
+// fewer and stopped before the end of the history.
+func (in *Inspector) newest(ctx context.Context, f history.Filter, n int) (records []history.Record, partial bool, err error) {
+	for range maxPages {
+		f.Limit = n - len(records)
+		page, err := in.cfg.Changes.Query(ctx, f)
+		if err != nil {
+			return nil, false, err
+		}
+		records = append(records, page.Records...)
+		if !page.Truncated || len(records) >= n {
+			return records, false, nil
+		}
+		f.Before = page.Cursor
+	}
+	return records, true, nil
+}

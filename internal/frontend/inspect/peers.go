@@ -1,0 +1,166 @@
+package inspect
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+// PeerName identifies a member of the cluster.
+type PeerName struct {
+	ID     string
+	Server string // host:port for clients
+}
+
+// Reply is the reply of one member, or why there is none.
+type Reply struct {
+	PeerName
+	Answer []byte
+	Err    error
+}
+
+// maxAnswer limits the answer of one member, in bytes. Members hold all answers in memory.
+const maxAnswer = 4 << 20
+
+// question is what members ask each other. One of its fields is set.
+type question struct {
+	History     *pageQuestion         `json:"history,omitempty"`
+	Pushes      *pageQuestion         `json:"pushes,omitempty"`
+	Explain     *serviceQuestion      `json:"explain,omitempty"`
+	Subscribers *serviceQuestion      `json:"subscribers,omitempty"`
+	Instances   *serviceQuestion      `json:"instances,omitempty"`
+	Counts      []registry.ServiceKey `json:"counts,omitempty"`
+	ClientIDs   *naming.ClientFilter  `json:"clientIDs,omitempty"`
+	Clients     []string              `json:"clients,omitempty"`
+	Calls       bool                  `json:"calls,omitempty"`
+	Overview    bool                  `json:"overview,omitempty"`
+	Client      *clientQuestion       `json:"client,omitempty"`
+}
+
+// pageQuestion asks for a page of a history.
+type pageQuestion struct {
+	Filter   history.Filter `json:"filter"`
+	Position Position       `json:"position"`
+}
+
+// serviceQuestion asks about a service or one of its instances.
+type serviceQuestion struct {
+	Service  registry.ServiceKey  `json:"service"`
+	Instance registry.InstanceKey `json:"instance"`
+	// Instances are the instances that are asked about; all if empty.
+	Instances []registry.InstanceKey `json:"instances,omitempty"`
+	Limit     int                    `json:"limit,omitempty"`
+}
+
+// clientQuestion asks for one client with a page of its instances and subscriptions.
+type clientQuestion struct {
+	ID     string `json:"id"`
+	Offset int    `json:"offset,omitempty"`
+	Limit  int    `json:"limit"`
+}
+
+// Local returns an inspector that answers for this server alone.
+func (in *Inspector) Local() *Inspector {
+	alone := *in
+	alone.cfg.Ask = nil
+	return &alone
+}
+
+// self returns this member; without a name on a standalone server.
+func (in *Inspector) self() PeerName {
+	if in.cfg.Self == nil {
+		return PeerName{}
+	}
+	return in.cfg.Self()
+}
+
+// part is the answer of one member.
+type part[A any] struct {
+	PeerName
+	answer A
+}
+
+// askOthers returns the answers of the other members, and the members that gave none. It does
+// not ask those in except again.
+func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ...opsv1.Unanswered) (parts []part[A], missing []opsv1.Unanswered) {
+	if in.cfg.Ask == nil {
+		return nil, nil
+	}
+	body, err := json.Marshal(q)
+	if err != nil {
+		panic("inspect: questions must encode: " + err.Error())
+	}
+	ids := make([]string, len(except))
+	for i, m := range except {
+		ids[i] = m.ID
+	}
+	for _, r := range in.cfg.Ask(ctx, body, ids) {
+		p := part[A]{PeerName: r.PeerName}
+		err := r.Err
+		if err == nil {
+			err = json.Unmarshal(r.Answer, &p.answer)
+		}
+		if err != nil {
+			missing = append(missing, opsv1.Unanswered{ID: r.ID, Server: r.Server, Problem: err.Error()})
+			continue
+		}
+		parts = append(parts, p)
+	}
+	return parts, missing
+}
+
+// Answer answers a question of another member for this server alone. The other member has
+// checked that the user may ask.
+func (in *Inspector) Answer(ctx context.Context, body []byte) ([]byte, error) {
+	var q question
+	if err := json.Unmarshal(body, &q); err != nil {
+		return nil, fmt.Errorf("the question cannot be read: %w", err)
+	}
+	answer, err := in.Local().answer(ctx, &q)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(answer)
+	if err == nil && len(text) > maxAnswer {
+		err = fmt.Errorf("its answer would have %d bytes, more than %d; ask for less, or ask this member itself", len(text), maxAnswer)
+	}
+	return text, err
+}
+
+func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
+	switch {
+	case q.History != nil:
+		c := in.changes()
+		return c.readForPeer(ctx, q.History, in.self().ID)
+	case q.Pushes != nil:
+		c := in.pushes()
+		return c.readForPeer(ctx, q.Pushes, in.self().ID)
+	case q.Explain != nil:
+		return in.explainToPeer(ctx, q.Explain)
+	case q.Subscribers != nil:
+		return in.Subscribers(ctx, q.Subscribers.Service, 0, q.Subscribers.Limit)
+	case q.Instances != nil:
+		return in.heartbeatsOf(q.Instances), nil
+	case q.Counts != nil:
+		return in.countSubscribers(q.Counts), nil
+	case q.ClientIDs != nil:
+		return in.cfg.Roster.IDs(ctx, *q.ClientIDs)
+	case q.Clients != nil:
+		return in.clientsByID(ctx, q.Clients)
+	case q.Calls:
+		return in.cfg.Roster.Calls(ctx)
+	case q.Overview:
+		return in.Overview(ctx), nil
+	case q.Client != nil:
+		c, _, err := in.Client(ctx, q.Client.ID, q.Client.Offset, q.Client.Limit)
+		return c, err
+	default:
+		return nil, errors.New("its version does not know this question; upgrade it")
+	}
+}

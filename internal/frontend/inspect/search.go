@@ -1,0 +1,47 @@
+package inspect
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// servicesByName returns a page of the services of one namespace, or of all.
+func (in *Inspector) servicesByName(q *ServiceQuery) (found []registry.ServiceKey, total int) {
+	for _, namespace := range in.namespacesOf(q.Namespace) {
+		keys, there := in.cfg.Naming.Store().Services(namespace, q.Group, max(q.Offset-total, 0), q.Limit-len(found))
+		found, total = append(found, keys...), total+there
+	}
+	return found, total
+}
+
+// namespacesOf returns the given namespace, or those that have services if it is empty.
+func (in *Inspector) namespacesOf(namespace string) []string {
+	if namespace != "" {
+		return []string{namespace}
+	}
+	return in.cfg.Naming.Store().ServiceNamespaces()
+}
+
+// hasProblems reports whether an instance of a service gets no traffic.
+func (in *Inspector) hasProblems(key registry.ServiceKey) bool {
+	view := in.cfg.Naming.Store().View(key)
+	return view != nil && slices.ContainsFunc(view.Instances, hasProblem)
+}
+
+// searchFor returns a function that finds a text in the name or the group of a service, or
+// in group@@name, in any case. It is not safe for concurrent use.
+func searchFor(text string) func(registry.ServiceKey) bool {
+	text = strings.ToLower(text)
+	if strings.Contains(text, registry.GroupSeparator) {
+		return func(key registry.ServiceKey) bool { return strings.Contains(strings.ToLower(key.Grouped()), text) }
+	}
+	group, found := "", strings.Contains("", text) // of the latest group: most services share one
+	return func(key registry.ServiceKey) bool {
+		if key.Group != group {
+			group, found = key.Group, strings.Contains(strings.ToLower(key.Group), text)
+		}
+		return found || strings.Contains(strings.ToLower(key.Name), text)
+	}
+}

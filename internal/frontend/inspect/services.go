@@ -1,0 +1,244 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+// Orders of a list of services.
+const (
+	ByName        = "name"
+	ByInstances   = "instances"
+	ByProblems    = "problems" // instances that get no traffic: unhealthy, disabled or of weight 0
+	BySubscribers = "subscribers"
+	ByChange      = "changed"
+)
+
+// ServiceQuery selects and orders services. The zero value of a field selects all.
+type ServiceQuery struct {
+	Namespace, Group string
+	// Search is a part of the name or the group, in any case.
+	Search string
+	// Problems leaves out services whose instances all get traffic.
+	Problems bool
+	// Order is one of the orders, [ByName] if empty. All but that begin with the greatest.
+	Order         string
+	Offset, Limit int
+}
+
+// Services returns a page of services. A query by name without a search costs as much as its
+// page; others look at every service. In a cluster, the numbers of subscribers are those of
+// all members.
+func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Services {
+	byName := q.Order == "" || q.Order == ByName
+	if q.Search == "" && !q.Problems && byName {
+		keys, total := in.servicesByName(q)
+		return in.servicePage(ctx, in.summaries(keys), total)
+	}
+	reader := in.cfg.Naming.Store()
+	var found []registry.ServiceKey
+	selected := searchFor(q.Search)
+	for _, namespace := range in.namespacesOf(q.Namespace) {
+		keys, _ := reader.Services(namespace, q.Group, 0, -1)
+		for _, key := range keys {
+			if selected(key) && (!q.Problems || in.hasProblems(key)) {
+				found = append(found, key)
+			}
+		}
+	}
+	if byName {
+		return in.servicePage(ctx, in.summaries(page(found, q.Offset, q.Limit)), len(found))
+	}
+	list := in.summaries(found)
+	var missing []opsv1.Unanswered
+	if q.Order == BySubscribers {
+		missing = in.addSubscribers(ctx, list)
+	}
+	slices.SortStableFunc(list, func(a, b opsv1.ServiceSummary) int { return cmp.Compare(rank(&b, q.Order), rank(&a, q.Order)) })
+	if q.Order == BySubscribers {
+		return opsv1.Services{Services: page(list, q.Offset, q.Limit), Total: len(list), Unanswered: missing}
+	}
+	return in.servicePage(ctx, page(list, q.Offset, q.Limit), len(list))
+}
+
+// servicePage returns a page of services after adding the subscribers of other members.
+func (in *Inspector) servicePage(ctx context.Context, list []opsv1.ServiceSummary, total int) opsv1.Services {
+	missing := in.addSubscribers(ctx, list)
+	return opsv1.Services{Services: list, Total: total, Unanswered: missing}
+}
+
+func page[T any](list []T, offset, limit int) []T {
+	offset = min(offset, len(list))
+	return list[offset : offset+min(limit, len(list)-offset)]
+}
+
+// rank returns the number by which a service is ordered.
+func rank(s *opsv1.ServiceSummary, order string) int64 {
+	switch order {
+	case ByInstances:
+		return int64(s.Instances)
+	case ByProblems:
+		return int64(s.Problems)
+	case BySubscribers:
+		return int64(s.Subscribers)
+	case ByChange:
+		return s.Changed
+	default:
+		return 0 // they are sorted by name already
+	}
+}
+
+// summaries leaves out services that were removed meanwhile.
+func (in *Inspector) summaries(keys []registry.ServiceKey) []opsv1.ServiceSummary {
+	reader := in.cfg.Naming.Store()
+	list := make([]opsv1.ServiceSummary, 0, len(keys))
+	for _, key := range keys {
+		if view := reader.View(key); view != nil {
+			list = append(list, in.summary(key, view))
+		}
+	}
+	return list
+}
+
+func (in *Inspector) summary(key registry.ServiceKey, view *registry.View) opsv1.ServiceSummary {
+	reader := in.cfg.Naming.Store()
+	s := opsv1.ServiceSummary{
+		Service: wireService(key), Instances: len(view.Instances), Healthy: countHealthy(view.Instances),
+		Subscribers: reader.CountSubscribers(key), Threshold: view.Info.ProtectThreshold, Held: reader.Held(key), Changed: view.Revision,
+	}
+	for _, i := range view.Instances {
+		if !i.Enabled {
+			s.Disabled++
+		}
+		if i.Weight == 0 {
+			s.Drained++
+		}
+		if hasProblem(i) {
+			s.Problems++
+		}
+	}
+	return s
+}
+
+// hasProblem reports whether an instance gets no traffic.
+func hasProblem(i *registry.Instance) bool { return !i.Enabled || i.Weight == 0 || !i.Healthy }
+
+func countHealthy(instances []*registry.Instance) int {
+	n := 0
+	for _, i := range instances {
+		if i.Healthy {
+			n++
+		}
+	}
+	return n
+}
+
+// InstanceQuery selects instances of a service. The zero value of a field selects all.
+type InstanceQuery struct {
+	Cluster string
+	// Search is a part of the address, the cluster, or a key or value of the metadata, in
+	// any case.
+	Search string
+	// Problems leaves out instances that get traffic.
+	Problems      bool
+	Offset, Limit int
+}
+
+// matches reports whether q selects an instance. Its Search is in lower case.
+func (q *InstanceQuery) matches(i *registry.Instance) bool {
+	if q.Cluster != "" && i.Cluster != q.Cluster || q.Problems && !hasProblem(i) {
+		return false
+	}
+	if q.Search == "" || strings.Contains(strings.ToLower(hostPort(i.IP, i.Port)), q.Search) || strings.Contains(strings.ToLower(i.Cluster), q.Search) {
+		return true
+	}
+	for key, value := range i.Metadata.All() {
+		if strings.Contains(strings.ToLower(key+"="+value), q.Search) {
+			return true
+		}
+	}
+	return false
+}
+
+// Instances returns a page of the instances of a service. ok is false when there is no
+// such service.
+func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q InstanceQuery) (out opsv1.Instances, ok bool) {
+	reader := in.cfg.Naming.Store()
+	view := reader.View(key)
+	if view == nil {
+		return opsv1.Instances{}, false
+	}
+	out = opsv1.Instances{
+		Service: wireService(key), Instances: []opsv1.InstanceState{}, Clusters: []string{},
+		Summary: in.summary(key, view),
+	}
+	out.ExpiryHeld = out.Summary.Held
+	for _, c := range view.Clusters {
+		out.Clusters = append(out.Clusters, c.Name)
+	}
+	names := in.agents()
+	q.Search = strings.ToLower(q.Search)
+	for _, st := range reader.Standings(key, in.cfg.Naming.Now()) {
+		if !q.matches(st.Instance) {
+			continue
+		}
+		if out.Total >= q.Offset && len(out.Instances) < q.Limit {
+			state := wireStanding(&st)
+			names.fill(&state)
+			out.Instances = append(out.Instances, state)
+		}
+		out.Total++
+	}
+	states := make([]*opsv1.InstanceState, len(out.Instances))
+	for i := range out.Instances {
+		states[i] = &out.Instances[i]
+	}
+	out.Unanswered = in.addHeartbeats(ctx, key, states)
+	return out, true
+}
+
+// InstanceStates returns those of the named instances that are there.
+func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.InstanceKey) []opsv1.InstanceState {
+	wanted := make(map[registry.InstanceKey]bool, len(targets))
+	for _, target := range targets {
+		wanted[target] = true
+	}
+	names, list := in.agents(), make([]opsv1.InstanceState, 0, len(targets))
+	for _, st := range in.cfg.Naming.Store().Standings(key, in.cfg.Naming.Now()) {
+		if wanted[st.Instance.Key()] {
+			state := wireStanding(&st)
+			names.fill(&state)
+			list = append(list, state)
+		}
+	}
+	return list
+}
+
+// Subscribers returns a page of the subscribers of a service, with how far each is with
+// its latest state. A service that does not exist can have subscribers, too.
+func (in *Inspector) Subscribers(ctx context.Context, key registry.ServiceKey, offset, limit int) (opsv1.Subscribers, error) {
+	out := opsv1.Subscribers{Service: wireService(key)}
+	var latest *history.Record
+	if view := in.cfg.Naming.Store().View(key); view != nil {
+		out.Revision = view.Revision
+		// Revisions are wall-clock times as far as possible.
+		latest = &history.Record{Event: registry.Event{Revision: view.Revision, At: registry.Instant{Wall: view.Revision}}}
+	}
+	list, err := in.subscribers(ctx, key, latest)
+	if err != nil {
+		return out, err
+	}
+	list = slices.DeleteFunc(list, func(s opsv1.Subscriber) bool { return s.Gone })
+	out.Total = len(list)
+	if in.cfg.Ask != nil {
+		list, out.Total, out.Unanswered = in.subscribersInCluster(ctx, key, list, offset+limit)
+	}
+	out.Subscribers = page(list, offset, limit)
+	return out, nil
+}

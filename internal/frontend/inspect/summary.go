@@ -1,0 +1,254 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// summarize answers the question in a few sentences.
+func summarize(q *Question, e *opsv1.Explanation) string {
+	var s sentences
+	s.overrides(q, e)
+	switch {
+	case !e.Exists:
+		s.add("There is no service %s in namespace %s.", q.Service.Grouped(), e.Namespace)
+		s.removal(e)
+	case q.aboutOne() && len(e.Candidates) == 0:
+		s.add("%s is not in %s.", q.address(), q.Service.Grouped())
+		s.removal(e)
+	case q.aboutOne():
+		s.members(q, e)
+	default:
+		s.service(q, e)
+		s.latest("The latest change: ", e.Change)
+	}
+	s.learned(e)
+	s.elsewhere(q, e)
+	return strings.Join(s, " ")
+}
+
+type sentences []string
+
+func (s *sentences) add(format string, args ...any) { *s = append(*s, fmt.Sprintf(format, args...)) }
+
+// address formats the instance that the question names.
+func (q *Question) address() string {
+	text := q.Instance.IP
+	if q.Instance.Port != 0 {
+		text = hostPort(q.Instance.IP, q.Instance.Port)
+	}
+	if q.Instance.Cluster != "" {
+		text += " of cluster " + q.Instance.Cluster
+	}
+	return text
+}
+
+func hostPort(ip string, port int32) string {
+	return net.JoinHostPort(strings.Trim(ip, "[]"), strconv.Itoa(int(port)))
+}
+
+// removal says how an instance or a service that does not exist was removed.
+func (s *sentences) removal(e *opsv1.Explanation) {
+	switch {
+	case e.Change != nil:
+		s.change("It", e.Change)
+		if k := e.Change.Kind; k == string(registry.InstanceRegistered) || k == string(registry.ServiceCreated) {
+			s.add("The history does not tell how it went.")
+		}
+	case e.HistoryPartial:
+		s.add("The searched part of the history has no entry about it.")
+	default:
+		s.add("The history has no entry about it: it was never registered, or was removed before the history begins.")
+	}
+}
+
+// members says what a look-up makes of the instances that the question names.
+func (s *sentences) members(q *Question, e *opsv1.Explanation) {
+	if e.Disabled {
+		s.add("%s is disabled and answers no look-ups.", q.Service.Grouped())
+	}
+	for _, c := range e.Candidates {
+		what := hostPort(c.IP, c.Port)
+		if len(e.Candidates) > 1 {
+			what += " of cluster " + c.Cluster
+		}
+		s.add("%s is in %s, %s.", what, q.Service.Grouped(), returned(c.Verdict))
+	}
+	if slices.ContainsFunc(e.Candidates, func(c opsv1.Candidate) bool { return c.Verdict == string(registry.KeptByThreshold) }) {
+		s.protected(e)
+	}
+	if len(e.Candidates) == 1 {
+		s.kept(e.Candidates[0].Owners, e.Unanswered)
+		s.change("It", e.Change)
+	} else {
+		s.latest("The latest change: ", e.Change)
+	}
+}
+
+// returned says in a clause what a verdict of the registry means for callers.
+func returned(verdict string) string {
+	if reason, dropped := strings.CutPrefix(verdict, "dropped: "); dropped {
+		return "but a look-up leaves it out: " + reason
+	}
+	return "and a look-up returns it" + strings.TrimPrefix(verdict, string(registry.Kept))
+}
+
+// kept names the connections that keep an instance registered.
+func (s *sentences) kept(owners []opsv1.Owner, unanswered []opsv1.Unanswered) {
+	for _, o := range owners {
+		if o.Client == "" {
+			continue
+		}
+		who := "of a client that has not come back since the restart"
+		if len(unanswered) > 0 {
+			who = "to a member that did not answer"
+		}
+		if o.Agent != "" {
+			who = "of " + o.Agent
+		}
+		s.add("The connection %s %s keeps it.", o.Client, who)
+	}
+}
+
+// service says what a look-up makes of all instances of a service.
+func (s *sentences) service(q *Question, e *opsv1.Explanation) {
+	kept := 0
+	for _, c := range e.Candidates {
+		if c.Kept {
+			kept++
+		}
+	}
+	switch {
+	case e.Disabled:
+		s.add("%s is disabled and answers no look-ups.", q.Service.Grouped())
+	case e.Omitted > 0:
+		s.add("A look-up of %s gives %d of the first %d instances of %d; %d are healthy.",
+			q.Service.Grouped(), kept, len(e.Candidates), e.Total, e.Healthy)
+	default:
+		s.add("A look-up of %s gives %d of %d instances; %d are healthy.", q.Service.Grouped(), kept, e.Total, e.Healthy)
+	}
+	if e.Protected {
+		s.protected(e)
+	}
+	if e.ExpiryHeld {
+		s.add("The brake holds the removal of silent instances.")
+	}
+}
+
+// protected explains why callers are told that unhealthy instances are healthy.
+func (s *sentences) protected(e *opsv1.Explanation) {
+	if e.ProtectThreshold == 0 {
+		s.add("No instance is healthy, so callers get all of them, shown as healthy: the protect threshold of the service is 0.")
+		return
+	}
+	s.add("The share of healthy instances is not above the protect threshold %g, so all are shown as healthy.", e.ProtectThreshold)
+}
+
+// latest describes the latest change, which may be nil, and names its instance or
+// service.
+func (s *sentences) latest(before string, e *opsv1.Event) {
+	if e == nil {
+		return
+	}
+	what := e.Group + registry.GroupSeparator + e.Service.Service
+	if e.Instance != nil {
+		what = hostPort(e.Instance.IP, e.Instance.Port)
+	}
+	s.change(before+what, e)
+}
+
+// change describes a change, which may be nil. what is its subject.
+func (s *sentences) change(what string, e *opsv1.Event) {
+	if e == nil {
+		return
+	}
+	why := e.Cause.Text
+	if e.Client != "" {
+		why += ", client " + e.Client
+	}
+	s.add("%s %s at %s (%s).", what, happened(e.Kind), stamp(e.Time), why)
+}
+
+// happened returns a kind of event as a verb in the past tense.
+func happened(kind string) string {
+	switch registry.EventKind(kind) {
+	case registry.InstanceHealthy, registry.InstanceUnhealthy:
+		return "became " + kind
+	case registry.OwnerAdded:
+		return "got another owner"
+	case registry.OwnerRemoved:
+		return "lost an owner"
+	case registry.OverrideSet:
+		return "was overridden"
+	case registry.OverrideDropped:
+		return "lost its override"
+	case registry.ClusterUpdated:
+		return "had a cluster updated"
+	default:
+		return "was " + strings.TrimPrefix(kind, "service ")
+	}
+}
+
+// learned says how many subscribers know of the change.
+func (s *sentences) learned(e *opsv1.Explanation) {
+	count := map[opsv1.LearnedState]int{}
+	slowest, refusal := 0.0, ""
+	for _, sub := range e.Subscribers {
+		count[sub.Learned.State]++
+		refusal = cmp.Or(refusal, sub.Refused)
+		slowest = max(slowest, sub.Learned.Took)
+	}
+	acknowledged, failed := count[opsv1.Acknowledged], count[opsv1.Failed]
+	if pushed := acknowledged + failed + count[opsv1.Waiting]; pushed > 0 {
+		text := fmt.Sprintf("%d of %s acknowledged it", acknowledged, plural(pushed, "subscriber"))
+		if slowest > 0 {
+			text += fmt.Sprintf(", the last %v after it", time.Duration(slowest*float64(time.Millisecond)))
+		}
+		if failed > 0 {
+			text += fmt.Sprintf(", %d could not be told", failed)
+		}
+		s.add("%s.", text)
+	}
+	if n := count[opsv1.NeverPushed]; n > 0 {
+		s.add("%s never pushed to: %s.", plural(n, "subscriber is", "subscribers are"), refusal)
+	}
+}
+
+// plural counts things; forms are the word for one and, if it does not end in s
+// alone, the one for several.
+func plural(n int, forms ...string) string {
+	word := forms[0]
+	if n != 1 {
+		word += "s"
+		if len(forms) > 1 {
+			word = forms[1]
+		}
+	}
+	return strconv.Itoa(n) + " " + word
+}
+
+func (s *sentences) elsewhere(q *Question, e *opsv1.Explanation) {
+	if len(e.Elsewhere) == 0 {
+		return
+	}
+	var names []string
+	for _, k := range e.Elsewhere {
+		names = append(names, k.Group+registry.GroupSeparator+k.Service+" in namespace "+k.Namespace)
+	}
+	what := "Its name is"
+	if q.aboutOne() {
+		what = "Its address is"
+	}
+	s.add("%s elsewhere: %s.", what, strings.Join(names, ", "))
+}
+
+// stamp shows a time.
+func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }

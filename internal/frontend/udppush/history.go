@@ -1,0 +1,47 @@
+package udppush
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// problem returns why a push failed, for the history. It is empty for outcomes that are no
+// failures: a newer push took its place, or the subscription has ended.
+func problem(outcome string) string {
+	switch outcome {
+	case Failed:
+		return "sent twice and not acknowledged"
+	case Unsent:
+		return "the system would not send it"
+	case TooLarge:
+		return "too large for the client or for a datagram; it polls"
+	case Overflow:
+		return "given up for newer ones: too many pushes were not acknowledged"
+	default:
+		return ""
+	}
+}
+
+// record writes the end of a push to the history, once per subscriber and revision. since is
+// the time since the change.
+func (s *Sender) record(outcome string, d delivery, since time.Duration) {
+	now := s.parts.Clock.Now()
+	e := registry.Event{
+		Kind: registry.PushAcknowledged, At: now, Service: d.sub.Service, Revision: d.revision,
+		Subscriber: d.sub, Took: since,
+	}
+	if outcome == Acked {
+		if !d.sub.Acknowledge(d.revision, now.Wall, since) {
+			return
+		}
+	} else {
+		e.Kind, e.Detail = registry.PushFailed, problem(outcome)
+		if e.Detail == "" || !d.sub.PushFailed(d.revision, e.Detail) {
+			return
+		}
+	}
+	if s.parts.History != nil {
+		s.parts.History.Emit(&e)
+	}
+}

@@ -1,0 +1,181 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// The clock records the time every clockTick. If a tick comes more than maxGap after the
+// previous one, the server did not run in between: it was stopped, its machine was
+// suspended, or it got no CPU time. maxGap is well above the delays of garbage collection
+// or a busy CPU, and well below the shortest useful timeout.
+const (
+	clockTick = 250 * time.Millisecond
+	maxGap    = time.Second
+)
+
+// Clock provides the time of a server. Wall time is that of the machine until [Clock.SetWall] is
+// called. The lease clock is the monotonic time since [NewClock], without the time in which the
+// server did not run. At most a second of each pause counts. After a pause the lease clock stands
+// still for Config.PauseGrace, so that all clients can send a heartbeat before leases continue to
+// run. Changes of the wall clock do not affect it, and it never runs backwards.
+//
+// The lease clock advances only while [Clock.Run] runs. Now can be called concurrently; it
+// takes no lock and does not allocate.
+type Clock struct {
+	// OnPause, if set before Run, is called after each pause with its length, on the
+	// goroutine of Run. It must not block.
+	OnPause func(time.Duration)
+
+	grace time.Duration
+	log   *slog.Logger
+	// read returns the wall clock in milliseconds since the Unix epoch, and the
+	// monotonic time since an arbitrary start.
+	read func() (wall int64, mono time.Duration)
+	last atomic.Pointer[mark] // written by Run alone
+	// origin is the wall time at monotonic time 0, in milliseconds; 0 before SetWall.
+	origin atomic.Int64
+
+	pauses, paused, latest atomic.Int64 // count, and nanoseconds
+}
+
+// mark is the state of the clock at a tick. It is immutable.
+type mark struct {
+	mono  time.Duration // when
+	lease time.Duration // the lease clock then
+	hold  time.Duration // the lease clock stands still until this monotonic time
+}
+
+// NewClock returns a clock whose lease time is 0 now.
+func NewClock(cfg Config, logger *slog.Logger) *Clock {
+	start := time.Now()
+	return newClock(cfg, logger, func() (int64, time.Duration) {
+		now := time.Now()
+		return now.UnixMilli(), now.Sub(start)
+	})
+}
+
+func newClock(cfg Config, logger *slog.Logger, read func() (int64, time.Duration)) *Clock {
+	c := &Clock{grace: cfg.PauseGrace, log: logger.With("component", "clock"), read: read}
+	_, mono := read()
+	c.last.Store(&mark{mono: mono})
+	return c
+}
+
+// Now returns the current time.
+func (c *Clock) Now() registry.Instant {
+	// Load the mark before reading the time, so that the time is never before the mark.
+	m := c.last.Load()
+	wall, mono := c.read()
+	return registry.Instant{Wall: c.wallAt(wall, mono), Lease: m.leaseAt(mono)}
+}
+
+// wallAt returns the wall time for a reading of the machine's clocks.
+func (c *Clock) wallAt(machine int64, mono time.Duration) int64 {
+	if origin := c.origin.Load(); origin != 0 {
+		return origin + mono.Milliseconds()
+	}
+	return machine
+}
+
+// SetWall sets the wall time, in milliseconds since the Unix epoch. From then on it advances with
+// the monotonic clock, so steps of the machine's clock do not affect it. The members of a cluster
+// use it to agree on one time.
+func (c *Clock) SetWall(wall int64) {
+	_, mono := c.read()
+	c.origin.Store(wall - mono.Milliseconds())
+}
+
+// Offset returns how far the wall time is ahead of the machine's clock.
+func (c *Clock) Offset() time.Duration {
+	machine, mono := c.read()
+	return time.Duration(c.wallAt(machine, mono)-machine) * time.Millisecond
+}
+
+// Skew simulates a machine whose clock is wrong by the result of skew. It must be called before
+// the clock is used.
+func (c *Clock) Skew(skew func() time.Duration) {
+	read := c.read
+	c.read = func() (int64, time.Duration) {
+		wall, mono := read()
+		return wall + skew().Milliseconds(), mono
+	}
+}
+
+// leaseAt returns the lease time for a monotonic time.
+func (m *mark) leaseAt(mono time.Duration) time.Duration {
+	since := mono - max(m.mono, m.hold)
+	return m.lease + min(max(since, 0), maxGap)
+}
+
+// Run advances the lease clock until ctx ends.
+func (c *Clock) Run(ctx context.Context) error {
+	c.note(false) // the time since NewClock is not a pause
+	ticker := time.NewTicker(clockTick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+			c.tick()
+		}
+	}
+}
+
+// tick records the time, and reports a pause if the previous tick is too long ago.
+func (c *Clock) tick() {
+	pause := c.note(true)
+	if pause <= maxGap {
+		return
+	}
+	c.pauses.Add(1)
+	c.paused.Add(int64(pause))
+	c.latest.Store(int64(pause))
+	c.log.Warn("the server did not run for a while; no instance expires during the grace period", "pause", pause, "grace", c.grace)
+	if c.OnPause != nil {
+		c.OnPause(pause)
+	}
+}
+
+// note stores the next mark and returns the time since the previous one. If detect is set
+// and that time exceeds maxGap, the grace period begins.
+func (c *Clock) note(detect bool) time.Duration {
+	m := c.last.Load()
+	_, mono := c.read()
+	next := &mark{mono: mono, lease: m.leaseAt(mono), hold: m.hold}
+	gap := mono - m.mono
+	if detect && gap > maxGap {
+		// The highest lease time that a concurrent reader can have computed from m, so that
+		// the clock never appears to run backwards.
+		next.lease = m.lease + maxGap
+		next.hold = mono + c.grace
+	}
+	c.last.Store(next)
+	return gap
+}
+
+// Held reports whether the lease clock stands still after a pause, or will when Run has
+// noticed the pause.
+func (c *Clock) Held() bool {
+	m := c.last.Load()
+	_, mono := c.read()
+	return mono < m.hold || mono-m.mono > maxGap
+}
+
+// Pauses summarizes the times in which the server did not run.
+type Pauses struct {
+	Count         int64
+	Total, Latest time.Duration
+}
+
+// Pauses returns the pauses since the start.
+func (c *Clock) Pauses() Pauses {
+	return Pauses{
+		Count: c.pauses.Load(), Total: time.Duration(c.paused.Load()), Latest: time.Duration(c.latest.Load()),
+	}
+}

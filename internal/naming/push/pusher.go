@@ -1,0 +1,241 @@
+package push
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Sender delivers the state of a service to subscribers of one protocol.
+type Sender interface {
+	// Push sends the state of a service to subscribers of the sender's protocol. view is nil
+	// if the service does not exist. changed is the time of the first change in this push;
+	// zero if there is none (see [Pusher.Schedule]).
+	//
+	// It must not wait for subscribers: a newer state replaces the one that a slow subscriber
+	// has not taken yet. It may keep view and the subscribers, which are immutable, but not
+	// the slice. It returns how long the sender will be busy with its backlog; the merge
+	// window grows with it. Calls for the same service never overlap.
+	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) (backlog time.Duration)
+}
+
+// Store is the part of the registry that a [Pusher] reads. None of its methods may block.
+type Store interface {
+	View(registry.ServiceKey) *registry.View
+	HasSubscribers(registry.ServiceKey) bool
+	Audience(registry.ServiceKey) []*registry.Subscriber
+	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
+	Switches() *registry.Switches
+}
+
+// Clock returns the time on the same clock as the time stamps of commands.
+type Clock interface {
+	Now() registry.Instant
+}
+
+// Observer receives metrics of pushes. Its methods are called concurrently and must not
+// block.
+type Observer interface {
+	// Pushed is called for each push of a service: how many changes it merged (1 for a single
+	// one), how long the first of them waited, and whether the service has no instances now.
+	Pushed(changes int, waited time.Duration, empty bool)
+}
+
+// Pusher merges changes and pushes them to subscribers. Create it with [New], pass it to the
+// store as its [registry.Sink], and call [Pusher.Run].
+//
+// It tracks which services have subscribers, so a change of any other service costs one map
+// look-up. Its memory is bounded by the number of services with subscribers and of
+// subscribers with a scheduled push.
+type Pusher struct {
+	cfg      Config
+	store    Store
+	clock    Clock
+	observer Observer
+	log      *slog.Logger
+	senders  []sender // must not change while Run runs
+
+	// wake holds a token while there may be something to do. One token is enough, because a
+	// worker goes on until the queue is empty.
+	wake chan struct{}
+
+	mu       sync.Mutex
+	services map[registry.ServiceKey]*service
+	peak     int        // largest size of services since the map was created
+	pending  int        // services with changes that were not pushed
+	queue    []*service // services to push, each at most once
+	alarms   alarms
+	timer    *time.Timer // fires for the earliest alarm; nil unless Run runs
+	armed    time.Time   // when timer fires; zero if it is stopped
+}
+
+type sender struct {
+	protocol registry.Protocol
+	Sender
+}
+
+// New returns a pusher without senders; see [Pusher.Deliver].
+func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.Logger) *Pusher {
+	return &Pusher{
+		cfg: cfg, store: store, clock: clock, observer: observer,
+		log:      logger.With("component", "push"),
+		wake:     make(chan struct{}, 1),
+		services: map[registry.ServiceKey]*service{},
+	}
+}
+
+// Deliver sets the sender for the subscribers of a protocol. It is called before
+// Run. Subscribers without a sender are not pushed to.
+func (p *Pusher) Deliver(protocol registry.Protocol, s Sender) {
+	p.senders = append(p.senders, sender{protocol, s})
+}
+
+// Emit implements [registry.Sink].
+func (p *Pusher) Emit(e *registry.Event) {
+	switch {
+	case e.ChangesView():
+		p.addChange(e.Service, e.At, e.Kind == registry.ServiceUpdated || e.Kind == registry.ClusterUpdated)
+	case e.Kind == registry.Subscribed:
+		p.subscribed(e.Service)
+	case e.Kind == registry.Unsubscribed:
+		p.unsubscribed(e.Service)
+	case e.Kind == registry.SwitchSet: // pushes may have been enabled
+		p.signal()
+	}
+}
+
+// addChange records a change of a service that has subscribers. Later subscribers see the
+// change in the answer to their first look-up.
+func (p *Pusher) addChange(key registry.ServiceKey, at registry.Instant, settings bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.services[key]
+	if s == nil || !s.watched {
+		return
+	}
+	if s.addChange(at, settings); s.changes == 1 {
+		p.pending++
+		p.enqueue(s)
+	}
+}
+
+// subscribed records a new subscription to a service.
+func (p *Pusher) subscribed(key registry.ServiceKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.service(key)
+	s.watched = true
+	s.joined++
+}
+
+// unsubscribed has a worker check whether the service still has subscribers.
+func (p *Pusher) unsubscribed(key registry.ServiceKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s := p.services[key]; s != nil {
+		s.left = true
+		p.enqueue(s)
+	}
+}
+
+// Schedule pushes the state of a service to one subscriber after a delay. The state is
+// read when the delay is over. At most one such push is pending per subscription, the
+// earlier of two. It is dropped if the subscription has ended. changed is passed to the
+// sender; it is zero if no change caused the push. Schedule never blocks.
+func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed registry.Instant) {
+	a := &alarm{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.service(sub.Service)
+	if old := s.scheduled[a.target]; old != nil && !a.at.Before(old.at) {
+		return
+	}
+	if s.scheduled == nil {
+		s.scheduled = map[registry.SubscriberKey]*alarm{}
+	}
+	a.service = s
+	s.scheduled[a.target] = a
+	p.setAlarm(a)
+}
+
+// Pending returns the number of services that changed and were not pushed yet.
+func (p *Pusher) Pending() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pending
+}
+
+// signal wakes a worker. If none is waiting, the next one does not wait.
+func (p *Pusher) signal() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// The methods below are called with p.mu held.
+
+func (p *Pusher) service(key registry.ServiceKey) *service {
+	s := p.services[key]
+	if s == nil {
+		s = &service{key: key}
+		p.services[key] = s
+		p.peak = max(p.peak, len(p.services))
+	}
+	return s
+}
+
+// enqueue queues a service for a worker if there is something to do. If the service has
+// neither subscribers nor pending pushes, enqueue deletes its state.
+func (p *Pusher) enqueue(s *service) {
+	switch {
+	case s.busy:
+	case s.actionable():
+		s.busy, s.queuedAt = true, time.Now()
+		p.queue = append(p.queue, s)
+		p.signal()
+	case s.unused():
+		p.forget(s)
+	}
+}
+
+// mapKept is the number of services above which the map is replaced once it is empty,
+// because the memory of a map never shrinks.
+const mapKept = 1024
+
+func (p *Pusher) forget(s *service) {
+	if p.services[s.key] != s { // already forgotten; only an alarm was left
+		return
+	}
+	delete(p.services, s.key)
+	if len(p.services) == 0 && p.peak > mapKept {
+		p.services, p.peak = map[registry.ServiceKey]*service{}, 0
+	}
+}
+
+func (p *Pusher) setAlarm(a *alarm) {
+	p.alarms.set(a)
+	p.arm()
+}
+
+// arm sets the timer to the earliest alarm.
+func (p *Pusher) arm() {
+	if p.timer == nil {
+		return
+	}
+	var at time.Time
+	if len(p.alarms) > 0 {
+		at = p.alarms[0].at
+	}
+	if at.Equal(p.armed) {
+		return
+	}
+	p.armed = at
+	if at.IsZero() {
+		p.timer.Stop()
+		return
+	}
+	p.timer.Reset(time.Until(at))
+}

@@ -1,0 +1,57 @@
+package consensus
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// addressBook holds the addresses that members announce when they connect. The
+// addresses in the log may be outdated: all members may have moved while none was
+// running. It is safe for concurrent use.
+type addressBook struct {
+	mu   sync.RWMutex
+	byID map[string]peer.Identity
+}
+
+// note stores the identity that a member announced. If two processes have the same
+// member ID, it accepts the one with the higher epoch (number of starts) and returns
+// an error for the other.
+func (b *addressBook) note(other peer.Identity) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	known, ok := b.byID[other.ID]
+	if ok && (other.Epoch < known.Epoch || other.Epoch == known.Epoch && other.Run != known.Run) {
+		return twins(known, other)
+	}
+	if b.byID == nil {
+		b.byID = map[string]peer.Identity{}
+	}
+	b.byID[other.ID] = other
+	return nil
+}
+
+// address returns the address of a member, or an empty string if it is not known.
+func (b *addressBook) address(id string) string {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.byID[id].Address
+}
+
+// addresses returns the addresses of all known members.
+func (b *addressBook) addresses() []string {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	list := make([]string, 0, len(b.byID))
+	for _, m := range b.byID {
+		list = append(list, m.Address)
+	}
+	return list
+}
+
+// twins returns the error for two servers that run with the same member ID.
+func twins(a, b peer.Identity) error {
+	return fmt.Errorf("%w: two servers run as member %s, at %s and %s; one of them has a copied data directory: start it with an empty one",
+		peer.ErrBanned, a.ID, a.Address, b.Address)
+}

@@ -1,0 +1,128 @@
+package consensus
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// backupKind is the name and version in the header of a backup. In version 1 the head
+// is a [BackupInfo] and the body is the output of [FSM].Snapshot.
+var backupKind = datadir.Kind{Name: "backup", Version: 1}
+
+// ErrBadBackup is wrapped by the errors that [Log.Restore] returns for an invalid
+// backup. The state is unchanged then.
+var ErrBadBackup = errors.New("this is not a valid backup")
+
+// BackupInfo describes a backup.
+type BackupInfo struct {
+	Index uint64    `json:"index"` // of the last entry included
+	Term  uint64    `json:"term"`
+	ID    string    `json:"id"`   // the member that made it
+	Time  time.Time `json:"time"` // when it was made
+}
+
+// Backup writes the current state to w, with checksums and an end mark, so that
+// [Log.Restore] detects a truncated or changed copy. It needs no disk space and no
+// leader, and proposals continue meanwhile. The captured state stays in memory until w
+// has accepted all of it.
+func (l *Log) Backup(w io.Writer) (BackupInfo, error) {
+	_, leave, err := l.enter()
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer leave()
+	write, info, err := l.fsm.captureBackup()
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("capture the state: %w", err)
+	}
+	info.ID, info.Time = l.cfg.ID, time.Now().UTC()
+	if err := datadir.WriteStream(w, backupKind, info, write); err != nil {
+		return BackupInfo{}, fmt.Errorf("write backup: %w", err)
+	}
+	return info, nil
+}
+
+// Restore replaces the current state with that of a backup, durably. It first copies r
+// to the disk, verifies it and has the state machine decode it. If r is truncated,
+// changed, of another format or cannot be decoded, Restore returns an error and
+// changes nothing. Proposals in progress fail. Restore blocks until it is done.
+func (l *Log) Restore(r io.Reader) (BackupInfo, error) {
+	n, leave, err := l.enter()
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer leave()
+	spool, err := os.CreateTemp(l.cfg.Dir, datadir.TempPattern("restore"))
+	if err != nil {
+		return BackupInfo{}, datadir.Explain("create a file in", l.cfg.Dir, err)
+	}
+	defer os.Remove(spool.Name())
+	defer spool.Close()
+	info, size, err := readBackup(r, diskWriter{spool})
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	if err := l.replace(n, spool, info, size); err != nil {
+		return BackupInfo{}, err
+	}
+	l.log.Info("restored a backup", "index", info.Index, "made_by", info.ID, "made_at", info.Time)
+	return info, nil
+}
+
+// replace installs the verified state in spool, which is size bytes long.
+func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) error {
+	if _, err := spool.Seek(0, io.SeekStart); err != nil {
+		return datadir.Explain("read", spool.Name(), err)
+	}
+	if err := l.fsm.try(bufio.NewReader(spool)); err != nil {
+		return fmt.Errorf("%w: its state cannot be decoded: %w", ErrBadBackup, err)
+	}
+	if _, err := spool.Seek(0, io.SeekStart); err != nil {
+		return datadir.Explain("read", spool.Name(), err)
+	}
+	if l.cfg.BeforeRestore != nil {
+		if err := l.cfg.BeforeRestore(); err != nil {
+			return err
+		}
+	}
+	// The next index follows the greater of the backup's index and the current one.
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: info.Index, Size: size}
+	if err := n.raft.Restore(meta, spool, 0); err != nil {
+		return fmt.Errorf("restore backup: %w", l.explain(err))
+	}
+	return nil
+}
+
+// readBackup verifies the backup in r and writes its state to w. It returns the size
+// of the state in bytes. Write errors are returned as a [*datadir.DiskError].
+func readBackup(r io.Reader, w io.Writer) (info BackupInfo, size int64, err error) {
+	body, err := datadir.ReadStream(r, backupKind, &info)
+	if err != nil {
+		return info, 0, fmt.Errorf("%w: %w", ErrBadBackup, err)
+	}
+	size, err = io.Copy(w, body)
+	if disk, ok := errors.AsType[*datadir.DiskError](err); ok {
+		return info, size, disk
+	}
+	if err != nil {
+		return info, size, fmt.Errorf("%w: %w", ErrBadBackup, err)
+	}
+	return info, size, nil
+}
+
+// diskWriter wraps write errors in a [*datadir.DiskError], so that callers can tell them
+// from errors of the data being copied.
+type diskWriter struct{ f *os.File }
+
+func (w diskWriter) Write(p []byte) (int, error) {
+	n, err := w.f.Write(p)
+	return n, datadir.Explain("write", w.f.Name(), err)
+}

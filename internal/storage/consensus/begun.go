@@ -1,0 +1,58 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// oldMarkName is the file in the log's own directory that earlier versions used as the
+// mark. It was lost if the directory was lost.
+const oldMarkName = "begun"
+
+// markOf returns the path of the file that records a completed first start in dir.
+// Without it, a lost log would look like a new one. The file is beside dir, not in it,
+// so that it survives the loss of dir.
+func markOf(dir string) string { return filepath.Clean(dir) + ".begun" }
+
+// readMark reports whether a first start was completed in dir (begun) and whether the
+// mark is at its current path (marked) and not only at that of an earlier version.
+func readMark(dir string) (begun, marked bool, err error) {
+	if marked, err = exists(markOf(dir)); err != nil || marked {
+		return marked, marked, err
+	}
+	begun, err = exists(filepath.Join(dir, oldMarkName))
+	return begun, false, err
+}
+
+// mark writes the mark after the first start, with the member's ID as its content for
+// operators. If a mark of an earlier version exists, a write error is only logged, and
+// the next start tries again.
+func (f findings) mark(cfg Config, logger *slog.Logger) error {
+	if f.marked {
+		return nil
+	}
+	err := datadir.WriteFile(markOf(cfg.Dir), func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, cfg.ID)
+		return err
+	})
+	if err != nil && f.begun {
+		logger.Warn("cannot write the file that records the first start; until a later start succeeds in it, the loss of the log directory would go unnoticed", "err", err)
+		return nil
+	}
+	return err
+}
+
+// exists reports whether there is a file or directory at path.
+func exists(path string) (bool, error) {
+	_, err := os.Stat(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, datadir.Explain("open", path, err)
+}

@@ -1,0 +1,330 @@
+package consensus
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// ClusterConfig configures the connections to the other members.
+type ClusterConfig struct {
+	// Listen is the host:port on which this member accepts connections of other
+	// members.
+	Listen string
+	// Advertise is the host:port that the other members connect to; if empty, the
+	// address of the listener.
+	Advertise string
+	// Security authenticates and encrypts the connections between members.
+	Security *peer.Security
+	// Join holds addresses of members. A server without data asks them to let it join
+	// their cluster; one reachable member is enough.
+	Join []string
+	// Expect is the number of servers without data that form a new cluster together.
+	// With 0 or 1, a server without data and without Join starts a cluster by itself.
+	Expect int
+	// Commands are the commands that this member knows.
+	Commands Commands
+	// Network makes the connections; nil means TCP.
+	Network peer.Network
+}
+
+// cluster is the part of a [Log] that is specific to clusters: the connections to
+// other members, state about them that is not in the log, and the tasks of the leader.
+type cluster struct {
+	cfg     Config
+	log     *slog.Logger
+	fsm     *machine
+	book    addressBook
+	peers   *peer.Node
+	address string
+	own     *proposer
+	raft    atomic.Pointer[raft.Raft] // nil until the library has started
+	info    atomic.Pointer[json.RawMessage]
+	changed chan struct{} // receives a value when info has changed; capacity 1
+	relay   atomic.Pointer[relay]
+	fatal   chan error // the error that stops the member; capacity 1
+	// forwarded counts the commands that were sent to another member, which leads.
+	forwarded atomic.Uint64
+	// invited receives the ID of a cluster whose member has connected to this server before it
+	// belonged to one. Capacity 1.
+	invited chan string
+
+	mu   sync.Mutex // guards self
+	self identity
+
+	// changing holds a value while the leader changes the membership, which takes as long
+	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
+	// waits for one. Capacity 1.
+	changing chan struct{}
+
+	hearing sync.Mutex // guards the fields below
+	heard   map[string]memberReport
+	detours map[string]detour // by member; see [cluster.noteRoute]
+}
+
+// relay is a member that forwards messages to the leader, used when this member cannot
+// reach the leader directly.
+type relay struct {
+	leadership
+	address string
+	at      time.Time
+}
+
+// memberReport is the latest report that the leader received from a member.
+type memberReport struct {
+	at      time.Time
+	epoch   uint64
+	applied uint64
+}
+
+// The names of the calls between members.
+const (
+	callReport  = "report"
+	callPropose = "propose"
+	callMeet    = "meet"
+	callRemove  = "remove"
+)
+
+// openCluster opens the listener for other members. Calls are answered only after
+// [peer.Node.Start].
+func openCluster(ctx context.Context, cfg Config, fsm *machine, log *slog.Logger) (*cluster, error) {
+	self, err := nextStart(cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{cfg: cfg, log: log, fsm: fsm, self: self, fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1), changing: make(chan struct{}, 1), heard: map[string]memberReport{}}
+	network := cfg.Cluster.Network
+	if network == nil {
+		network = peer.TCP{}
+	}
+	c.peers, err = peer.Open(ctx, cfg.Cluster.Listen, peer.Config{
+		Network: network, Security: cfg.Cluster.Security, Self: c.identity, Admit: c.admit,
+	}, log)
+	if err != nil {
+		return nil, err
+	}
+	if c.address = cfg.Cluster.Advertise; c.address == "" {
+		c.address = c.peers.Addr().String()
+	}
+	if err := errors.Join(c.checkCopied(ctx), c.book.note(c.identity())); err != nil {
+		return nil, errors.Join(err, c.peers.Close())
+	}
+	c.own = newProposer(cfg.ID, self.Epoch, c.leadership, c.send)
+	fsm.own, fsm.fatal = c.own, c.stop
+	c.peers.Handle(callReport, c.handleReport)
+	c.peers.Handle(callPropose, c.handlePropose)
+	c.peers.Handle(callMeet, c.handleMeet)
+	c.peers.Handle(callRemove, c.handleRemove)
+	return c, nil
+}
+
+// stop stops the member with an error. Only the first error counts.
+func (c *cluster) stop(err error) {
+	select {
+	case c.fatal <- err:
+	default:
+	}
+}
+
+// lockMembership blocks until this goroutine may change the membership. The caller must
+// call unlock afterwards.
+func (c *cluster) lockMembership() (unlock func()) {
+	c.changing <- struct{}{}
+	return func() { <-c.changing }
+}
+
+// ban stops the member because the cluster has permanently refused its data directory,
+// and stores the reason, so that later starts fail as well.
+func (c *cluster) ban(reason string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.self.Banned == "" {
+		c.self.Banned = reason
+		if err := c.self.write(c.cfg.Dir); err != nil {
+			c.log.Warn("cannot store that the cluster refused this data directory", "err", err)
+		}
+	}
+	c.stop(errors.New(reason))
+}
+
+// identity returns the identity that this member announces when it connects.
+func (c *cluster) identity() peer.Identity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return peer.Identity{Cluster: c.self.Cluster, ID: c.cfg.ID, Epoch: c.self.Epoch, Run: c.self.Run, Address: c.address}
+}
+
+// belong stores the ID of the cluster that this member has joined.
+func (c *cluster) belong(id string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.self.Cluster == id {
+		return nil
+	}
+	self := c.self
+	self.Cluster = id
+	if err := self.write(c.cfg.Dir); err != nil {
+		return err
+	}
+	c.self = self
+	return nil
+}
+
+// admit returns an error if another member must not connect to this one.
+func (c *cluster) admit(other peer.Identity) error {
+	self := c.identity()
+	if self.Cluster == "" && other.Cluster != "" {
+		select {
+		case c.invited <- other.Cluster:
+		default: // one is enough
+		}
+	}
+	if other.ID == self.ID {
+		if other.Run == self.Run {
+			return nil // the join list may name this server
+		}
+		return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory: start that one with an empty directory",
+			peer.ErrBanned, self.ID, self.Address, other.Address)
+	}
+	if err := c.fsm.members.admits(other.ID, other.Epoch, other.Run); err != nil {
+		return err
+	}
+	return c.book.note(other)
+}
+
+// locate returns the address of a member: the one it announced last, or else the one
+// in the log.
+func (c *cluster) locate(id string) (string, error) {
+	if address := c.book.address(id); address != "" {
+		return address, nil
+	}
+	if m, ok := c.fsm.members.get(id); ok && m.Address != "" {
+		return m.Address, nil
+	}
+	return "", fmt.Errorf("the address of member %q is not known", id)
+}
+
+// leadership returns the current leader, as far as this member knows. It is the zero
+// value if there is none.
+func (c *cluster) leadership() leadership {
+	if id := c.contact(); id != "" {
+		return leadership{id: id, term: c.raft.Load().CurrentTerm()}
+	}
+	if via := c.relay.Load(); via != nil && time.Since(via.at) < relayTime {
+		return via.leadership
+	}
+	return leadership{}
+}
+
+// contact returns the ID of the leader with which this member is in direct contact; empty if
+// there is none.
+func (c *cluster) contact() string {
+	r := c.raft.Load()
+	if r == nil {
+		return ""
+	}
+	_, id := r.LeaderWithID()
+	return string(id)
+}
+
+// leads reports whether this member is the leader.
+func (c *cluster) leads() bool {
+	r := c.raft.Load()
+	return r != nil && r.State() == raft.Leader
+}
+
+// relayTime is how long a relay is used after the last report that it forwarded.
+const relayTime = 3 * time.Second
+
+// A batch that is sent to the leader begins with a byte that says whether the receiver
+// may forward it. One relay is enough to bypass a broken link, and more could form a
+// loop. The age of the batch in milliseconds follows.
+const (
+	passOn byte = iota
+	final
+)
+
+func appendParcel(hops byte, age time.Duration, data []byte) []byte {
+	return append(binary.AppendUvarint([]byte{hops}, uint64(max(age, 0).Milliseconds())), data...)
+}
+
+func readParcel(body []byte) (hops byte, age time.Duration, data []byte, err error) {
+	if len(body) == 0 {
+		return 0, 0, nil, errBatch
+	}
+	r := batchReader{rest: body[1:]}
+	millis := r.number()
+	if r.failed {
+		return 0, 0, nil, errBatch
+	}
+	return body[0], time.Duration(min(millis, 1<<40)) * time.Millisecond, r.rest, nil
+}
+
+var errNotLeader = errors.New("this member is not the leader")
+
+// send sends a batch to the leader, which appends it to the log.
+func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
+	age := time.Since(b.made)
+	if to.id == c.cfg.ID {
+		return c.accept(b.data, age)
+	}
+	address, err := c.locate(to.id)
+	hops := final
+	if via := c.relay.Load(); via != nil && via.leadership == to {
+		address, hops, err = via.address, passOn, nil
+	}
+	if err != nil {
+		return err
+	}
+	_, err = c.peers.Call(ctx, address, callPropose, appendParcel(hops, age, b.data))
+	if err == nil {
+		c.forwarded.Add(uint64(len(b.proposals)))
+	}
+	return err
+}
+
+// handlePropose accepts a batch of another member, or forwards it to the leader.
+func (c *cluster) handlePropose(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) {
+	hops, age, data, err := readParcel(body)
+	if err != nil {
+		return nil, err
+	}
+	if c.leads() {
+		return nil, c.accept(data, age)
+	}
+	to := c.leadership()
+	if hops == final || to.id == "" || to.id == c.cfg.ID {
+		return nil, errNotLeader
+	}
+	address, err := c.locate(to.id)
+	if err != nil {
+		return nil, err
+	}
+	return c.peers.Call(ctx, address, callPropose, appendParcel(final, age, data))
+}
+
+// accept appends a batch to the log; this member must be the leader. age is the time
+// since the batch was made. It does not wait for the commit: the sender sees the
+// result in its own state machine, or sends the batch again.
+func (c *cluster) accept(data []byte, age time.Duration) error {
+	if _, _, err := readBatch(data); err != nil {
+		return err
+	}
+	r := c.raft.Load()
+	if r == nil || r.State() != raft.Leader {
+		return errNotLeader
+	}
+	at := c.fsm.clock.now() - age.Milliseconds()
+	r.ApplyLog(raft.Log{Data: data, Extensions: extensionsOf(kindBatch, at)}, raftTimeout)
+	return nil
+}

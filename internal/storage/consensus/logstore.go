@@ -1,0 +1,425 @@
+package consensus
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// logName is the name of the log file, a bbolt database.
+const logName = "log.db"
+
+// retryPersist is the pause between attempts to store a term or a vote.
+const retryPersist = 250 * time.Millisecond
+
+// logStore stores the library's log and its few other values (term, vote) in one bbolt
+// file. It adds three things to raft-boltdb: a checksum for every entry (bbolt has
+// checksums only in its header pages), errors that name the path and the remedy, and
+// retries when the disk is full.
+//
+// On a member of a cluster, new entries first go to a journal, see [tail].
+//
+// The library writes from one goroutine and reads from several.
+type logStore struct {
+	bolt    *raftboltdb.BoltStore
+	tail    *tail // nil on a standalone server
+	path    string
+	disk    *diskHealth
+	onWrite func(int, time.Duration)
+	serving atomic.Bool // the library has started, so persist must retry
+
+	recent atomic.Pointer[recentEntries] // entries that inspect has read; nil once the start is complete
+
+	stale uint64 // first index of a failed write that may still be in the file, or 0; used only by store
+
+	// applied is the index of the last entry that the state machine has applied, which
+	// is therefore committed. It is stored with each entry. It is nil on a standalone
+	// server, where all entries are committed.
+	applied *atomic.Uint64
+
+	// covered returns the index up to which old entries can be deleted, because two
+	// snapshots contain them. It is nil on a standalone server, whose entries are small:
+	// there the library keeps a fixed number.
+	covered func() (uint64, error)
+
+	bytes     atomic.Int64  // size of the commands since the newest snapshot
+	writes    atomic.Uint64 // successful StoreLogs
+	writeTime atomic.Int64  // their total duration in nanoseconds
+}
+
+// boltOptions returns the options for the log file. The list of free pages is not
+// stored but rebuilt at each start. This makes writes cheaper, since the list can be
+// long after many entries were deleted.
+func boltOptions() *bbolt.Options {
+	return &bbolt.Options{
+		Timeout:        time.Second, // for the lock of the file; the directory is already locked
+		NoFreelistSync: true,
+		FreelistType:   bbolt.FreelistMapType,
+	}
+}
+
+// openLogStore opens the log file, which [inspect] must have checked, or creates it.
+// applied is nil for a standalone server, see [logStore].
+func openLogStore(cfg Config, disk *diskHealth, applied *atomic.Uint64) (*logStore, error) {
+	path := filepath.Join(cfg.Dir, logName)
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(), NoSync: cfg.Simulated})
+	if err != nil {
+		return nil, datadir.Explain("open", path, err)
+	}
+	if err := datadir.SyncDir(cfg.Dir); err != nil {
+		return nil, errors.Join(err, bolt.Close())
+	}
+	s := &logStore{bolt: bolt, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied}
+	if err := s.openTail(cfg); err != nil {
+		return nil, errors.Join(err, bolt.Close())
+	}
+	return s, nil
+}
+
+// openTail moves the entries of the journal to the log file, if there are any, and opens
+// the journal of a member of a cluster.
+func (s *logStore) openTail(cfg Config) error {
+	path := filepath.Join(cfg.Dir, journalName)
+	frames, round, err := readJournal(path)
+	if err != nil {
+		return err
+	}
+	last, err := s.bolt.LastIndex()
+	if err != nil {
+		return datadir.Explain("read", s.path, err)
+	}
+	var missing []*raft.Log
+	committed := uint64(0)
+	for _, f := range frames {
+		committed = max(committed, f.committed)
+		for _, entry := range f.entries {
+			if entry.Index > last {
+				missing = append(missing, entry)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		if err := s.store(missing, committed); err != nil {
+			return datadir.Explain("write", s.path, err)
+		}
+	}
+	if cfg.Cluster == nil {
+		return nil
+	}
+	half := int64(journalHalf)
+	if cfg.Simulated {
+		half = simulatedHalf
+	}
+	journal, err := openJournal(path, round, half, !cfg.Simulated)
+	if err != nil {
+		return err
+	}
+	s.tail = &tail{journal: journal, move: func(entries []*raft.Log) error { return s.store(entries, s.applied.Load()) }}
+	return nil
+}
+
+func (s *logStore) close() error {
+	var err error
+	if s.tail != nil {
+		err = s.tail.close()
+	}
+	return errors.Join(err, datadir.Explain("close", s.path, s.bolt.Close()))
+}
+
+// recentEntries holds the entries after the newest snapshot, in order and without
+// gaps. At a start, inspect reads each entry once and the library twice. Decoding them
+// takes most of the time, so the entries that inspect has decoded are reused.
+type recentEntries struct {
+	entries []raft.Log
+	bytes   int
+}
+
+// maxRecent is the maximum size of the commands in recentEntries, in bytes. Entries
+// beyond it are read from the file again.
+const maxRecent = 64 << 20
+
+func (r *recentEntries) add(entry *raft.Log) {
+	if r.bytes += len(entry.Data); r.bytes <= maxRecent {
+		r.entries = append(r.entries, *entry)
+	}
+}
+
+func (r *recentEntries) get(index uint64, entry *raft.Log) bool {
+	if len(r.entries) == 0 || index < r.entries[0].Index || index-r.entries[0].Index >= uint64(len(r.entries)) {
+		return false
+	}
+	*entry = r.entries[index-r.entries[0].Index]
+	return true
+}
+
+// FirstIndex implements [raft.LogStore].
+func (s *logStore) FirstIndex() (uint64, error) {
+	newest := uint64(0)
+	if s.tail != nil {
+		newest, _ = s.tail.bounds() // before the log file is read: entries move from the tail to it
+	}
+	first, err := s.bolt.FirstIndex()
+	if first == 0 && err == nil {
+		first = newest
+	}
+	return first, err
+}
+
+// LastIndex implements [raft.LogStore].
+func (s *logStore) LastIndex() (uint64, error) {
+	if s.tail != nil {
+		if _, last := s.tail.bounds(); last != 0 {
+			return last, nil
+		}
+	}
+	return s.bolt.LastIndex()
+}
+
+// GetLog implements [raft.LogStore].
+func (s *logStore) GetLog(index uint64, entry *raft.Log) error {
+	if s.tail != nil && s.tail.get(index, entry) {
+		return nil
+	}
+	if recent := s.recent.Load(); recent != nil && recent.get(index, entry) {
+		return nil
+	}
+	if err := s.bolt.GetLog(index, entry); err != nil {
+		return err // unwrapped: the library compares raft.ErrLogNotFound with ==
+	}
+	return unseal(index, entry)
+}
+
+// StoreLog implements [raft.LogStore].
+func (s *logStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
+
+// StoreLogs implements [raft.LogStore]. It returns when the entries are on the disk.
+// It stores either all of them or none.
+func (s *logStore) StoreLogs(entries []*raft.Log) error {
+	// With one processor, the library would start a write for the first of many
+	// concurrent callers, and the others could not run while it waits for the disk.
+	// Each would then need a write of its own. Gosched lets the other callers add
+	// their entries to the next write first.
+	runtime.Gosched()
+	start := time.Now()
+	s.disk.begin(writesEntries)
+	if err := s.write(entries); err != nil {
+		err = datadir.Explain("write", s.path, err)
+		s.disk.set(writesEntries, err)
+		return err
+	}
+	took := time.Since(start)
+	s.writes.Add(1)
+	s.writeTime.Add(int64(took))
+	if s.onWrite != nil {
+		s.onWrite(len(entries), took)
+	}
+	s.disk.set(writesEntries, nil)
+	return nil
+}
+
+func (s *logStore) write(entries []*raft.Log) error {
+	size := 0
+	for _, entry := range entries {
+		size += len(entry.Data)
+	}
+	save, committed := s.store, uint64(0)
+	if s.applied != nil {
+		committed = s.applied.Load()
+	}
+	if s.tail != nil {
+		save = s.tail.store
+	}
+	err := save(entries, committed)
+	if err == nil {
+		s.bytes.Add(int64(size))
+	}
+	return err
+}
+
+// store stores entries in the log file. committed is the index up to which the log is known
+// to be committed; it is not used on a standalone server.
+func (s *logStore) store(entries []*raft.Log, committed uint64) error {
+	// If only the last sync of a write failed, its entries may be in the file although
+	// the write returned an error. They must be deleted, or they could follow the new
+	// entries after a restart.
+	if s.stale != 0 {
+		if err := s.bolt.DeleteRange(s.stale, math.MaxUint64); err != nil {
+			return err
+		}
+		s.stale = 0
+	}
+	sealed := make([]raft.Log, len(entries))
+	refs := make([]*raft.Log, len(entries))
+	for i, entry := range entries {
+		sealed[i] = *entry
+		sealed[i].Extensions = seal(entry, s.extensions(entry, committed))
+		refs[i] = &sealed[i]
+	}
+	err := s.bolt.StoreLogs(refs)
+	if err != nil {
+		s.stale = entries[0].Index
+	}
+	return err
+}
+
+// DeleteRange implements [raft.LogStore]. The library deletes old entries, up to the newest
+// snapshot, and the end of the log, if another leader had other entries.
+func (s *logStore) DeleteRange(first, last uint64) error {
+	s.recent.Store(nil) // other entries may follow at the same indexes
+	if end, err := s.LastIndex(); err != nil {
+		return datadir.Explain("read", s.path, err)
+	} else if s.covered != nil && last < end {
+		covered, err := s.covered()
+		if last = min(last, covered); err != nil || last < first {
+			return datadir.Explain("compact", s.path, err)
+		}
+	}
+	remove := func() error { return s.bolt.DeleteRange(first, last) }
+	if s.tail != nil {
+		return datadir.Explain("compact", s.path, s.tail.deleteFromFile(last, remove))
+	}
+	return datadir.Explain("compact", s.path, remove())
+}
+
+// replaceBy makes the log of a member agree with a snapshot that contains all entries up to
+// at. If another leader had other entries there, or the log ends before, they are deleted.
+// The library leaves them in the log: as the leader, this member would then send them to
+// members that are behind, together with an index up to which they count as committed.
+//
+// An empty entry takes the place of the last deleted one, so that entries after it still
+// have a predecessor to be compared with.
+func (s *logStore) replaceBy(at snapshotInfo) error {
+	first, err := s.FirstIndex()
+	if err != nil || s.applied == nil || first == 0 || first > at.index {
+		return datadir.Explain("read", s.path, err)
+	}
+	var entry raft.Log
+	switch err := s.GetLog(at.index, &entry); {
+	case err == nil && entry.Term == at.term:
+		return nil
+	case err != nil && !errors.Is(err, raft.ErrLogNotFound):
+		return datadir.Explain("read", s.path, err)
+	}
+	s.recent.Store(nil)
+	replace := func() error {
+		return errors.Join(s.bolt.DeleteRange(first, at.index),
+			s.store([]*raft.Log{{Index: at.index, Term: at.term, Type: raft.LogNoop}}, at.index))
+	}
+	if s.tail != nil {
+		return datadir.Explain("write", s.path, s.tail.emptied(replace))
+	}
+	return datadir.Explain("write", s.path, replace())
+}
+
+// Set implements [raft.StableStore].
+func (s *logStore) Set(key, value []byte) error {
+	return s.persist(func() error { return s.bolt.Set(key, value) })
+}
+
+// Get implements [raft.StableStore].
+func (s *logStore) Get(key []byte) ([]byte, error) { return s.bolt.Get(key) }
+
+// SetUint64 implements [raft.StableStore].
+func (s *logStore) SetUint64(key []byte, value uint64) error {
+	return s.persist(func() error { return s.bolt.SetUint64(key, value) })
+}
+
+// GetUint64 implements [raft.StableStore].
+func (s *logStore) GetUint64(key []byte) (uint64, error) { return s.bolt.GetUint64(key) }
+
+// persist stores a term or a vote. Once the library has started, persist retries until
+// the disk accepts the value, because the library panics if a term cannot be stored,
+// and a server with a full disk must still answer reads. Waiting is safe: a vote
+// counts only after it is stored. When the log closes, persist returns nil without
+// having stored the value; the library is shutting down then and does not use it.
+func (s *logStore) persist(write func() error) error {
+	for {
+		s.disk.begin(writesValue)
+		err := datadir.Explain("write", s.path, write())
+		if err == nil {
+			// The error of the last write remains: larger entries may still not fit on
+			// the disk.
+			s.disk.end(writesValue)
+			return nil
+		}
+		s.disk.set(writesValue, err)
+		if !s.serving.Load() {
+			return err
+		}
+		if !s.disk.wait(retryPersist) {
+			return nil // see the function's comment
+		}
+	}
+}
+
+// size returns the size of the file in bytes.
+func (s *logStore) size() int64 {
+	info, err := os.Stat(s.path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+// extensions returns the data stored with an entry in addition to its checksum. For a
+// member of a cluster these are the index of the last entry known to be committed and
+// the entry's own extensions.
+func (s *logStore) extensions(entry *raft.Log, committed uint64) []byte {
+	if s.applied == nil {
+		return nil
+	}
+	return append(binary.LittleEndian.AppendUint64(nil, committed), entry.Extensions...)
+}
+
+// checksumSize is the size of the checksum of an entry, in bytes.
+const checksumSize = 4
+
+// seal returns the extensions of an entry in their stored form: a checksum over the
+// entry and rest, followed by rest.
+func seal(entry *raft.Log, rest []byte) []byte {
+	var head [17]byte
+	binary.LittleEndian.PutUint64(head[:], entry.Index)
+	binary.LittleEndian.PutUint64(head[8:], entry.Term)
+	head[16] = byte(entry.Type)
+	table := crc32.MakeTable(crc32.Castagnoli)
+	crc := crc32.Update(crc32.Checksum(head[:], table), table, entry.Data)
+	crc = crc32.Update(crc, table, rest)
+	return append(binary.LittleEndian.AppendUint32(nil, crc), rest...)
+}
+
+// unseal verifies the checksum of the entry with the given index and restores the
+// extensions that it had before [seal].
+func unseal(index uint64, entry *raft.Log) error {
+	_, err := unsealCommitted(index, entry)
+	return err
+}
+
+// unsealCommitted is like unseal and also returns the index of the last entry that was
+// known to be committed when this one was stored, or 0.
+func unsealCommitted(index uint64, entry *raft.Log) (committed uint64, err error) {
+	stored := entry.Extensions
+	if entry.Index != index || len(stored) < checksumSize || string(stored) != string(seal(entry, stored[checksumSize:])) {
+		return 0, fmt.Errorf("the checksum of entry %d is wrong", index)
+	}
+	entry.Extensions = nil
+	if rest := stored[checksumSize:]; len(rest) >= 8 {
+		committed = binary.LittleEndian.Uint64(rest)
+		if len(rest) > 8 {
+			entry.Extensions = rest[8:]
+		}
+	}
+	return committed, nil
+}

@@ -1,0 +1,352 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// maxVoters is the maximum number of voters. More voters would make each change
+	// slower and the cluster no safer. Further members serve clients as observers.
+	maxVoters = 5
+	// closeBehind is how many entries a member may be behind the leader and still
+	// become a voter.
+	closeBehind = 1000
+	// tendEvery is how often the leader looks for members that can become voters.
+	tendEvery = 500 * time.Millisecond
+)
+
+// configuration returns the library's current list of members.
+func (c *cluster) configuration() ([]raft.Server, error) {
+	r := c.raft.Load()
+	if r == nil {
+		return nil, ErrNoLeader
+	}
+	future := r.GetConfiguration()
+	if err := future.Error(); err != nil {
+		return nil, err
+	}
+	return future.Configuration().Servers, nil
+}
+
+func serverOf(servers []raft.Server, id string) (raft.Server, bool) {
+	i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
+	if i < 0 {
+		return raft.Server{}, false
+	}
+	return servers[i], true
+}
+
+func voters(servers []raft.Server) (list []raft.Server) {
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// place adds a new member to the library's configuration as a non-voter, so that it
+// receives the log. The caller has called lockMembership.
+func (c *cluster) place(m Member) error {
+	servers, err := c.configuration()
+	if err != nil {
+		return err
+	}
+	if _, ok := serverOf(servers, m.ID); ok {
+		return nil
+	}
+	c.log.Info("a server joins the cluster", "member", m.ID, "address", m.Address)
+	return c.raft.Load().AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, raftTimeout).Error()
+}
+
+// replacePredecessor removes the member that previously used the address of m; that
+// server has lost its data directory and returned with a new ID. The caller has
+// called lockMembership.
+func (c *cluster) replacePredecessor(m Member) error {
+	for _, old := range c.fsm.members.list() {
+		if old.ID == m.ID || old.Removed || old.Address != m.Address {
+			continue
+		}
+		if _, ok := c.reachable(old.ID); ok || old.ID == c.cfg.ID {
+			return fmt.Errorf("the address %s belongs to member %s, which is running: give each member its own", m.Address, old.ID)
+		}
+		c.log.Warn("a server returned without its data; it joins as a new member and its previous member is removed", "member", m.ID, "address", m.Address, "predecessor", old.ID)
+		if err := c.remove(old); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove removes a member from the library's configuration and marks it as removed in
+// the log's table, so that it cannot return with its old data. The caller has
+// called lockMembership.
+func (c *cluster) remove(m Member) error {
+	if err := c.raft.Load().RemoveServer(raft.ServerID(m.ID), 0, raftTimeout).Error(); err != nil {
+		return err
+	}
+	m.Removed = true
+	return c.record(m)
+}
+
+// tend promotes members that have caught up to voters, while this member is the
+// leader. It returns when ctx ends.
+func (c *cluster) tend(ctx context.Context) {
+	ticker := time.NewTicker(tendEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if !c.leads() {
+			continue
+		}
+		if err := c.promote(); err != nil && c.leads() {
+			c.log.Warn("cannot promote a member to a voter", "err", err)
+		}
+	}
+}
+
+func (c *cluster) promote() error {
+	defer c.lockMembership()()
+	servers, err := c.configuration()
+	if err != nil {
+		return err
+	}
+	for _, s := range servers {
+		if s.Suffrage == raft.Voter || len(voters(servers)) >= maxVoters {
+			continue
+		}
+		h, ok := c.reachable(string(s.ID))
+		if !ok || h.applied == 0 || h.applied+closeBehind < c.fsm.applied.Load() {
+			continue
+		}
+		c.log.Info("a member has caught up and becomes a voter", "member", string(s.ID))
+		return c.raft.Load().AddVoter(s.ID, s.Address, 0, raftTimeout).Error() // one member per call
+	}
+	return nil
+}
+
+// ErrUnsafe is wrapped by the error for the removal of a member without which the
+// cluster would have no majority.
+var ErrUnsafe = errors.New("the cluster would lose its majority")
+
+// removal removes a member if that is safe. This member must be the leader.
+func (c *cluster) removal(id string) error {
+	defer c.lockMembership()()
+	m, ok := c.fsm.members.get(id)
+	if !ok || m.Removed {
+		return fmt.Errorf("member %s does not exist", id)
+	}
+	servers, err := c.configuration()
+	if err != nil {
+		return err
+	}
+	rest := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
+	alive := 0
+	for _, s := range rest {
+		if _, ok := c.reachable(string(s.ID)); ok || string(s.ID) == c.cfg.ID {
+			alive++
+		}
+	}
+	if alive <= len(rest)/2 {
+		return fmt.Errorf("%w: without %s, %d of %d voters are reachable", ErrUnsafe, id, alive, len(rest))
+	}
+	return c.remove(m)
+}
+
+// handleRemove removes the member whose ID is in body.
+func (c *cluster) handleRemove(_ context.Context, _ peer.Identity, body []byte) ([]byte, error) {
+	if !c.leads() {
+		return nil, errNotLeader
+	}
+	return nil, c.removal(string(body))
+}
+
+// removeMember asks the leader to remove a member. If this member is the leader and is
+// itself to be removed, it first transfers the leadership.
+func (c *cluster) removeMember(ctx context.Context, id string) error {
+	for {
+		to := c.leadership()
+		switch {
+		case to.id == "":
+			return ErrNoLeader
+		case to.id == c.cfg.ID && id == c.cfg.ID:
+			if err := c.raft.Load().LeadershipTransfer().Error(); err != nil {
+				return fmt.Errorf("transfer the leadership: %w", err)
+			}
+		case to.id == c.cfg.ID:
+			return c.removal(id)
+		case to.id == id:
+			return fmt.Errorf("member %s leads; ask it to hand over first, with drain", id)
+		default:
+			address, err := c.locate(to.id)
+			if err == nil {
+				_, err = c.peers.Call(ctx, address, callRemove, []byte(id))
+			}
+			if call, ok := errors.AsType[*peer.CallError](err); ok {
+				return errors.New(call.Text)
+			}
+			return err
+		}
+		if err := c.waitForOther(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// waitForOther blocks until another member is the leader.
+func (c *cluster) waitForOther(ctx context.Context) error {
+	for {
+		if to := c.leadership(); to.id != "" && to.id != c.cfg.ID {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(retryLeader):
+		}
+	}
+}
+
+// meeting is the message with which servers without data find each other to form a new
+// cluster.
+type meeting struct {
+	ID     string `json:"id"`
+	Expect int    `json:"expect"`
+	// Cluster is the ID of the sender's cluster, which can be joined instead; empty if
+	// it has none.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, error) {
+	self := c.identity()
+	return json.Marshal(meeting{ID: self.ID, Expect: c.cfg.Cluster.Expect, Cluster: self.Cluster})
+}
+
+// found starts a new cluster from this server, which has no data: alone, or together
+// with the number of servers in [ClusterConfig].Expect. If a server of the join list
+// already belongs to a cluster, found selects that one. It returns when this member
+// belongs to a cluster.
+//
+// The first server of a cluster has no join list. If it has lost its data, the other members
+// still connect to its address, and it joins them instead of starting a second cluster.
+func (c *cluster) found(ctx context.Context) error {
+	r, own := c.raft.Load(), c.cfg.Cluster
+	if len(own.Join) == 0 && own.Expect <= 1 {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case cluster := <-c.invited:
+			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
+			return c.belong(cluster)
+		case <-time.After(invitationTime):
+			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
+		}
+	}
+	started, warnAt := time.Now(), explainAfter
+	for told := false; ; told = true {
+		founders, cluster, faults := c.meet(ctx)
+		switch {
+		case cluster != "":
+			return c.belong(cluster)
+		case own.Expect > 1 && len(founders) >= own.Expect:
+			return c.bootstrap(r, founders)
+		case !told:
+			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
+		case faults != nil && time.Since(started) >= warnAt:
+			warnAt = time.Since(started) + explainEvery
+			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(joinEvery):
+		}
+	}
+}
+
+// invitationTime is how long a server without data and join list waits for members of an
+// existing cluster. Members try to reach a lost one several times a second.
+const invitationTime = time.Second
+
+// A server that waits for others logs which ones it cannot reach after explainAfter,
+// and then every explainEvery.
+const (
+	explainAfter = 5 * time.Second
+	explainEvery = time.Minute
+)
+
+// meet calls the servers of the join list. It returns the servers that have no cluster
+// and the same value of Expect, including this one; or, if one of them belongs to a
+// cluster, the ID of that cluster. faults holds the errors of the calls that failed.
+func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
+	founders = []meeting{{ID: c.cfg.ID}}
+	for _, address := range c.cfg.Cluster.Join {
+		limited, cancel := context.WithTimeout(ctx, reportTimeout)
+		m, err := c.meetOne(limited, address)
+		cancel()
+		switch {
+		case err != nil:
+			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))
+		case m.ID == c.cfg.ID:
+		case m.Cluster != "":
+			return nil, m.Cluster, nil
+		case m.Expect == c.cfg.Cluster.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
+			founders = append(founders, m)
+		}
+	}
+	slices.SortFunc(founders, func(a, b meeting) int { return strings.Compare(a.ID, b.ID) })
+	return founders, "", faults
+}
+
+func (c *cluster) meetOne(ctx context.Context, address string) (m meeting, err error) {
+	text, err := c.peers.Call(ctx, address, callMeet, nil)
+	if err != nil {
+		return m, err
+	}
+	return m, json.Unmarshal(text, &m)
+}
+
+// checkJoinList logs an error for each server of the join list that is in another
+// cluster. This happens when several servers that already have data get the same list:
+// each keeps its data and starts its own cluster.
+func (c *cluster) checkJoinList(ctx context.Context) {
+	for _, address := range c.cfg.Cluster.Join {
+		limited, cancel := context.WithTimeout(ctx, reportTimeout)
+		_, err := c.meetOne(limited, address)
+		cancel()
+		if errors.Is(err, peer.ErrOtherCluster) {
+			c.log.Error("a server of the join list belongs to another cluster; to have this server join that one, start it with an empty data directory",
+				"address", address, "err", err)
+		}
+	}
+}
+
+// bootstrap writes the first configuration. All founders write the same one.
+func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
+	var servers []raft.Server
+	for _, f := range founders {
+		servers = append(servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.ID)})
+	}
+	if err := c.belong(founders[0].ID); err != nil {
+		return err
+	}
+	err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
+	if errors.Is(err, raft.ErrCantBootstrap) {
+		return nil // another founder was faster and has already sent its log
+	}
+	return err
+}

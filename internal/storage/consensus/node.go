@@ -1,0 +1,336 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"math"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+const (
+	// heartbeat is how long a follower waits for a message of the leader before it
+	// starts an election. It is also the pause before a standalone server retries
+	// after its disk failed.
+	heartbeat = time.Second
+	// lease is how long a leader remains leader without contact to a majority. It is shorter
+	// than heartbeat, so that there are never two leaders for long, but not much: on a busy
+	// machine, members answer late.
+	lease = 900 * time.Millisecond
+	// maxBatch is the maximum number of entries in one write to the disk.
+	maxBatch = 256
+	// maxClusterBatch is the same limit for a cluster, whose entries hold many
+	// commands.
+	maxClusterBatch = 64
+	// commitTimeout is how much later than the leader a member may learn that an entry is
+	// committed if it missed the notice, see [notices].
+	commitTimeout = 100 * time.Millisecond
+	// snapshotCheck is how often the log checks whether a snapshot is due.
+	snapshotCheck = time.Second
+	// keptSnapshots is the number of snapshots to keep. If the newest is damaged, the
+	// older one and the entries after it replace it.
+	keptSnapshots = 2
+	// lookEvery is how often the disk's state is checked during a start.
+	lookEvery = 50 * time.Millisecond
+	// shutdownTime is the maximum time to wait for the library to stop. It stops in
+	// milliseconds unless the disk hangs.
+	shutdownTime = 10 * time.Second
+)
+
+// node holds the running library and its open files.
+type node struct {
+	raft  *raft.Raft
+	logs  *logStore
+	snaps *snapshotStore
+	disk  *diskHealth
+	mute  func() // ends the logging of the library
+	sole  bool   // this member is the only voter
+	// largeEntries: the entries hold many commands, so a snapshot can be due after a few.
+	largeEntries bool
+	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
+	stagger float64
+
+	committed uint64       // index up to which the log on the disk is known to be committed
+	mark      func() error // records the first start, so that a later loss of the log is detected
+}
+
+// openNode checks and opens the files and starts the library.
+// connect returns the transport of a cluster; it is nil on a standalone server.
+func openNode(cfg Config, fsm *machine, disk *diskHealth, logger *slog.Logger, connect func(hclog.Logger) raft.Transport) (_ *node, err error) {
+	found, err := inspect(cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := datadir.MakeDir(cfg.Dir); err != nil {
+		return nil, err
+	}
+	if err := found.setAside(cfg, logger); err != nil {
+		return nil, err
+	}
+	hlog, mute := newHCLog(logger)
+	n := &node{disk: disk, mute: mute}
+	if n.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
+		return nil, err
+	}
+	fsm.snaps = n.snaps
+	var applied *atomic.Uint64
+	if connect != nil {
+		applied = &fsm.applied
+	}
+	if n.logs, err = openLogStore(cfg, disk, applied); err != nil {
+		return nil, err
+	}
+	fsm.logs = n.logs
+	if connect != nil {
+		n.logs.covered = n.snaps.older
+		n.largeEntries, n.stagger = true, staggerOf(cfg.ID)
+	}
+	n.logs.recent.Store(&found.log.recent)
+	n.logs.bytes.Store(int64(found.log.recent.bytes))
+	n.committed = found.log.committed
+	if connect == nil {
+		err = n.startAlone(cfg, fsm, hlog)
+	} else {
+		err = n.start(cfg, fsm, hlog, connect(hlog))
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.logs.close())
+	}
+	n.mark = func() error { return found.mark(cfg, logger) }
+	if connect == nil || !found.empty() {
+		err = n.mark()
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	return n, nil
+}
+
+// startAlone starts the library for a standalone server, after giving a new
+// directory its configuration of one voter.
+func (n *node) startAlone(cfg Config, fsm *machine, hlog hclog.Logger) error {
+	switch _, belongs, err := readIdentity(cfg.Dir); {
+	case err != nil:
+		return err
+	case belongs:
+		return fmt.Errorf("%s belongs to a member of a cluster: start the server with cluster-listen", cfg.Dir)
+	}
+	_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.ID))
+	if err := n.bootstrap(cfg, raftConfig(cfg, hlog), transport); err != nil {
+		return err
+	}
+	return n.start(cfg, fsm, hlog, transport)
+}
+
+// start starts the library, which restores the state machine from the newest
+// snapshot.
+func (n *node) start(cfg Config, fsm *machine, hlog hclog.Logger, transport raft.Transport) error {
+	var err error
+	if n.raft, err = raft.NewRaft(raftConfig(cfg, hlog), fsm, n.logs, n.logs, n.snaps, transport); err != nil {
+		return fmt.Errorf("load %s: %w", cfg.Dir, errors.Join(fsm.restoreErr, err))
+	}
+	n.logs.serving.Store(true)
+	if err := n.join(cfg); err != nil {
+		return errors.Join(err, n.raft.Shutdown().Error())
+	}
+	return nil
+}
+
+func raftConfig(cfg Config, hlog hclog.Logger) *raft.Config {
+	conf := raft.DefaultConfig()
+	conf.LocalID = raft.ServerID(cfg.ID)
+	conf.Logger = hlog
+	conf.HeartbeatTimeout = heartbeat
+	conf.ElectionTimeout = heartbeat
+	conf.LeaderLeaseTimeout = lease
+	conf.MaxAppendEntries = maxBatch
+	// [node.compact] takes the snapshots: the library would by the number of entries.
+	conf.SnapshotInterval = 1 << 60
+	if cfg.Cluster != nil {
+		conf.CommitTimeout = commitTimeout
+		conf.MaxAppendEntries = maxClusterBatch
+	}
+	// Two snapshots' worth, so that the older snapshot can stand in. In a cluster,
+	// [logStore.DeleteRange] keeps the entries after it.
+	conf.TrailingLogs = 2 * cfg.SnapshotEvery
+	if cfg.Cluster != nil {
+		conf.TrailingLogs = 1
+	}
+	conf.NoLegacyTelemetry = true
+	return conf
+}
+
+// bootstrap makes this member the one voter of a new directory.
+func (n *node) bootstrap(cfg Config, conf *raft.Config, transport raft.Transport) error {
+	servers := raft.Configuration{Servers: []raft.Server{{
+		Suffrage: raft.Voter,
+		ID:       raft.ServerID(cfg.ID),
+		Address:  raft.ServerAddress(cfg.ID),
+	}}}
+	err := raft.BootstrapCluster(conf, n.logs, n.logs, n.snaps, transport, servers)
+	if errors.Is(err, raft.ErrCantBootstrap) {
+		return nil // not new
+	}
+	return datadir.Explain("create", cfg.Dir, err)
+}
+
+// join checks that this member may use the log, and sets n.sole.
+func (n *node) join(cfg Config) error {
+	future := n.raft.GetConfiguration()
+	if err := future.Error(); err != nil {
+		return err
+	}
+	var voters []raft.ServerID
+	member := false
+	for _, s := range future.Configuration().Servers {
+		member = member || s.ID == raft.ServerID(cfg.ID)
+		if s.Suffrage == raft.Voter {
+			voters = append(voters, s.ID)
+		}
+	}
+	if !member && len(voters) > 0 {
+		return fmt.Errorf("%s belongs to the member %v, not to %s: the data directory's %s was lost or exchanged",
+			cfg.Dir, voters, cfg.ID, "format.json")
+	}
+	n.sole = len(voters) == 1 && voters[0] == raft.ServerID(cfg.ID)
+	if !n.sole && cfg.Cluster == nil {
+		return fmt.Errorf("%s belongs to a cluster of %d voters and cannot be used stand-alone", cfg.Dir, len(voters))
+	}
+	return nil
+}
+
+// replay applies the entries after the newest snapshot up to last, which must be
+// committed. The library would apply them only when there is a leader. So without
+// replay, a server with a full disk or without a majority could not serve the data
+// that it has.
+func (n *node) replay(fsm *machine, last uint64) error {
+	for index := n.raft.AppliedIndex() + 1; index <= last; index++ {
+		var entry raft.Log
+		if err := n.logs.GetLog(index, &entry); err != nil {
+			return fmt.Errorf("read entry %d of %s: %w", index, n.logs.path, err)
+		}
+		if entry.Type == raft.LogCommand {
+			if err := fsm.replay(&entry); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lead blocks until this member is the leader and the library has applied every entry
+// of the log, and then returns nil. It returns the error of ctx when that ends. If
+// patient is false, it also returns when a write to the disk fails, with that error.
+func (n *node) lead(ctx context.Context, patient bool) error {
+	look := time.NewTicker(lookEvery)
+	defer look.Stop()
+	var applied <-chan error
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case leads := <-n.raft.LeaderCh():
+			if leads {
+				applied = n.barrier()
+			}
+		case err := <-applied:
+			if err == nil {
+				n.logs.recent.Store(nil)
+				return nil
+			}
+			applied = nil // until it leads again
+		case <-look.C:
+			if err := n.disk.get(); err != nil && !patient {
+				return err
+			}
+		}
+	}
+}
+
+// barrier returns a channel that receives nil when all current entries are applied, or
+// an error when this member is no longer the leader. While the disk hangs, it receives
+// nothing.
+func (n *node) barrier() <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- n.raft.Barrier(0).Error() }() // ends with the library
+	return done
+}
+
+// campaign makes the only voter start its election at once instead of after the
+// heartbeat timeout. The library has no call for this, but it checks its timer
+// immediately when the timeout is reduced.
+func (n *node) campaign() error {
+	conf := n.raft.ReloadableConfig()
+	conf.HeartbeatTimeout -= time.Millisecond
+	return n.raft.ReloadConfig(conf)
+}
+
+// close stops the library and closes the files.
+func (n *node) close() error {
+	defer n.mute()
+	future := n.raft.Shutdown()
+	n.disk.stop() // after Shutdown: see logStore.persist
+	done := make(chan error, 1)
+	go func() { done <- errors.Join(future.Error(), n.logs.close()) }() // ends with the library and the disk
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(shutdownTime):
+		return fmt.Errorf("the disk of %s did not answer for %v; closing without waiting for it", filepath.Dir(n.logs.path), shutdownTime)
+	}
+}
+
+// compact takes a snapshot each time one is due, until ctx ends.
+func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
+	ticker := time.NewTicker(snapshotCheck)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if !n.snapshotDue(every) {
+			continue
+		}
+		bytes := n.logs.bytes.Load()
+		switch err := n.raft.Snapshot().Error(); {
+		case err == nil:
+			n.logs.bytes.Add(-bytes)
+		case !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, errBehind) && ctx.Err() == nil:
+			logger.Debug("no snapshot", "err", err) // the library has logged it
+		}
+	}
+}
+
+// snapshotBytes is the size of the commands in a cluster's log after which a snapshot is
+// due, whatever the number of entries. Replaying them takes about a second.
+const snapshotBytes = 16 << 20
+
+// snapshotDue reports whether the log since the last snapshot is long enough and at least as
+// large as that snapshot.
+func (n *node) snapshotDue(every uint64) bool {
+	var last snapshotInfo
+	if info := n.snaps.last.Load(); info != nil {
+		last = *info
+	}
+	entries := float64(n.raft.AppliedIndex()-last.index) / (1 + n.stagger)
+	bytes := float64(n.logs.bytes.Load()) / (1 + n.stagger)
+	long := entries >= float64(every) || n.largeEntries && bytes >= snapshotBytes
+	return long && bytes >= float64(last.size)
+}
+
+// staggerOf returns a number from 0 to 0.5 for a member. Members take snapshots at different
+// times, so that a majority is always free to commit quickly.
+func staggerOf(id string) float64 {
+	return float64(crc32.ChecksumIEEE([]byte(id))) / math.MaxUint32 / 2
+}

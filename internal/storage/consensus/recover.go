@@ -1,0 +1,79 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// Recover makes the members in keep (by ID) the only voters of the log in cfg.Dir. It
+// is for clusters that have permanently lost the majority of their voters. No server
+// may use the directory. Recover must be called for each remaining member, with the
+// same list. Changes that only the lost members had are lost; changes that were never
+// acknowledged may take effect.
+func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
+	if err := cfg.Validate(); err != nil {
+		return err
+	}
+	found, err := inspect(cfg.Dir)
+	if err != nil {
+		return err
+	}
+	if found.empty() {
+		return fmt.Errorf("%s holds no data: start the server with join instead", cfg.Dir)
+	}
+	hlog, mute := newHCLog(logger)
+	defer mute()
+	m := &machine{fsm: fsm, keep: keep}
+	if m.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
+		return err
+	}
+	logs, err := openLogStore(cfg, newDiskHealth(), &m.applied)
+	if err != nil {
+		return err
+	}
+	m.logs = logs
+	return errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
+}
+
+func recoverLog(cfg Config, m *machine, logs *logStore, keep []string, conf *raft.Config) error {
+	_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.ID))
+	present, err := raft.GetConfiguration(conf, m, logs, logs, m.snaps, transport)
+	if err != nil {
+		return fmt.Errorf("read the members in %s: %w", cfg.Dir, err)
+	}
+	next, err := reduce(present.Servers, keep)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(keep, cfg.ID) {
+		return fmt.Errorf("%s belongs to member %s, which is not in the list of members to keep", cfg.Dir, cfg.ID)
+	}
+	if err := raft.RecoverCluster(conf, m, logs, logs, m.snaps, transport, raft.Configuration{Servers: next}); err != nil {
+		return datadir.Explain("recover", cfg.Dir, err)
+	}
+	return nil
+}
+
+// reduce returns the servers in keep, all of them as voters.
+func reduce(present []raft.Server, keep []string) ([]raft.Server, error) {
+	var next []raft.Server
+	var known []string
+	for _, s := range present {
+		known = append(known, string(s.ID))
+		if slices.Contains(keep, string(s.ID)) {
+			s.Suffrage = raft.Voter
+			next = append(next, s)
+		}
+	}
+	if len(next) == 0 || len(next) != len(keep) {
+		return nil, fmt.Errorf("the members to keep are %s, but the members of the cluster are %s", strings.Join(keep, ", "), strings.Join(known, ", "))
+	}
+	return next, nil
+}

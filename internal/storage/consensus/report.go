@@ -1,0 +1,312 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// reportEvery is how often a member reports to the leader, and joinEvery how often
+	// it does so until it has joined.
+	reportEvery = time.Second
+	joinEvery   = 200 * time.Millisecond
+	// reportTimeout is the maximum duration of one report.
+	reportTimeout = 2 * time.Second
+	// silentAfter is how long after its last report the leader considers a member
+	// reachable.
+	silentAfter = 3 * time.Second
+)
+
+// report is the message that each member regularly sends to the leader. A server also
+// joins a cluster with it.
+type report struct {
+	Member
+	Applied uint64 `json:"applied"` // index of the last entry that it has applied
+	Relayed bool   `json:"relayed,omitempty"`
+	Time    int64  `json:"time,omitempty"` // on the member's [logClock]
+}
+
+// reportAnswer is the leader's answer.
+type reportAnswer struct {
+	Leader string `json:"leader"`
+	Term   uint64 `json:"term"`
+	// Heard holds the latest reports that the leader received, by member ID.
+	Heard map[string]heardAgo `json:"heard,omitempty"`
+	// Time is that of the leader's [logClock]. A member that was down needs it: the last
+	// entry in its log may be old.
+	Time int64 `json:"time,omitempty"`
+	// Refused is the reason for which the member cannot be in the cluster; empty if it
+	// can.
+	Refused string `json:"refused,omitempty"`
+}
+
+// heardAgo is the encoding of a [memberReport] for other members.
+type heardAgo struct {
+	Millis  int64  `json:"millis"` // milliseconds since the report
+	Epoch   uint64 `json:"epoch"`
+	Applied uint64 `json:"applied"`
+}
+
+// hearAll stores the reports that the leader has received, so that every member can
+// show the state of the others.
+func (c *cluster) hearAll(reports map[string]heardAgo) {
+	c.hearing.Lock()
+	defer c.hearing.Unlock()
+	now := time.Now()
+	for id, h := range reports {
+		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied}
+	}
+}
+
+// hearings returns the latest reports of all members.
+func (c *cluster) hearings() map[string]heardAgo {
+	c.hearing.Lock()
+	defer c.hearing.Unlock()
+	all := make(map[string]heardAgo, len(c.heard))
+	for id, h := range c.heard {
+		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied}
+	}
+	return all
+}
+
+// keepReporting reports to the leader until ctx ends: regularly, and when the data that this
+// member publishes has changed.
+func (c *cluster) keepReporting(ctx context.Context) {
+	for ctx.Err() == nil {
+		limited, cancel := context.WithTimeout(ctx, reportTimeout)
+		err := c.reportOnce(limited)
+		cancel()
+		pause := reportEvery
+		if err != nil || !c.enrolled() {
+			pause = joinEvery
+		}
+		select {
+		case <-ctx.Done():
+		case <-c.changed:
+		case <-time.After(pause):
+		}
+	}
+}
+
+// enrolled reports whether this member has applied the log entry that records its
+// current start. It has then also applied everything that was committed before the
+// start.
+func (c *cluster) enrolled() bool {
+	m, ok := c.fsm.members.get(c.cfg.ID)
+	self := c.identity()
+	return ok && m.Epoch == self.Epoch && m.Run == self.Run
+}
+
+func (c *cluster) report() report {
+	self := c.identity()
+	r := report{
+		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address, Commands: c.cfg.Cluster.Commands.Names},
+		Applied: c.fsm.applied.Load(),
+		Time:    c.fsm.clock.known(),
+	}
+	if info := c.info.Load(); info != nil {
+		r.Info = *info
+	}
+	return r
+}
+
+// reportOnce reports to the leader, either directly or through the first other member
+// that can reach it.
+func (c *cluster) reportOnce(ctx context.Context) error {
+	r := c.report()
+	if c.leads() {
+		_, err := c.receive(r)
+		return err
+	}
+	var leader string
+	if to := c.leadership(); to.id != "" {
+		leader, _ = c.locate(to.id) // if the address is not known, other members forward the report
+	}
+	if leader != "" {
+		answer, err := c.reportTo(ctx, leader, r)
+		if err == nil && answer.Leader != "" {
+			c.relay.Store(nil)
+			return nil
+		}
+	}
+	for _, address := range c.others() {
+		if address == leader {
+			continue
+		}
+		answer, err := c.reportTo(ctx, address, r)
+		if err != nil {
+			continue
+		}
+		if to := (leadership{answer.Leader, answer.Term}); to.id != c.cfg.ID {
+			c.relay.Store(&relay{leadership: to, address: address, at: time.Now()})
+			return nil
+		}
+	}
+	return ErrNoLeader
+}
+
+// others returns all addresses at which other members may be: those that members
+// announced, those in the log and those of the join list.
+func (c *cluster) others() []string {
+	list := c.book.addresses()
+	for _, m := range c.fsm.members.list() {
+		if !m.Removed {
+			list = append(list, m.Address)
+		}
+	}
+	list = append(list, c.cfg.Cluster.Join...)
+	slices.Sort(list)
+	return slices.DeleteFunc(slices.Compact(list), func(a string) bool { return a == c.address })
+}
+
+// reportTo sends a report to the member at address, which forwards it if it is not the
+// leader.
+func (c *cluster) reportTo(ctx context.Context, address string, r report) (answer reportAnswer, err error) {
+	body, err := json.Marshal(r)
+	if err != nil {
+		return answer, err
+	}
+	limited, cancel := context.WithTimeout(ctx, reportTimeout/2)
+	defer cancel()
+	text, err := c.peers.Call(limited, address, callReport, body)
+	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned {
+		c.ban(refused.Reason)
+	}
+	if err != nil {
+		c.log.Debug("a report to a member failed", "to", address, "err", err)
+		return answer, err
+	}
+	if err := json.Unmarshal(text, &answer); err != nil {
+		return answer, err
+	}
+	if answer.Refused != "" {
+		c.ban(answer.Refused)
+		return answer, errors.New(answer.Refused)
+	}
+	c.hearAll(answer.Heard)
+	c.fsm.clock.advance(answer.Time)
+	return answer, nil
+}
+
+// handleReport processes the report of another member, or forwards it to the leader.
+func (c *cluster) handleReport(ctx context.Context, from peer.Identity, body []byte) ([]byte, error) {
+	var r report
+	if err := json.Unmarshal(body, &r); err != nil {
+		return nil, err
+	}
+	if !r.Relayed && r.ID != from.ID {
+		return nil, fmt.Errorf("member %s reports as %s", from.ID, r.ID)
+	}
+	var answer reportAnswer
+	var err error
+	if c.leads() {
+		c.noteRoute(&r, from.ID)
+		answer, err = c.receive(r)
+	} else {
+		answer, err = c.pass(ctx, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
+
+func (c *cluster) pass(ctx context.Context, r report) (reportAnswer, error) {
+	to := c.leadership()
+	if r.Relayed || to.id == "" || to.id == r.ID {
+		return reportAnswer{}, ErrNoLeader
+	}
+	address, err := c.locate(to.id)
+	if err != nil {
+		return reportAnswer{}, err
+	}
+	r.Relayed = true
+	body, err := json.Marshal(r)
+	if err != nil {
+		return reportAnswer{}, err
+	}
+	text, err := c.peers.Call(ctx, address, callReport, body)
+	if err != nil {
+		return reportAnswer{}, err
+	}
+	var answer reportAnswer
+	return answer, json.Unmarshal(text, &answer)
+}
+
+// receive processes a report on the leader. It updates the log's table of members and
+// the library's configuration.
+func (c *cluster) receive(r report) (reportAnswer, error) {
+	answer := reportAnswer{Leader: c.cfg.ID, Term: c.raft.Load().CurrentTerm()}
+	known, ok := c.fsm.members.get(r.ID)
+	if err := c.fsm.members.admits(r.ID, r.Epoch, r.Run); err != nil {
+		answer.Refused = err.Error()
+		return answer, nil
+	}
+	if len(r.Info) == 0 {
+		r.Info = known.Info // of its last run, until the member publishes it again
+	}
+	c.hear(r)
+	c.fsm.clock.advance(r.Time)
+	answer.Heard, answer.Time = c.hearings(), c.fsm.clock.known()
+	if ok && known.Epoch == r.Epoch && known.Address == r.Address && string(known.Info) == string(r.Info) && slices.Equal(known.Commands, r.Commands) {
+		return answer, nil
+	}
+	defer c.lockMembership()()
+	if err := c.mayJoin(r.ID); err != nil {
+		return answer, err
+	}
+	if err := c.replacePredecessor(r.Member); err != nil {
+		return answer, err
+	}
+	// The library's configuration must be changed first: once the log contains the
+	// member, it counts as a member.
+	if err := c.place(r.Member); err != nil {
+		return answer, err
+	}
+	return answer, c.record(r.Member)
+}
+
+// mayJoin returns an error for new members until the first member has stored its own
+// data in the log.
+func (c *cluster) mayJoin(id string) error {
+	servers, err := c.configuration()
+	if err != nil {
+		return err
+	}
+	if _, known := serverOf(servers, id); known || len(servers) > 1 || c.isOpen() {
+		return nil
+	}
+	return errors.New("the first member is still starting; try again")
+}
+
+// hear stores a report.
+func (c *cluster) hear(r report) {
+	c.hearing.Lock()
+	defer c.hearing.Unlock()
+	c.heard[r.ID] = memberReport{at: time.Now(), epoch: r.Epoch, applied: r.Applied}
+}
+
+// reachable returns the latest report of a member and whether it is recent.
+func (c *cluster) reachable(id string) (memberReport, bool) {
+	c.hearing.Lock()
+	defer c.hearing.Unlock()
+	h, ok := c.heard[id]
+	return h, ok && time.Since(h.at) < silentAfter
+}
+
+// record stores a member in the log's table.
+func (c *cluster) record(m Member) error {
+	text, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return c.raft.Load().ApplyLog(raft.Log{Data: text, Extensions: extensionsOf(kindMember, c.fsm.clock.now())}, raftTimeout).Error()
+}

@@ -1,0 +1,342 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// leaderlessStart is how long a member waits for a leader at its start. After that it
+// serves the data on its disk, so that clients get answers even if only one member has
+// returned after a power failure.
+const leaderlessStart = 30 * time.Second
+
+// runCluster implements Run for a member of a cluster.
+func (l *Log) runCluster(ctx context.Context) (err error) {
+	c, err := openCluster(ctx, l.cfg, l.fsm, l.log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.peers.Close()) }()
+	for path, h := range l.handlers {
+		c.peers.Handle(path, h)
+	}
+	if info := l.info.Load(); info != nil {
+		c.info.Store(info)
+	}
+	l.mu.Lock()
+	l.cluster = c
+	l.mu.Unlock()
+	n, err := openNode(l.cfg, l.fsm, l.disk, l.log, func(logger hclog.Logger) raft.Transport {
+		return newTransport(c, l.disk, logger)
+	})
+	if err != nil {
+		return err
+	}
+	err = l.serveCluster(ctx, c, n)
+	if ctx.Err() != nil {
+		err = nil
+	}
+	return errors.Join(err, n.close())
+}
+
+// serveCluster runs the member's background tasks until ctx ends or the member must
+// stop.
+func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
+	work, stop := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer stop()
+	c.raft.Store(n.raft)
+	c.peers.Start()
+	if err := l.begin(work, c, n); err != nil {
+		return err
+	}
+	background.Go(func() { c.own.run(work) })
+	background.Go(func() { c.watchLeader(work) })
+	background.Go(func() { c.replaceCrashedLeader(work, n) })
+	background.Go(func() { c.keepReporting(work) })
+	background.Go(func() { c.tend(work) })
+	background.Go(func() { c.checkJoinList(work) })
+	background.Go(func() { c.watch(work, l.disk) })
+	background.Go(func() { n.compact(work, l.cfg.SnapshotEvery, l.log) })
+	if err := l.complete(ctx, c); err != nil {
+		return err
+	}
+	if err := n.mark(); err != nil {
+		return err
+	}
+	n.logs.recent.Store(nil)
+	if !l.advance(starting, serving, n) {
+		return nil
+	}
+	close(l.ready)
+	select {
+	case <-ctx.Done():
+	case err := <-c.fatal:
+		return err
+	}
+	l.close()
+	l.drain()
+	c.handOver()
+	return nil
+}
+
+// begin determines the cluster of this member and applies the entries on its disk that
+// are known to be committed.
+func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
+	belongs := c.identity().Cluster != ""
+	switch {
+	case n.raft.LastIndex() == 0 && !belongs:
+		if err := c.found(ctx); err != nil || len(l.cfg.Cluster.Join) > 0 || c.identity().Cluster != l.cfg.ID {
+			return err
+		}
+		return n.campaign() // this server is the only member
+	case !n.sole:
+		return n.replay(l.fsm, min(n.committed, n.raft.LastIndex()))
+	case !belongs: // the data of a standalone server
+		if err := c.belong(l.cfg.ID); err != nil {
+			return err
+		}
+	}
+	return errors.Join(n.replay(l.fsm, n.raft.LastIndex()), n.campaign())
+}
+
+// complete blocks until the state machine holds everything that was committed when
+// this member started, or until there has been no leader for leaderlessStart.
+func (l *Log) complete(ctx context.Context, c *cluster) error {
+	look := time.NewTicker(lookEvery / 5)
+	defer look.Stop()
+	started, warned := time.Now(), false
+	for !c.enrolled() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case err := <-c.fatal:
+			return err
+		case <-look.C:
+		}
+		leaderless := c.leadership().id == "" && time.Since(started) > leaderlessStart
+		switch {
+		case leaderless && l.fsm.applied.Load() > 0:
+			l.log.Error("there is no leader; serving the data on this member's disk", "after", leaderlessStart)
+			return nil
+		case leaderless && !warned:
+			warned = true
+			l.log.Error("no member of the cluster answers; this server has no data and keeps waiting", "join", l.cfg.Cluster.Join)
+		}
+	}
+	return nil
+}
+
+// watchLeader logs each new leader and notifies the proposer.
+func (c *cluster) watchLeader(ctx context.Context) {
+	changes := make(chan raft.Observation, 16) // further changes are dropped; the proposer also checks periodically
+	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
+		_, ok := o.Data.(raft.LeaderObservation)
+		return ok
+	})
+	r := c.raft.Load()
+	r.RegisterObserver(observer)
+	defer r.DeregisterObserver(observer)
+	latest := ""
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case o := <-changes:
+			if leader, ok := o.Data.(raft.LeaderObservation); ok && leader.LeaderID != "" && string(leader.LeaderID) != latest {
+				latest = string(leader.LeaderID)
+				c.log.Info("the cluster has a new leader", "member", string(leader.LeaderID))
+			}
+			c.own.leaderChanged()
+		}
+	}
+}
+
+// handOver transfers the leadership to another voter, so that the others need not wait
+// for an election timeout. If there is no other voter, it does nothing.
+func (c *cluster) handOver() {
+	if c.leads() {
+		if err := c.raft.Load().LeadershipTransfer().Error(); err != nil {
+			c.log.Debug("the leadership was not handed over", "err", err)
+		}
+	}
+}
+
+// HandOver transfers the leadership to another member, if this one is the leader.
+func (l *Log) HandOver() {
+	if c := l.clusterPart(); c != nil {
+		c.handOver()
+	}
+}
+
+// Role is the role of a member in the consensus.
+type Role string
+
+// The roles. Observers have all data and become voters when there are fewer than five.
+const (
+	RoleLeader   Role = "leader"
+	RoleVoter    Role = "voter"
+	RoleObserver Role = "observer"
+)
+
+// MemberStatus is the state of a member, as far as the queried member knows it.
+type MemberStatus struct {
+	Member
+	Role Role
+	Self bool
+	// Seen is when the member last reported to the leader, as far as this member
+	// knows; zero if never.
+	Seen    time.Time
+	Applied uint64 // index of the last entry that it had applied at that time
+}
+
+// Members returns the members of the cluster, sorted by ID; none on a standalone
+// server.
+func (l *Log) Members() []MemberStatus {
+	c := l.clusterPart()
+	if c == nil {
+		return nil
+	}
+	servers, err := c.configuration()
+	if err != nil {
+		return nil
+	}
+	leader := c.leadership().id
+	var list []MemberStatus
+	for _, m := range c.fsm.members.list() {
+		if m.Removed {
+			continue
+		}
+		s := MemberStatus{Member: m, Role: RoleObserver, Self: m.ID == c.cfg.ID}
+		if server, ok := serverOf(servers, m.ID); ok && server.Suffrage == raft.Voter {
+			s.Role = RoleVoter
+		}
+		if m.ID == leader {
+			s.Role = RoleLeader
+		}
+		c.hearing.Lock()
+		if h, ok := c.heard[m.ID]; ok && h.epoch == m.Epoch {
+			s.Seen, s.Applied = h.at, h.applied
+		}
+		c.hearing.Unlock()
+		list = append(list, s)
+	}
+	return list
+}
+
+func (l *Log) clusterPart() *cluster {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.cluster
+}
+
+// Leader returns the ID of the leader, or an empty string if this member has no
+// contact with one.
+func (l *Log) Leader() string {
+	if c := l.clusterPart(); c != nil {
+		return c.contact()
+	}
+	return ""
+}
+
+// Epoch returns the number of starts of this member of a cluster. It is known when the
+// log is ready.
+func (l *Log) Epoch() uint64 {
+	if c := l.clusterPart(); c != nil {
+		return c.identity().Epoch
+	}
+	return 0
+}
+
+// Leads reports whether this member is the leader of a cluster.
+func (l *Log) Leads() bool {
+	c := l.clusterPart()
+	return c != nil && c.leads()
+}
+
+// IsOpen reports whether this member has called [Log.OpenCluster], in this or an
+// earlier run.
+func (l *Log) IsOpen() bool {
+	c := l.clusterPart()
+	return c != nil && c.isOpen()
+}
+
+// OpenCluster allows other servers to join. The first member calls it when the log
+// holds all data that the others need. On other members it has no effect.
+func (l *Log) OpenCluster() error {
+	c := l.clusterPart()
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.self.Open {
+		return nil
+	}
+	self := c.self
+	self.Open = true
+	if err := self.write(c.cfg.Dir); err != nil {
+		return err
+	}
+	c.self = self
+	return nil
+}
+
+// isOpen implements [Log.IsOpen].
+func (c *cluster) isOpen() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.self.Open
+}
+
+// SetInfo sets the data, as JSON, that this member publishes to all others.
+func (l *Log) SetInfo(info json.RawMessage) {
+	l.info.Store(&info)
+	if c := l.clusterPart(); c != nil {
+		c.info.Store(&info)
+		select {
+		case c.changed <- struct{}{}:
+		default: // it will be reported already
+		}
+	}
+}
+
+// Handle registers h for calls of other members to path. It must be called before Run.
+func (l *Log) Handle(path string, h peer.Handler) {
+	if l.handlers == nil {
+		l.handlers = map[string]peer.Handler{}
+	}
+	l.handlers[path] = h
+}
+
+// Call sends a request to another member. See [peer.Node.Call] for the errors.
+func (l *Log) Call(ctx context.Context, member, path string, body []byte) ([]byte, error) {
+	c := l.clusterPart()
+	if c == nil {
+		return nil, errors.New("this server is not a member of a cluster")
+	}
+	address, err := c.locate(member)
+	if err != nil {
+		return nil, err
+	}
+	return c.peers.Call(ctx, address, path, body)
+}
+
+// RemoveMember permanently removes a member from the cluster. It returns [ErrUnsafe]
+// if the remaining members would have no majority.
+func (l *Log) RemoveMember(ctx context.Context, id string) error {
+	c := l.clusterPart()
+	if c == nil {
+		return errors.New("this server is not a member of a cluster")
+	}
+	return c.removeMember(ctx, id)
+}

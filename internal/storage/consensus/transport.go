@@ -1,0 +1,200 @@
+package consensus
+
+import (
+	"context"
+	"io"
+	"net"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// raftStream is the name of the stream for the library's messages.
+	raftStream = "raft"
+	// raftTimeout is the timeout for one message of the library. A snapshot may take
+	// this long for each 256 KiB.
+	raftTimeout = 5 * time.Second
+	// raftConns is the maximum number of idle connections for the library's messages
+	// to each member.
+	raftConns = 3
+)
+
+// transport carries the library's messages over connections between members.
+type transport struct {
+	*raft.NetworkTransport
+	cluster *cluster
+	disk    *diskHealth
+	notices notices
+}
+
+// newTransport returns the transport between the members of a cluster. The library
+// uses the member's ID as its address, too; the transport resolves it.
+func newTransport(c *cluster, disk *diskHealth, logger hclog.Logger) *transport {
+	t := &transport{cluster: c, disk: disk, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:                &raftLayer{Listener: c.peers.Stream(raftStream), node: c.peers, id: c.cfg.ID},
+		ServerAddressProvider: c,
+		MaxPool:               raftConns,
+		// Send one message at a time to each member. With a pipeline, the library can
+		// block forever if it is stopped just after another member became the leader:
+		// it then writes to a pipeline that is no longer read. Entries hold many
+		// commands, so waiting for each answer costs little.
+		MaxRPCsInFlight: 1,
+		Timeout:         raftTimeout,
+		Logger:          logger,
+	})}
+	t.notices.commit, t.notices.followers = c.committedIn, map[raft.ServerID]*follower{}
+	t.notices.send = func(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+		return t.NetworkTransport.AppendEntries(id, raft.ServerAddress(id), args, resp)
+	}
+	c.fsm.committed = t.notices.committed
+	return t
+}
+
+// committedIn returns the index of the last committed entry if this member is the leader of
+// the given term, and otherwise 0.
+func (c *cluster) committedIn(term uint64) uint64 {
+	r := c.raft.Load()
+	if r == nil {
+		return 0
+	}
+	index := r.CommitIndex() // read first: a later leader may have committed other entries
+	if r.State() != raft.Leader || r.CurrentTerm() != term {
+		return 0
+	}
+	return index
+}
+
+// AppendEntries implements [raft.Transport]. The library continues to send heartbeats
+// while its disk hangs, so the member would remain the leader without storing
+// anything. AppendEntries therefore fails while the disk hangs, and another member
+// becomes the leader.
+//
+// After errors, the library pauses for up to 10 s, and a member that returns would get no
+// entries for so long. So AppendEntries itself tries again until the member answers.
+func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	args = withVerifiedCommit(args)
+	for {
+		if err := t.disk.hung(); err != nil {
+			return err
+		}
+		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		if err == nil && resp.Success {
+			t.notices.acknowledged(id, args)
+		}
+		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
+		if err == nil || heartbeat || !t.pause(id, args.Term) {
+			return err
+		}
+	}
+}
+
+// withVerifiedCommit returns a message that says only of entries up to its last one that they
+// are committed. The follower takes everything up to the given index as committed that it
+// has, but after the last entry of the message it may have others, of a former leader. The
+// library sends such messages: it reads the committed index later than it chooses the
+// entries.
+func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	last := m.PrevLogEntry
+	if k := len(m.Entries); k > 0 {
+		last = m.Entries[k-1].Index
+	}
+	if m.LeaderCommitIndex <= last {
+		return m
+	}
+	limited := *m
+	limited.LeaderCommitIndex = last
+	return &limited
+}
+
+// RequestPreVote implements [raft.WithPreVote]. A member that still knows the lost leader
+// refuses. The library would wait for another election timeout then; this asks again until the
+// member has noticed the loss, too, or the election is over.
+func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	for end := time.Now().Add(heartbeat); ; time.Sleep(retryPreVote) {
+		*resp = raft.RequestPreVoteResponse{}
+		err := t.NetworkTransport.RequestPreVote(id, target, args, resp)
+		if err != nil || resp.Granted || resp.Term > args.Term || time.Now().After(end) {
+			return err
+		}
+		if r := t.cluster.raft.Load(); r == nil || r.State() != raft.Candidate || r.CurrentTerm()+1 != args.Term {
+			return nil
+		}
+	}
+}
+
+// InstallSnapshot implements [raft.Transport]. It waits until the member answers, for the
+// same reason as AppendEntries.
+func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term}
+	for {
+		err := t.NetworkTransport.AppendEntries(id, target, heartbeat, &raft.AppendEntriesResponse{})
+		if err == nil {
+			return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+		}
+		if !t.pause(id, args.Term) {
+			return err
+		}
+	}
+}
+
+const (
+	// retryFollower is the pause after a message to a member failed.
+	retryFollower = 100 * time.Millisecond
+	// retryPreVote is the pause after a member has refused a pre-vote. By then, another member
+	// that has noticed the loss of the leader later has won its election. If this one asked
+	// during that, both would vote for themselves.
+	retryPreVote = 500 * time.Millisecond
+)
+
+// pause waits before the next attempt to send a message to a member. It returns false if
+// there must be none, because this member is not the leader of that term any more, or the
+// other one was removed.
+func (t *transport) pause(id raft.ServerID, term uint64) bool {
+	time.Sleep(retryFollower)
+	r := t.cluster.raft.Load()
+	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
+		return false
+	}
+	servers, err := t.cluster.configuration()
+	_, member := serverOf(servers, string(id))
+	return err == nil && member
+}
+
+// Close implements [raft.WithClose].
+func (t *transport) Close() error {
+	t.notices.close()
+	return t.NetworkTransport.Close()
+}
+
+// raftLayer implements [raft.StreamLayer].
+type raftLayer struct {
+	net.Listener
+	node *peer.Node
+	id   string // of this member
+}
+
+// Dial implements [raft.StreamLayer].
+func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return l.node.Dial(ctx, string(address), raftStream)
+}
+
+// Addr implements [net.Listener].
+func (l *raftLayer) Addr() net.Addr { return memberAddr(l.id) }
+
+// memberAddr is the address of a member as the library sees it: its ID.
+type memberAddr string
+
+func (memberAddr) Network() string  { return "tcp" }
+func (a memberAddr) String() string { return string(a) }
+
+// ServerAddr implements [raft.ServerAddressProvider].
+func (c *cluster) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+	address, err := c.locate(string(id))
+	return raft.ServerAddress(address), err
+}

@@ -1,0 +1,134 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+var (
+	// ErrLocked is returned when another process uses the data directory.
+	ErrLocked = errors.New("the data directory is in use by another server")
+	// ErrNewer is returned when a newer version wrote the data directory.
+	ErrNewer = errors.New("the data directory was written by a newer version of Rollcall")
+)
+
+const (
+	formatName = "format.json"
+	// copyPrefix is the prefix of the copy made before a migration. The copy is inside the
+	// data directory, because that is often a mounted volume whose parent is a small or
+	// read-only file system.
+	copyPrefix = backupPrefix + "format-"
+	// backupPrefix is the prefix of backups in the directory. Migrations do not change
+	// them.
+	backupPrefix = "before-"
+	// lostAndFound is a directory that mkfs creates on a new volume. Only root can read it.
+	lostAndFound = "lost+found"
+)
+
+// format is the content of format.json.
+type format struct {
+	Format int    `json:"format"` // 1 or more
+	ID     string `json:"id"`     // see [Dir.ID]
+	// MigratingTo is the target format while a migration runs. Versions that do not support
+	// it must not open the directory.
+	MigratingTo int `json:"migrating_to,omitempty"`
+}
+
+// needed returns the format that a version must support to open the directory.
+func (f format) needed() int { return max(f.Format, f.MigratingTo) }
+
+// readFormat reads the format file in dir. If there is none, the error is [os.ErrNotExist].
+func readFormat(dir string) (format, error) {
+	path := filepath.Join(dir, formatName)
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return format{}, Explain("read", path, err)
+	}
+	// A file of a newer format may have unknown fields, so only the number is certain.
+	var f format
+	if err := json.NewDecoder(bytes.NewReader(raw)).Decode(&f); err != nil {
+		return format{}, fmt.Errorf("%s is damaged (%w): restore the data directory from a backup", path, err)
+	}
+	if f.Format < 1 || f.ID == "" {
+		return format{}, fmt.Errorf("%s is damaged (format %d, id %q): restore the data directory from a backup", path, f.Format, f.ID)
+	}
+	return f, nil
+}
+
+// write replaces the format file in dir.
+func (f format) write(dir string) error {
+	return WriteFile(filepath.Join(dir, formatName), func(w io.Writer) error {
+		return json.NewEncoder(w).Encode(f)
+	})
+}
+
+func newerError(path string, have, current int) error {
+	return fmt.Errorf("%w: %s has format %d and this version understands up to %d: start the newer version, or choose another data directory",
+		ErrNewer, path, have, current)
+}
+
+// migrations lists the steps from format 1 to the current one. Step i migrates a directory
+// in place from format i+1 to i+2. An interrupted step is repeated from the beginning, so
+// it must accept its own partial result.
+type migrations []func(dir string) error
+
+// current returns the format after all migrations.
+func (m migrations) current() int { return len(m) + 1 }
+
+// migrate copies the directory and then migrates it step by step to the current format. The
+// format file is updated after each step, so that a migration continues after a crash. The
+// copy is kept.
+func (d *Dir) migrate(have format, steps migrations) error {
+	saved := d.Path(fmt.Sprint(copyPrefix, steps.current()))
+	if have.MigratingTo == 0 {
+		if err := d.saveCopy(saved); err != nil {
+			return fmt.Errorf("copy the data directory before migrating it: %w", err)
+		}
+	}
+	for have.Format < steps.current() {
+		have.MigratingTo = steps.current()
+		if err := have.write(d.path); err != nil {
+			return err
+		}
+		if err := steps[have.Format-1](d.path); err != nil {
+			return fmt.Errorf("migrate %s from format %d to %d: %w (the data as it was is in %s)",
+				d.path, have.Format, have.Format+1, err, saved)
+		}
+		have.Format++
+	}
+	have.MigratingTo = 0
+	if err := have.write(d.path); err != nil {
+		return err
+	}
+	d.log.Info("migrated the data directory", "path", d.path, "format", have.Format, "copy", saved)
+	return nil
+}
+
+// saveCopy copies the directory to saved and replaces an earlier copy. The copy gets its
+// final name when it is complete.
+func (d *Dir) saveCopy(saved string) error {
+	partial := saved + ".partial"
+	for _, old := range []string{partial, saved} {
+		if err := os.RemoveAll(old); err != nil {
+			return Explain("remove", old, err)
+		}
+	}
+	if err := copyTree(d.path, partial, notCopied); err != nil {
+		return errors.Join(Explain("copy", d.path, err), os.RemoveAll(partial))
+	}
+	if err := os.Rename(partial, saved); err != nil {
+		return Explain("rename", partial, err)
+	}
+	return SyncDir(d.path)
+}
+
+// notCopied reports whether a path is left out of copies.
+func notCopied(rel string) bool {
+	return rel == lockName || rel == lostAndFound || strings.HasPrefix(rel, backupPrefix)
+}

@@ -1,0 +1,64 @@
+package datadir
+
+import (
+	"context"
+	"time"
+)
+
+// Space is the disk space of a data directory, in bytes.
+type Space struct {
+	Free  uint64 // available to the server's user
+	Total uint64
+}
+
+// SpaceOf returns the disk space of the file system that contains path.
+func SpaceOf(path string) (Space, error) {
+	s, err := diskSpace(path)
+	return s, Explain("read free space", path, err)
+}
+
+// Space returns the disk space of the file system that contains the directory.
+func (d *Dir) Space() (Space, error) { return SpaceOf(d.location()) }
+
+// location returns the directory as the operator configured it, not its copy.
+func (d *Dir) location() string {
+	if d.source != nil {
+		return d.source.path
+	}
+	return d.path
+}
+
+// WatchSpace reads the free space at once and then every interval until ctx ends, and
+// passes each result to notify, on the caller's goroutine. low is true from when less than
+// floor bytes are free until a quarter more than floor is free. It logs when low changes.
+func (d *Dir) WatchSpace(ctx context.Context, interval time.Duration, floor uint64, notify func(s Space, low bool)) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	low := false
+	for {
+		if s, err := d.Space(); err != nil {
+			d.log.Warn("cannot read the free disk space", "err", err)
+		} else {
+			low = d.spaceLow(s, floor, low)
+			notify(s, low)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+// spaceLow reports whether s is low, and logs when that changed; was is the answer before.
+func (d *Dir) spaceLow(s Space, floor uint64, was bool) bool {
+	low := s.Free < floor || was && s.Free < floor+floor/4
+	switch {
+	case low && !was:
+		d.log.Warn("disk space is low; persistent changes will be refused when it runs out",
+			"path", d.location(), "free_bytes", s.Free, "floor_bytes", floor)
+	case was && !low:
+		d.log.Info("disk space is no longer low", "path", d.location(), "free_bytes", s.Free)
+	}
+	return low
+}

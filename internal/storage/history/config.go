@@ -1,0 +1,80 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Config sets where the history is stored and how large it may become.
+type Config struct {
+	// Dir is the directory of the segment files. It is created if missing; its parent must
+	// exist. If Dir is empty, the history is kept only in memory.
+	Dir string `config:"-"`
+
+	MemoryBytes   int           `config:"history.memory" unit:"bytes" help:"Size of the latest part of the history, which is kept in memory."`
+	BacklogBytes  int           `config:"history.backlog" unit:"bytes" help:"Maximum size of the history that waits in memory for a slow or full disk. Beyond it, the oldest entries are lost, and the server logs that."`
+	SegmentBytes  int64         `config:"history.segment" unit:"bytes" help:"Size of one history file."`
+	TotalBytes    int64         `config:"history.total" unit:"bytes" help:"Maximum size of all history files. The oldest ones are deleted, except those that a restart still needs."`
+	MaxAge        time.Duration `config:"history.max-age" help:"Age at which history files are deleted. An entry may stay an eighth longer."`
+	FlushInterval time.Duration `config:"history.flush-interval" help:"How long an entry may wait in memory before it is written to disk. If the process is killed, waiting entries are lost."`
+	// FlushBytes is the size of unwritten records above which they are written at once,
+	// without waiting for FlushInterval.
+	FlushBytes int `config:"-"`
+}
+
+// The limits of a [Config].
+const (
+	maxBacklog      = 1 << 30
+	minSegmentBytes = 4 << 10
+)
+
+// DefaultConfig keeps up to a week or 256 MiB of history in dir, whichever is less.
+//
+// The backlog holds several seconds of records at the highest registration rate of one
+// core, in case the disk stalls. docs/decisions/0004-ledger.md has the measurements behind
+// the sizes.
+func DefaultConfig(dir string) Config {
+	return Config{
+		Dir:           dir,
+		MemoryBytes:   1 << 20,
+		BacklogBytes:  64 << 20,
+		SegmentBytes:  16 << 20,
+		TotalBytes:    256 << 20,
+		MaxAge:        7 * 24 * time.Hour,
+		FlushInterval: 100 * time.Millisecond,
+		FlushBytes:    256 << 10,
+	}
+}
+
+// Validate reports all faults at once.
+func (c Config) Validate() error {
+	var errs []error
+	atLeast := func(key string, value, least int64) {
+		if value < least {
+			errs = append(errs, fmt.Errorf("%s: %d is below %d", key, value, least))
+		}
+	}
+	atLeast("history.memory", int64(c.MemoryBytes), minChunkBytes)
+	atLeast("history.backlog", int64(c.BacklogBytes), int64(c.MemoryBytes))
+	if c.BacklogBytes > maxBacklog {
+		errs = append(errs, fmt.Errorf("history.backlog: %d is above %d", c.BacklogBytes, maxBacklog))
+	}
+	atLeast("history.segment", c.SegmentBytes, minSegmentBytes)
+	atLeast("history.total", c.TotalBytes, c.SegmentBytes)
+	if c.MaxAge <= 0 {
+		errs = append(errs, fmt.Errorf("history.max-age: %v is not positive", c.MaxAge))
+	}
+	if c.FlushInterval <= 0 {
+		errs = append(errs, fmt.Errorf("history.flush-interval: %v is not positive", c.FlushInterval))
+	}
+	atLeast("history: flush bytes", int64(c.FlushBytes), 1)
+	return errors.Join(errs...)
+}
+
+// chunkBytes is the size of a memory chunk. It is small compared with the memory limits,
+// which are kept by dropping whole chunks, and with a segment, so that segments do not
+// exceed their size by much.
+func (c Config) chunkBytes() int {
+	return max(minChunkBytes, min(maxChunkBytes, c.MemoryBytes/16, int(c.SegmentBytes/16)))
+}

@@ -1,0 +1,173 @@
+package history
+
+import (
+	"log/slog"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// crashLeap is added to the sequence numbers after a crash. Numbers of lost records are
+// then not reused, because clients or a snapshot may refer to them. It exceeds the number
+// of records in the largest backlog, since each line has at least 32 bytes.
+const crashLeap = maxBacklog / 32
+
+// querySlots is the number of queries that may read segments at the same time; others wait.
+// It limits the memory and CPU time of queries.
+const querySlots = 2
+
+// Ledger is the history. Call New, [Ledger.Open], [Ledger.Replay] and [Ledger.Run], in this
+// order. It implements registry.Sink.
+type Ledger struct {
+	cfg   Config
+	log   *slog.Logger
+	files fileSystem
+
+	wake   chan struct{} // signals a waiting record; capacity 1
+	full   chan struct{} // signals that FlushBytes are waiting; capacity 1
+	wanted chan struct{} // signals that a snapshot is needed; capacity 1
+	slots  chan struct{} // held by running queries
+
+	// mu guards the following fields. It is held only for short operations in memory, never
+	// during I/O. No other lock is taken while it is held.
+	mu        sync.Mutex
+	next      uint64 // sequence number of the next record
+	onDisk    uint64 // last number that is in a segment or permanently lost
+	floor     uint64 // recovery needs the records after this number
+	unflushed int    // bytes emitted since the writer last took records
+	mem       memory
+	segments  []*segment // oldest first; mu also guards their fields
+	stats     Stats      // only the counters; the method Stats adds the rest
+}
+
+// Stats holds metrics of the history.
+type Stats struct {
+	Appended      uint64 // records since the start
+	Written       uint64 // of them, in segments
+	Unwritten     uint64 // of them, waiting to be written
+	Lost          uint64 // of them, never written
+	LastSeq       uint64
+	RecoveryFloor uint64
+	MemoryBytes   int // history and backlog in memory
+	Segments      int
+	DiskBytes     int64
+	WriteErrors   uint64 // attempts to write that failed
+	Failing       bool   // the last attempt to write failed
+	Damaged       int    // lines of the present segments known to be damaged
+}
+
+// New returns a ledger, or an error if cfg is invalid. It does no I/O.
+func New(cfg Config, log *slog.Logger) (*Ledger, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	return &Ledger{
+		cfg:    cfg,
+		log:    log.With("component", "history"),
+		files:  osFiles{},
+		wake:   make(chan struct{}, 1),
+		full:   make(chan struct{}, 1),
+		wanted: make(chan struct{}, 1),
+		slots:  make(chan struct{}, querySlots),
+		mem:    memory{chunkBytes: cfg.chunkBytes(), keep: cfg.MemoryBytes, limit: cfg.BacklogBytes},
+	}, nil
+}
+
+// Emit records an event. It does not block, does no I/O and does not retain e. Events
+// without a change ([registry.InstanceRenewed]) are not recorded.
+//
+// [Ledger.Open] must be called before. Records that are emitted after [Ledger.Run] has
+// ended stay in memory.
+func (l *Ledger) Emit(e *registry.Event) {
+	if e.Kind == registry.InstanceRenewed {
+		return
+	}
+	l.mu.Lock()
+	before := l.unflushed
+	l.append(e)
+	after := l.unflushed
+	l.mu.Unlock()
+	if before == 0 {
+		signal(l.wake)
+	}
+	if after >= l.cfg.FlushBytes && before < l.cfg.FlushBytes {
+		signal(l.full)
+	}
+}
+
+// append encodes e into memory. The caller holds mu.
+func (l *Ledger) append(e *registry.Event) {
+	l.unflushed += l.mem.append(l.next, e)
+	l.next++
+	l.stats.Appended++
+	l.mem.trim(l.doneUpTo())
+}
+
+// doneUpTo returns the highest sequence number that the writer no longer needs in memory.
+// The caller holds mu.
+func (l *Ledger) doneUpTo() uint64 {
+	if l.cfg.Dir == "" {
+		return math.MaxUint64
+	}
+	return l.onDisk
+}
+
+// note records an event of the history itself.
+func (l *Ledger) note(kind registry.EventKind, detail string) {
+	l.Emit(&registry.Event{
+		Kind:   kind,
+		At:     registry.Instant{Wall: time.Now().UnixMilli()},
+		Detail: detail,
+	})
+}
+
+// LastSeq returns the sequence number of the newest record. A snapshot that reads it before
+// the first service contains the effects of all records up to it, because events are
+// emitted under the lock that guards the change.
+func (l *Ledger) LastSeq() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.next - 1
+}
+
+// SetRecoveryFloor reports that a snapshot on disk contains the effects of all records up
+// to seq. Segments with newer records are not deleted, even beyond the size limits. The
+// floor never decreases.
+func (l *Ledger) SetRecoveryFloor(seq uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.floor = max(l.floor, seq)
+}
+
+// SnapshotWanted receives a signal if records were lost, so that the log alone cannot
+// restore the registry, or if the log exceeds its size because the last snapshot is old.
+func (l *Ledger) SnapshotWanted() <-chan struct{} { return l.wanted }
+
+// Stats returns the current metrics.
+func (l *Ledger) Stats() Stats {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.stats
+	s.LastSeq = l.next - 1
+	s.RecoveryFloor = l.floor
+	s.MemoryBytes = l.mem.bytes
+	if l.cfg.Dir != "" {
+		s.Unwritten = l.next - 1 - l.onDisk
+	}
+	s.Segments = len(l.segments)
+	for _, seg := range l.segments {
+		s.DiskBytes += seg.size
+		s.Damaged += seg.damaged
+	}
+	return s
+}
+
+// signal sends a signal unless one is already pending.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,149 @@
+package history
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// Open reads the directory and prepares the ledger for records. floor is the sequence
+// number of the snapshot from which the registry will be restored, or 0 without a snapshot;
+// see [Ledger.SetRecoveryFloor].
+//
+// Open removes an incomplete last line. The error is [datadir.ErrNewer], or names the file
+// that cannot be read or written.
+func (l *Ledger) Open(floor uint64) error {
+	ending, err := l.openSegments()
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.floor = floor
+	last := max(ending.seq, floor)
+	switch {
+	case last == 0:
+		ending.how = endedNever
+	case ending.how != endedInOrder || ending.seq < floor:
+		ending.how = endedByACrash
+		last += crashLeap
+	}
+	l.next, l.onDisk = last+1, last
+	l.mu.Unlock()
+	l.note(Started, ending.how)
+	return nil
+}
+
+// ending describes the end of the newest segment.
+type ending struct {
+	seq uint64
+	how string // endedInOrder, or empty
+}
+
+func (l *Ledger) openSegments() (ending, error) {
+	if l.cfg.Dir == "" {
+		return ending{}, nil
+	}
+	if err := datadir.MakeDir(l.cfg.Dir); err != nil {
+		return ending{}, err
+	}
+	segments, err := listSegments(l.cfg.Dir)
+	if err != nil {
+		return ending{}, err
+	}
+	for _, s := range segments {
+		if err := s.readHeader(); err != nil {
+			return ending{}, err
+		}
+	}
+	var end ending
+	for len(segments) > 0 {
+		newest := segments[len(segments)-1]
+		found, err := l.repairEnd(newest)
+		if err != nil {
+			return ending{}, err
+		}
+		end = ending{seq: max(end.seq, found.seq), how: found.how}
+		if newest.size > 0 {
+			break
+		}
+		// The server crashed before the first line was complete.
+		if err := os.Remove(newest.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return ending{}, datadir.Explain("remove", newest.path, err)
+		}
+		segments = segments[:len(segments)-1]
+	}
+	l.mu.Lock()
+	l.segments = segments
+	l.mu.Unlock()
+	return end, nil
+}
+
+// repairEnd reads the newest segment, removes an incomplete last line, and sets the
+// segment's sequence numbers, times and number of damaged lines.
+func (l *Ledger) repairEnd(s *segment) (ending, error) {
+	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
+	if err != nil {
+		return ending{}, datadir.Explain("open", s.path, err)
+	}
+	defer f.Close()
+	end := ending{seq: s.first - 1}
+	check := func(line []byte) {
+		h, ok := s.checkLine(line)
+		if !ok {
+			return
+		}
+		end = ending{seq: h.seq}
+		if string(h.kind) == string(Stopped) {
+			end.how = endedInOrder
+		}
+	}
+	var complete int64
+	var splitter lineSplitter
+	var tail []byte
+	for block, err := range blocks(f, s.size, blockBytes, false) {
+		if err != nil {
+			return ending{}, datadir.Explain("read", s.path, err)
+		}
+		whole := cutFront(block)
+		for line := range splitter.lines(whole) {
+			check(line)
+		}
+		complete += int64(len(whole))
+		tail = block[len(whole):]
+	}
+	if err := l.repairTail(f, s, complete, tail, check); err != nil {
+		return ending{}, err
+	}
+	s.last = max(end.seq, s.first-1)
+	if s.damaged > 0 {
+		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", s.damaged)
+	}
+	return end, nil
+}
+
+// repairTail handles the text after the last newline. If it is a complete line, it appends
+// the missing newline; otherwise it removes the text.
+func (l *Ledger) repairTail(f *os.File, s *segment, complete int64, tail []byte, check func([]byte)) error {
+	if len(tail) == 0 {
+		return nil
+	}
+	if intact(tail) {
+		if _, err := f.WriteAt([]byte{'\n'}, s.size); err != nil {
+			return datadir.Explain("mend", s.path, err)
+		}
+		check(tail)
+		s.size++
+		return nil
+	}
+	if err := f.Truncate(complete); err != nil {
+		return datadir.Explain("mend", s.path, err)
+	}
+	l.log.Warn("the history ended in an incomplete line, which was removed", "file", s.path, "bytes", s.size-complete)
+	s.size = complete
+	return nil
+}
+
+var _ registry.Sink = (*Ledger)(nil)

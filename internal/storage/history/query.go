@@ -1,0 +1,197 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// The limits of one query.
+const (
+	DefaultLimit = 100
+	MaxLimit     = 10_000
+	// queryBudget is the number of segment bytes that one query reads before it returns its
+	// results and a cursor. Reading them takes a few tens of milliseconds.
+	queryBudget = 32 << 20
+)
+
+// Filter selects records. A zero field matches all records. Without Kinds, records of kind
+// [Lost] always match, because the missing records might have matched.
+type Filter struct {
+	Namespace, Group, Service string
+	Cluster                   string
+	IP                        string // in any spelling
+	Port                      int32
+	ClientID                  registry.ClientID // the connection that owned the instance
+	Subscriber                netip.AddrPort    // the receiver of a push
+	Actor                     string            // the user who caused it
+	Kinds                     []registry.EventKind
+	Since, Until              time.Time // by the wall clock, both included, to the millisecond
+	// After and Before limit the sequence numbers, both exclusive.
+	After, Before uint64
+	// OldestFirst returns the oldest records first. The default is newest first.
+	OldestFirst bool
+	// Limit is the maximum number of records per page, up to MaxLimit. 0 means
+	// DefaultLimit.
+	Limit int
+}
+
+// Page is a page of results.
+type Page struct {
+	Records []Record
+	// Truncated reports that there may be more records. To continue, pass Cursor as Before,
+	// or as After with OldestFirst.
+	Truncated bool
+	Cursor    uint64
+	// Damaged is the number of damaged lines that were skipped.
+	Damaged int
+}
+
+// Query returns a page of the records that match f. The work per call is limited, so a
+// truncated page can have few records or none. Only a few queries run at a time; others
+// wait until ctx ends.
+func (l *Ledger) Query(ctx context.Context, f Filter) (Page, error) {
+	select {
+	case l.slots <- struct{}{}:
+		defer func() { <-l.slots }()
+	case <-ctx.Done():
+		return Page{}, ctx.Err()
+	}
+	limit := min(max(f.Limit, 0), MaxLimit)
+	if limit == 0 {
+		limit = DefaultLimit
+	}
+	m := newMatcher(&f)
+	var page Page
+	s := scan{after: f.After, before: f.Before, backwards: !f.OldestFirst, budget: queryBudget}
+	s.since, s.until = f.window()
+	if s.before == 0 {
+		s.before = math.MaxUint64
+	}
+	s.visit = func(line []byte, h head) bool {
+		if !m.maybe(line, h) {
+			return true
+		}
+		rec, err := parseRecord(line)
+		if err != nil {
+			page.Damaged++
+		} else if f.matches(&rec) {
+			page.Records = append(page.Records, rec)
+		}
+		return len(page.Records) < limit
+	}
+	end, err := l.scan(ctx, s)
+	page.Truncated, page.Cursor = end.stopped, end.last
+	page.Damaged += end.damaged
+	return page, err
+}
+
+// window returns Since and Until in milliseconds since the epoch.
+func (f *Filter) window() (since, until int64) {
+	since, until = math.MinInt64, math.MaxInt64
+	if !f.Since.IsZero() {
+		since = f.Since.UnixMilli()
+	}
+	if !f.Until.IsZero() {
+		until = f.Until.UnixMilli()
+	}
+	return since, until
+}
+
+// matches applies the filter, except for the time and the sequence numbers.
+func (f *Filter) matches(r *Record) bool {
+	e := &r.Event
+	if e.Kind == Lost && len(f.Kinds) == 0 {
+		return true
+	}
+	return (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
+		(f.Group == "" || f.Group == e.Service.Group) &&
+		(f.Service == "" || f.Service == e.Service.Name) &&
+		(f.Actor == "" || f.Actor == e.Cause.Actor) &&
+		(f.ClientID == "" || f.ClientID == e.Owner.Client) &&
+		(!f.Subscriber.IsValid() || e.Subscriber != nil && f.Subscriber == e.Subscriber.Addr) &&
+		(len(f.Kinds) == 0 || slices.Contains(f.Kinds, e.Kind)) &&
+		f.matchesInstance(e.Instance)
+}
+
+func (f *Filter) matchesInstance(i *registry.Instance) bool {
+	if f.Cluster == "" && f.IP == "" && f.Port == 0 {
+		return true
+	}
+	return i != nil &&
+		(f.Cluster == "" || f.Cluster == i.Cluster) &&
+		(f.Port == 0 || f.Port == i.Port) &&
+		(f.IP == "" || registry.CanonicalIP(f.IP) == registry.CanonicalIP(i.IP))
+}
+
+// matcher rejects most lines by comparing bytes, before they are parsed. It may accept
+// lines that do not match, for example if metadata contains the text of a member.
+type matcher struct {
+	kinds   []string // as JSON text without quotes
+	needles [][]byte
+	ip      string // canonical; empty for any
+}
+
+func newMatcher(f *Filter) *matcher {
+	m := &matcher{ip: registry.CanonicalIP(f.IP)}
+	for _, k := range f.Kinds {
+		text := registry.AppendJSONString(nil, string(k))
+		m.kinds = append(m.kinds, string(text[1:len(text)-1]))
+	}
+	for _, c := range []struct{ field, text string }{ // the most selective first
+		{fieldService, f.Service},
+		{fieldClient, string(f.ClientID)},
+		{fieldActor, f.Actor},
+		{fieldCluster, f.Cluster},
+		{fieldGroup, f.Group},
+		{fieldNamespace, f.Namespace},
+	} {
+		if c.text != "" {
+			m.needles = append(m.needles, appendText(nil, `"`+c.field+`":`, c.text))
+		}
+	}
+	if f.Subscriber.IsValid() {
+		m.needles = append(m.needles, appendText(nil, `"`+fieldSubscriber+`":`, f.Subscriber.String()))
+	}
+	if f.Port != 0 {
+		m.needles = append(m.needles, appendNonZero(nil, `"`+fieldPort+`":`, int64(f.Port)))
+	}
+	return m
+}
+
+func (m *matcher) maybe(line []byte, h head) bool {
+	if len(m.kinds) == 0 && string(h.kind) == string(Lost) {
+		return true
+	}
+	if len(m.kinds) > 0 && !slices.Contains(m.kinds, string(h.kind)) {
+		return false
+	}
+	if m.ip != "" && !m.maybeIP(line) {
+		return false
+	}
+	for _, needle := range m.needles {
+		if !bytes.Contains(line, needle) {
+			return false
+		}
+	}
+	return true
+}
+
+// maybeIP finds the address in line and compares it in canonical form. No earlier member of
+// a record is an object, so the first match is the member of the record.
+func (m *matcher) maybeIP(line []byte) bool {
+	_, rest, ok := bytes.Cut(line, []byte(`,"`+fieldIP+`":"`))
+	if !ok {
+		return false
+	}
+	ip, _, _ := bytes.Cut(rest, []byte{'"'})
+	if string(ip) == m.ip {
+		return true
+	}
+	return bytes.ContainsAny(ip, `:\`) && registry.CanonicalIP(string(ip)) == m.ip
+}

@@ -1,0 +1,104 @@
+package history
+
+import "github.com/rollcall-registry/rollcall/internal/naming/registry"
+
+// Record is one entry of the history.
+type Record struct {
+	// Seq numbers the records in order. It increases across restarts and skips a range
+	// after a crash.
+	Seq uint64
+	// Event is what happened. Its field At has only the wall time, because the lease clock
+	// restarts with the server. All texts of an event share one allocation, so callers that
+	// keep single texts should copy them.
+	//
+	// Instance is complete, except in records of removals and health changes. These have
+	// only its key, Ephemeral and Healthy. Subscriber has only its key and protocol. Took
+	// has a precision of a microsecond.
+	Event registry.Event
+	// Count is the number of missing records before Seq that a record of kind [Lost] stands
+	// for; otherwise 0.
+	Count uint64
+}
+
+// The kinds of records about the history itself.
+const (
+	// Started: the ledger was opened. Detail says how it was closed.
+	Started registry.EventKind = "history started"
+	// Stopped: the ledger was closed properly; all records before this one are on disk.
+	Stopped registry.EventKind = "history stopped"
+	// Lost: Count records are missing because the disk could not keep up.
+	Lost registry.EventKind = "history lost"
+)
+
+// The details of [Started].
+const (
+	endedNever    = "first start"
+	endedInOrder  = "after an orderly stop"
+	endedByACrash = "after a crash"
+)
+
+// The member names of records on disk. They are part of the file format: the meaning of a
+// name never changes. Members with a zero value are omitted, except the sequence number,
+// time and kind.
+const (
+	fieldSeq  = "q" // sequence number
+	fieldTime = "t" // wall time, milliseconds since the Unix epoch
+	fieldKind = "k" // kind of event
+
+	fieldNamespace = "ns" // service key
+	fieldGroup     = "g"
+	fieldService   = "s"
+
+	fieldCluster   = "c" // instance key
+	fieldIP        = "ip"
+	fieldPort      = "p"
+	fieldEphemeral = "e" // 1 or 0, present in every record with an instance
+	fieldHealthy   = "h" // flags are 1 or absent
+
+	fieldWeight    = "w" // the rest of an instance, in records that carry it whole
+	fieldEnabled   = "en"
+	fieldMarked    = "mk"
+	fieldHideID    = "hid"
+	fieldSerial    = "sn"
+	fieldOwnID     = "oi" // the ID that the client chose
+	fieldUncluster = "uc" // 1 or 2: how the client wrote that it names no cluster
+	fieldApp       = "app"
+	fieldMetadata  = "md" // object of strings, keys sorted, no blanks
+
+	fieldBase = "b" // what the owner registered: 1 for the same as above, or an object of those
+	// of fieldWeight, fieldEnabled, fieldApp and fieldMetadata that an override may change
+
+	fieldOwner    = "o" // http, connection or durable, present with an instance
+	fieldClient   = "cl"
+	fieldRevision = "rv"
+
+	fieldCause       = "ck" // cause
+	fieldAPI         = "a"
+	fieldOp          = "op"
+	fieldFrom        = "f"
+	fieldActor       = "by"
+	fieldCauseDetail = "cd"
+
+	fieldSubscriber         = "su" // address and port, present in every record with a subscriber
+	fieldSubscriberProtocol = "sp"
+	fieldSubscriberClient   = "sc"
+	fieldSubscriberAgent    = "sa"
+	fieldSubscriberClusters = "sl"
+	fieldTook               = "tk" // microseconds
+
+	fieldDetail = "x" // detail of the event
+	fieldCount  = "n" // missing records
+	// "z" is the checksum; see line.go.
+)
+
+// keyOnly reports whether records of this kind have only the key and the state of the
+// instance. Replay needs no more, and these records are the most frequent ones during
+// outages.
+func keyOnly(kind registry.EventKind) bool {
+	switch kind {
+	case registry.InstanceRemoved, registry.InstanceHealthy, registry.InstanceUnhealthy:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,77 @@
+package history
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+)
+
+// upkeep deletes expired segments and detects if the current file was deleted.
+func (w *writer) upkeep() {
+	w.prune(time.Now())
+	if w.active == nil || w.file == nil {
+		return
+	}
+	if _, err := os.Stat(w.active.path); errors.Is(err, fs.ErrNotExist) {
+		w.log.Error("a history file has disappeared; a new one is begun", "file", w.active.path)
+		w.abandonFile()
+	}
+}
+
+// prune deletes the oldest segments while the history is too large or they are too old. It
+// stops at the first segment that recovery needs.
+func (w *writer) prune(now time.Time) {
+	for {
+		victim, pinned := w.expired(now)
+		if pinned {
+			signal(w.wanted)
+			w.logPinned(victim)
+			return
+		}
+		if victim == nil {
+			return
+		}
+		if err := os.Remove(victim.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			w.log.Error("an old history file cannot be deleted", "file", victim.path, "err", err)
+			return
+		}
+		w.forget(victim)
+	}
+}
+
+// expired returns the oldest segment if it should be deleted. pinned reports that recovery
+// still needs it. The newest segment is never deleted.
+func (w *writer) expired(now time.Time) (victim *segment, pinned bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.segments) < 2 {
+		return nil, false
+	}
+	var total int64
+	for _, s := range w.segments {
+		total += s.size
+	}
+	oldest := w.segments[0]
+	if total <= w.cfg.TotalBytes && now.Sub(oldest.touched) <= w.cfg.MaxAge {
+		return nil, false
+	}
+	return oldest, oldest.last > w.floor
+}
+
+// logPinned logs, at most once per repeatLogInterval, that s is kept for recovery.
+func (w *writer) logPinned(s *segment) {
+	if time.Since(w.pinLoggedAt) < repeatLogInterval {
+		return
+	}
+	w.pinLoggedAt = time.Now()
+	w.log.Warn("old history is kept for recovery until there is a snapshot", "file", s.path)
+}
+
+// forget removes s from the list.
+func (l *Ledger) forget(s *segment) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.segments = slices.DeleteFunc(l.segments, func(o *segment) bool { return o == s })
+}

@@ -1,0 +1,174 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// scan selects the records to visit and their order.
+type scan struct {
+	after, before uint64 // sequence numbers, neither included
+	since, until  int64  // wall milliseconds, both included
+	backwards     bool   // newest first
+	budget        int64  // bytes of segments after which to stop
+	// visit returns false to stop. line is valid during the call.
+	visit func(line []byte, h head) bool
+
+	splitter lineSplitter
+}
+
+// scanned is the result of a scan.
+type scanned struct {
+	stopped bool   // stopped by visit or by the budget, so there may be more records
+	last    uint64 // the last record that was read
+	damaged int    // lines that were skipped
+	bytes   int64  // of segments
+}
+
+// part is a part of the history: a segment, or records in memory.
+type part struct {
+	segment *segment
+	path    string // of the segment
+	size    int64
+	data    []byte
+	first   uint64
+	last    uint64
+	times   span
+}
+
+// scan visits the records in memory and in segments. It does not visit records that are
+// emitted during the scan.
+func (l *Ledger) scan(ctx context.Context, s scan) (scanned, error) {
+	parts, held := l.capture()
+	defer l.release(held...)
+	s.splitter.backwards = s.backwards
+	if s.backwards {
+		slices.Reverse(parts)
+	}
+	var end scanned
+	for i := range parts {
+		p := &parts[i]
+		if p.last <= s.after || p.first >= s.before || !p.times.overlaps(s.since, s.until) {
+			continue
+		}
+		if err := l.scanPart(ctx, &s, p, &end); err != nil {
+			return end, err
+		}
+		if end.stopped {
+			break
+		}
+	}
+	return end, nil
+}
+
+// capture returns the parts of the history, oldest first, and the chunks that it holds for
+// them. Records that are also in memory are left out of the segments.
+func (l *Ledger) capture() (parts []part, held []*chunk) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	oldest, ok := l.mem.first()
+	if !ok {
+		oldest = l.next
+	}
+	for _, s := range l.segments {
+		if s.first >= oldest {
+			break
+		}
+		parts = append(parts, part{
+			segment: s, path: s.path, size: s.size,
+			first: s.first, last: min(s.last, oldest-1), times: s.times,
+		})
+	}
+	if l.cfg.Dir != "" && oldest > l.onDisk+1 { // dropped from memory; the writer has not recorded the loss yet
+		gap := lostPiece(l.onDisk+1, oldest-1)
+		parts = append(parts, part{data: gap.data, first: gap.first, last: gap.last, times: gap.times})
+	}
+	for _, c := range l.mem.chunks {
+		if c.first != 0 {
+			c.holders++
+			held = append(held, c)
+			parts = append(parts, part{data: c.buf, first: c.first, last: c.last, times: c.times})
+		}
+	}
+	return parts, held
+}
+
+func (l *Ledger) scanPart(ctx context.Context, s *scan, p *part, end *scanned) error {
+	if p.segment == nil {
+		s.block(p, p.data, &lineStats{}, end)
+		return ctx.Err()
+	}
+	f, err := os.Open(p.path)
+	if errors.Is(err, fs.ErrNotExist) { // deleted by prune in the meantime
+		return nil
+	}
+	if err != nil {
+		return datadir.Explain("open", p.path, err)
+	}
+	defer f.Close()
+	var seen lineStats
+	complete := true
+	for block, err := range blocks(f, p.size, blockBytes, s.backwards) {
+		if err != nil {
+			return datadir.Explain("read", p.path, err)
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		end.bytes += int64(len(block))
+		if complete = !s.block(p, block, &seen, end); !complete {
+			break
+		}
+		if end.bytes >= s.budget && end.last != 0 {
+			end.stopped, complete = true, false
+			break
+		}
+	}
+	end.damaged += seen.damaged
+	l.saveLineStats(p.segment, seen, complete)
+	return nil
+}
+
+// block visits the lines of a block. done reports that the rest of the part need not be
+// read.
+func (s *scan) block(p *part, block []byte, seen *lineStats, end *scanned) (done bool) {
+	for line := range s.splitter.lines(block) {
+		h, ok := seen.checkLine(line)
+		if !ok || h.seq > p.last {
+			continue
+		}
+		below, above := h.seq <= s.after, h.seq >= s.before
+		switch {
+		case below && s.backwards, above && !s.backwards: // all further records are out of range, too
+			return true
+		case below, above:
+			continue
+		}
+		end.last = h.seq
+		if h.at >= s.since && h.at <= s.until && !s.visit(line, h) {
+			end.stopped = true
+			return true
+		}
+	}
+	return false
+}
+
+// saveLineStats adds what a scan found out about a segment: its number of damaged lines,
+// which is logged if it has grown, and its time range if the scan read the complete segment.
+func (l *Ledger) saveLineStats(s *segment, seen lineStats, complete bool) {
+	l.mu.Lock()
+	if complete && !s.times.known {
+		s.times = seen.times
+	}
+	worse := seen.damaged > s.damaged
+	s.damaged = max(s.damaged, seen.damaged)
+	l.mu.Unlock()
+	if worse {
+		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", seen.damaged)
+	}
+}

@@ -1,0 +1,193 @@
+package history
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// The name of a segment is history-<first sequence number, 20 digits>.ndjson.
+const (
+	segmentPrefix = "history-"
+	segmentSuffix = ".ndjson"
+)
+
+// formatVersion is in the header of every segment. Segments with a higher version are
+// refused.
+const formatVersion = 1
+
+// blockBytes is the number of bytes that are read from a segment at once.
+const blockBytes = 256 << 10
+
+// segment describes one file of the history. Only the newest segment of a ledger grows; the
+// others do not change until they are deleted.
+type segment struct {
+	path      string
+	first     uint64 // lower bound of the sequence numbers, from the file name
+	last      uint64 // upper bound of the sequence numbers
+	size      int64  // bytes that are complete lines
+	begun     time.Time
+	touched   time.Time
+	lineStats // zero until the segment was written or read by this process
+}
+
+// lineStats holds the time range of the intact records and the number of damaged lines.
+type lineStats struct {
+	times   span
+	damaged int
+}
+
+// checkLine verifies a line and records its time, or counts its damage. ok is false if it is
+// not a record.
+func (s *lineStats) checkLine(line []byte) (h head, ok bool) {
+	if !intact(line) {
+		s.damaged++
+		return head{}, false
+	}
+	if h, ok = parseHead(line); ok {
+		s.times.add(h.at)
+	}
+	return h, ok
+}
+
+func segmentPath(dir string, first uint64) string {
+	return filepath.Join(dir, fmt.Sprintf("%s%020d%s", segmentPrefix, first, segmentSuffix))
+}
+
+// listSegments returns the segments of dir, oldest first. It derives last from the name of
+// the next segment, and leaves it 0 for the newest one.
+func listSegments(dir string) ([]*segment, error) {
+	entries, err := os.ReadDir(dir) // sorted, and so are the numbers in the names
+	if err != nil {
+		return nil, datadir.Explain("list", dir, err)
+	}
+	var found []*segment
+	for _, entry := range entries {
+		digits, isSegment := strings.CutPrefix(entry.Name(), segmentPrefix)
+		digits, hasSuffix := strings.CutSuffix(digits, segmentSuffix)
+		first, err := strconv.ParseUint(digits, 10, 64)
+		if !isSegment || !hasSuffix || err != nil {
+			continue
+		}
+		info, err := os.Stat(filepath.Join(dir, entry.Name())) // it may be a link, see datadir.Open
+		if err != nil {
+			return nil, datadir.Explain("list", dir, err)
+		}
+		if !info.Mode().IsRegular() {
+			continue
+		}
+		if n := len(found); n > 0 {
+			found[n-1].last = first - 1
+		}
+		found = append(found, &segment{
+			path: filepath.Join(dir, entry.Name()), first: first, size: info.Size(),
+			begun: info.ModTime(), touched: info.ModTime(),
+		})
+	}
+	return found, nil
+}
+
+// headerStart begins every header. No record begins with it.
+const headerStart = `{"rollcall":"history",`
+
+// header returns the first line of a segment.
+func header(begun time.Time) []byte {
+	b := fmt.Appendf(nil, `%s"format":%d,"begun":%q`, headerStart, formatVersion, begun.UTC().Format(time.RFC3339))
+	return appendSeal(b, 0)
+}
+
+// readHeader reads when the segment was begun. It returns an error if the format is newer
+// than this program knows, but not if the header is damaged: each line has its own
+// checksum, and the header counts as one damaged line.
+func (s *segment) readHeader() error {
+	f, err := os.Open(s.path)
+	if err != nil {
+		return datadir.Explain("open", s.path, err)
+	}
+	defer f.Close()
+	buf := make([]byte, 256)
+	n, err := f.ReadAt(buf, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return datadir.Explain("read", s.path, err)
+	}
+	line, _, _ := bytes.Cut(buf[:n], []byte{'\n'})
+	if !bytes.HasPrefix(line, []byte(headerStart)) || !intact(line) {
+		return nil
+	}
+	for m := membersOf(string(line)); m.next(); {
+		switch m.key {
+		case "format":
+			if m.integer() > formatVersion {
+				return fmt.Errorf("%w: %s has format %s and this version understands up to %d",
+					datadir.ErrNewer, s.path, m.raw, formatVersion)
+			}
+		case "begun":
+			if t, err := time.Parse(time.RFC3339, m.text()); err == nil {
+				s.begun = t
+			}
+		}
+	}
+	return nil
+}
+
+// blocks yields the first size bytes of f in blocks of complete lines, the last block first
+// if backwards is set. A block has at most n bytes, unless a single line is longer, and is
+// only valid until the next one. Text after the last newline is part of the last block.
+func blocks(f io.ReaderAt, size, n int64, backwards bool) iter.Seq2[[]byte, error] {
+	cut := cutFront
+	if backwards {
+		cut = cutBack
+	}
+	return func(yield func([]byte, error) bool) {
+		buf := make([]byte, min(size, n))
+		low, high := int64(0), size // the range that is still to be yielded
+		for low < high {
+			n := min(high-low, int64(len(buf)))
+			at := low
+			if backwards {
+				at = high - n
+			}
+			if _, err := f.ReadAt(buf[:n], at); err != nil {
+				yield(nil, err)
+				return
+			}
+			block := buf[:n]
+			if n < high-low {
+				if block = cut(block); len(block) == 0 { // one line is longer than buf
+					buf = make([]byte, 2*len(buf))
+					continue
+				}
+			}
+			if !yield(block, nil) {
+				return
+			}
+			if backwards {
+				high -= int64(len(block))
+			} else {
+				low += int64(len(block))
+			}
+		}
+	}
+}
+
+// cutFront returns b up to its last newline.
+func cutFront(b []byte) []byte { return b[:bytes.LastIndexByte(b, '\n')+1] }
+
+// cutBack returns b after its first newline. The text before that newline belongs to a line
+// that begins before b.
+func cutBack(b []byte) []byte {
+	i := bytes.IndexByte(b, '\n')
+	if i < 0 {
+		return nil
+	}
+	return b[i+1:]
+}

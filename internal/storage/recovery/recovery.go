@@ -1,0 +1,231 @@
+// Package recovery restores ephemeral instances after a restart, from a snapshot
+// that is written each minute and the history after it. A restarted server lists the
+// same instances as before and gives their clients time to send a heartbeat or to
+// reconnect. It does not answer before they are restored.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+// Config sets how often a snapshot is written, and how long the server waits for gRPC
+// clients after a start.
+type Config struct {
+	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" help:"How often the ephemeral instances are saved to disk. The history has the changes since the last time."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" help:"How long the instances of a gRPC client stay after a restart of the server, until the client registers them again. They are unhealthy after 15s unless a connection from the client's address may still register them."`
+}
+
+// unhealthyAfter is how long after a start the instances of a gRPC client that has not
+// reconnected are marked unhealthy. It equals the time for an HTTP client without heartbeats.
+const unhealthyAfter = registry.DefaultBeatTimeout
+
+// DefaultConfig takes a snapshot each minute and waits 45 s, longer than the
+// slowest SDK needs to register again (Python: about 30 s).
+func DefaultConfig() Config {
+	return Config{SnapshotInterval: time.Minute, ReconnectTime: 45 * time.Second}
+}
+
+// Validate reports all faults at once.
+func (c Config) Validate() error {
+	var errs []error
+	if c.SnapshotInterval < time.Second {
+		errs = append(errs, fmt.Errorf("recovery.snapshot-interval: %v is below 1s", c.SnapshotInterval))
+	}
+	if c.ReconnectTime < 0 {
+		errs = append(errs, fmt.Errorf("recovery.reconnect-time: %v is negative", c.ReconnectTime))
+	}
+	return errors.Join(errs...)
+}
+
+var snapshotKind = datadir.Kind{Name: "ephemeral", Version: 1}
+
+// head is the first frame of a snapshot.
+type head struct {
+	// Seq is the sequence number of the last record in the history that the snapshot contains.
+	Seq uint64 `json:"seq"`
+	// Revision is not lower than any revision that was assigned before.
+	Revision int64 `json:"revision"`
+}
+
+// Keeper writes the snapshots and restores from them. Call New, [Keeper.Open],
+// [State.Restore] and [Keeper.Run], in this order.
+type Keeper struct {
+	cfg     Config
+	path    string
+	store   *registry.Store
+	ledger  *history.Ledger
+	clock   naming.Clock
+	log     *slog.Logger
+	clients []registry.ClientID // restored gRPC clients, until ReconnectTime is over
+	away    func([]registry.ClientID) []registry.ClientID
+	written atomic.Int64 // wall milliseconds of the latest snapshot
+}
+
+// New returns a keeper whose snapshot is the file at path.
+func New(cfg Config, path string, st *registry.Store, l *history.Ledger, clock naming.Clock, log *slog.Logger) *Keeper {
+	return &Keeper{cfg: cfg, path: path, store: st, ledger: l, clock: clock, log: log.With("component", "recovery")}
+}
+
+// SetAway sets a function that selects the restored gRPC clients that have not
+// reconnected. Their instances become unhealthy before they are removed. Without the function,
+// all clients count as away. Call it before [Keeper.Run].
+//
+// SDKs for Python connect within seconds after a restart, but register again only up to 30 s
+// later. Their instances stay healthy meanwhile.
+func (k *Keeper) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
+
+// Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
+// before the damage. It returns an error if a newer version wrote the snapshot, or if the disk
+// cannot be read. Call it before the registry emits events.
+func (k *Keeper) Open() (*State, error) {
+	snap, err := k.read()
+	if err != nil {
+		return nil, err
+	}
+	if err := k.ledger.Open(snap.Seq); err != nil {
+		return nil, err
+	}
+	k.store.RaiseFloor(snap.Revision)
+	return &State{keeper: k, snap: snap}, nil
+}
+
+// State is the snapshot from before the start. [State.Restore] adds the history after it.
+type State struct {
+	keeper *Keeper
+	snap   *snapshot
+}
+
+// Restore restores the ephemeral instances in the store. Call it once, after the durable state
+// was restored. Instances of HTTP clients get a new lease. Those of gRPC clients are kept until
+// [Keeper.Run] has waited for their clients.
+func (m *State) Restore(ctx context.Context) error {
+	k := m.keeper
+	at := registry.Meta{At: k.clock.Now(), Cause: registry.Cause{Kind: registry.CauseRestart}}
+	r := replayer{store: k.store, meta: at, clients: map[registry.ClientID]bool{}}
+	for _, id := range m.snap.instances.Clients() {
+		r.open(id)
+	}
+	k.store.ReviveDurable(at)
+	k.store.Merge(m.snap.instances, at)
+	sum, err := k.ledger.Replay(ctx, m.snap.Seq, r.apply)
+	if err != nil {
+		return fmt.Errorf("restore ephemeral instances: %w", err)
+	}
+	k.store.RaiseFloor(sum.MaxRevision)
+	for id := range r.clients {
+		k.clients = append(k.clients, id)
+	}
+	counts := k.store.Counts()
+	if sum.Lost+sum.Missing > 0 || sum.Damaged > 0 {
+		k.log.Warn("part of the history since the last snapshot is missing; clients that registered then return with their next heartbeat or connection",
+			"lost", sum.Lost, "missing", sum.Missing, "damaged", sum.Damaged)
+	}
+	if counts.Ephemeral > 0 {
+		k.log.Info("remembered ephemeral instances", "instances", counts.Ephemeral, "connections", len(k.clients))
+	}
+	m.snap = nil
+	return nil
+}
+
+// Run writes a snapshot every SnapshotInterval, when the history needs one, and when ctx ends.
+// It also removes the instances of restored gRPC clients that do not register again.
+func (k *Keeper) Run(ctx context.Context) error {
+	ticker := time.NewTicker(k.cfg.SnapshotInterval)
+	defer ticker.Stop()
+	began := k.clock.Now().Lease
+	clients := time.NewTimer(k.awaitClients(0))
+	defer clients.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return k.save()
+		case <-clients.C:
+			if next := k.awaitClients(k.clock.Now().Lease - began); next > 0 {
+				clients.Reset(next)
+			}
+			continue
+		case <-ticker.C:
+		case <-k.ledger.SnapshotWanted():
+		}
+		if err := k.save(); err != nil {
+			k.log.Error("cannot write the snapshot of ephemeral instances; the history still remembers them", "err", err)
+		}
+	}
+}
+
+// awaitClients handles the restored gRPC clients after they had the time waited to register
+// again: first it marks the instances of clients that are away as unhealthy, later it removes
+// all instances that were not registered again. It returns the time until the next call, or 0
+// if there is none. waited is measured by the lease clock, which does not count pauses of the
+// server.
+func (k *Keeper) awaitClients(waited time.Duration) (next time.Duration) {
+	if len(k.clients) == 0 {
+		return 0
+	}
+	due := min(unhealthyAfter, k.cfg.ReconnectTime)
+	if waited >= k.cfg.ReconnectTime {
+		m := k.notReconnected(k.cfg.ReconnectTime)
+		for _, id := range k.clients {
+			_, _ = k.store.Apply(&registry.CloseClient{Meta: m, Client: id}) // never refused
+		}
+		k.clients = nil
+		return 0
+	}
+	if waited >= due {
+		m := k.notReconnected(due)
+		away := k.clients
+		if k.away != nil {
+			away = k.away(k.clients)
+		}
+		for _, id := range away {
+			_, _ = k.store.Apply(&registry.MarkClientUnhealthy{Meta: m, Client: id}) // never refused
+		}
+		due = k.cfg.ReconnectTime
+	}
+	return max(due-waited, clientsTick)
+}
+
+// clientsTick is the minimum time between two calls of awaitClients. Without it, they would
+// follow without a pause while the lease clock stands still.
+const clientsTick = 250 * time.Millisecond
+
+func (k *Keeper) notReconnected(within time.Duration) registry.Meta {
+	return registry.Meta{
+		At:    k.clock.Now(),
+		Cause: registry.Cause{Kind: registry.CauseRestart, Detail: "not reconnected within " + within.String()},
+	}
+}
+
+// SavedAt returns when the latest snapshot of this run was written, in
+// milliseconds since the epoch; 0 before the first.
+func (k *Keeper) SavedAt() int64 { return k.written.Load() }
+
+// save writes a snapshot and syncs it. If that fails, the previous one stays. Then it
+// allows the ledger to delete the history before the snapshot.
+func (k *Keeper) save() error {
+	// Read the sequence number first: later changes may be in the snapshot, and are replayed
+	// in any case.
+	at := k.clock.Now()
+	h := head{Seq: k.ledger.LastSeq(), Revision: max(at.Wall, k.store.HighestRevision())}
+	instances := k.store.Ephemeral()
+	err := datadir.WriteFile(k.path, func(w io.Writer) error {
+		return datadir.WriteStream(w, snapshotKind, h, instances)
+	})
+	if err != nil {
+		return err
+	}
+	k.written.Store(at.Wall)
+	k.ledger.SetRecoveryFloor(h.Seq)
+	return nil
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package store
-
-import "os"
-
-// SyncData makes the content of a file durable.
-func SyncData(f *os.File) error { return f.Sync() }

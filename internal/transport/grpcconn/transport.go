@@ -1,0 +1,111 @@
+// Package grpcconn defines the interfaces between a gRPC transport, which moves messages, and
+// a [Handler], which handles them. Tests run the same handler on different transports.
+//
+// The protocol has two methods. [Session.Answer] answers unary calls. The bidirectional
+// stream carries requests of the server and the client's answers to them. The handler calls
+// [Stream.Wake] when it has something to send, and the transport takes one message after the
+// other from [Frames.Next] as fast as the client reads them. So there is no queue in between,
+// and the handler can merge what a slow client has not read.
+package grpcconn
+
+import (
+	"context"
+	"crypto/x509"
+	"net/netip"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+)
+
+// Handler handles connections. Its methods must not block.
+type Handler interface {
+	// Accept is called first for each connection.
+	Accept(Conn) Session
+}
+
+// Session is the handler's end of one connection. Its methods are called
+// concurrently.
+type Session interface {
+	// Blocks reports whether Answer may take long for a request, for example because it waits
+	// for the disk. Only then may a transport call Answer in a goroutine of its own. Blocks
+	// itself must not block.
+	Blocks(*grpcv2.Payload) bool
+	// Answer answers one unary call. The request is valid until it returns. ctx ends when the
+	// client cancels the call or the connection ends.
+	Answer(ctx context.Context, request *grpcv2.Payload, answer *Message)
+	// Open is called when the client opens a stream. A connection may have
+	// several at a time.
+	Open(Stream) Frames
+	// Closed is called once, after the connection has ended. Streams and calls may end a
+	// moment later. stopping means that the transport is being stopped, not that the client
+	// left. Closed may block, but not for long.
+	Closed(stopping bool)
+}
+
+// Frames is the handler's end of one stream.
+type Frames interface {
+	// Received takes a message of the client, which is valid until it returns. The
+	// messages of one stream come one after the other; the next one is read when
+	// it returns.
+	Received(*grpcv2.Payload)
+	// Next writes the next message to be sent into m, or returns false when there
+	// is none. It is called by one goroutine at a time and must not block.
+	Next(m *Message) bool
+	// Ended is called once, after the last message of the client, when the client has
+	// ended its half of the stream or the stream has failed. Next is not called
+	// afterwards.
+	Ended()
+}
+
+// Conn is the transport's end of one connection. Its methods may be called at
+// any time, also when the connection has ended, and do not block.
+type Conn interface {
+	// Peer is the address of the client or of a proxy before it; invalid if the
+	// connection has no IP address.
+	Peer() netip.AddrPort
+	// Local is the address that the client connected to.
+	Local() netip.AddrPort
+	// Certificate returns the certificate that the client showed and the server has
+	// verified; nil if there is none.
+	Certificate() *x509.Certificate
+	// Close ends the streams with a status and closes the connection, at the
+	// latest a second later if the client does not read.
+	Close(Status)
+}
+
+// Stream is the transport's end of one stream. Its methods may be called at any
+// time, also when the stream has ended, and do not block.
+type Stream interface {
+	// Wake tells the transport that Next of the stream's Frames may have a message.
+	Wake()
+	// End ends the stream with a status. The connection stays open.
+	End(Status)
+}
+
+// Status is the final status of a stream, with a code of gRPC.
+type Status struct {
+	Code    uint32
+	Message string
+}
+
+// Unavailable is the status that sends every SDK to another server.
+const Unavailable uint32 = 14
+
+// Headroom is the part of a [Message]'s memory that is reserved for the transport, in
+// bytes. The head of every Payload fits.
+const Headroom = 256
+
+// Message is a message to be sent. Its memory belongs to the transport.
+type Message struct {
+	// Type names the JSON object, ClientIP is the server's own address in requests
+	// and empty in answers. Both must be short.
+	Type, ClientIP string
+	// Buf is the buffer to which the JSON object is appended. Its first [Headroom]
+	// bytes are reserved.
+	Buf []byte
+	// Tail is the rest of the object, if it is shared with other messages. It must not
+	// be changed.
+	Tail []byte
+	// Written, if set, is called once, when the message was written to the connection
+	// or dropped. It must not block.
+	Written func()
+}

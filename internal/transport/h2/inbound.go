@@ -1,0 +1,163 @@
+package h2
+
+import (
+	"encoding/binary"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// next reads the next message of the stream from p. It returns nil if the message is not
+// complete, and the rest of p. The message is part of p or of st.part, and valid until that
+// is released. A fault ends the stream.
+func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) {
+	s := st.conn.server
+	if len(st.part) == 0 && len(p) >= prefixLen {
+		size, fault := s.messageSize(p)
+		if fault != nil {
+			return nil, nil, fault
+		}
+		if whole := prefixLen + size; len(p) >= whole {
+			return p[prefixLen:whole:whole], p[whole:], nil
+		}
+	}
+	if p = st.add(p, prefixLen); len(st.part) < prefixLen {
+		return nil, p, nil
+	}
+	size, fault := s.messageSize(st.part)
+	if fault != nil {
+		return nil, nil, fault
+	}
+	whole := prefixLen + size
+	if !st.grow(min(whole, len(st.part)+len(p)), whole) {
+		return nil, nil, &grpcconn.Status{Code: resourceExhausted, Message: "too many large messages at once"}
+	}
+	if p = st.add(p, whole); len(st.part) < whole {
+		return nil, p, nil
+	}
+	return st.part[prefixLen:], p, nil
+}
+
+// add moves bytes from p into the part until that is whole, and returns the rest.
+func (st *stream) add(p []byte, whole int) []byte {
+	if st.part == nil {
+		st.part = st.conn.server.body()
+	}
+	n := max(min(whole-len(st.part), len(p)), 0)
+	st.part = append(st.part, p[:n]...)
+	return p[n:]
+}
+
+// grow makes room for need bytes of a message that has whole bytes. The memory grows with the
+// data that has arrived, not with the announced size. It returns false if the memory for large
+// messages is used up.
+func (st *stream) grow(need, whole int) bool {
+	if need <= cap(st.part) {
+		return true
+	}
+	room := min(2*need, whole)
+	if room > memoryKept && !st.reserve(room) {
+		return false
+	}
+	st.part = append(make([]byte, 0, room), st.part...)
+	return true
+}
+
+// keep copies a message out of the read buffer.
+func (st *stream) keep(message []byte) []byte {
+	if len(st.part) > 0 {
+		return message // it has been copied already
+	}
+	var prefix [prefixLen]byte
+	st.part = append(append(st.conn.server.body(), prefix[:]...), message...)
+	return st.part[prefixLen:]
+}
+
+// release returns the memory of the client's message to the pool.
+func (st *stream) release() {
+	if cap(st.part) > memoryKept {
+		st.conn.mu.Lock()
+		st.unreserve()
+		st.conn.mu.Unlock()
+	}
+	st.drop()
+}
+
+// drop works like release, for a stream that is closed.
+func (st *stream) drop() {
+	if st.part != nil {
+		st.conn.server.recycleBody(st.part)
+		st.part, st.request = nil, nil
+	}
+}
+
+// reserve raises the stream's share of the memory for large messages to room bytes. It
+// returns false if that much is not available.
+func (st *stream) reserve(room int) bool {
+	c := st.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	more := int64(room - st.reserved)
+	if st.closed || !c.server.reserve(more) {
+		return false
+	}
+	if c.reserved == 0 {
+		c.loading = c.server.now()
+	}
+	c.reserved += int(more)
+	st.reserved = room
+	return true
+}
+
+// unreserve releases the stream's share. The caller holds conn.mu.
+func (st *stream) unreserve() {
+	if st.reserved == 0 {
+		return
+	}
+	c := st.conn
+	c.reserved -= st.reserved
+	c.server.large.Add(-int64(st.reserved))
+	st.reserved = 0
+	c.loading = c.server.now()
+}
+
+// reserve reserves n more bytes for large messages, if they are available.
+func (s *Server) reserve(n int64) bool {
+	if s.large.Add(n) <= s.cfg.MaxMessageMemory {
+		return true
+	}
+	s.large.Add(-n)
+	return false
+}
+
+// body returns memory for a message that arrives in pieces.
+func (s *Server) body() []byte {
+	if b, ok := s.bodies.Get().(*[]byte); ok {
+		return *b
+	}
+	return make([]byte, 0, messageMemory)
+}
+
+// recycleBody returns memory to the pool. Nothing may use it afterwards.
+func (s *Server) recycleBody(b []byte) {
+	if cap(b) <= memoryKept {
+		b = b[:0]
+		s.bodies.Put(&b)
+	}
+}
+
+// messageSize reads the prefix of a message.
+func (s *Server) messageSize(prefix []byte) (int, *grpcconn.Status) {
+	const notCompressed, compressed = 0, 1
+	switch prefix[0] {
+	case notCompressed:
+	case compressed:
+		return 0, &grpcconn.Status{Code: internal, Message: "a compressed message without an encoding"}
+	default:
+		return 0, &grpcconn.Status{Code: internal, Message: "a message with an unknown flag"}
+	}
+	size := binary.BigEndian.Uint32(prefix[1:])
+	if uint64(size) > uint64(s.cfg.MaxMessageBytes) {
+		return 0, &grpcconn.Status{Code: resourceExhausted, Message: tooLarge(size, s.cfg.MaxMessageBytes)}
+	}
+	return int(size), nil
+}

@@ -1,0 +1,75 @@
+package httpd
+
+import (
+	"bytes"
+
+	"github.com/klauspost/compress/gzip"
+)
+
+// compressor is a gzip writer and the memory it writes to.
+type compressor struct {
+	buf bytes.Buffer
+	w   *gzip.Writer
+}
+
+// compress replaces a large body by its gzip form if the client accepts gzip and the
+// result is smaller.
+func (x *Exchange) compress() {
+	a := &x.answer
+	least := x.conn.server.cfg.GzipMinBytes
+	if least == 0 || a.size() < least || a.encoding != "" || !x.acceptsGzip() {
+		return
+	}
+	x.SetHeader("Vary", "Accept-Encoding")
+	s := x.conn.server
+	work := 2 * int64(a.size()) // a growing buffer may have twice the capacity that it needs
+	if !s.answers.reserve(work) {
+		return
+	}
+	defer s.answers.free(work)
+	z := s.compressors.Get().(*compressor)
+	defer s.compressors.Put(z)
+	parts := a.parts()
+	if small := z.compress(parts[:]); small != nil && len(small) < a.size() {
+		s.answers.replace(parts, small)
+		a.body, a.more, a.encoding = small, [2][]byte{}, "gzip"
+	}
+}
+
+// keepCompressed is the largest buffer that a compressor keeps for the next answer, in
+// bytes.
+const keepCompressed = 1 << 20
+
+// compress returns the gzip form of the concatenated parts, in memory that belongs to
+// the caller, or nil if compression fails.
+func (z *compressor) compress(parts [][]byte) []byte {
+	z.buf.Reset()
+	z.w.Reset(&z.buf)
+	for _, p := range parts {
+		if _, err := z.w.Write(p); err != nil {
+			return nil
+		}
+	}
+	if z.w.Close() != nil {
+		return nil
+	}
+	if z.buf.Cap() <= keepCompressed {
+		return bytes.Clone(z.buf.Bytes())
+	}
+	all := z.buf.Bytes()
+	z.buf = bytes.Buffer{}
+	return all
+}
+
+// acceptsGzip reports whether Accept-Encoding lists gzip without q=0.
+func (x *Exchange) acceptsGzip() bool {
+	for part := range bytes.SplitSeq(x.head.get("Accept-Encoding"), []byte{','}) {
+		coding, params, _ := bytes.Cut(part, []byte{';'})
+		if !bytes.EqualFold(bytes.TrimSpace(coding), []byte("gzip")) {
+			continue
+		}
+		q := bytes.TrimLeft(bytes.TrimPrefix(bytes.TrimSpace(params), []byte("q=")), "0.")
+		return len(params) == 0 || len(q) > 0
+	}
+	return false
+}

@@ -1,0 +1,219 @@
+package httpd
+
+import (
+	"context"
+	"crypto/x509"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
+)
+
+const (
+	// keepBytes is the largest buffer that an Exchange keeps for the next request.
+	keepBytes = 64 << 10
+	// startBytes is the initial size of its buffers.
+	startBytes = 1 << 10
+)
+
+// Exchange is one request and its answer. It belongs to the goroutine of its
+// connection. Every string and slice that it returns is valid until the handler
+// returns.
+type Exchange struct {
+	// Scratch is memory for building an answer body:
+	//	x.Scratch = append(x.Scratch[:0], …)
+	//	x.JSON(200, x.Scratch)
+	Scratch []byte
+
+	conn      *conn
+	route     *Route
+	endpoint  *endpoint // nil if the path is unknown
+	pathFault fault
+	cors      bool // pages of other origins may read the answer
+	head      head
+	method    method
+
+	path, query string // of the request target, as sent
+	inner       string // path without context path and trailing slash, decoded
+	inContext   bool   // path is below the context path
+	vars        []pathVar
+
+	body         []byte
+	stream       *bodyStream // instead of body on routes with MaxBodyBytes
+	params       Params
+	paramsParsed bool
+	client       netip.Addr
+	user         string // see User
+
+	answer answer
+	out    []byte // rendered answers not yet written
+	writer socket.Writer
+}
+
+type pathVar struct {
+	name, value string
+}
+
+func newExchange() *Exchange {
+	x := &Exchange{
+		Scratch: make([]byte, 0, startBytes),
+		head:    head{raw: make([]byte, 0, startBytes)},
+		body:    make([]byte, 0, startBytes),
+		out:     make([]byte, 0, startBytes),
+	}
+	x.head.reset()
+	return x
+}
+
+// reset prepares x for the next request. It keeps answers that are not yet written.
+func (x *Exchange) reset() {
+	if poison {
+		x.poisonMemory()
+	}
+	x.route, x.endpoint, x.pathFault = nil, nil, faultNone
+	x.head.reset()
+	x.stream = nil
+	x.path, x.query, x.inner, x.inContext, x.cors = "", "", "", false, false
+	clear(x.vars)
+	x.vars = x.vars[:0]
+	x.params.reset()
+	x.paramsParsed = false
+	x.client, x.user = netip.Addr{}, ""
+	x.answer.reset()
+	x.body = shrink(x.body)
+	x.Scratch = shrink(x.Scratch)
+}
+
+// shrink returns b emptied, or a small new buffer if a large request has grown b.
+func shrink(b []byte) []byte {
+	if cap(b) > keepBytes {
+		return make([]byte, 0, startBytes)
+	}
+	return b[:0]
+}
+
+// poisonMemory overwrites the memory behind the strings that the handler was given.
+func (x *Exchange) poisonMemory() {
+	if x.path == "" {
+		return // no head was parsed
+	}
+	for _, b := range [][]byte{x.body, x.params.decoded, x.head.raw} {
+		for i := range b {
+			b[i] = 0xdb
+		}
+	}
+}
+
+// Method returns the request method as sent.
+func (x *Exchange) Method() string {
+	if int(x.method) < len(methodNames) {
+		return methodNames[x.method]
+	}
+	return alias(x.head.part(x.head.method))
+}
+
+// Path returns the path of the request target as sent, with context path and
+// escapes.
+func (x *Exchange) Path() string { return x.path }
+
+// Query returns the query of the request target as sent, without the "?".
+func (x *Exchange) Query() string { return x.query }
+
+// Target returns path and query as sent. The prefixes of the switch limitedUrlMap are
+// compared with it. It allocates if there is a query.
+func (x *Exchange) Target() string {
+	if x.query == "" {
+		return x.path
+	}
+	return x.path + "?" + x.query
+}
+
+// Route returns the route that serves the request.
+func (x *Exchange) Route() *Route { return x.route }
+
+// PathValue returns the decoded segment that {name} of the route's path matched.
+func (x *Exchange) PathValue(name string) string {
+	for _, v := range x.vars {
+		if v.name == name {
+			return v.value
+		}
+	}
+	return ""
+}
+
+// matchPath compares the inner path with the segments of a route and stores the values
+// of its variables.
+func (x *Exchange) matchPath(segments []string) bool {
+	x.vars = x.vars[:0]
+	rest, more := x.inner, true
+	for _, want := range segments {
+		if !more {
+			return false
+		}
+		var got string
+		got, rest, more = strings.Cut(rest, "/")
+		if name, ok := strings.CutPrefix(want, "{"); ok && got != "" {
+			x.vars = append(x.vars, pathVar{strings.TrimSuffix(name, "}"), got})
+		} else if got != want {
+			return false
+		}
+	}
+	return !more
+}
+
+// Header returns the first value of a request header, or "" if it was not sent.
+func (x *Exchange) Header(name string) string { return alias(x.head.get(name)) }
+
+// UserAgent returns the header by which the client identifies itself: User-Agent or
+// Client-Version, see [ParseAgent].
+func (x *Exchange) UserAgent() string {
+	return agentText(alias(x.head.get("User-Agent")), x.Header("Client-Version"))
+}
+
+// Agent returns the client's library and version.
+func (x *Exchange) Agent() Agent { return ParseAgent(x.UserAgent(), "") }
+
+// Body returns the request body after chunk decoding. It is empty on a route with
+// MaxBodyBytes; see [Exchange.BodyReader].
+func (x *Exchange) Body() []byte { return x.body }
+
+// Peer returns the address at the other end of the connection, or the one named by the
+// PROXY header of a trusted proxy. An IPv4 address is never in IPv6-mapped form. Peer
+// does not allocate.
+func (x *Exchange) Peer() netip.AddrPort { return x.conn.peer }
+
+// Certificate returns the certificate that the client showed in the TLS handshake, or nil
+// if there is none or the server did not verify it.
+func (x *Exchange) Certificate() *x509.Certificate { return socket.Certificate(x.conn.nc) }
+
+// Client returns the address of the client: that of the peer or, behind trusted
+// proxies, the last address in X-Forwarded-For that is not a trusted proxy.
+func (x *Exchange) Client() netip.Addr {
+	if !x.client.IsValid() {
+		x.client = x.findClient()
+	}
+	return x.client
+}
+
+func (x *Exchange) findClient() netip.Addr {
+	peer := x.conn.peer.Addr()
+	if !x.conn.server.trusted(peer) {
+		return peer
+	}
+	return x.conn.server.clientBehind(peer, x.head.all("X-Forwarded-For"))
+}
+
+// Received returns when the request had arrived completely.
+func (x *Exchange) Received() time.Time { return x.conn.received }
+
+// Context returns a context that is canceled at shutdown, when the time to finish
+// running requests is over. A client that disconnects does not cancel it.
+func (x *Exchange) Context() context.Context { return x.conn.work }
+
+// Draining returns a channel that is closed when the server begins to stop. A handler
+// that waits for an event must answer then.
+func (x *Exchange) Draining() <-chan struct{} { return x.conn.draining }
+
+// CloseAfter closes the connection after this answer.
+func (x *Exchange) CloseAfter() { x.answer.close = true }

@@ -1,0 +1,134 @@
+package httpd
+
+import (
+	"bytes"
+	"io"
+	"mime"
+	"mime/multipart"
+	"slices"
+)
+
+// Params returns the parameters of query and form body.
+func (x *Exchange) Params() *Params {
+	if !x.paramsParsed {
+		x.paramsParsed = true
+		x.params.parse(bytesOf(x.query))
+		if x.takesForm() && len(x.body) > 0 && isForm(x.head.get("Content-Type")) {
+			x.params.parse(x.body)
+		}
+	}
+	return &x.params
+}
+
+// takesForm reports whether the body of the method may be a form.
+func (x *Exchange) takesForm() bool {
+	switch x.method {
+	case methodPost, methodPut, methodPatch, methodDelete:
+		return true
+	default:
+		return false
+	}
+}
+
+// isForm reports whether a body with this content type is parsed as a form. A missing
+// type counts as a form: Nacos 1.4.8 requires the type, but requests written by hand
+// often lack it.
+func isForm(contentType []byte) bool {
+	t := mediaType(contentType)
+	return len(t) == 0 || bytes.EqualFold(t, []byte("application/x-www-form-urlencoded"))
+}
+
+// isMultipart reports whether the content type is multipart/form-data.
+func isMultipart(contentType []byte) bool {
+	return bytes.EqualFold(mediaType(contentType), []byte("multipart/form-data"))
+}
+
+// mediaType returns a content type without its parameters.
+func mediaType(contentType []byte) []byte {
+	t, _, _ := bytes.Cut(contentType, []byte{';'})
+	return bytes.TrimSpace(t)
+}
+
+// isCompressed reports whether Content-Encoding names a compression. Other values are
+// ignored: clients of Nacos 1.x send their charset there.
+func isCompressed(coding []byte) bool {
+	if len(coding) == 0 || isName(coding, "UTF-8") {
+		return false
+	}
+	for _, name := range []string{"gzip", "x-gzip", "deflate", "br", "zstd", "compress", "x-compress"} {
+		if hasToken(coding, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkBody refuses a body that cannot be parsed, before reading it. multipartForm
+// reports whether readParts must parse the body.
+func (c *conn) checkBody() (multipartForm bool, f *requestFault) {
+	x := c.x
+	if isCompressed(x.head.get("Content-Encoding")) {
+		return false, refused(415, "the request body is compressed, which is not supported: send it uncompressed, without Content-Encoding")
+	}
+	if !x.takesForm() || x.route.MaxBodyBytes > 0 || !isMultipart(x.head.get("Content-Type")) {
+		return false, nil
+	}
+	if c.server.router.groupFor(x, x.endpoint).Multipart {
+		return true, nil
+	}
+	if x.query == "" { // the handler names the missing parameter, as in Nacos
+		return false, nil
+	}
+	return false, refused(415, "this API does not read multipart bodies: send the fields as application/x-www-form-urlencoded")
+}
+
+// readParts adds the fields of a multipart body to the parameters, after those of the
+// query.
+func (c *conn) readParts() *requestFault {
+	x := c.x
+	_, options, err := mime.ParseMediaType(alias(x.head.get("Content-Type")))
+	if err != nil || options["boundary"] == "" {
+		return refused(400, "the Content-Type of the multipart body names no boundary")
+	}
+	// The fields are copied from the body, so its size is enough for them.
+	size := len(x.body) + bytes.MinRead
+	if size > keepBytes && !c.reserveBody(c.reserved+int64(size)) {
+		return refused(503, "the server is receiving too many large request bodies; try again")
+	}
+	x.paramsParsed = true
+	x.params.parse(bytesOf(x.query))
+	x.params.decoded = slices.Grow(x.params.decoded, size)
+	parts := multipart.NewReader(bytes.NewReader(x.body), options["boundary"])
+	for {
+		part, err := parts.NextPart()
+		if err == io.EOF { // a wrapped io.EOF means that the closing boundary is missing
+			return nil
+		}
+		if err != nil {
+			return refused(400, "the multipart body is malformed")
+		}
+		if f := x.params.addPart(part); f != nil {
+			return f
+		}
+	}
+}
+
+// addPart adds one field of a multipart body.
+func (p *Params) addPart(part *multipart.Part) *requestFault {
+	switch {
+	case part.FormName() == "":
+		return refused(400, "a part of the multipart body has no name")
+	case part.FileName() != "":
+		return refused(400, "the multipart body contains a file: send text fields only")
+	case len(p.pairs) >= maxParams:
+		return refused(400, "the multipart body has too many parts")
+	}
+	start := len(p.decoded)
+	value := bytes.NewBuffer(p.decoded)
+	if _, err := value.ReadFrom(part); err != nil {
+		return refused(400, "the multipart body is malformed")
+	}
+	p.decoded = value.Bytes()
+	p.pairs = append(p.pairs, pair{part.FormName(), validText(p.decoded[start:])})
+	return nil
+}

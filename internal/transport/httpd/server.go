@@ -1,0 +1,117 @@
+package httpd
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
+
+	"github.com/klauspost/compress/gzip"
+)
+
+// Server serves HTTP/1.1 connections with one Router. It is safe for concurrent use.
+type Server struct {
+	cfg    Config
+	router *Router
+	log    *slog.Logger
+
+	admission *admission.Gate
+	date      atomic.Pointer[dateLine]
+	panics    atomic.Uint64 // number of recovered panics, for their ids
+	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes
+	answers   answerMemory
+	monitor   socket.Monitor
+
+	// Memory that a connection uses only while it handles a request.
+	exchanges    sync.Pool // *Exchange
+	readers      sync.Pool // *bufio.Reader of readerBytes
+	largeReaders sync.Pool // *bufio.Reader that holds the largest head
+	compressors  sync.Pool // *compressor
+}
+
+// readerBytes is the size of the read buffer that a request starts with. The headers of
+// every known client fit.
+const readerBytes = 4 << 10
+
+// New returns a server, or all errors in cfg, joined. It starts no goroutine.
+func New(cfg Config, router *Router, log *slog.Logger) (*Server, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("http: %w", err)
+	}
+	s := &Server{cfg: cfg, router: router, log: log.With("component", "httpapi")}
+	s.admission = admission.New(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.answers.init(cfg.MaxAnswerMemory)
+	s.exchanges.New = func() any { return newExchange() }
+	s.readers.New = func() any { return bufio.NewReaderSize(nil, readerBytes) }
+	s.largeReaders.New = func() any { return bufio.NewReaderSize(nil, cfg.MaxHeaderBytes+readerBytes) }
+	s.compressors.New = func() any {
+		// The level is valid, so there is no error.
+		w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed)
+		return &compressor{w: w}
+	}
+	return s, nil
+}
+
+// Routes returns the routes that are served; see [Router.Routes].
+func (s *Server) Routes() []Route { return s.router.Routes() }
+
+// workContext returns a context that is canceled DrainTimeout after ctx, or by finish.
+func (s *Server) workContext(ctx context.Context) (work context.Context, finish func()) {
+	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		timer := time.NewTimer(s.cfg.DrainTimeout)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+			cancel()
+		case <-work.Done():
+		}
+	})
+	return work, func() { stop(); cancel() }
+}
+
+// ServeConn serves one connection and returns after closing it. prefix holds bytes that
+// the caller has already read from nc to detect the protocol; the caller also handles
+// TLS and the PROXY header. A connection beyond the limits is answered with an error.
+// When ctx is canceled, an idle connection is closed and a running request has
+// Config.DrainTimeout to finish.
+func (s *Server) ServeConn(ctx context.Context, nc net.Conn, prefix []byte) {
+	work, finish := s.workContext(ctx)
+	defer finish()
+	peer := socket.AddrPort(nc.RemoteAddr())
+	if r := s.admission.Admit(peer.Addr()); r != nil {
+		s.refuse(nc, prefix, r)
+		return
+	}
+	defer s.admission.Release(peer.Addr())
+	defer func() { _ = nc.Close() }()
+
+	c := newConn(s, nc, peer, prefix)
+	c.work, c.draining = work, ctx.Done()
+	defer context.AfterFunc(ctx, c.drain)()
+	defer context.AfterFunc(work, func() { _ = nc.Close() })()
+	c.serve()
+}
+
+// dateLine caches the value of the Date header for one second.
+type dateLine struct {
+	second int64
+	text   string
+}
+
+// appendDate appends the Date header value for now.
+func (s *Server) appendDate(dst []byte, now time.Time) []byte {
+	line, second := s.date.Load(), now.Unix()
+	if line == nil || line.second != second {
+		line = &dateLine{second, now.UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT")}
+		s.date.Store(line)
+	}
+	return append(dst, line.text...)
+}
