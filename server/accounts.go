@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
@@ -145,14 +146,14 @@ func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Rou
 		return slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes(), account.OpenRoutes()), nil
 	}
 	api := account.New(p.users.service, p.users.guard, p.auditRefusal, s.log)
-	return api.Routes(), account.NewGate(p.users.guard, p.auditRefusal, s.log).Authorize
+	return api.Routes(), account.NewAuthorizer(p.users.guard, p.auditRefusal, s.log).Authorize
 }
 
 // auditRefusal records a rejected request in the history.
-func (p *parts) auditRefusal(cause registry.Cause, why string) {
+func (p *parts) auditRefusal(cause command.Cause, why string) {
 	now := p.clock.Now()
 	if p.users.refusals.first(cause, why, now) {
-		p.gate.Emit(&registry.Event{Kind: registry.AccessRefused, At: now, Cause: cause, Detail: why})
+		p.events.Emit(&registry.Event{Kind: registry.AccessRefused, At: now, Cause: cause, Detail: why})
 	}
 }
 
@@ -169,7 +170,7 @@ const (
 	maxRefusals   = 1000 // recorded in one window
 )
 
-func (r *refusals) first(cause registry.Cause, why string, now registry.Instant) bool {
+func (r *refusals) first(cause command.Cause, why string, now command.Instant) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.seen == nil || now.Lease-r.began >= refusalWindow {
@@ -203,7 +204,7 @@ func (m *stateMachine) Apply(data []byte, index uint64, at int64) any {
 		err = m.accounts.Apply(change.Command)
 	}
 	if err == nil {
-		at := registry.Instant{Wall: change.At.Wall, Lease: m.clock.Now().Lease}
+		at := command.Instant{Wall: change.At.Wall, Lease: m.clock.Now().Lease}
 		m.emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: change.Cause, Detail: auth.Describe(change.Command)})
 	}
 	return naming.Applied{Err: err}
@@ -274,7 +275,7 @@ func (m *stateMachine) Restore(r io.Reader) (install func(), err error) {
 // ProposeAuth implements auth.Log. The server's own changes at the start are accepted also if
 // the data directory is read-only: it could not start without an administrator.
 func (d *durableLog) ProposeAuth(ctx context.Context, c auth.Change) error {
-	if c.Cause.Kind != registry.CauseStart {
+	if c.Cause.Kind != command.CauseStart {
 		if err := d.writable(); err != nil {
 			return err
 		}

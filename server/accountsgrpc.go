@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // authorizeGRPC returns the check of gRPC requests; nil if authentication is off.
@@ -68,8 +68,8 @@ func (s *Server) denyGRPC(p *parts, a *grpcapi.Access, id auth.Identity, err err
 		s.log.Error("cannot check credentials", "component", "auth", "err", err)
 		return &grpcapi.Denial{Reason: "credentials cannot be checked now, see the server's log"}
 	}
-	p.auditRefusal(registry.Cause{
-		Kind: registry.CauseRequest, API: "grpc", Op: "request", From: a.Peer.Addr(), Actor: id.Name,
+	p.auditRefusal(command.Cause{
+		Kind: command.CauseRequest, API: "grpc", Op: "request", From: a.Peer.Addr(), Actor: id.Name,
 	}, refusal.Text)
 	switch refusal.Reason {
 	case auth.NoCredentials, auth.BadCredentials:

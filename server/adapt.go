@@ -38,14 +38,14 @@ func (t probeTimer) ProbeTime(key registry.ServiceKey, cluster string) v1.ProbeT
 	return v1.ProbeTime{Best: rt.BestMillis, Worst: rt.WorstMillis, Normalized: rt.NormalizedMillis}
 }
 
-// machine provides the load of the machine.
-type machine struct{ reader *metrics.Machine }
+// hostLoad provides the load of the machine.
+type hostLoad struct{ reader *metrics.HostLoad }
 
 // Load implements v1.Machine.
-func (m machine) Load() v1.MachineLoad { return v1.MachineLoad(m.reader.Load()) }
+func (m hostLoad) Load() v1.HostLoad { return v1.HostLoad(m.reader.Load()) }
 
 // load returns the load as plain numbers.
 func (p *parts) load() (cpu, average, memory float64) {
-	l := p.machine.Load()
+	l := p.host.Load()
 	return l.CPU, l.Average, l.Memory
 }

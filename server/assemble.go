@@ -35,26 +35,26 @@ import (
 
 // parts holds the components of a running server.
 type parts struct {
-	metrics  *metrics.Metrics
-	machine  machine
-	clock    *health.Clock
-	gate     *naming.Gate
-	store    *registry.Store
-	log      *consensus.Log
-	durable  *durableLog
-	users    *accounts
-	rate     *admission.Rate
-	ledger   *history.Ledger
-	pushes   *pushHistory // nil if pushes are not recorded
-	dir      *datadir.Dir
-	keeper   *recovery.Keeper
-	core     *naming.Core
-	members  members
-	replica  *naming.Replica // nil on a standalone server, as are leader and timeSync
-	leader   *cluster.Keeper
-	timeSync *cluster.TimeSync
-	// shares says which persistent instances this member of a cluster probes.
-	shares    probeShares
+	metrics     *metrics.Metrics
+	host        hostLoad
+	clock       *health.Clock
+	events      *naming.EventRelay
+	store       *registry.Store
+	log         *consensus.Log
+	durable     *durableLog
+	users       *accounts
+	rate        *admission.Rate
+	history     *history.Log
+	pushes      *pushHistory // nil if pushes are not recorded
+	dir         *datadir.Dir
+	snapshotter *recovery.Snapshotter
+	core        *naming.Core
+	members     members
+	replica     *naming.Replica // nil on a standalone server, as are leader and timeSync
+	leader      *cluster.LeaderTasks
+	timeSync    *cluster.TimeSync
+	// probes says which persistent instances this member of a cluster probes.
+	probes    probeAssignment
 	drainedAt atomic.Pointer[time.Time] // when this member was drained; nil if it is not
 	encoder   *naming.Encoder
 	expirer   *health.Expirer
@@ -63,7 +63,7 @@ type parts struct {
 	udp       *udppush.Sender
 	http      *httpd.Server
 	feed      *inspect.Feed
-	hour      *inspect.Hour
+	activity  *inspect.Activity
 	// inspector answers operators and, in a cluster, other members.
 	inspector *inspect.Inspector
 	grpc      *grpcapi.API
@@ -86,10 +86,10 @@ type members interface {
 // and the metrics. Commands flow from the front-ends through naming to the store. Commands
 // that change durable data pass through the durable log first.
 func (s *Server) assemble(dir *datadir.Dir) (*parts, error) {
-	p := &parts{metrics: metrics.New(), machine: machine{metrics.NewMachine()}, gate: &naming.Gate{}, dir: dir, feed: &inspect.Feed{}, hour: &inspect.Hour{}, encoder: naming.NewEncoder(s.cfg.CacheBytes)}
+	p := &parts{metrics: metrics.New(), host: hostLoad{metrics.NewHostLoad()}, events: &naming.EventRelay{}, dir: dir, feed: &inspect.Feed{}, activity: &inspect.Activity{}, encoder: naming.NewEncoder(s.cfg.CacheBytes)}
 	p.rate = admission.NewRate(s.cfg.ClientRate)
 	p.clock = health.NewClock(s.cfg.Health, s.log)
-	p.store = registry.NewStore(s.cfg.Expiry, p.gate)
+	p.store = registry.NewStore(s.cfg.Expiry, p.events)
 	if err := s.assembleStorage(p, dir); err != nil {
 		return nil, err
 	}
@@ -97,18 +97,18 @@ func (s *Server) assemble(dir *datadir.Dir) (*parts, error) {
 	s.shareChanges(p)
 	p.expirer = health.NewExpirer(p.expire, s.log)
 	p.checker = health.NewChecker(s.cfg.Health, p.store, p.core, s.log)
-	if p.shares.self = dir.ID(); p.replica != nil {
-		p.checker.Share = p.shares.isOwn
+	if p.probes.self = dir.ID(); p.replica != nil {
+		p.checker.Owns = p.probes.isOwn
 	}
 	p.pusher = push.New(s.cfg.Push, p.store, p.clock, pushObserver{p.metrics}, s.log)
 	s.assembleGRPC(p)
 	apis := s.assembleAPIs(p)
-	p.udp = udppush.New(s.cfg.UDP, udppush.Parts{
+	p.udp = udppush.New(s.cfg.UDP, udppush.Deps{
 		Store: p.store, Clock: p.clock, Payload: apis.payload, Later: p.pusher.Schedule,
-		Observer: udpObserver{p.metrics, p.hour}, History: p.pushes.sink(),
+		Observer: udpObserver{p.metrics, p.activity}, History: p.pushes.sink(),
 	}, s.log)
 	p.pusher.Deliver(registry.ProtocolUDP, p.udp)
-	p.gate.Sink = naming.Sinks{p.ledger, p.pusher, p.grpc, p.expirer, p.checker, eventCounter{p.metrics}, p.hour, p.feed}
+	p.events.Sink = naming.Sinks{p.history, p.pusher, p.grpc, p.expirer, p.checker, eventCounter{p.metrics}, p.activity, p.feed}
 	if err := s.assembleHTTP(p, apis); err != nil {
 		return nil, err
 	}
@@ -136,24 +136,24 @@ func (s *Server) assembleStorage(p *parts, dir *datadir.Dir) error {
 	if err := s.assembleCluster(p, &cfg); err != nil {
 		return err
 	}
-	var commands consensus.FSM = naming.NewMachine(p.store, p.clock)
+	var commands consensus.FSM = naming.NewStateMachine(p.store, p.clock)
 	if p.replica != nil {
 		commands = p.replica
 	}
 	log, err := consensus.New(cfg, &stateMachine{
-		naming: commands, durable: p.store.Durable, accounts: p.users.directory, emit: p.gate.Emit, clock: p.clock,
+		naming: commands, durable: p.store.Durable, accounts: p.users.directory, emit: p.events.Emit, clock: p.clock,
 	}, s.log)
 	if err != nil {
 		return err
 	}
 	p.log, p.durable.log = log, log
-	alone := naming.NewAlone(p.clock)
+	alone := naming.NewStandalone(p.clock)
 	if p.members = alone; p.replica != nil {
 		p.members = clusterMembers{alone, log}
 	}
 	changes := s.cfg.History
 	changes.Dir = dir.Path(historyDir)
-	if p.ledger, err = history.New(changes, s.log); err != nil {
+	if p.history, err = history.New(changes, s.log); err != nil {
 		return err
 	}
 	if s.cfg.RecordPushes {
@@ -161,17 +161,17 @@ func (s *Server) assembleStorage(p *parts, dir *datadir.Dir) error {
 			return err
 		}
 	}
-	p.keeper = recovery.New(s.cfg.Recovery, dir.Path("ephemeral"), p.store, p.ledger, p.clock, s.log)
+	p.snapshotter = recovery.New(s.cfg.Recovery, dir.Path("ephemeral"), p.store, p.history, p.clock, s.log)
 	return nil
 }
 
 // assembleGRPC creates the gRPC front-end and its transport.
 func (s *Server) assembleGRPC(p *parts) {
-	p.grpc = grpcapi.New(s.cfg.GRPC, grpcapi.Parts{
+	p.grpc = grpcapi.New(s.cfg.GRPC, grpcapi.Deps{
 		Core: p.core, Encoder: p.encoder, Later: p.pusher.Schedule, Observer: newGRPCObserver(p),
 		History: p.pushes.sink(), Servers: p.servers(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime, Limit: limitGRPC(p.rate), Authorize: s.authorizeGRPC(p), Log: s.log,
 	})
-	p.keeper.SetAway(p.grpc.Away)
+	p.snapshotter.SetAway(p.grpc.Away)
 	if p.leader != nil {
 		p.leader.SetAway(p.grpc.Away)
 	}
@@ -200,19 +200,19 @@ func (a *apis) payload(view *registry.View, key registry.ServiceKey, sub *regist
 func (s *Server) assembleAPIs(p *parts) apis {
 	p.inspector = inspect.New(inspect.Config{
 		Naming: p.core, Roster: naming.NewRoster(p.core, p.grpc, p.waiting),
-		Changes: p.ledger, Pushes: p.pushes.reader(), Feed: p.feed, Hour: p.hour, Agents: p.grpc.Agents, Warnings: p.warnings, Members: func() int { return len(p.members.Members()) },
+		Changes: p.history, Pushes: p.pushes.reader(), Feed: p.feed, Activity: p.activity, Agents: p.grpc.Agents, Warnings: p.warnings, Members: func() int { return len(p.members.Members()) },
 		Ask: p.askMembers(callInspect), Self: p.selfName,
 	})
 	a := apis{
-		v1: v1.New(v1.Parts{
+		v1: v1.New(v1.Deps{
 			Core: p.core, Encoder: p.encoder, Admit: p.admit, Pushes: udpCounter{p},
-			Probes: probeTimer{p.checker}, Machine: p.machine, Members: p.members,
+			Probes: probeTimer{p.checker}, Host: p.host, Members: p.members,
 			Connections: p.grpc, Ready: s.readiness, Levels: s.levels, Log: s.log,
 		}),
 		ops: ops.New(ops.Config{
 			Inspector: p.inspector, Naming: p.core, Durable: p.durable, Members: roster{p}, Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
 		}),
-		integration: integration.New(integration.Parts{Core: p.core, Servers: func() []string {
+		integration: integration.New(integration.Deps{Core: p.core, Servers: func() []string {
 			var addresses []string
 			for _, m := range p.members.Members() {
 				addresses = append(addresses, m.Address())
@@ -227,7 +227,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 
 // assembleModern creates the HTTP APIs of 2.x and 3.x.
 func (s *Server) assembleModern(p *parts) (*v2.API, *v3.API) {
-	shared := modern.Parts{
+	shared := modern.Deps{
 		Core: p.core, Encoder: p.encoder, Members: p.members, Connections: p.grpc,
 		Admit: p.admit,
 		Load:  p.load,
@@ -239,7 +239,7 @@ func (s *Server) assembleModern(p *parts) (*v2.API, *v3.API) {
 // assembleLegacy creates the 0.9 API. Clients that report version 1.0.0 or later get the
 // answers of first for the calls that Nacos 1.4.8 still has.
 func (s *Server) assembleLegacy(p *parts, first *v1.API) *legacy.API {
-	return legacy.New(legacy.Parts{
+	return legacy.New(legacy.Deps{
 		Core: p.core, Encoder: p.encoder, Admit: p.admit, Members: p.members, Log: s.log,
 		ProbeTime: func(key registry.ServiceKey, cluster string) (best, worst, normalized int64) {
 			rt := p.checker.RT(key, cluster)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -8,7 +9,7 @@ import (
 
 // waiting returns since when a push to a subscriber has been unacknowledged, and whether
 // there is one.
-func (p *parts) waiting(sub *registry.Subscriber) (since registry.Instant, waiting bool) {
+func (p *parts) waiting(sub *registry.Subscriber) (since command.Instant, waiting bool) {
 	if sub.Protocol == registry.ProtocolUDP {
 		return p.udp.Waiting(sub)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -131,7 +132,7 @@ func (s *Server) shareChanges(p *parts) {
 	if p.replica == nil {
 		return
 	}
-	p.core.Share(p.replica)
+	p.core.SetReplica(p.replica)
 	p.leader = cluster.New(p.store, p.clock, peers{p.durable}, s.cfg.Recovery.ReconnectTime, s.log)
 	p.log.Handle(callDrain, p.answerDrain)
 	p.timeSync = &cluster.TimeSync{
@@ -147,7 +148,7 @@ func (s *Server) shareChanges(p *parts) {
 		p.log.Handle(path, func(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) { return answer(ctx, body) })
 	}
 	p.log.Handle(callSubscribe, p.takeOverSubscribers)
-	p.log.Handle(callLed, p.durable.answerLed)
+	p.log.Handle(callHasLeader, p.durable.answerHasLeader)
 	p.shareAnswers()
 }
 
@@ -171,7 +172,7 @@ const adoptTime = time.Minute
 // stores the ephemeral instances that the server has saved in the log; at later starts
 // they are already there.
 func (p *parts) joinCluster(ctx context.Context, group *partGroup, id string, recall func() error) error {
-	p.replica.Join(p.durable, registry.Home{Member: id, Epoch: p.log.Epoch()})
+	p.replica.Join(p.durable, registry.MemberRun{Member: id, Epoch: p.log.Epoch()})
 	p.timeSync.Start(ctx)
 	group.start(part{"cluster time", p.timeSync.Run})
 	group.start(part{"provisional changes", p.replica.Run})
@@ -200,7 +201,7 @@ func (p *parts) remember() func(context.Context) error {
 	if p.replica != nil {
 		return p.forgetHistory
 	}
-	return p.keeper.Run
+	return p.snapshotter.Run
 }
 
 // forgetHistory allows the history to delete old files. A standalone server needs them
@@ -209,12 +210,12 @@ func (p *parts) forgetHistory(ctx context.Context) error {
 	ticker := time.NewTicker(time.Minute)
 	defer ticker.Stop()
 	for {
-		p.ledger.SetRecoveryFloor(p.ledger.LastSeq())
+		p.history.SetRecoveryFloor(p.history.LastSeq())
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
-		case <-p.ledger.SnapshotWanted():
+		case <-p.history.SnapshotWanted():
 		}
 	}
 }
@@ -225,8 +226,8 @@ type peers struct{ log *durableLog }
 // Leader implements cluster.TimePeers.
 func (p peers) Leader() string { return p.log.log.Leader() }
 
-// Leads implements cluster.Peers.
-func (p peers) Leads() bool { return p.log.log.Leads() }
+// IsLeader implements cluster.Peers.
+func (p peers) IsLeader() bool { return p.log.log.IsLeader() }
 
 // Call implements cluster.Peers.
 func (p peers) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
@@ -247,7 +248,7 @@ func (p peers) Propose(ctx context.Context, commands []registry.Command) error {
 func (p peers) Members() []cluster.Member {
 	var list []cluster.Member
 	for _, m := range p.log.log.Members() {
-		list = append(list, cluster.Member{Home: registry.Home{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen})
+		list = append(list, cluster.Member{Run: registry.MemberRun{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen})
 	}
 	return list
 }
@@ -277,14 +278,14 @@ func (d *durableLog) ProposeAll(ctx context.Context, commands []registry.Command
 			outcomes[i] = naming.Outcome{Result: applied.Result, Err: applied.Err, Committed: true}
 		} else if unknown, ok := errors.AsType[*consensus.UnknownCommandError](done.Err); ok {
 			d.slog.Warn("a change was not proposed", "err", unknown)
-			outcomes[i] = naming.Outcome{Err: registry.Refuse(registry.Unavailable, "", "", "%v", unknown), Committed: true} // a refusal, so it is not proposed again
+			outcomes[i] = naming.Outcome{Err: command.Refuse(command.Unavailable, "", "", "%v", unknown), Committed: true} // a refusal, so it is not proposed again
 		}
 	}
 	return outcomes
 }
 
-// Led implements naming.ClusterLog.
-func (d *durableLog) Led() bool { return d.log.Leader() != "" }
+// HasLeader implements naming.ClusterLog.
+func (d *durableLog) HasLeader() bool { return d.log.Leader() != "" }
 
 // memberInfo is the data that a member publishes to the others.
 type memberInfo struct {
@@ -304,13 +305,13 @@ func publishInfo(log *consensus.Log, info memberInfo) {
 
 // clusterMembers is the membership of a server in a cluster.
 type clusterMembers struct {
-	*naming.Alone // this server
-	log           *consensus.Log
+	*naming.Standalone // this server
+	log                *consensus.Log
 }
 
 // SetAddress sets the address at which clients reach this server.
 func (c clusterMembers) SetAddress(host string, port int) {
-	c.Alone.SetAddress(host, port)
+	c.Standalone.SetAddress(host, port)
 	publishInfo(c.log, memberInfo{Host: host, Port: port})
 }
 

@@ -21,7 +21,7 @@ func TestTokensUseClusterTime(t *testing.T) {
 	for i := range m.members {
 		waitFor(t, "all members accept a token with the time of the cluster", func() bool {
 			for _, s := range m.members { // a member may have been about to correct its clock
-				if p := s.parts.Load(); p.log.Leads() {
+				if p := s.parts.Load(); p.log.IsLeader() {
 					p.clock.SetWall(time.Now().Add(20 * time.Minute).UnixMilli())
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -34,7 +35,7 @@ func (w *world) registerSilent(at *site) {
 		IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`,
 		Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 	}
-	if err := at.run.Load().parts.core.Register(w.ctx, registry.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+	if err := at.run.Load().parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -144,7 +145,7 @@ func TestPersistentChangeWithFastClock(t *testing.T) {
 		w, lone := startAloneWithFastClock(t)
 		register := func() error {
 			i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`, Weight: 1, Healthy: true, Enabled: true}
-			return lone.run.Load().parts.core.Register(w.ctx, registry.Cause{}, naming.Registration{Service: simService(), Instance: i})
+			return lone.run.Load().parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i})
 		}
 		if err := register(); err == nil || !strings.Contains(err.Error(), "no leader") {
 			t.Errorf("Register without a leader = %v, want an error that says so", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -69,7 +70,7 @@ func (d *durableLog) limitTime(ctx context.Context, c registry.Command) error {
 			return nil
 		case errors.Is(ctx.Err(), context.Canceled):
 			return ctx.Err()
-		case ctx.Err() != nil || !d.Led() || time.Now().After(limit):
+		case ctx.Err() != nil || !d.HasLeader() || time.Now().After(limit):
 			return d.unavailable(consensus.ErrNoLeader)
 		}
 	}
@@ -113,7 +114,7 @@ func (d *durableLog) unavailable(err error) error {
 		return err
 	}
 	d.slog.Error("a durable change was not stored", "err", err)
-	return registry.Refuse(registry.Unavailable, "", "", "persistent data cannot be changed now: %s", why)
+	return command.Refuse(command.Unavailable, "", "", "persistent data cannot be changed now: %s", why)
 }
 
 // Backup writes a checked copy of the durable state.
@@ -127,7 +128,7 @@ func (d *durableLog) writable() error {
 	if d.dir.ReadOnly() == nil {
 		return nil
 	}
-	return registry.Refuse(registry.Unavailable, "", "",
+	return command.Refuse(command.Unavailable, "", "",
 		"persistent data cannot be changed now: the server's data directory is read-only")
 }
 

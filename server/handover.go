@@ -28,15 +28,15 @@ const (
 	offerShare = 20
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
-	// callLed is the path of the call that asks another member whether it has a leader.
-	callLed = "led"
+	// callHasLeader is the path of the call that asks another member whether it has a leader.
+	callHasLeader = "led"
 	// ledTimeout limits that call.
 	ledTimeout = time.Second
 )
 
-// answerLed handles [callLed].
-func (d *durableLog) answerLed(context.Context, peer.Identity, []byte) ([]byte, error) {
-	return json.Marshal(d.Led())
+// answerHasLeader handles [callHasLeader].
+func (d *durableLog) answerHasLeader(context.Context, peer.Identity, []byte) ([]byte, error) {
+	return json.Marshal(d.HasLeader())
 }
 
 // offerClients asks each gRPC client once to move to a member that has a leader, when this
@@ -51,7 +51,7 @@ func (p *parts) offerClients(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
-		if p.durable.Led() {
+		if p.durable.HasLeader() {
 			lost, asked = time.Now(), false
 			continue
 		}
@@ -77,7 +77,7 @@ func (p *parts) refuseBeats(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
-		if p.durable.Led() {
+		if p.durable.HasLeader() {
 			lost = time.Now()
 		}
 		without := time.Since(lost) - refuseBeatsAfter
@@ -99,7 +99,7 @@ func (p *parts) handOverWhile(ctx context.Context, servers []string) {
 	watching.Go(func() {
 		ticker := time.NewTicker(time.Second)
 		defer ticker.Stop()
-		for !p.durable.Led() {
+		for !p.durable.HasLeader() {
 			select {
 			case <-done:
 				return
@@ -126,7 +126,7 @@ func (p *parts) ledMembers(ctx context.Context) []string {
 		asking.Go(func() {
 			limited, cancel := context.WithTimeout(ctx, ledTimeout)
 			defer cancel()
-			text, err := p.log.Call(limited, m.ID, callLed, nil)
+			text, err := p.log.Call(limited, m.ID, callHasLeader, nil)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

@@ -15,7 +15,7 @@ const pushShare = 4
 // pushHistory records which subscriber acknowledged which push. It has files of its own,
 // because a service with a thousand subscribers has a thousand records for each change,
 // which would displace the changes themselves. A nil pushHistory records nothing.
-type pushHistory struct{ *history.Ledger }
+type pushHistory struct{ *history.Log }
 
 // newPushHistory returns the history of pushes in dir. Its settings are those of the
 // history, except for the size. It does no I/O.

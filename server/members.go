@@ -61,7 +61,7 @@ func (r roster) List() opsv1.Members {
 }
 
 // Leaderless implements ops.Members.
-func (r roster) Leaderless() bool { return r.parts.replica != nil && !r.parts.durable.Led() }
+func (r roster) Leaderless() bool { return r.parts.replica != nil && !r.parts.durable.HasLeader() }
 
 // exposeCluster adds the metrics of a member of a cluster.
 func (p *parts) exposeCluster() {
@@ -69,7 +69,7 @@ func (p *parts) exposeCluster() {
 		return
 	}
 	p.exposeMembership(p.metrics, true)
-	p.metrics.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 { return oneIf(p.log.Leads()) })
+	p.metrics.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 { return oneIf(p.log.IsLeader()) })
 	p.metrics.Gauge("cluster_lag", "Entries of the log that another member has applied and this one has not.", func() float64 {
 		applied, most := p.log.Stats().Applied, uint64(0)
 		for _, m := range p.log.Members() {
@@ -111,7 +111,7 @@ func (p *parts) exposeCluster() {
 // exposeMembership registers the metrics that a server also has while it joins its cluster.
 func (p *parts) exposeMembership(m *metrics.Metrics, ready bool) {
 	m.Gauge("cluster_joining", "1 while this server waits to join its cluster and serves no clients, otherwise 0.", func() float64 { return oneIf(!ready) })
-	m.Gauge("cluster_leader_known", "1 if this member has contact with a leader, otherwise 0.", func() float64 { return oneIf(p.durable.Led()) })
+	m.Gauge("cluster_leader_known", "1 if this member has contact with a leader, otherwise 0.", func() float64 { return oneIf(p.durable.HasLeader()) })
 }
 
 // oneIf returns the value of a gauge for a condition.

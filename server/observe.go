@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
@@ -40,7 +41,7 @@ func httpLabels(route *httpd.Route) (protocol, method, path string) {
 // udpObserver counts the results of UDP pushes.
 type udpObserver struct {
 	metrics *metrics.Metrics
-	hour    *inspect.Hour
+	hour    *inspect.Activity
 }
 
 const protocolUDP = string(registry.ProtocolUDP)
@@ -63,12 +64,12 @@ func (o udpObserver) Ignored(reason string) { o.metrics.Ignored(reason) }
 // grpcObserver counts gRPC calls and the results of gRPC pushes.
 type grpcObserver struct {
 	metrics *metrics.Metrics
-	hour    *inspect.Hour
+	hour    *inspect.Activity
 	answer  func(requestType string, code int, took time.Duration)
 }
 
 func newGRPCObserver(p *parts) grpcObserver {
-	return grpcObserver{p.metrics, p.hour, metrics.Requests(p.metrics, func(requestType string) (protocol, method, route string) {
+	return grpcObserver{p.metrics, p.activity, metrics.Requests(p.metrics, func(requestType string) (protocol, method, route string) {
 		return protocolGRPC, "", "grpc/" + requestType
 	})}
 }
@@ -104,20 +105,20 @@ func declareSeries(m *metrics.Metrics) {
 	m.DeclareIgnored(udppush.UnknownAck)
 	for _, e := range []struct {
 		kind  registry.EventKind
-		cause registry.CauseKind
+		cause command.CauseKind
 	}{
-		{registry.ExpiryHeld, registry.CauseBrake},
-		{registry.ExpiryReleased, registry.CauseBrake},
-		{registry.InstanceRegistered, registry.CauseRequest},
-		{registry.InstanceRemoved, registry.CauseRequest},
-		{registry.InstanceRemoved, registry.CauseBeatLost},
-		{registry.InstanceRemoved, registry.CauseDisconnect},
-		{registry.InstanceRemoved, registry.CauseRestart},
-		{registry.InstanceUnhealthy, registry.CauseBeatLost},
-		{registry.InstanceUnhealthy, registry.CauseProbe},
-		{registry.InstanceUnhealthy, registry.CauseRestart},
-		{registry.InstanceHealthy, registry.CauseBeat},
-		{registry.InstanceHealthy, registry.CauseProbe},
+		{registry.ExpiryHeld, command.CauseBrake},
+		{registry.ExpiryReleased, command.CauseBrake},
+		{registry.InstanceRegistered, command.CauseRequest},
+		{registry.InstanceRemoved, command.CauseRequest},
+		{registry.InstanceRemoved, command.CauseBeatLost},
+		{registry.InstanceRemoved, command.CauseDisconnect},
+		{registry.InstanceRemoved, command.CauseRestart},
+		{registry.InstanceUnhealthy, command.CauseBeatLost},
+		{registry.InstanceUnhealthy, command.CauseProbe},
+		{registry.InstanceUnhealthy, command.CauseRestart},
+		{registry.InstanceHealthy, command.CauseBeat},
+		{registry.InstanceHealthy, command.CauseProbe},
 	} {
 		m.DeclareEvent(string(e.kind), string(e.cause))
 	}
@@ -172,10 +173,10 @@ func (p *parts) exposeTLS() {
 
 func (p *parts) exposeStorage(dir *datadir.Dir) {
 	m := p.metrics
-	m.Gauge("history_disk_bytes", "Size of the history files.", func() float64 { return float64(p.ledger.Stats().DiskBytes) })
-	m.Gauge("history_unwritten", "History entries that are not on disk yet.", func() float64 { return float64(p.ledger.Stats().Unwritten) })
-	m.Counter("history_lost_total", "History entries lost because the disk could not be written.", func() float64 { return float64(p.ledger.Stats().Lost) })
-	m.Counter("history_write_errors_total", "Failed writes of the history.", func() float64 { return float64(p.ledger.Stats().WriteErrors) })
+	m.Gauge("history_disk_bytes", "Size of the history files.", func() float64 { return float64(p.history.Stats().DiskBytes) })
+	m.Gauge("history_unwritten", "History entries that are not on disk yet.", func() float64 { return float64(p.history.Stats().Unwritten) })
+	m.Counter("history_lost_total", "History entries lost because the disk could not be written.", func() float64 { return float64(p.history.Stats().Lost) })
+	m.Counter("history_write_errors_total", "Failed writes of the history.", func() float64 { return float64(p.history.Stats().WriteErrors) })
 	if p.pushes != nil {
 		m.Gauge("push_history_disk_bytes", "Size of the files of the history of pushes.", func() float64 { return float64(p.pushes.Stats().DiskBytes) })
 		m.Counter("push_history_lost_total", "Entries of the push history lost because the disk could not be written.", func() float64 { return float64(p.pushes.Stats().Lost) })
@@ -188,7 +189,7 @@ func (p *parts) exposeStorage(dir *datadir.Dir) {
 		return oneIf(p.log.Health() == nil && dir.ReadOnly() == nil)
 	})
 	m.Gauge("ephemeral_snapshot_seconds", "Time of the last snapshot of ephemeral instances, in seconds since the epoch; 0 before the first.",
-		func() float64 { return float64(p.keeper.SavedAt()) / 1000 })
+		func() float64 { return float64(p.snapshotter.SavedAt()) / 1000 })
 }
 
 // exposeLegacy registers the metrics that Nacos dashboards use. Those of configuration
@@ -196,7 +197,7 @@ func (p *parts) exposeStorage(dir *datadir.Dir) {
 func (p *parts) exposeLegacy() {
 	m := p.metrics
 	counts := p.store.Counts
-	m.System(p.machine.reader.Load)
+	m.System(p.host.reader.Load)
 	services := func() float64 { return float64(counts().Services) }
 	naming := func(name string, read func() float64) { m.Legacy("naming", name, read) }
 	naming("serviceCount", services)

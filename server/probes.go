@@ -16,8 +16,8 @@ import (
 // it restarts before.
 const drainedFor = 10 * time.Minute
 
-// probeShares divides the probes of persistent instances among the members of a cluster.
-type probeShares struct {
+// probeAssignment divides the probes of persistent instances among the members of a cluster.
+type probeAssignment struct {
 	self string
 	// members has the IDs of the members that probe, sorted. It is nil until they are known;
 	// this member then probes everything.
@@ -27,7 +27,7 @@ type probeShares struct {
 // isOwn reports whether this member probes an instance. Each instance is probed by the member
 // with the highest hash of its ID and the instance (rendezvous hashing), so that a change of
 // the members moves only the probes of those that come or go.
-func (s *probeShares) isOwn(service registry.ServiceKey, i registry.InstanceKey) bool {
+func (s *probeAssignment) isOwn(service registry.ServiceKey, i registry.InstanceKey) bool {
 	members := s.members.Load()
 	if members == nil {
 		return true
@@ -45,7 +45,7 @@ func (s *probeShares) isOwn(service registry.ServiceKey, i registry.InstanceKey)
 }
 
 // update sets the members that probe, and reports whether they have changed.
-func (s *probeShares) update(members []string) (changed bool) {
+func (s *probeAssignment) update(members []string) (changed bool) {
 	if before := s.members.Load(); before != nil && slices.Equal(*before, members) {
 		return false
 	}
@@ -53,14 +53,14 @@ func (s *probeShares) update(members []string) (changed bool) {
 	return true
 }
 
-// shareProbes divides the probes again when a member starts, stops or is drained. Without a
+// assignProbes divides the probes again when a member starts, stops or is drained. Without a
 // leader this member does not know which others run, so it keeps its share. shareProbes also
 // ends the draining of this member after [drainedFor].
-func (p *parts) shareProbes(ctx context.Context) error {
+func (p *parts) assignProbes(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
-		if p.durable.Led() && p.shares.update(p.probingMembers()) {
+		if p.durable.HasLeader() && p.probes.update(p.probingMembers()) {
 			p.checker.Reassign()
 		}
 		select {

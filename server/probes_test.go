@@ -19,7 +19,7 @@ func TestProbeShares(t *testing.T) {
 	owners := func(members ...string) []string {
 		list := make([]string, instances)
 		for _, id := range ids {
-			s := probeShares{self: id}
+			s := probeAssignment{self: id}
 			s.update(members)
 			for n := range list {
 				if s.isOwn(registry.ServiceKey{Name: fmt.Sprint(n / 10)}, registry.InstanceKey{IP: fmt.Sprint("10.0.0.", n%10), Port: 80}) {
@@ -42,7 +42,7 @@ func TestProbeShares(t *testing.T) {
 			t.Errorf("shares of %d instances: %v", instances, count)
 		}
 	}
-	alone := probeShares{self: "a"}
+	alone := probeAssignment{self: "a"}
 	if !alone.isOwn(registry.ServiceKey{}, registry.InstanceKey{}) {
 		t.Error("a member that does not know the others yet probes nothing")
 	}

@@ -132,7 +132,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := p.pushes.open(); err != nil {
 		return err
 	}
-	p.gate.Open()
+	p.events.Open()
 	if err := s.createAdmin(ctx, p); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
 func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *datadir.Dir) error {
-	saved, err := p.keeper.Open()
+	saved, err := p.snapshotter.Open()
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *dat
 	for _, part := range []part{
 		{"disk watch", func(ctx context.Context) error { watchDisk(ctx, dir); return nil }},
 		{"certificate", p.watchCertificate},
-		{"history", p.ledger.Run},
+		{"history", p.history.Run},
 		{"memory of ephemeral instances", p.remember()},
 		{"expiry", p.expirer.Run},
 		{"probes", p.checker.Run},
@@ -205,7 +205,7 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *dat
 	if p.replica != nil {
 		group.start(part{"clients without a leader", p.offerClients})
 		group.start(part{"heartbeats without a leader", p.refuseBeats})
-		group.start(part{"shares of probes", p.shareProbes})
+		group.start(part{"shares of probes", p.assignProbes})
 	}
 	addrs := ports.addrs()
 	if names != nil {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -106,7 +107,7 @@ func (c *simClient) beat(second int) {
 	if run == nil {
 		return
 	}
-	cause := registry.Cause{Kind: registry.CauseRequest, API: "http-v1"}
+	cause := command.Cause{Kind: command.CauseRequest, API: "http-v1"}
 	r := naming.Registration{Service: simService(), Instance: c.instance()}
 	ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
 	defer cancel()
@@ -138,7 +139,7 @@ func (c *simClient) connect() {
 	run.parts.core.Open(c.connection)
 	ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
 	defer cancel()
-	_, err := run.parts.core.Publish(ctx, registry.Cause{Kind: registry.CauseRequest, API: "grpc"}, naming.Slot{
+	_, err := run.parts.core.Publish(ctx, command.Cause{Kind: command.CauseRequest, API: "grpc"}, naming.Slot{
 		Service: simService(), Client: c.connection, Instances: []registry.Instance{c.instance()},
 	})
 	if err != nil {
@@ -149,12 +150,12 @@ func (c *simClient) connect() {
 // askedToMove simulates [parts.offerClients], which needs real connections: a member
 // without a leader asks a few of its clients per second to move to a member with a leader.
 func (c *simClient) askedToMove() bool {
-	if c.alone++; c.run.parts.durable.Led() {
+	if c.alone++; c.run.parts.durable.HasLeader() {
 		c.alone = 0
 	}
 	led := func(site int) bool {
 		run := c.world.sites[site].run.Load()
-		return run != nil && run.parts.durable.Led()
+		return run != nil && run.parts.durable.HasLeader()
 	}
 	return c.alone > int(offerAfter.Seconds()) && c.random.Float64() < .2 && slices.ContainsFunc(c.near(), led)
 }
@@ -166,7 +167,7 @@ func (c *simClient) leave(clean bool) {
 	c.run = nil
 	hangUp := func() {
 		if !run.ended.Load() {
-			run.parts.core.Close(registry.Cause{Kind: registry.CauseDisconnect}, id)
+			run.parts.core.Close(command.Cause{Kind: command.CauseDisconnect}, id)
 		}
 	}
 	if clean {
@@ -189,6 +190,6 @@ func (c *simClient) end(clean bool) {
 		ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
 		defer cancel()
 		i := c.instance()
-		_ = run.parts.core.Deregister(ctx, registry.Cause{Kind: registry.CauseRequest}, simService(), i.Key(), true)
+		_ = run.parts.core.Deregister(ctx, command.Cause{Kind: command.CauseRequest}, simService(), i.Key(), true)
 	}
 }

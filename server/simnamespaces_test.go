@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/test/linearizable"
 )
@@ -38,7 +39,7 @@ func (w *world) operate(number int, random *rand.Rand) {
 func (r *simRun) changeNamespace(ctx context.Context, id string, call linearizable.Call) (answer linearizable.Answer, void bool) {
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)
 	defer cancel()
-	cause, n := registry.Cause{Kind: registry.CauseRequest}, registry.Namespace{ID: id, Name: call.Name}
+	cause, n := command.Cause{Kind: command.CauseRequest}, registry.Namespace{ID: id, Name: call.Name}
 	var err error
 	switch call.Op {
 	case linearizable.Create:
@@ -48,7 +49,7 @@ func (r *simRun) changeNamespace(ctx context.Context, id string, call linearizab
 	default:
 		err = r.parts.core.DeleteNamespace(ctx, cause, id)
 	}
-	refusal, _ := errors.AsType[*registry.Error](err)
+	refusal, _ := errors.AsType[*command.Error](err)
 	switch {
 	case r.ended.Load(): // the member crashed, so nobody got an answer
 		return linearizable.Answer{Unknown: true}, false
@@ -56,7 +57,7 @@ func (r *simRun) changeNamespace(ctx context.Context, id string, call linearizab
 		return linearizable.Answer{}, false
 	case refusal == nil || strings.Contains(refusal.Error(), "may still take effect"):
 		return linearizable.Answer{Unknown: true}, false
-	case refusal.Code == registry.NamespaceExists || refusal.Code == registry.NamespaceNotFound:
+	case refusal.Code == command.NamespaceExists || refusal.Code == command.NamespaceNotFound:
 		return linearizable.Answer{Refused: true}, false
 	}
 	return linearizable.Answer{}, true

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
@@ -416,7 +417,7 @@ func (w *world) observe() {
 	for _, s := range w.sites {
 		run := s.run.Load()
 		since(&s.connected, !partial && w.nearMajority(s.number))
-		since(&s.led, !partial && run != nil && run.parts.durable.Led())
+		since(&s.led, !partial && run != nil && run.parts.durable.HasLeader())
 	}
 	for _, s := range w.sites {
 		run := s.run.Load()
@@ -506,7 +507,7 @@ func (w *world) compareRevisions() {
 		return // reported by compare
 	}
 	i := registry.Instance{IP: "10.0.0.2", Port: 1, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
-	if err := changer.parts.core.Register(w.ctx, registry.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+	if err := changer.parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
 		w.t.Error(err)
 	}
 	time.Sleep(time.Second)

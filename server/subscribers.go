@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
@@ -68,7 +69,7 @@ func (p *parts) takeOverSubscribers(ctx context.Context, _ peer.Identity, body [
 		return nil, err
 	}
 	for _, s := range list {
-		cause := registry.Cause{Kind: registry.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the member that it subscribed to stops"}
+		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the member that it subscribed to stops"}
 		err := p.core.Subscribe(ctx, cause, &registry.Subscriber{
 			SubscriberKey: registry.SubscriberKey{Addr: s.Address, Agent: s.Agent, Clusters: s.Clusters},
 			Service:       s.Service, Protocol: registry.ProtocolUDP, App: s.App, Form: s.Form,

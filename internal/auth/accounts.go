@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Log stores changes durably and applies them.
@@ -29,14 +29,14 @@ func NewAccounts(dir *Directory, log Log, now func() time.Time) *Accounts {
 	return &Accounts{Directory: dir, log: log, now: now}
 }
 
-func (a *Accounts) propose(ctx context.Context, cause registry.Cause, c Command) error {
-	return a.log.ProposeAuth(ctx, Change{At: registry.Instant{Wall: a.now().UnixMilli()}, Cause: cause, Command: c})
+func (a *Accounts) propose(ctx context.Context, cause command.Cause, c Command) error {
+	return a.log.ProposeAuth(ctx, Change{At: command.Instant{Wall: a.now().UnixMilli()}, Cause: cause, Command: c})
 }
 
 // Initialize creates the first administrator and a signing key if they are missing. It reports
 // whether it created the administrator.
 func (a *Accounts) Initialize(ctx context.Context, admin, password string) (created bool, err error) {
-	cause := registry.Cause{Kind: registry.CauseStart, Op: "first start"}
+	cause := command.Cause{Kind: command.CauseStart, Op: "first start"}
 	if _, ok := a.signingKey(""); !ok {
 		if err := a.propose(ctx, cause, &AddSigningKey{NewSigningKey(a.now())}); err != nil {
 			return false, err
@@ -68,7 +68,7 @@ func (a *Accounts) ResetAdmin(ctx context.Context, admin, password string) error
 	if err != nil {
 		return err
 	}
-	cause := registry.Cause{Kind: registry.CauseStart, Op: "reset-admin"}
+	cause := command.Cause{Kind: command.CauseStart, Op: "reset-admin"}
 	_, err = a.SetPassword(ctx, cause, admin, password)
 	if errors.Is(err, &Error{Reason: NotFound}) {
 		_, err = a.CreateUser(ctx, cause, admin, password)
@@ -81,7 +81,7 @@ func (a *Accounts) ResetAdmin(ctx context.Context, admin, password string) error
 
 // CreateUser adds a user with a password. The warning says why the password is weak; it is empty
 // if the password is good.
-func (a *Accounts) CreateUser(ctx context.Context, cause registry.Cause, name, password string) (warning string, err error) {
+func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, password string) (warning string, err error) {
 	name, err = UserName(name)
 	if err != nil {
 		return "", err
@@ -100,7 +100,7 @@ func (a *Accounts) CreateUser(ctx context.Context, cause registry.Cause, name, p
 func (a *Accounts) firstGeneration() uint64 { return uint64(max(1, a.now().UnixMilli())) }
 
 // SetPassword changes a user's password and ends the user's sessions.
-func (a *Accounts) SetPassword(ctx context.Context, cause registry.Cause, name, password string) (warning string, err error) {
+func (a *Accounts) SetPassword(ctx context.Context, cause command.Cause, name, password string) (warning string, err error) {
 	if name, err = a.known(name); err != nil {
 		return "", err
 	}
@@ -124,7 +124,7 @@ func (a *Accounts) known(text string) (string, error) {
 }
 
 // DeleteUser removes a user.
-func (a *Accounts) DeleteUser(ctx context.Context, cause registry.Cause, name string) error {
+func (a *Accounts) DeleteUser(ctx context.Context, cause command.Cause, name string) error {
 	name, err := a.known(name)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (a *Accounts) DeleteUser(ctx context.Context, cause registry.Cause, name st
 }
 
 // RevokeTokens ends the sessions of a user.
-func (a *Accounts) RevokeTokens(ctx context.Context, cause registry.Cause, name string) error {
+func (a *Accounts) RevokeTokens(ctx context.Context, cause command.Cause, name string) error {
 	name, err := a.known(name)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (a *Accounts) RevokeTokens(ctx context.Context, cause registry.Cause, name 
 }
 
 // AddRole gives a user a role.
-func (a *Accounts) AddRole(ctx context.Context, cause registry.Cause, role, user string) error {
+func (a *Accounts) AddRole(ctx context.Context, cause command.Cause, role, user string) error {
 	name, err := a.known(user)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (a *Accounts) AddRole(ctx context.Context, cause registry.Cause, role, user
 }
 
 // DropRole takes a role from a user, or from all users if user is empty.
-func (a *Accounts) DropRole(ctx context.Context, cause registry.Cause, role, user string) error {
+func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user string) error {
 	if user != "" {
 		name, err := UserName(user)
 		if err != nil {
@@ -163,17 +163,17 @@ func (a *Accounts) DropRole(ctx context.Context, cause registry.Cause, role, use
 }
 
 // AddPermission adds a permission to a role.
-func (a *Accounts) AddPermission(ctx context.Context, cause registry.Cause, p Permission) error {
+func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
 	return a.propose(ctx, cause, &AddPermission{p})
 }
 
 // DropPermission removes a permission from a role.
-func (a *Accounts) DropPermission(ctx context.Context, cause registry.Cause, p Permission) error {
+func (a *Accounts) DropPermission(ctx context.Context, cause command.Cause, p Permission) error {
 	return a.propose(ctx, cause, &DropPermission{p})
 }
 
 // CreateAccessKey creates an access key for a user. Only this call returns its secret.
-func (a *Accounts) CreateAccessKey(ctx context.Context, cause registry.Cause, user, region string) (AccessKey, error) {
+func (a *Accounts) CreateAccessKey(ctx context.Context, cause command.Cause, user, region string) (AccessKey, error) {
 	name, err := a.known(user)
 	if err != nil {
 		return AccessKey{}, err
@@ -183,13 +183,13 @@ func (a *Accounts) CreateAccessKey(ctx context.Context, cause registry.Cause, us
 }
 
 // DeleteAccessKey removes an access key.
-func (a *Accounts) DeleteAccessKey(ctx context.Context, cause registry.Cause, id string) error {
+func (a *Accounts) DeleteAccessKey(ctx context.Context, cause command.Cause, id string) error {
 	return a.propose(ctx, cause, &DropAccessKey{ID: id})
 }
 
 // CreateToken creates a machine token. Only this call returns the token itself. With a ttl of 0
 // it never expires.
-func (a *Accounts) CreateToken(ctx context.Context, cause registry.Cause, name string, grants []Grant, ttl time.Duration) (token string, t MachineToken, err error) {
+func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name string, grants []Grant, ttl time.Duration) (token string, t MachineToken, err error) {
 	name, err = UserName(name)
 	if err != nil {
 		return "", MachineToken{}, err
@@ -207,13 +207,13 @@ func (a *Accounts) CreateToken(ctx context.Context, cause registry.Cause, name s
 }
 
 // DeleteToken removes a machine token.
-func (a *Accounts) DeleteToken(ctx context.Context, cause registry.Cause, name string) error {
+func (a *Accounts) DeleteToken(ctx context.Context, cause command.Cause, name string) error {
 	return a.propose(ctx, cause, &DropToken{Name: name})
 }
 
 // MapCertificate assigns the client certificates with a subject to a user. An empty user removes
 // the assignment.
-func (a *Accounts) MapCertificate(ctx context.Context, cause registry.Cause, subject, user string) error {
+func (a *Accounts) MapCertificate(ctx context.Context, cause command.Cause, subject, user string) error {
 	if user != "" {
 		name, err := a.known(user)
 		if err != nil {
@@ -226,6 +226,6 @@ func (a *Accounts) MapCertificate(ctx context.Context, cause registry.Cause, sub
 
 // RotateKey creates a new signing key. Sessions that the previous key signed stay valid; those
 // of older keys end.
-func (a *Accounts) RotateKey(ctx context.Context, cause registry.Cause) error {
+func (a *Accounts) RotateKey(ctx context.Context, cause command.Cause) error {
 	return a.propose(ctx, cause, &AddSigningKey{NewSigningKey(a.now())})
 }

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // logCommands has the commands that a log can contain.
-var logCommands = registry.CommandTable[Command]{
+var logCommands = command.Table[Command]{
 	{Name: "auth/create-user", Type: &CreateUser{}},
 	{Name: "auth/set-password", Type: &SetPassword{}},
 	{Name: "auth/revoke-tokens", Type: &RevokeTokens{}},
@@ -32,10 +32,10 @@ func CommandNames() []string { return logCommands.Names() }
 // Change is an entry of the durable log: a command with its time and cause.
 type Change struct {
 	// At is the wall clock of the member that accepted the change.
-	At registry.Instant `json:"at"`
+	At command.Instant `json:"at"`
 	// Cause says who requested the change.
-	Cause   registry.Cause `json:"cause"`
-	Command Command        `json:"body"`
+	Cause   command.Cause `json:"cause"`
+	Command Command       `json:"body"`
 }
 
 // changePrefix begins every encoded change: {"op":"auth/NAME",…}. The commands of the registry,
@@ -47,10 +47,10 @@ func IsChange(data []byte) bool { return bytes.HasPrefix(data, []byte(changePref
 
 // encoded is the form of a change in the durable log.
 type encoded struct {
-	Name  string           `json:"op"`
-	At    registry.Instant `json:"at"`
-	Cause registry.Cause   `json:"cause"`
-	Body  json.RawMessage  `json:"body"`
+	Name  string          `json:"op"`
+	At    command.Instant `json:"at"`
+	Cause command.Cause   `json:"cause"`
+	Body  json.RawMessage `json:"body"`
 }
 
 // EncodeChange returns the form of a change for the durable log.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // apply applies commands that must succeed.
@@ -154,7 +154,7 @@ func everything() []Command {
 func TestReplayGivesTheSameDirectory(t *testing.T) {
 	direct, replayed, restored := NewDirectory(), NewDirectory(), NewDirectory()
 	for _, c := range everything() {
-		change := Change{registry.Instant{Wall: 7}, registry.Cause{Kind: registry.CauseRequest, Actor: "root"}, c}
+		change := Change{command.Instant{Wall: 7}, command.Cause{Kind: command.CauseRequest, Actor: "root"}, c}
 		data, err := EncodeChange(change)
 		if err != nil || !IsChange(data) {
 			t.Fatalf("EncodeChange(%T) = %s, %v", c, data, err)

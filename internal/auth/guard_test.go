@@ -17,10 +17,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/crypto/bcrypt"
-
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // rig is a guard whose clock the test sets.
@@ -457,13 +457,13 @@ func TestSessionsEndWithTheirUser(t *testing.T) {
 	accounts := NewAccounts(r.dir, directLog{r.dir}, func() time.Time { return r.time })
 	create := func() {
 		t.Helper()
-		if _, err := accounts.CreateUser(t.Context(), registry.Cause{}, "bob", "a long password"); err != nil {
+		if _, err := accounts.CreateUser(t.Context(), command.Cause{}, "bob", "a long password"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	create()
 	token := r.login(t, "bob", "a long password").Token
-	if err := accounts.DeleteUser(t.Context(), registry.Cause{}, "bob"); err != nil {
+	if err := accounts.DeleteUser(t.Context(), command.Cause{}, "bob"); err != nil {
 		t.Fatal(err)
 	}
 	r.time = r.time.Add(time.Second)

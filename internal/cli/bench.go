@@ -125,7 +125,7 @@ func (b *benchCommand) run(ctx context.Context) error {
 	line := newProgressLine(b.app.process.Stderr)
 	runner.Progress = line.show
 	run := &benchreport.Run{
-		Format: benchreport.Format, Started: time.Now().UTC(), Tool: versionText(), Machine: process.Machine(), Plan: p.Name, Seed: p.Seed,
+		Format: benchreport.Format, Started: time.Now().UTC(), Tool: versionText(), Machine: process.Hardware(), Plan: p.Name, Seed: p.Seed,
 		Command: "rollcall " + strings.Join(b.app.process.Args, " "),
 	}
 	for _, t := range targets {

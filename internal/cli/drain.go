@@ -154,7 +154,7 @@ func (c *client) find(ctx context.Context, r *registration) (*rollcall.Instance,
 // seen returns an instance as clients see it; nil if it is not listed.
 func (c *client) seen(ctx context.Context, r *registration) (in *rollcall.Instance, err error) {
 	err = c.withSDK(ctx, func(sdk *rollcall.Client) error {
-		ctx, cancel := c.asked(ctx)
+		ctx, cancel := c.requestContext(ctx)
 		defer cancel()
 		found, err := sdk.Lookup(ctx, r.service.sdk(c.namespace), rollcall.WithClusters(r.cluster))
 		if err != nil {

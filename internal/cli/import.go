@@ -120,7 +120,7 @@ func (c *client) quietly(f func(c *client) error) error {
 func (c *client) importServices(ctx context.Context, from *client, theirs, ours *rollcall.Client, namespace string, done *imported) error {
 	names, err := theirs.WatchServices(ctx, rollcall.Pattern{Namespace: namespace, Group: "*"})
 	if err != nil {
-		return from.worded(ctx, err)
+		return from.withAdvice(ctx, err)
 	}
 	defer names.Close()
 	for _, service := range names.Services() {
@@ -144,7 +144,7 @@ func (c *client) importService(ctx context.Context, from *client, theirs, ours *
 	// the settings would name another service.
 	instances, err := theirs.Lookup(ctx, service)
 	if err != nil {
-		return from.worded(ctx, err)
+		return from.withAdvice(ctx, err)
 	}
 	changed, err := c.importSettings(ctx, from, service)
 	if err != nil {
@@ -158,7 +158,7 @@ func (c *client) importService(ctx context.Context, from *client, theirs, ours *
 			continue
 		}
 		if _, err := ours.Register(ctx, service, *instance); err != nil {
-			return c.worded(ctx, err)
+			return c.withAdvice(ctx, err)
 		}
 		done.Instances++
 	}

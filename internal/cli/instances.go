@@ -74,7 +74,7 @@ type instancesView struct {
 }
 
 func (c *client) showInstances(ctx context.Context, sdk *rollcall.Client, s serviceName, filters []rollcall.FilterOption) error {
-	ctx, cancel := c.asked(ctx)
+	ctx, cancel := c.requestContext(ctx)
 	defer cancel()
 	var options []rollcall.QueryOption
 	for _, f := range filters {

@@ -32,7 +32,7 @@ func (c *client) keep(ctx context.Context, sdk *rollcall.Client, r *registration
 	defer cancel()
 	if err := kept.Deregister(leaving); err != nil {
 		fmt.Fprintf(c.notes, "%s was not deregistered, and goes when the server misses it\n", r.instance)
-		return c.worded(leaving, err)
+		return c.withAdvice(leaving, err)
 	}
 	if stillThere(leaving, sdk, r) {
 		if !c.json {

@@ -205,7 +205,7 @@ func (c *client) showDifferences(ctx context.Context, sides [2]mirror.Side, cfg 
 	defer cancel()
 	found, err := mirror.Diff(limited, sides[0], sides[1], cfg)
 	if err != nil {
-		return c.worded(ctx, err)
+		return c.withAdvice(ctx, err)
 	}
 	return c.show(found, func(w io.Writer) {
 		if len(found) == 0 {

@@ -191,7 +191,7 @@ func (c *client) registerOnce(ctx context.Context, r *registration) error {
 
 // registerBy registers an instance through the SDK.
 func (c *client) registerBy(ctx context.Context, sdk *rollcall.Client, r *registration) (*rollcall.Registration, error) {
-	ctx, cancel := c.asked(ctx)
+	ctx, cancel := c.requestContext(ctx)
 	defer cancel()
 	return sdk.Register(ctx, r.service.sdk(r.namespace), r.sdk())
 }

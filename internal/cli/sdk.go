@@ -44,7 +44,7 @@ func (c *client) withSDK(ctx context.Context, f func(sdk *rollcall.Client) error
 		sdk, err := c.connect(ctx, c.via, server)
 		if err == nil {
 			c.prefer(server)
-			return errors.Join(c.worded(ctx, f(sdk)), sdk.Close())
+			return errors.Join(c.withAdvice(ctx, f(sdk)), sdk.Close())
 		}
 		if misuse := (*usageError)(nil); ctx.Err() != nil || errors.As(err, &misuse) {
 			return err
@@ -61,7 +61,7 @@ func (c *client) withLastingSDK(ctx context.Context, f func(sdk *rollcall.Client
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.worded(ctx, f(sdk)), sdk.Close())
+	return errors.Join(c.withAdvice(ctx, f(sdk)), sdk.Close())
 }
 
 // connect returns a connected SDK client. The caller closes it.
@@ -109,7 +109,7 @@ func (c *client) options(via rollcall.Protocol, servers []*url.URL) []rollcall.O
 // reach waits until the SDK client is connected. The SDK itself would retry forever; a
 // command gives up after one failed attempt per server.
 func (c *client) reach(ctx context.Context, sdk *rollcall.Client, via rollcall.Protocol, servers []*url.URL) error {
-	asked, cancel := c.asked(ctx)
+	asked, cancel := c.requestContext(ctx)
 	defer cancel()
 	last, looked := rollcall.Status{}, false
 	for last = range sdk.StatusChanges(asked) {
@@ -118,7 +118,7 @@ func (c *client) reach(ctx context.Context, sdk *rollcall.Client, via rollcall.P
 			return nil
 		case last.LastError == nil, looked:
 		case via != rollcall.Auto && len(servers) == 1:
-			return c.apart(ctx, servers[0], last.LastError)
+			return c.explainConnectError(ctx, servers[0], last.LastError)
 		default:
 			looked = true
 			if err := c.look(asked, via, servers); err != nil {
@@ -126,7 +126,7 @@ func (c *client) reach(ctx context.Context, sdk *rollcall.Client, via rollcall.P
 			}
 		}
 	}
-	return c.apart(ctx, servers[0], cmp.Or(last.LastError, context.Cause(asked)))
+	return c.explainConnectError(ctx, servers[0], cmp.Or(last.LastError, context.Cause(asked)))
 }
 
 // look tries to connect to each server separately. If none can be reached, it returns the
@@ -146,14 +146,14 @@ func (c *client) look(ctx context.Context, via rollcall.Protocol, servers []*url
 	return together(failures)
 }
 
-// asked limits the time of a single request, which may include attempts over gRPC and over
+// requestContext limits the time of a single request, which may include attempts over gRPC and over
 // HTTP.
-func (c *client) asked(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *client) requestContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(answerTime, 3*c.attempt))
 }
 
-// apart explains why the SDK cannot connect to a server.
-func (c *client) apart(ctx context.Context, server *url.URL, err error) error {
+// explainConnectError explains why the SDK cannot connect to a server.
+func (c *client) explainConnectError(ctx context.Context, server *url.URL, err error) error {
 	failed, ok := errors.AsType[*rollcall.OpError](err)
 	if ok && failed.Server != "" && failed.Server != server.Host && ctx.Err() == nil && errors.Is(err, rollcall.ErrNotConnected) {
 		return fmt.Errorf("%s does not answer over gRPC, at %s (%w); see --%s", server, failed.Server, failed.Err, flagVia)
@@ -165,7 +165,7 @@ func (c *client) apart(ctx context.Context, server *url.URL, err error) error {
 	case answered && refused.HTTPStatus == http.StatusNotFound, errors.Is(err, rollcall.ErrUnsupported):
 		return fmt.Errorf("%s supports no Nacos protocol (%w)", server, err)
 	default:
-		return c.worded(ctx, err)
+		return c.withAdvice(ctx, err)
 	}
 }
 
@@ -178,8 +178,8 @@ type advisedError struct {
 func (e *advisedError) Error() string { return e.text }
 func (e *advisedError) Unwrap() error { return e.err }
 
-// worded converts an error of the SDK to one that says what to do.
-func (c *client) worded(ctx context.Context, err error) error {
+// withAdvice converts an error of the SDK to one that says what to do.
+func (c *client) withAdvice(ctx context.Context, err error) error {
 	refused := (*rollcall.ServerError)(nil)
 	_, advised := errors.AsType[*advisedError](err)
 	switch {

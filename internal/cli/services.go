@@ -43,7 +43,7 @@ type serviceNames struct {
 }
 
 func (c *client) showNames(ctx context.Context, sdk *rollcall.Client, group string) error {
-	ctx, cancel := c.asked(ctx)
+	ctx, cancel := c.requestContext(ctx)
 	defer cancel()
 	all := serviceNames{Namespace: c.space(), Group: group, Services: []string{}}
 	for s, err := range sdk.Services(ctx, rollcall.ServiceQuery{Group: group}) {

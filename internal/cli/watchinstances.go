@@ -34,7 +34,7 @@ func (v *viewer) instances(ctx context.Context, s serviceName, filters []rollcal
 	for _, f := range filters {
 		options = append(options, f)
 	}
-	bounded, cancel := v.client.asked(ctx)
+	bounded, cancel := v.client.requestContext(ctx)
 	w, err := v.sdk.Watch(bounded, s.sdk(v.client.namespace), options...)
 	cancel()
 	if err != nil {

@@ -19,7 +19,7 @@ type serviceChange struct {
 
 // services shows which services of a group there are until ctx ends.
 func (v *viewer) services(ctx context.Context, group string) error {
-	bounded, cancel := v.client.asked(ctx)
+	bounded, cancel := v.client.requestContext(ctx)
 	w, err := v.sdk.WatchServices(bounded, rollcall.Pattern{Group: group})
 	cancel()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // CallHeard is the path of the call that asks a member which heartbeats it has
-// received. Its handler is [Keeper.Answer].
+// received. Its handler is [LeaderTasks.Answer].
 const CallHeard = "heard"
 
 // maxQuestion is the maximum number of instances in one question.
@@ -32,7 +32,7 @@ type lease struct {
 // ask asks m for the age of the latest heartbeat of each instance. The age is negative
 // if m has received none. If m cannot be reached, ask sends the question through
 // another member.
-func (k *Keeper) ask(ctx context.Context, members []Member, m Member, leases []*registry.Lapse) ([]time.Duration, error) {
+func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, leases []*registry.ExpireLease) ([]time.Duration, error) {
 	var ages []time.Duration
 	for from := 0; from < len(leases); from += maxQuestion {
 		part := leases[from:min(from+maxQuestion, len(leases))]
@@ -45,21 +45,21 @@ func (k *Keeper) ask(ctx context.Context, members []Member, m Member, leases []*
 	return ages, nil
 }
 
-func (k *Keeper) askPart(ctx context.Context, members []Member, m Member, leases []*registry.Lapse) ([]time.Duration, error) {
+func (k *LeaderTasks) askPart(ctx context.Context, members []Member, m Member, leases []*registry.ExpireLease) ([]time.Duration, error) {
 	q := question{Leases: make([]lease, len(leases))}
 	for i, c := range leases {
 		q.Leases[i] = lease{c.Service, c.Instance}
 	}
 	limited, cancel := context.WithTimeout(ctx, askTimeout/2)
-	millis, err := k.put(limited, m.Home.Member, q)
+	millis, err := k.put(limited, m.Run.Member, q)
 	cancel()
-	q.To = m.Home.Member
+	q.To = m.Run.Member
 	for _, via := range members {
 		if err == nil {
 			break
 		}
-		if !via.Self && via.Home != m.Home {
-			millis, err = k.put(ctx, via.Home.Member, q)
+		if !via.Self && via.Run != m.Run {
+			millis, err = k.put(ctx, via.Run.Member, q)
 		}
 	}
 	if err != nil {
@@ -76,7 +76,7 @@ func (k *Keeper) askPart(ctx context.Context, members []Member, m Member, leases
 }
 
 // put sends a question to a member and returns the ages in milliseconds.
-func (k *Keeper) put(ctx context.Context, to string, q question) (millis []int64, err error) {
+func (k *LeaderTasks) put(ctx context.Context, to string, q question) (millis []int64, err error) {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (k *Keeper) put(ctx context.Context, to string, q question) (millis []int64
 
 // Answer handles [CallHeard]: it returns the ages of the heartbeats that this member
 // has received.
-func (k *Keeper) Answer(ctx context.Context, body []byte) ([]byte, error) {
+func (k *LeaderTasks) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 )
 
 // CallAway is the path of the call that asks a member which clients of a lost member are not
-// connected to it. Its handler is [Keeper.AnswerAway].
+// connected to it. Its handler is [LeaderTasks.AnswerAway].
 const CallAway = "away"
 
 // maxClients is the maximum number of clients in one call of [CallAway]. The instances of
@@ -20,9 +20,9 @@ const maxClients = 50_000
 
 // present returns the clients of a lost member that are connected to another one, but have not
 // registered their instances there yet. SDKs for Python do that up to 30 s later.
-func (k *Keeper) present(ctx context.Context, members []Member, lost registry.Home) []registry.ClientID {
+func (k *LeaderTasks) present(ctx context.Context, members []Member, lost registry.MemberRun) []registry.ClientID {
 	clients := slices.DeleteFunc(k.store.ClientsOf(lost), func(id registry.ClientID) bool {
-		return len(k.store.ClientHoldings(id)) == 0 // all its instances are registered elsewhere
+		return len(k.store.ClientInstances(id)) == 0 // all its instances are registered elsewhere
 	})
 	clients = clients[:min(len(clients), maxClients)]
 	if len(clients) == 0 {
@@ -46,17 +46,17 @@ func (k *Keeper) present(ctx context.Context, members []Member, lost registry.Ho
 	var mu sync.Mutex // guards connected
 	var asking sync.WaitGroup
 	for _, m := range members {
-		if m.Self || m.Home == lost || time.Since(k.lastSeen(m)) > awayAfter {
+		if m.Self || m.Run == lost || time.Since(k.lastSeen(m)) > awayAfter {
 			continue
 		}
 		asking.Go(func() {
-			answer, err := k.peers.Call(ctx, m.Home.Member, CallAway, question)
+			answer, err := k.peers.Call(ctx, m.Run.Member, CallAway, question)
 			var away []registry.ClientID
 			if err == nil {
 				err = json.Unmarshal(answer, &away)
 			}
 			if err != nil {
-				k.log.Debug("a member did not answer which clients are connected to it", "member", m.Home.Member, "err", err)
+				k.log.Debug("a member did not answer which clients are connected to it", "member", m.Run.Member, "err", err)
 				return
 			}
 			slices.Sort(away)
@@ -70,7 +70,7 @@ func (k *Keeper) present(ctx context.Context, members []Member, lost registry.Ho
 }
 
 // awayHere returns the clients that have not reconnected to this member, sorted.
-func (k *Keeper) awayHere(clients []registry.ClientID) []registry.ClientID {
+func (k *LeaderTasks) awayHere(clients []registry.ClientID) []registry.ClientID {
 	if k.away == nil {
 		return clients
 	}
@@ -80,7 +80,7 @@ func (k *Keeper) awayHere(clients []registry.ClientID) []registry.ClientID {
 }
 
 // AnswerAway handles [CallAway].
-func (k *Keeper) AnswerAway(_ context.Context, body []byte) ([]byte, error) {
+func (k *LeaderTasks) AnswerAway(_ context.Context, body []byte) ([]byte, error) {
 	var clients []registry.ClientID
 	if err := json.Unmarshal(body, &clients); err != nil {
 		return nil, err

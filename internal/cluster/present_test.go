@@ -16,12 +16,12 @@ import (
 // crashed; and one to which some clients of the crashed one have connected.
 type crashedPeer struct {
 	hungPeer
-	other *Keeper
+	other *LeaderTasks
 }
 
 func (p crashedPeer) Members() []Member {
 	members := p.hungPeer.Members()
-	members[1].Home.Member = "crashed"
+	members[1].Run.Member = "crashed"
 	return members
 }
 
@@ -32,7 +32,7 @@ func (p crashedPeer) Call(ctx context.Context, id, path string, body []byte) ([]
 	return p.other.AnswerAway(ctx, body)
 }
 
-// awayExcept returns what [Keeper.SetAway] needs for a member with one client.
+// awayExcept returns what [LeaderTasks.SetAway] needs for a member with one client.
 func awayExcept(client registry.ClientID) func([]registry.ClientID) []registry.ClientID {
 	return func(ids []registry.ClientID) []registry.ClientID {
 		return slices.DeleteFunc(slices.Clone(ids), func(id registry.ClientID) bool { return id == client })
@@ -50,7 +50,7 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 		for i, client := range []registry.ClientID{"gone", "here", "there"} {
 			_, err := store.Apply(&registry.Register{
 				Meta: registry.Meta{At: clock.Now()}, Service: key,
-				Owner:    registry.Owner{Kind: registry.OwnerConnection, Client: client, Home: registry.Home{Member: "crashed", Epoch: 1}},
+				Owner:    registry.Owner{Kind: registry.OwnerConnection, Client: client, Run: registry.MemberRun{Member: "crashed", Epoch: 1}},
 				Instance: registry.Instance{IP: "10.0.0.7", Port: int32(i), Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true},
 			})
 			if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // stoppedClock changes only when it is set.
@@ -16,8 +16,8 @@ type stoppedClock struct {
 	wall int64
 }
 
-func (c *stoppedClock) Now() registry.Instant { return registry.Instant{Wall: c.wall} }
-func (c *stoppedClock) SetWall(wall int64)    { c.wall = wall }
+func (c *stoppedClock) Now() command.Instant { return command.Instant{Wall: c.wall} }
+func (c *stoppedClock) SetWall(wall int64)   { c.wall = wall }
 
 // remoteLeader answers calls with the result of wall.
 type remoteLeader struct {
@@ -26,7 +26,7 @@ type remoteLeader struct {
 }
 
 func (*remoteLeader) Leader() string { return "other" }
-func (*remoteLeader) Leads() bool    { return false }
+func (*remoteLeader) IsLeader() bool { return false }
 
 func (l *remoteLeader) Call(context.Context, string, string, []byte) ([]byte, error) {
 	return strconv.AppendInt(nil, l.wall(), 10), nil
@@ -56,7 +56,7 @@ type lateFounders struct {
 	listed time.Time
 }
 
-func (*lateFounders) Leads() bool { return true }
+func (*lateFounders) IsLeader() bool { return true }
 
 func (f *lateFounders) Members() []Member {
 	if time.Now().Before(f.listed) {

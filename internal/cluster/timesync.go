@@ -58,7 +58,7 @@ type WallClock interface {
 type TimePeers interface {
 	// Leader returns the ID of the leader, or "" if there is none.
 	Leader() string
-	Leads() bool
+	IsLeader() bool
 	Members() []Member
 	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
 }
@@ -98,7 +98,7 @@ func (s *TimeSync) Start(ctx context.Context) {
 		case <-time.After(timeSlack):
 		}
 	}
-	if s.Peers.Leads() {
+	if s.Peers.IsLeader() {
 		// Begin with the median of the machines: a time that is ahead would take long to correct.
 		ahead := s.askClocks(ctx, s.awaitFounders(ctx))
 		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
@@ -134,7 +134,7 @@ func (s *TimeSync) Run(ctx context.Context) error {
 	for {
 		if now := s.Peers.Leader(); now != leader {
 			leader, synced = now, time.Time{}
-			if s.Peers.Leads() {
+			if s.Peers.IsLeader() {
 				s.passRevisions()
 			}
 		}
@@ -170,7 +170,7 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 	switch {
 	case leader == "":
 		return false
-	case s.Peers.Leads():
+	case s.Peers.IsLeader():
 		s.synced.Store(true)
 		return true
 	case s.synced.Load():
@@ -178,7 +178,7 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 	}
 	// Until the first answer, any member will do: this one may reach the leader only through it.
 	return s.adopt(ctx, leader, firstTimeout) || slices.ContainsFunc(s.Peers.Members(), func(m Member) bool {
-		return !m.Self && m.Home.Member != leader && s.adopt(ctx, m.Home.Member, firstTimeout)
+		return !m.Self && m.Run.Member != leader && s.adopt(ctx, m.Run.Member, firstTimeout)
 	})
 }
 
@@ -219,11 +219,11 @@ func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) 
 // followMachines corrects the time of the cluster, if this member is the leader and the clocks of
 // most machines are ahead of it or behind it.
 func (s *TimeSync) followMachines(ctx context.Context) {
-	if !s.Peers.Leads() {
+	if !s.Peers.IsLeader() {
 		return
 	}
 	members := s.Peers.Members()
-	if by := correction(s.askClocks(ctx, members), len(members)); by != 0 && s.Peers.Leads() {
+	if by := correction(s.askClocks(ctx, members), len(members)); by != 0 && s.Peers.IsLeader() {
 		s.Clock.SetWall(s.Clock.Now().Wall + by.Milliseconds())
 		s.askClocks(ctx, members) // so that they adopt the new time at once
 	}
@@ -255,7 +255,7 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 			continue
 		}
 		asking.Go(func() {
-			if wall, err := s.ask(ctx, m.Home.Member, CallSync, askTimeout); err == nil {
+			if wall, err := s.ask(ctx, m.Run.Member, CallSync, askTimeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				ahead = append(ahead, s.until(wall))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -23,7 +24,7 @@ type BeatAnswer struct {
 // Beat renews the lease of an instance. full returns the instance as the beat describes
 // it. It is called only when the instance does not exist, to register it. It is nil for
 // light beats, which have no description.
-func (c *Core) Beat(ctx context.Context, cause registry.Cause, key registry.ServiceKey, instance registry.InstanceKey, full func() (Registration, error)) (BeatAnswer, error) {
+func (c *Core) Beat(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, full func() (Registration, error)) (BeatAnswer, error) {
 	switches := c.store.Switches()
 	answer := BeatAnswer{
 		Interval: time.Duration(switches.ClientBeatInterval) * time.Millisecond,
@@ -47,7 +48,7 @@ func (c *Core) Beat(ctx context.Context, cause registry.Cause, key registry.Serv
 		}
 	}
 	if c.replica != nil && c.replica.beatsElsewhere.Load() {
-		return BeatAnswer{}, registry.Refuse(registry.Unavailable, "", "", "this server has no contact with the other members of its cluster: send heartbeats to another one")
+		return BeatAnswer{}, command.Refuse(command.Unavailable, "", "", "this server has no contact with the other members of its cluster: send heartbeats to another one")
 	}
 	answer.Known, answer.Unnamed = true, state.Unnamed
 	if state.Interval > 0 {
@@ -64,7 +65,7 @@ func (c *Core) Introduce(key registry.ServiceKey, instance registry.InstanceKey,
 
 // reregister registers the instance that a beat describes. As in Nacos, a weight out of
 // range is corrected. For what a beat leaves out see [registry.Register.FromBeat].
-func (c *Core) reregister(ctx context.Context, cause registry.Cause, full func() (Registration, error)) error {
+func (c *Core) reregister(ctx context.Context, cause command.Cause, full func() (Registration, error)) error {
 	r, err := full()
 	if err != nil {
 		return err

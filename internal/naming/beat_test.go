@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -91,14 +92,14 @@ func TestOneRuleForPortsAndNamespaces(t *testing.T) {
 	r := newRig(t)
 	for _, port := range []int32{-1, 65536} {
 		k := key("10.0.0.1", port, "DEFAULT")
-		r.refused("1.x", r.Register(t.Context(), testCause, registration(k)), registry.InvalidArgument)
-		r.refused("2.x", r.Register(t.Context(), testCause, registration(k).Modern()), registry.InvalidArgument)
+		r.refused("1.x", r.Register(t.Context(), testCause, registration(k)), command.InvalidArgument)
+		r.refused("2.x", r.Register(t.Context(), testCause, registration(k).Modern()), command.InvalidArgument)
 	}
 	k := key("10.0.0.1", 80, "DEFAULT")
 	for _, id := range []string{"a/b", "a b", "ä", string(make([]byte, 65))} {
 		in := func(reg Registration) Registration { reg.Service.Namespace = id; return reg }
-		r.refused(id, r.Register(t.Context(), testCause, in(registration(k))), registry.InvalidArgument)
-		r.refused(id, r.CreateService(t.Context(), testCause, in(registration(k)).Service, registry.ServiceInfo{}, nil), registry.InvalidArgument)
+		r.refused(id, r.Register(t.Context(), testCause, in(registration(k))), command.InvalidArgument)
+		r.refused(id, r.CreateService(t.Context(), testCause, in(registration(k)).Service, registry.ServiceInfo{}, nil), command.InvalidArgument)
 	}
 	// Earlier versions allowed such namespaces; they stay usable.
 	r.must(r.CreateNamespace(t.Context(), testCause, registry.Namespace{ID: "a/b", Name: "old"}))
@@ -117,13 +118,13 @@ func TestServicesWithInstancesAreNotDeleted(t *testing.T) {
 		reg := registration(k, change)
 		reg.Service = dev
 		r.register(reg)
-		r.refused("a service with an instance", r.DeleteService(t.Context(), testCause, dev), registry.ServiceNotEmpty)
-		r.refused("its namespace", deleteNamespace(), registry.NamespaceNotEmpty)
+		r.refused("a service with an instance", r.DeleteService(t.Context(), testCause, dev), command.ServiceNotEmpty)
+		r.refused("its namespace", deleteNamespace(), command.NamespaceNotEmpty)
 		r.must(r.Deregister(t.Context(), testCause, dev, k, reg.Instance.Ephemeral))
 	}
 	r.must(r.DeleteService(t.Context(), testCause, dev))
 	r.must(r.CreateService(t.Context(), testCause, dev, registry.ServiceInfo{}, nil))
-	r.refused("a namespace with an empty service", deleteNamespace(), registry.NamespaceNotEmpty)
+	r.refused("a namespace with an empty service", deleteNamespace(), command.NamespaceNotEmpty)
 	r.must(r.DeleteService(t.Context(), testCause, dev))
 	r.must(deleteNamespace())
 }

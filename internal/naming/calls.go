@@ -55,7 +55,7 @@ func (r *Roster) Calls(ctx context.Context) ([]Call, error) {
 		}
 	}
 	if len(subscribers) > 0 {
-		r.core.store.EachHolding(p.add)
+		r.core.store.EachOwnership(p.add)
 	}
 	return r.count(&p, subscribers), nil
 }
@@ -73,7 +73,7 @@ type providers struct {
 	hosts   map[string][]*provider // by the IP of their instances
 }
 
-func (p *providers) add(h registry.Holding) {
+func (p *providers) add(h registry.Ownership) {
 	key, ok := holderKey(&h)
 	if !ok {
 		return

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -59,7 +60,7 @@ func ParseAddressClient(id string) (a AddressClient, ok bool) {
 }
 
 // owns reports whether a holding is the client's.
-func (a *AddressClient) owns(h *registry.Holding) bool {
+func (a *AddressClient) owns(h *registry.Ownership) bool {
 	kind := registry.OwnerHTTP
 	if !a.Ephemeral {
 		kind = registry.OwnerDurable
@@ -77,7 +78,7 @@ func (a *AddressClient) subscribed(s *registry.Subscriber) bool {
 // instances and subscribers.
 func (c *Core) AddressClients() []string {
 	ids := map[string]bool{}
-	c.store.EachHolding(func(h registry.Holding) {
+	c.store.EachOwnership(func(h registry.Ownership) {
 		if h.Owner.Kind != registry.OwnerConnection {
 			ids[addressID(h.Instance.IP, h.Instance.Port, h.Owner.Kind == registry.OwnerHTTP)] = true
 		}
@@ -104,7 +105,7 @@ func (c *Core) AddressClient(id string) (a AddressClient, ok bool) {
 		found = true
 		a.Updated = max(a.Updated, lease)
 	}
-	c.store.EachHolding(func(h registry.Holding) {
+	c.store.EachOwnership(func(h registry.Ownership) {
 		if a.owns(&h) {
 			seen(wall(now, h))
 		}
@@ -116,7 +117,7 @@ func (c *Core) AddressClient(id string) (a AddressClient, ok bool) {
 }
 
 // wall returns when the owner of a holding was last active, 0 when that is not known.
-func wall(now registry.Instant, h registry.Holding) int64 {
+func wall(now command.Instant, h registry.Ownership) int64 {
 	if h.Owner.Kind != registry.OwnerHTTP {
 		return 0
 	}
@@ -142,13 +143,13 @@ func (p Publication) compare(o Publication) int {
 func (c *Core) Publications(id string) []Publication {
 	var list []Publication
 	if a, ok := ParseAddressClient(id); ok {
-		c.store.EachHolding(func(h registry.Holding) {
+		c.store.EachOwnership(func(h registry.Ownership) {
 			if a.owns(&h) {
 				list = append(list, Publication{id, h.Service, h.Instance.Key()})
 			}
 		})
 	} else {
-		for service, instances := range c.store.ClientHoldings(registry.ClientID(id)) {
+		for service, instances := range c.store.ClientInstances(registry.ClientID(id)) {
 			for _, i := range instances {
 				list = append(list, Publication{id, service, i})
 			}
@@ -161,7 +162,7 @@ func (c *Core) Publications(id string) []Publication {
 // Publishers returns who registered the instances of a service.
 func (c *Core) Publishers(key registry.ServiceKey) []Publication {
 	var list []Publication
-	for _, s := range c.store.Standings(key, c.clock.Now()) {
+	for _, s := range c.store.InstanceStatuses(key, c.clock.Now()) {
 		for _, owner := range s.Owners {
 			client := string(owner.Client)
 			if owner.Kind != registry.OwnerConnection {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -29,7 +30,7 @@ func parseClientKey(id string) (k clientKey, ok bool) {
 
 // holderKey returns the client that a holding belongs to. ok is false for the durable
 // store.
-func holderKey(h *registry.Holding) (k clientKey, ok bool) {
+func holderKey(h *registry.Ownership) (k clientKey, ok bool) {
 	switch h.Owner.Kind {
 	case registry.OwnerConnection:
 		return clientKey{connection: h.Owner.Client}, true
@@ -41,7 +42,7 @@ func holderKey(h *registry.Holding) (k clientKey, ok bool) {
 }
 
 // addressKey returns the client of a holding with an HTTP owner.
-func addressKey(h *registry.Holding) clientKey {
+func addressKey(h *registry.Ownership) clientKey {
 	return clientKey{ip: registry.CanonicalIP(h.Instance.IP), port: h.Instance.Port}
 }
 
@@ -101,7 +102,7 @@ func (s *candidate) noteActivity(at time.Duration, agent string) {
 	}
 }
 
-func (s *candidate) client(now registry.Instant) Client {
+func (s *candidate) client(now command.Instant) Client {
 	c := Client{ID: s.key.id(), Connection: s.connection, Recalled: s.recalled, Agent: s.agent, SDK: ParseSDK(s.agent)}
 	switch {
 	case s.connection != nil:
@@ -165,7 +166,7 @@ func (g *search) candidate(k clientKey) *candidate {
 	return s
 }
 
-func (g *search) beating(h registry.Holding) {
+func (g *search) beating(h registry.Ownership) {
 	if s := g.candidate(addressKey(&h)); s != nil {
 		s.fits = s.fits || g.filter.covers(h.Service)
 		s.http = true

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -26,7 +27,7 @@ func DefaultConfig() Config { return Config{MetadataLimit: 64 << 10, Subscriptio
 
 // Clock returns the time of a command. Servers use health.Clock.
 type Clock interface {
-	Now() registry.Instant
+	Now() command.Instant
 }
 
 // Log stores commands durably.
@@ -59,15 +60,15 @@ func New(cfg Config, store *registry.Store, log Log, clock Clock, logger *slog.L
 	return &Core{cfg: cfg, store: store, log: log, clock: clock, slog: logger.With("component", "naming")}
 }
 
-// Share makes ephemeral changes apply to all members of a cluster. Call it before the core
+// SetReplica makes ephemeral changes apply to all members of a cluster. Call it before the core
 // is used.
-func (c *Core) Share(r *Replica) { c.replica = r }
+func (c *Core) SetReplica(r *Replica) { c.replica = r }
 
-// IsShared reports whether ephemeral changes go through the log of a cluster.
-func (c *Core) IsShared() bool { return c.replica != nil }
+// IsClustered reports whether ephemeral changes go through the log of a cluster.
+func (c *Core) IsClustered() bool { return c.replica != nil }
 
 // Now returns the present time.
-func (c *Core) Now() registry.Instant { return c.clock.Now() }
+func (c *Core) Now() command.Instant { return c.clock.Now() }
 
 // Store returns the state for reading. Changes go through the methods of Core.
 func (c *Core) Store() Reader { return c.store }
@@ -87,13 +88,13 @@ type Reader interface {
 	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
 	CountSubscribers(registry.ServiceKey) int
 	FindSubscribers(match func(registry.ServiceKey) bool) []*registry.Subscriber
-	Standings(registry.ServiceKey, registry.Instant) []registry.Standing
-	EachHolding(visit func(registry.Holding))
-	EachBeating(visit func(registry.Holding))
+	InstanceStatuses(registry.ServiceKey, command.Instant) []registry.InstanceStatus
+	EachOwnership(visit func(registry.Ownership))
+	EachBeating(visit func(registry.Ownership))
 	Registrants(in registry.ServiceKey) []registry.ClientID
 	ClientPages(ids []registry.ClientID, offset, limit int) []registry.ClientPage
 	Recalled(registry.ClientID) bool
-	ClientHoldings(registry.ClientID) map[registry.ServiceKey][]registry.InstanceKey
+	ClientInstances(registry.ClientID) map[registry.ServiceKey][]registry.InstanceKey
 	Override(registry.ServiceKey, registry.InstanceKey) (registry.Override, bool)
 	HasOwner(registry.ServiceKey, registry.InstanceKey, registry.OwnerKind) bool
 	Held(registry.ServiceKey) bool
@@ -107,7 +108,7 @@ var _ Reader = (*registry.Store)(nil)
 func (c *Core) limits() registry.Limits { return registry.Limits{Metadata: c.cfg.MetadataLimit} }
 
 // meta returns the time and cause of a new command.
-func (c *Core) meta(cause registry.Cause) registry.Meta {
+func (c *Core) meta(cause command.Cause) registry.Meta {
 	return registry.Meta{At: c.clock.Now(), Cause: cause}
 }
 

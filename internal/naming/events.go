@@ -16,18 +16,18 @@ func (s Sinks) Emit(e *registry.Event) {
 	}
 }
 
-// Gate drops all events until it is opened. A starting server replays its durable log,
+// EventRelay drops all events until it is opened. A starting server replays its durable log,
 // whose changes happened long ago.
-type Gate struct {
+type EventRelay struct {
 	Sink registry.Sink
 	open atomic.Bool
 }
 
 // Open passes events on from now on.
-func (g *Gate) Open() { g.open.Store(true) }
+func (g *EventRelay) Open() { g.open.Store(true) }
 
 // Emit implements [registry.Sink].
-func (g *Gate) Emit(e *registry.Event) {
+func (g *EventRelay) Emit(e *registry.Event) {
 	if g.open.Load() {
 		g.Sink.Emit(e)
 	}

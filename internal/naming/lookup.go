@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -13,7 +14,7 @@ import (
 func (c *Core) View(key registry.ServiceKey) (*registry.View, error) {
 	view := c.store.View(key)
 	if view != nil && view.Info.Disabled {
-		return view, registry.Refuse(registry.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
+		return view, command.Refuse(command.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
 	}
 	return view, nil
 }
@@ -33,7 +34,7 @@ func (c *Core) Lookup(key registry.ServiceKey, q registry.Query) (view *registry
 func (c *Core) Find(key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
 	view := c.store.View(key)
 	if view == nil {
-		return nil, nil, registry.Refuse(registry.ServiceNotFound, "serviceName", key.Grouped(),
+		return nil, nil, command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(),
 			"no service %s found!", key.Grouped())
 	}
 	if i := view.Find(instance); i != nil {
@@ -41,10 +42,10 @@ func (c *Core) Find(key registry.ServiceKey, instance registry.InstanceKey) (*re
 	}
 	inCluster := func(i *registry.Instance) bool { return i.Cluster == instance.Cluster }
 	if !slices.ContainsFunc(view.Instances, inCluster) {
-		return view, nil, registry.Refuse(registry.InstanceNotFound, "clusterName", instance.Cluster,
+		return view, nil, command.Refuse(command.InstanceNotFound, "clusterName", instance.Cluster,
 			"no ips found for cluster %s in service %s", instance.Cluster, view.Grouped)
 	}
-	return view, nil, registry.Refuse(registry.InstanceNotFound, "ip", instance.IP, "no matched ip found!")
+	return view, nil, command.Refuse(command.InstanceNotFound, "ip", instance.IP, "no matched ip found!")
 }
 
 // Locate returns the key of the instance that a call of 2.x or later refers to. There an
@@ -63,7 +64,7 @@ func (c *Core) Locate(key registry.ServiceKey, instance registry.InstanceKey) re
 
 // Subscribe adds or renews a subscription. It refuses new ones beyond the limit with
 // LimitExceeded.
-func (c *Core) Subscribe(_ context.Context, cause registry.Cause, s *registry.Subscriber) error {
+func (c *Core) Subscribe(_ context.Context, cause command.Cause, s *registry.Subscriber) error {
 	if err := c.admitSubscription(s); err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (c *Core) admitSubscription(s *registry.Subscriber) error {
 		return nil
 	}
 	c.warnOfLimit(limit)
-	return registry.Refuse(registry.LimitExceeded, "", "",
+	return command.Refuse(command.LimitExceeded, "", "",
 		"the server has %d subscriptions, the limit of limits.subscriptions: end some, or have its operator raise it", limit)
 }
 
@@ -94,7 +95,7 @@ func (c *Core) warnOfLimit(limit int64) {
 }
 
 // Unsubscribe ends a subscription.
-func (c *Core) Unsubscribe(_ context.Context, cause registry.Cause, key registry.ServiceKey, s registry.SubscriberKey) error {
+func (c *Core) Unsubscribe(_ context.Context, cause command.Cause, key registry.ServiceKey, s registry.SubscriberKey) error {
 	_, err := c.store.Apply(&registry.Unsubscribe{Meta: c.meta(cause), Service: key, Subscriber: s})
 	return err
 }
@@ -113,7 +114,7 @@ func (c *Core) Expire(ctx context.Context) error {
 // Probed sets the health of a persistent instance after a probe.
 func (c *Core) Probed(key registry.ServiceKey, instance registry.InstanceKey, healthy bool, detail string) error {
 	return c.setHealth(&registry.SetHealth{
-		Meta:    c.meta(registry.Cause{Kind: registry.CauseProbe, Detail: detail}),
+		Meta:    c.meta(command.Cause{Kind: command.CauseProbe, Detail: detail}),
 		Service: key, Instance: instance, Healthy: healthy, Kind: registry.OwnerDurable,
 	})
 }

@@ -3,19 +3,20 @@ package naming
 import (
 	"io"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Machine applies the durable log to a store. It is the state machine for package
+// StateMachine applies the durable log to a store. It is the state machine for package
 // consensus.
-type Machine struct {
+type StateMachine struct {
 	store *registry.Store
 	clock Clock
 }
 
-// NewMachine returns the state machine over store.
-func NewMachine(store *registry.Store, clock Clock) *Machine {
-	return &Machine{store: store, clock: clock}
+// NewStateMachine returns the state machine over store.
+func NewStateMachine(store *registry.Store, clock Clock) *StateMachine {
+	return &StateMachine{store: store, clock: clock}
 }
 
 // Applied is the result of one command.
@@ -38,7 +39,7 @@ func (a Applied) MustStop() error {
 
 // Apply applies one encoded command and returns an [Applied]. It replaces the lease-clock
 // time of the command, because the lease clock starts at 0 with each start of the server.
-func (m *Machine) Apply(data []byte, _ uint64, _ int64) any {
+func (m *StateMachine) Apply(data []byte, _ uint64, _ int64) any {
 	cmd, err := registry.DecodeCommand(data)
 	if err != nil {
 		return Applied{Err: err, unreadable: true}
@@ -49,18 +50,18 @@ func (m *Machine) Apply(data []byte, _ uint64, _ int64) any {
 }
 
 // Snapshot returns a function that writes the durable state as it is now.
-func (m *Machine) Snapshot() (func(io.Writer) error, error) { return m.store.Durable(), nil }
+func (m *StateMachine) Snapshot() (func(io.Writer) error, error) { return m.store.Durable(), nil }
 
 // Restore reads a snapshot and returns a function that replaces the durable state by it.
 // Ephemeral instances stay.
-func (m *Machine) Restore(r io.Reader) (install func(), err error) {
+func (m *StateMachine) Restore(r io.Reader) (install func(), err error) {
 	snap, err := ReadSnapshot(r)
 	if err != nil {
 		return nil, err
 	}
 	return func() {
 		m.store.Install(snap, registry.Meta{
-			At: m.clock.Now(), Cause: registry.Cause{Kind: registry.CauseRestore},
+			At: m.clock.Now(), Cause: command.Cause{Kind: command.CauseRestore},
 		})
 	}, nil
 }

@@ -9,7 +9,7 @@ import (
 
 func TestUnknownCommandsStopTheServer(t *testing.T) {
 	r := newRig(t)
-	machine := NewMachine(r.store, r.clock)
+	machine := NewStateMachine(r.store, r.clock)
 	unknown := machine.Apply([]byte(`{"op":"teleport-service","body":{}}`), 1, 0).(Applied)
 	if err := unknown.MustStop(); err == nil || !strings.Contains(err.Error(), `"teleport-service": a newer version`) {
 		t.Errorf("MustStop returned %v, want an error that names the command and the solution", err)

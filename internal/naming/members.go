@@ -32,32 +32,32 @@ func (m Member) Address() string {
 	return m.Host + ":" + strconv.Itoa(m.Port)
 }
 
-// Alone is the list of members of a standalone server. It is safe for concurrent use.
-type Alone struct {
+// Standalone is the list of members of a standalone server. It is safe for concurrent use.
+type Standalone struct {
 	clock   Clock
 	address atomic.Pointer[Member]
 }
 
-// NewAlone returns a list with one member that has no address yet; see
-// [Alone.SetAddress].
-func NewAlone(clock Clock) *Alone {
-	a := &Alone{clock: clock}
+// NewStandalone returns a list with one member that has no address yet; see
+// [Standalone.SetAddress].
+func NewStandalone(clock Clock) *Standalone {
+	a := &Standalone{clock: clock}
 	a.address.Store(&Member{})
 	return a
 }
 
 // SetAddress sets the address for clients, which may be known only when the listener is
 // open.
-func (a *Alone) SetAddress(host string, port int) {
+func (a *Standalone) SetAddress(host string, port int) {
 	a.address.Store(&Member{Host: host, Port: port})
 }
 
 // Self returns this server. Its state is always UP.
-func (a *Alone) Self() Member {
+func (a *Standalone) Self() Member {
 	m := *a.address.Load()
 	m.State, m.Seen = MemberUp, a.clock.Now().Wall
 	return m
 }
 
 // Members returns this server.
-func (a *Alone) Members() []Member { return []Member{a.Self()} }
+func (a *Standalone) Members() []Member { return []Member{a.Self()} }

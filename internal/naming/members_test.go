@@ -3,15 +3,15 @@ package naming
 import (
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-type fixedClock registry.Instant
+type fixedClock command.Instant
 
-func (c fixedClock) Now() registry.Instant { return registry.Instant(c) }
+func (c fixedClock) Now() command.Instant { return command.Instant(c) }
 
 func TestAlone(t *testing.T) {
-	a := NewAlone(fixedClock{Wall: 42})
+	a := NewStandalone(fixedClock{Wall: 42})
 	for _, tt := range []struct {
 		host string
 		port int

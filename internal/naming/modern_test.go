@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -14,25 +15,25 @@ func TestModernRegistrationsAreChecked(t *testing.T) {
 	for _, tt := range []struct {
 		what string
 		reg  Registration
-		code registry.Code
+		code command.Code
 	}{
-		{"timeouts", registration(k, described(`{"preserved.heart.beat.interval":"9000","preserved.ip.delete.timeout":"3000"}`)), registry.InvalidBeatTimes},
-		{"cluster", registration(key("10.0.0.1", 80, "a_b")), registry.InvalidClusterName},
-		{"weight", registration(k, func(i *registry.Instance) { i.Weight = 10001 }), registry.InvalidWeight},
-		{"weight is not a number", registration(k, func(i *registry.Instance) { i.Weight = math.NaN() }), registry.InvalidWeight},
+		{"timeouts", registration(k, described(`{"preserved.heart.beat.interval":"9000","preserved.ip.delete.timeout":"3000"}`)), command.InvalidBeatTimes},
+		{"cluster", registration(key("10.0.0.1", 80, "a_b")), command.InvalidClusterName},
+		{"weight", registration(k, func(i *registry.Instance) { i.Weight = 10001 }), command.InvalidWeight},
+		{"weight is not a number", registration(k, func(i *registry.Instance) { i.Weight = math.NaN() }), command.InvalidWeight},
 	} {
 		r.refused(tt.what, r.Register(t.Context(), testCause, tt.reg.Modern()), tt.code)
 		r.refused(tt.what+" in an overlay", r.Overlay(t.Context(), testCause, tt.reg.Modern(), Change{}), tt.code)
 	}
 	odd := registration(k)
 	odd.Service.Name = "@x"
-	r.refused("service name", r.Register(t.Context(), testCause, odd.Modern()), registry.RefusedName)
+	r.refused("service name", r.Register(t.Context(), testCause, odd.Modern()), command.RefusedName)
 	if view := r.store.View(orders); view != nil {
 		t.Error("a rejected registration created its service")
 	}
 	small := registration(k, func(i *registry.Instance) { i.Weight = 0.001 })
 	small.Service.Name = "a/b c?" // 1.x would reject the name
-	r.refused("blank in the name", r.Register(t.Context(), testCause, small.Modern()), registry.RefusedName)
+	r.refused("blank in the name", r.Register(t.Context(), testCause, small.Modern()), command.RefusedName)
 	small.Service.Name = "a/b?"
 	r.register(small.Modern())
 	if got := r.instance(small.Service, k).Weight; got != 0.001 {
@@ -44,7 +45,7 @@ func TestModernRegistrationsHaveAKind(t *testing.T) {
 	r := newRig(t)
 	first, second := key("10.0.0.1", 80, "DEFAULT"), key("10.0.0.2", 80, "DEFAULT")
 	r.register(registration(first).Modern())
-	r.refused("persistent into ephemeral", r.Register(t.Context(), testCause, registration(second, persistent).Modern()), registry.KindMismatch)
+	r.refused("persistent into ephemeral", r.Register(t.Context(), testCause, registration(second, persistent).Modern()), command.KindMismatch)
 	r.register(registration(second, persistent)) // 1.x does not check the kind
 	r.register(registration(first, func(i *registry.Instance) { i.Healthy = false }).Modern())
 	if r.instance(orders, first).Healthy {
@@ -116,9 +117,9 @@ func TestSetPersistentHealth(t *testing.T) {
 	k := key("10.0.0.1", 80, "DEFAULT")
 	set := func() error { return r.SetPersistentHealth(t.Context(), testCause, orders, k, false) }
 	noProbe := func(c *registry.Cluster) { c.Checker = registry.HealthCheck{Type: registry.CheckNone} }
-	r.refused("no service", set(), registry.HealthChecked)
+	r.refused("no service", set(), command.HealthChecked)
 	r.register(registration(k, persistent))
-	r.refused("a probe", set(), registry.HealthChecked)
+	r.refused("a probe", set(), command.HealthChecked)
 	r.must(r.SetCluster(t.Context(), testCause, orders, "DEFAULT", noProbe))
 	r.must(set())
 	if r.instance(orders, k).Healthy {
@@ -129,5 +130,5 @@ func TestSetPersistentHealth(t *testing.T) {
 	r = newRig(t)
 	r.register(registration(k, persistent).Modern())
 	r.must(r.SetCluster(t.Context(), testCause, orders, "DEFAULT", noProbe))
-	r.refused("a persistent service", set(), registry.KindMismatch)
+	r.refused("a persistent service", set(), command.KindMismatch)
 }

@@ -3,12 +3,13 @@ package naming
 import (
 	"context"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // ChangeInstances changes several instances of a service. If one of them does not exist or
 // cannot be changed in this way, it changes none.
-func (c *Core) ChangeInstances(ctx context.Context, cause registry.Cause, key registry.ServiceKey, change Change, targets []registry.InstanceKey) error {
+func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, targets []registry.InstanceKey) error {
 	for _, target := range targets {
 		if c.instance(key, target) == nil {
 			return instanceMissing(key, target)
@@ -19,7 +20,7 @@ func (c *Core) ChangeInstances(ctx context.Context, cause registry.Cause, key re
 
 // Remove deregisters an instance, whoever registered it. removed is false if a
 // connected client keeps it registered; such an instance is left as it is.
-func (c *Core) Remove(ctx context.Context, cause registry.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
+func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
 	if c.instance(key, target) == nil {
 		return false, instanceMissing(key, target)
 	}
@@ -35,6 +36,6 @@ func (c *Core) Remove(ctx context.Context, cause registry.Cause, key registry.Se
 }
 
 func instanceMissing(key registry.ServiceKey, target registry.InstanceKey) error {
-	return registry.Refuse(registry.InstanceNotFound, "instance", target.IP,
+	return command.Refuse(command.InstanceNotFound, "instance", target.IP,
 		"there is no instance %s, port %d, in cluster %s of %s, namespace %s", target.IP, target.Port, target.Cluster, key.Grouped(), key.Namespace)
 }

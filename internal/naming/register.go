@@ -3,6 +3,7 @@ package naming
 import (
 	"context"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -56,7 +57,7 @@ func (r *Registration) owner() registry.Owner {
 
 // Register registers an instance, or replaces what its owner registered before. It
 // creates the service and the cluster when they do not exist.
-func (c *Core) Register(ctx context.Context, cause registry.Cause, r Registration) error {
+func (c *Core) Register(ctx context.Context, cause command.Cause, r Registration) error {
 	if err := c.checkRegistration(&r); err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (c *Core) checkRegistration(r *Registration) error {
 
 // deregisterElsewhere removes the instances that the same owner registered with the same
 // address in other clusters of the service.
-func (c *Core) deregisterElsewhere(ctx context.Context, cause registry.Cause, r *Registration) error {
+func (c *Core) deregisterElsewhere(ctx context.Context, cause command.Cause, r *Registration) error {
 	return c.deregisterEach(ctx, cause, r.Service, r.Instance.Key(), r.owner().Kind, func(cluster string) bool {
 		return cluster != r.Instance.Cluster
 	})
@@ -91,7 +92,7 @@ func (c *Core) deregisterElsewhere(ctx context.Context, cause registry.Cause, r 
 
 // register registers an instance whose own fields are checked. An instance that exists
 // needs no further checks.
-func (c *Core) register(ctx context.Context, cause registry.Cause, r Registration) error {
+func (c *Core) register(ctx context.Context, cause command.Cause, r Registration) error {
 	cmd := registry.Register{
 		Meta: c.meta(cause), Service: r.Service, Owner: r.owner(), Instance: r.Instance,
 		Kind: r.Kind, TakeHealth: r.TakeHealth, Agent: r.Agent, FromBeat: r.fromBeat,
@@ -168,7 +169,7 @@ func (c *Core) admitService(namespace string) error {
 		return nil
 	}
 	if _, n := c.store.Services(namespace, "", 0, 0); n >= c.cfg.ServiceLimit {
-		return registry.Refuse(registry.LimitExceeded, "namespaceId", namespace,
+		return command.Refuse(command.LimitExceeded, "namespaceId", namespace,
 			"namespace %s has %d services, the limit of limits.services", namespace, n)
 	}
 	return nil
@@ -176,7 +177,7 @@ func (c *Core) admitService(namespace string) error {
 
 func (c *Core) admitInstance() error {
 	if c.store.Switches().DisableAddIP {
-		return registry.Refuse(registry.RegistrationDisabled, "", "",
+		return command.Refuse(command.RegistrationDisabled, "", "",
 			"Adding IP for dom is forbidden now: the switch disableAddIP is on.")
 	}
 	if c.cfg.InstanceLimit <= 0 {
@@ -184,7 +185,7 @@ func (c *Core) admitInstance() error {
 	}
 	n := c.store.Counts()
 	if total := int(n.Ephemeral + n.Persistent); total >= c.cfg.InstanceLimit {
-		return registry.Refuse(registry.LimitExceeded, "", "",
+		return command.Refuse(command.LimitExceeded, "", "",
 			"the server has %d instances, the limit of limits.instances", total)
 	}
 	return nil
@@ -192,7 +193,7 @@ func (c *Core) admitInstance() error {
 
 // Deregister removes an instance that was registered over HTTP or is persistent. It also
 // ends its override. It does nothing when there is no such instance.
-func (c *Core) Deregister(ctx context.Context, cause registry.Cause, key registry.ServiceKey, instance registry.InstanceKey, ephemeral bool) error {
+func (c *Core) Deregister(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, ephemeral bool) error {
 	kind := registry.OwnerHTTP
 	if !ephemeral {
 		kind = registry.OwnerDurable
@@ -221,7 +222,7 @@ func (c *Core) Deregister(ctx context.Context, cause registry.Cause, key registr
 
 // DeregisterAddress is [Core.Deregister] for 2.x and later, where an address identifies an
 // instance regardless of its cluster.
-func (c *Core) DeregisterAddress(ctx context.Context, cause registry.Cause, key registry.ServiceKey, ip string, port int32, ephemeral bool) error {
+func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key registry.ServiceKey, ip string, port int32, ephemeral bool) error {
 	kind := registry.OwnerHTTP
 	if !ephemeral {
 		kind = registry.OwnerDurable
@@ -230,7 +231,7 @@ func (c *Core) DeregisterAddress(ctx context.Context, cause registry.Cause, key 
 }
 
 // deregisterEach deregisters the instances with an address whose cluster matches.
-func (c *Core) deregisterEach(ctx context.Context, cause registry.Cause, key registry.ServiceKey, address registry.InstanceKey, kind registry.OwnerKind, in func(cluster string) bool) error {
+func (c *Core) deregisterEach(ctx context.Context, cause command.Cause, key registry.ServiceKey, address registry.InstanceKey, kind registry.OwnerKind, in func(cluster string) bool) error {
 	for _, i := range c.store.InstancesAt(key, address.IP, address.Port) {
 		if !in(i.Cluster) || !c.store.HasOwner(key, i.Key(), kind) {
 			continue

@@ -19,12 +19,12 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 		lapse := func(port int32) {
 			t.Helper()
-			part := registry.Part{Service: key, Instance: registry.InstanceKey{IP: "10.0.0.1", Port: port, Cluster: "DEFAULT"}.Identity(), Kind: registry.OwnerHTTP}
+			part := registry.RegistrationKey{Service: key, Instance: registry.InstanceKey{IP: "10.0.0.1", Port: port, Cluster: "DEFAULT"}.Identity(), Kind: registry.OwnerHTTP}
 			have, ok := m.store.Registration(part)
 			if !ok {
 				t.Fatalf("port %d is not registered", port)
 			}
-			m.ProposeAll(t.Context(), []registry.Command{&registry.Lapse{Service: key, Instance: part.Instance, Changed: have.Changed, Remove: true}})
+			m.ProposeAll(t.Context(), []registry.Command{&registry.ExpireLease{Service: key, Instance: part.Instance, Changed: have.Changed, Remove: true}})
 		}
 		for _, port := range []int32{1, 2} {
 			err := m.replica.registerOne(t.Context(), &registry.Register{
@@ -41,7 +41,7 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		store, clock := registry.NewStore(registry.DefaultConfig(), noEvents{}), bubbleClock{time.Now().Add(-time.Second)}
 		restarted := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
 		restarted.catchUp()
-		restarted.replica.Join(restarted, registry.Home{Member: "m0", Epoch: 2})
+		restarted.replica.Join(restarted, registry.MemberRun{Member: "m0", Epoch: 2})
 		expect := func(what string, want int) {
 			t.Helper()
 			if view := store.View(key); view == nil && want > 0 || view != nil && len(view.Instances) != want || restarted.replica.Pending() != 0 {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -16,8 +17,8 @@ type ClusterLog interface {
 	// ProposeAll proposes the commands, which are applied in order. It returns when
 	// they are committed and applied on this member, or when ctx ends.
 	ProposeAll(ctx context.Context, commands []registry.Command) []Outcome
-	// Led reports whether this member has contact with a leader.
-	Led() bool
+	// HasLeader reports whether this member has contact with a leader.
+	HasLeader() bool
 }
 
 // Outcome is the outcome of a proposed command.
@@ -64,10 +65,10 @@ type Replica struct {
 
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 
-	mu      sync.Mutex    // guards the fields below; locked before the store's locks
-	self    registry.Home // this run of this member; zero before Join
-	pending map[registry.Part]*pending
-	left    map[leftPart]registry.Tick
+	mu      sync.Mutex         // guards the fields below; locked before the store's locks
+	self    registry.MemberRun // this run of this member; zero before Join
+	pending map[registry.RegistrationKey]*pending
+	left    map[endedRegistration]registry.Tick
 	open    map[registry.ClientID]openConnection // of clients to this member
 	// duties holds commands that no caller waits for. They are proposed until they are
 	// committed.
@@ -102,8 +103,8 @@ type pending struct {
 	proposed time.Time // when the change was last proposed; zero if never
 }
 
-// leftPart identifies an instance whose HTTP registration has ended.
-type leftPart struct {
+// endedRegistration identifies an instance whose HTTP registration has ended.
+type endedRegistration struct {
 	service  registry.ServiceKey
 	instance registry.InstanceKey
 }
@@ -112,13 +113,13 @@ type leftPart struct {
 func NewReplica(store *registry.Store, clock Clock, logger *slog.Logger) *Replica {
 	return &Replica{
 		store: store, clock: clock, slog: logger.With("component", "naming"), wake: make(chan struct{}, 1),
-		pending: map[registry.Part]*pending{}, left: map[leftPart]registry.Tick{}, open: map[registry.ClientID]openConnection{},
+		pending: map[registry.RegistrationKey]*pending{}, left: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
 	}
 }
 
 // Join sets the log and the identity of this run of the member. It must be called when
 // the log has been loaded, and before anything but the log uses the replica.
-func (r *Replica) Join(log ClusterLog, self registry.Home) {
+func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.log, r.self, r.restored = log, self, r.clock.Now().Lease
@@ -146,7 +147,7 @@ func (r *Replica) SendBeatsElsewhere(elsewhere bool) { r.beatsElsewhere.Store(el
 // change applies registrations and deregistrations, and returns the first refusal.
 func (r *Replica) change(ctx context.Context, commands ...registry.Command) error {
 	asked := time.Now()
-	if !r.log.Led() || r.isPending(commands) {
+	if !r.log.HasLeader() || r.isPending(commands) {
 		return r.applyProvisionally(commands, asked, false)
 	}
 	r.markProposed(commands)
@@ -174,7 +175,9 @@ func (r *Replica) markProposed(commands []registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range commands {
-		if p, ok := c.(interface{ Part() registry.Part }); ok {
+		if p, ok := c.(interface {
+			Part() registry.RegistrationKey
+		}); ok {
 			r.markConnection(p.Part().Client)
 		}
 	}
@@ -194,7 +197,9 @@ func (r *Replica) isPending(commands []registry.Command) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.pending) > 0 && slices.ContainsFunc(commands, func(c registry.Command) bool {
-		p, ok := c.(interface{ Part() registry.Part })
+		p, ok := c.(interface {
+			Part() registry.RegistrationKey
+		})
 		return ok && r.pending[p.Part()] != nil
 	})
 }
@@ -217,7 +222,7 @@ func (r *Replica) registerOne(ctx context.Context, c *registry.Register) error {
 func (r *Replica) connection(id registry.ClientID) registry.Owner {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Home: r.self}
+	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self}
 }
 
 // publish applies a [registry.Publish]. It returns the instances that it deregistered.
@@ -234,12 +239,12 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []
 			Meta: c.Meta, Service: c.Service, Owner: owner, Instance: i, Kind: c.Kind, TakeHealth: true,
 		})
 	}
-	for _, i := range r.store.Holdings(c.Client, c.Service) {
+	for _, i := range r.store.InstancesOf(c.Client, c.Service) {
 		if listed[i] {
 			continue
 		}
 		cmd := &registry.Deregister{Meta: c.Meta, Service: c.Service, Owner: owner, Instance: i}
-		if have := r.shown(cmd.Part()); have != nil {
+		if have := r.shown(cmd.RegistrationKey()); have != nil {
 			released = append(released, &have.Instance)
 		}
 		commands = append(commands, cmd)
@@ -268,14 +273,14 @@ func (r *Replica) applyOneProvisionally(c registry.Command, next pending) error 
 	switch c := c.(type) {
 	case *registry.Register:
 		next.meta = c.Meta
-		return r.addPending(c.Part().Clone(), c, next, func() error {
+		return r.addPending(c.RegistrationKey().Clone(), c, next, func() error {
 			shown := *c
 			shown.Provisional = true
 			return r.store.Register(&shown)
 		})
 	case *registry.Deregister:
 		next.meta = c.Meta
-		part := c.Part().Clone()
+		part := c.RegistrationKey().Clone()
 		err := r.addPending(part, nil, next, func() error {
 			shown := *c
 			shown.Provisional = true
@@ -287,25 +292,25 @@ func (r *Replica) applyOneProvisionally(c registry.Command, next pending) error 
 		}
 		return err
 	}
-	return registry.Refuse(registry.Unavailable, "", "", "the cluster has no leader, so this cannot be changed now")
+	return command.Refuse(command.Unavailable, "", "", "the cluster has no leader, so this cannot be changed now")
 }
 
 // isUnknownToLog reports whether the log has no trace of a registration with a provisional
 // change, so that its removal need not be proposed. That can only be known of registrations of
 // connections: an HTTP client may have registered the same instance at another member.
-func isUnknownToLog(part registry.Part, p *pending) bool {
+func isUnknownToLog(part registry.RegistrationKey, p *pending) bool {
 	return part.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.sent
 }
 
 // addPending records a provisional change of a registration and calls show, which makes the
 // change in the store. The caller holds mu.
-func (r *Replica) addPending(part registry.Part, wanted *registry.Register, change pending, show func() error) error {
+func (r *Replica) addPending(part registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
 	next := &change
 	if p := r.pending[part]; p != nil {
 		next.committed, next.sent = p.committed, p.sent || next.sent
 	} else {
 		if len(r.pending) >= maxPending {
-			return registry.Refuse(registry.Unavailable, "", "", "the cluster has no leader, and this member has reached the limit of provisional changes")
+			return command.Refuse(command.Unavailable, "", "", "the cluster has no leader, and this member has reached the limit of provisional changes")
 		}
 		next.committed = r.shown(part)
 	}
@@ -322,7 +327,7 @@ func (r *Replica) addPending(part registry.Part, wanted *registry.Register, chan
 }
 
 // shown returns a registration from the store, or nil if there is none.
-func (r *Replica) shown(part registry.Part) *registry.Registration {
+func (r *Replica) shown(part registry.RegistrationKey) *registry.Registration {
 	if have, ok := r.store.Registration(part); ok {
 		return &have
 	}
@@ -349,7 +354,7 @@ func (r *Replica) Run(ctx context.Context) error {
 		case <-ticker.C:
 			r.closeForgotten()
 		}
-		for r.log.Led() && ctx.Err() == nil {
+		for r.log.HasLeader() && ctx.Err() == nil {
 			next := r.nextProposal()
 			if len(next.commands) == 0 {
 				break
@@ -376,7 +381,7 @@ func (r *Replica) propose(c registry.Command) {
 type proposal struct {
 	commands []registry.Command
 	duties   int
-	parts    []registry.Part // of the provisional changes
+	parts    []registry.RegistrationKey // of the provisional changes
 	changes  []*pending
 }
 
@@ -405,7 +410,7 @@ func (r *Replica) nextProposal() (next proposal) {
 }
 
 // commandOf returns the command that proposes a provisional change.
-func (r *Replica) commandOf(part registry.Part, p *pending, age int64) registry.Command {
+func (r *Replica) commandOf(part registry.RegistrationKey, p *pending, age int64) registry.Command {
 	if p.wanted == nil {
 		return &registry.Deregister{Meta: p.meta, Service: part.Service, Instance: part.Instance, Owner: r.ownerOf(part), Age: age}
 	}
@@ -433,10 +438,10 @@ func (r *Replica) finishProposal(done proposal, outcomes []Outcome) {
 	}
 }
 
-func (r *Replica) ownerOf(part registry.Part) registry.Owner {
+func (r *Replica) ownerOf(part registry.RegistrationKey) registry.Owner {
 	o := registry.Owner{Kind: part.Kind, Client: part.Client}
 	if o.Kind == registry.OwnerConnection {
-		o.Home = r.self
+		o.Run = r.self
 	}
 	return o
 }
@@ -456,7 +461,7 @@ func (r *Replica) registers(id registry.ClientID) error {
 	defer r.mu.Unlock()
 	c, ok := r.open[id]
 	if !ok {
-		return registry.Refuse(registry.ClientClosed, "", string(id), "connection %s is closed", id)
+		return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 	}
 	if !c.registered {
 		c.registered = true
@@ -491,16 +496,16 @@ func (r *Replica) disconnect(c *registry.CloseClient) {
 		r.notify()
 	}
 	shown := *c
-	shown.Provisional = !r.log.Led()
+	shown.Provisional = !r.log.HasLeader()
 	_, _ = r.store.Apply(&shown) // cannot fail
 }
 
 // removeProvisionally marks all registrations of a connection as provisionally removed. The
 // caller holds mu.
 func (r *Replica) removeProvisionally(c *registry.CloseClient) {
-	for service, instances := range r.store.ClientHoldings(c.Client) {
+	for service, instances := range r.store.ClientInstances(c.Client) {
 		for _, instance := range instances {
-			part := registry.Part{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
+			part := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
 			// CloseClient covers all of them, so the first proposal of single removals
 			// is delayed.
 			next := &pending{meta: c.Meta, asked: time.Now(), proposed: time.Now()}
@@ -541,7 +546,7 @@ func (r *Replica) detach(c *registry.DetachClient) {
 // no longer exist on this member. Without a leader it does nothing, because Run calls it again
 // every second and the queue would grow.
 func (r *Replica) closeForgotten() {
-	if !r.log.Led() {
+	if !r.log.HasLeader() {
 		return
 	}
 	r.mu.Lock()
@@ -552,7 +557,7 @@ func (r *Replica) closeForgotten() {
 	for _, id := range r.store.ClientsOf(r.self) {
 		if _, ok := r.open[id]; !ok {
 			r.duties = append(r.duties, &registry.CloseClient{Client: id, Meta: registry.Meta{
-				At: r.clock.Now(), Cause: registry.Cause{Kind: registry.CauseDisconnect},
+				At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect},
 			}})
 		}
 	}
@@ -562,7 +567,7 @@ func (r *Replica) closeForgotten() {
 // again. It does not make the registration newer: the client may have registered another
 // one at a member that this one has no contact with.
 func (r *Replica) markHealthy(b *registry.Beat) {
-	part := registry.Part{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
+	part := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	have, p := r.shown(part), r.pending[part]
@@ -586,12 +591,12 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 
 // keepRegistration returns a provisional change that keeps a registration as it is on this
 // member, although the log may end or change it.
-func keepRegistration(part registry.Part, have *registry.Registration, m registry.Meta) *pending {
+func keepRegistration(part registry.RegistrationKey, have *registry.Registration, m registry.Meta) *pending {
 	return &pending{wanted: registerOf(part, have, m), meta: m, asked: time.Now(), repeats: true}
 }
 
 // registerOf returns the command that recreates an existing registration.
-func registerOf(part registry.Part, have *registry.Registration, m registry.Meta) *registry.Register {
+func registerOf(part registry.RegistrationKey, have *registry.Registration, m registry.Meta) *registry.Register {
 	return &registry.Register{
 		Meta: m, Service: part.Service, Owner: have.Owner, Instance: have.Instance, TakeHealth: true, Changed: have.Changed,
 	}

@@ -13,14 +13,15 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // bubbleClock is a clock that follows the virtual time of a synctest bubble.
 type bubbleClock struct{ start time.Time }
 
-func (c bubbleClock) Now() registry.Instant {
-	return registry.Instant{Wall: time.Now().UnixMilli(), Lease: time.Since(c.start)}
+func (c bubbleClock) Now() command.Instant {
+	return command.Instant{Wall: time.Now().UnixMilli(), Lease: time.Since(c.start)}
 }
 
 // testCluster is several replicas with one log in memory. The test decides when each
@@ -59,16 +60,16 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		store := registry.NewStore(registry.DefaultConfig(), noEvents{})
 		clock := bubbleClock{c.start}
 		m := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
-		m.replica.Join(m, registry.Home{Member: fmt.Sprint("m", n), Epoch: 1})
-		m.Core = New(DefaultConfig(), store, quickLog{NewMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
-		m.Share(m.replica)
+		m.replica.Join(m, registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1})
+		m.Core = New(DefaultConfig(), store, quickLog{NewStateMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
+		m.SetReplica(m.replica)
 		c.members = append(c.members, m)
 	}
 	return c
 }
 
-// Led implements [ClusterLog].
-func (m *testMember) Led() bool { return m.linked }
+// HasLeader implements [ClusterLog].
+func (m *testMember) HasLeader() bool { return m.linked }
 
 // ProposeAll implements [ClusterLog].
 func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) []Outcome {
@@ -187,7 +188,7 @@ func TestSnapshotKeepsLiveInstances(t *testing.T) {
 		away.beat(http)
 		leader.lapse(http.Instance.Key(), true)
 		leader.ProposeAll(t.Context(), []registry.Command{
-			&registry.LoseHome{Meta: leader.meta(testCause), Home: registry.Home{Member: "m1", Epoch: 1}, State: registry.HomeLost},
+			&registry.MemberLost{Meta: leader.meta(testCause), Run: registry.MemberRun{Member: "m1", Epoch: 1}, State: registry.RunLost},
 		})
 		away.installFrom(leader)
 		for _, r := range []Registration{http, connected} {
@@ -356,7 +357,7 @@ func (m *testMember) lapse(k registry.InstanceKey, remove bool) {
 // lapseOf returns the command for [testMember.lapse]. It returns nil if this member does not
 // list the instance, or if the leader would learn that another member hears its client.
 func (m *testMember) lapseOf(k registry.InstanceKey, remove bool) registry.Command {
-	part := registry.Part{Service: orders, Instance: k.Identity()}
+	part := registry.RegistrationKey{Service: orders, Instance: k.Identity()}
 	have := m.replica.shown(part)
 	if have == nil {
 		return nil
@@ -366,7 +367,7 @@ func (m *testMember) lapseOf(k registry.InstanceKey, remove bool) registry.Comma
 			return nil
 		}
 	}
-	return &registry.Lapse{Meta: m.meta(testCause), Service: orders, Instance: k, Changed: have.Changed, Remove: remove}
+	return &registry.ExpireLease{Meta: m.meta(testCause), Service: orders, Instance: k, Changed: have.Changed, Remove: remove}
 }
 
 // TestHeartbeatKeepsNewerRegistration: a heartbeat makes an instance healthy again on a
@@ -569,10 +570,10 @@ func runConnections(t *testing.T, seed uint64) {
 		if random.IntN(5) > 0 {
 			return nil
 		}
-		lost := registry.Home{Member: fmt.Sprint("m", random.IntN(len(c.members))), Epoch: 1}
-		state := registry.HomeState(1 + random.IntN(3))
+		lost := registry.MemberRun{Member: fmt.Sprint("m", random.IntN(len(c.members))), Epoch: 1}
+		state := registry.RunState(1 + random.IntN(3))
 		note("the leader finds member %s in state %d after a proposal", lost.Member, state)
-		return &registry.LoseHome{Meta: c.members[0].meta(testCause), Home: lost, State: state}
+		return &registry.MemberLost{Meta: c.members[0].meta(testCause), Run: lost, State: state}
 	}
 	hangUp := func(n int) {
 		on := open[n]
@@ -613,9 +614,9 @@ func runConnections(t *testing.T, seed uint64) {
 			}
 		case 6:
 			if m.linked {
-				lost := registry.Home{Member: fmt.Sprint("m", random.IntN(len(c.members))), Epoch: 1}
-				state := registry.HomeState(1 + random.IntN(3))
-				m.ProposeAll(t.Context(), []registry.Command{&registry.LoseHome{Meta: m.meta(testCause), Home: lost, State: state}})
+				lost := registry.MemberRun{Member: fmt.Sprint("m", random.IntN(len(c.members))), Epoch: 1}
+				state := registry.RunState(1 + random.IntN(3))
+				m.ProposeAll(t.Context(), []registry.Command{&registry.MemberLost{Meta: m.meta(testCause), Run: lost, State: state}})
 				note("member %d leads and finds member %s in state %d", n, lost.Member, state)
 			}
 		default:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -33,14 +34,14 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 		if c.Owner.Kind != registry.OwnerDurable {
 			return r.deregister(c, at)
 		}
-	case *registry.Lapse:
+	case *registry.ExpireLease:
 		return r.lapse(c, at)
 	case *registry.SetHealth:
 		r.setHealth(c)
 	case *registry.CloseClient:
 		r.forget(c)
-	case *registry.LoseHome:
-		if c.Home == r.self {
+	case *registry.MemberLost:
+		if c.Run == r.self {
 			r.keepOwnInstances(c)
 			return registry.Result{}, nil
 		}
@@ -55,7 +56,7 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 // off may have removed the instance and told its clients, with a revision of its own. When they
 // move to this member, they accept only a list with a higher one.
 func (r *Replica) register(c *registry.Register, at int64) error {
-	part := c.Part()
+	part := c.RegistrationKey()
 	p := r.pending[part]
 	if part.Kind == registry.OwnerHTTP {
 		if c.Changed == 0 {
@@ -64,9 +65,9 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 		if c.Changed.Before(r.lastChange(part, p, at)) {
 			return nil // the command was delayed, and the instance has changed since
 		}
-		delete(r.left, leftPart{part.Service, part.Instance})
+		delete(r.left, endedRegistration{part.Service, part.Instance})
 	}
-	if p == nil && c.Owner.Home == r.self && part.Kind == registry.OwnerConnection && !r.isOpen(part.Client) {
+	if p == nil && c.Owner.Run == r.self && part.Kind == registry.OwnerConnection && !r.isOpen(part.Client) {
 		p = &pending{meta: c.Meta, asked: time.Now()} // the connection has closed: deregister it
 		r.pending[part] = p
 	}
@@ -114,7 +115,7 @@ func committed(c *registry.Register, before *registry.Registration) *registry.Re
 }
 
 // lastChange returns when the log last changed the registration of an HTTP client.
-func (r *Replica) lastChange(part registry.Part, p *pending, at int64) registry.Tick {
+func (r *Replica) lastChange(part registry.RegistrationKey, p *pending, at int64) registry.Tick {
 	have := r.shown(part)
 	if p != nil {
 		have = p.committed
@@ -122,7 +123,7 @@ func (r *Replica) lastChange(part registry.Part, p *pending, at int64) registry.
 	if have != nil {
 		return have.Changed
 	}
-	left := r.left[leftPart{part.Service, part.Instance}]
+	left := r.left[endedRegistration{part.Service, part.Instance}]
 	if registry.TickOf(at).Since(left) > leftMemory {
 		return 0
 	}
@@ -131,7 +132,7 @@ func (r *Replica) lastChange(part registry.Part, p *pending, at int64) registry.
 
 // revert shows the state of the log for a registration. The caller has removed it from
 // pending.
-func (r *Replica) revert(part registry.Part, p *pending) {
+func (r *Replica) revert(part registry.RegistrationKey, p *pending) {
 	m := p.meta
 	m.Provisional = true // other members do not make this change
 	if p.committed != nil {
@@ -145,14 +146,14 @@ func (r *Replica) revert(part registry.Part, p *pending) {
 
 // deregister applies a committed deregistration of an ephemeral instance.
 func (r *Replica) deregister(c *registry.Deregister, at int64) (registry.Result, error) {
-	part := c.Part()
+	part := c.RegistrationKey()
 	p := r.pending[part]
 	if part.Kind == registry.OwnerHTTP {
 		changed := registry.TickOf(at - c.Age)
 		if changed.Before(r.lastChange(part, p, at)) {
 			return registry.Result{}, nil
 		}
-		r.rememberEnd(leftPart{part.Service, part.Instance}, changed, at)
+		r.rememberEnd(endedRegistration{part.Service, part.Instance}, changed, at)
 	}
 	switch {
 	case p == nil:
@@ -169,7 +170,7 @@ func (r *Replica) deregister(c *registry.Deregister, at int64) (registry.Result,
 
 // rememberEnd records when an ended registration last changed. From time to time it deletes what
 // is older than leftMemory at the time at on the log's clock.
-func (r *Replica) rememberEnd(part leftPart, changed registry.Tick, at int64) {
+func (r *Replica) rememberEnd(part endedRegistration, changed registry.Tick, at int64) {
 	r.left[part] = changed
 	if len(r.left)%1024 != 0 {
 		return
@@ -184,8 +185,8 @@ func (r *Replica) rememberEnd(part leftPart, changed registry.Tick, at int64) {
 // lapse applies the leader's decision that an HTTP client has expired. If this member
 // has received a heartbeat within the timeout, it keeps the instance and proposes its
 // registration again.
-func (r *Replica) lapse(c *registry.Lapse, at int64) (registry.Result, error) {
-	part := registry.Part{Service: c.Service, Instance: c.Instance.Identity(), Kind: registry.OwnerHTTP}
+func (r *Replica) lapse(c *registry.ExpireLease, at int64) (registry.Result, error) {
+	part := registry.RegistrationKey{Service: c.Service, Instance: c.Instance.Identity(), Kind: registry.OwnerHTTP}
 	p := r.pending[part]
 	have := r.shown(part)
 	if p != nil {
@@ -195,7 +196,7 @@ func (r *Replica) lapse(c *registry.Lapse, at int64) (registry.Result, error) {
 		return registry.Result{}, nil
 	}
 	if c.Remove {
-		r.rememberEnd(leftPart{part.Service, part.Instance}, have.Changed, at) // earlier registrations stay outdated
+		r.rememberEnd(endedRegistration{part.Service, part.Instance}, have.Changed, at) // earlier registrations stay outdated
 	}
 	if p == nil && !r.isAlive(part, &have.Instance) {
 		return r.store.Apply(c)
@@ -217,7 +218,7 @@ func (r *Replica) lapse(c *registry.Lapse, at int64) (registry.Result, error) {
 // proposeAnew replaces a provisional change by a copy that is proposed at once. It is used when
 // the leader has declared a client or this member lost. An earlier proposal of the change may
 // have been applied before that, and must not end the copy; see [Replica.finishProposal].
-func (r *Replica) proposeAnew(part registry.Part, p *pending) *pending {
+func (r *Replica) proposeAnew(part registry.RegistrationKey, p *pending) *pending {
 	next := *p
 	next.proposed = time.Time{}
 	r.pending[part] = &next
@@ -227,7 +228,7 @@ func (r *Replica) proposeAnew(part registry.Part, p *pending) *pending {
 
 // isAlive reports whether this member has received a heartbeat of an instance within its
 // timeout.
-func (r *Replica) isAlive(part registry.Part, i *registry.Instance) bool {
+func (r *Replica) isAlive(part registry.RegistrationKey, i *registry.Instance) bool {
 	at, ok := r.store.LastHeard(part.Service, part.Instance)
 	timeout, _ := i.Lease()
 	return ok && r.log != nil && at > r.restored && r.clock.Now().Lease-at < timeout
@@ -259,15 +260,15 @@ func (r *Replica) forget(c *registry.CloseClient) {
 
 // keepOwnInstances keeps the instances of open connections when the leader has declared this
 // member lost, and registers them again.
-func (r *Replica) keepOwnInstances(lost *registry.LoseHome) {
+func (r *Replica) keepOwnInstances(lost *registry.MemberLost) {
 	for id, c := range r.open {
 		_, present := slices.BinarySearch(lost.Present, id)
-		if !c.registered || present && lost.State == registry.HomeSilent {
+		if !c.registered || present && lost.State == registry.RunSilent {
 			continue
 		}
-		for service, instances := range r.store.ClientHoldings(id) {
+		for service, instances := range r.store.ClientInstances(id) {
 			for _, instance := range instances {
-				part := registry.Part{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: id}
+				part := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: id}
 				r.keepOwnInstance(part, lost)
 			}
 		}
@@ -276,7 +277,7 @@ func (r *Replica) keepOwnInstances(lost *registry.LoseHome) {
 }
 
 // keepOwnInstance keeps one registration of an open connection.
-func (r *Replica) keepOwnInstance(part registry.Part, c *registry.LoseHome) {
+func (r *Replica) keepOwnInstance(part registry.RegistrationKey, c *registry.MemberLost) {
 	p := r.pending[part]
 	if p == nil {
 		have := r.shown(part)
@@ -286,15 +287,15 @@ func (r *Replica) keepOwnInstance(part registry.Part, c *registry.LoseHome) {
 		p = keepRegistration(part, have, c.Meta)
 		p.committed = have
 	}
-	if c.State != registry.HomeAway { // which changes nothing for clients
+	if c.State != registry.RunAway { // which changes nothing for clients
 		r.store.Advance(part.Service, c.At.Wall)
 	}
 	p = r.proposeAnew(part, p)
 	switch {
 	case p.committed == nil:
-	case c.State == registry.HomeLost:
+	case c.State == registry.RunLost:
 		p.committed = nil
-	case c.State == registry.HomeSilent:
+	case c.State == registry.RunSilent:
 		ill := *p.committed
 		ill.Instance.Healthy = false
 		p.committed = &ill
@@ -306,7 +307,7 @@ func (r *Replica) keepOwnInstance(part registry.Part, c *registry.LoseHome) {
 func (r *Replica) Snapshot() (func(io.Writer) error, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	committed := make(map[registry.Part]*registry.Registration, len(r.pending))
+	committed := make(map[registry.RegistrationKey]*registry.Registration, len(r.pending))
 	for part, p := range r.pending {
 		committed[part] = p.committed
 	}
@@ -331,23 +332,23 @@ func (r *Replica) install(snap *registry.Snapshot) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.clock.Now()
-	parts := snap.Parts()
+	parts := snap.Registrations()
 	for part, p := range r.pending {
 		p.committed = parts[part]
 	}
 	clear(r.left)
 	for _, l := range snap.Left() {
-		r.left[leftPart{l.Service, l.Instance}] = l.At
+		r.left[endedRegistration{l.Service, l.Instance}] = l.At
 	}
-	m := registry.Meta{At: now, Cause: registry.Cause{Kind: registry.CauseRestore}, Provisional: true}
+	m := registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseRestore}, Provisional: true}
 	r.keepLive(parts, m)
-	r.store.Reconcile(snap, func(part registry.Part) bool { return r.pending[part] != nil }, m)
+	r.store.Reconcile(snap, func(part registry.RegistrationKey) bool { return r.pending[part] != nil }, m)
 	r.restored = now.Lease
 }
 
 // keepLive keeps registrations that have expired in the snapshot parts, if their clients are
 // connected to this member or send heartbeats to it. The caller holds mu and has replaced left.
-func (r *Replica) keepLive(parts map[registry.Part]*registry.Registration, m registry.Meta) {
+func (r *Replica) keepLive(parts map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
 	for _, part := range r.parts() {
 		have, next := r.shown(part), parts[part]
 		if r.pending[part] != nil || have == nil || next != nil && (next.Instance.Healthy || !have.Instance.Healthy) {
@@ -365,18 +366,18 @@ func (r *Replica) keepLive(parts map[registry.Part]*registry.Registration, m reg
 // isLatest reports whether the log knows no later registration of an HTTP client than have.
 // Heartbeats do not show that: the client may have registered another one at another member.
 // next is the state in the log; nil if the registration has ended.
-func (r *Replica) isLatest(part registry.Part, have, next *registry.Registration) bool {
+func (r *Replica) isLatest(part registry.RegistrationKey, have, next *registry.Registration) bool {
 	if next != nil {
 		return next.Changed == have.Changed
 	}
-	return r.left[leftPart{part.Service, part.Instance}] == have.Changed
+	return r.left[endedRegistration{part.Service, part.Instance}] == have.Changed
 }
 
 // Adopt converts the data of a standalone server. recall must load the ephemeral
 // instances that the server has saved into the store; Adopt then proposes them. They
 // are in the log when [Replica.Pending] returns 0.
 func (r *Replica) Adopt(recall func() error) error {
-	before := map[registry.Part]bool{}
+	before := map[registry.RegistrationKey]bool{}
 	for _, part := range r.parts() {
 		before[part] = true
 	}
@@ -385,8 +386,8 @@ func (r *Replica) Adopt(recall func() error) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.store.Rehome(registry.Home{Member: r.self.Member})
-	m := registry.Meta{At: r.clock.Now(), Cause: registry.Cause{Kind: registry.CauseRestart}}
+	r.store.AssignRun(registry.MemberRun{Member: r.self.Member})
+	m := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
 	for _, part := range r.parts() {
 		if have := r.shown(part); have != nil && !before[part] {
 			r.pending[part] = keepRegistration(part, have, m)
@@ -397,10 +398,10 @@ func (r *Replica) Adopt(recall func() error) error {
 }
 
 // parts returns the keys of all ephemeral registrations in the store.
-func (r *Replica) parts() (list []registry.Part) {
-	r.store.EachHolding(func(h registry.Holding) {
+func (r *Replica) parts() (list []registry.RegistrationKey) {
+	r.store.EachOwnership(func(h registry.Ownership) {
 		if h.Owner.Kind != registry.OwnerDurable {
-			list = append(list, registry.Part{
+			list = append(list, registry.RegistrationKey{
 				Service: h.Service, Instance: h.Instance.Key().Identity(), Kind: h.Owner.Kind, Client: h.Owner.Client,
 			})
 		}

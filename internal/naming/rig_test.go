@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // quickLog is a durable log that applies commands at once, after encoding and decoding
 // them.
-type quickLog struct{ machine *Machine }
+type quickLog struct{ machine *StateMachine }
 
 func (l quickLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
 	data, err := registry.EncodeCommand(c)
@@ -29,9 +30,9 @@ type noEvents struct{}
 func (noEvents) Emit(*registry.Event) {}
 
 // handClock is a clock that the test advances.
-type handClock struct{ now registry.Instant }
+type handClock struct{ now command.Instant }
 
-func (c *handClock) Now() registry.Instant { return c.now }
+func (c *handClock) Now() command.Instant { return c.now }
 
 // rig is a core with its store and a clock that the test controls.
 type rig struct {
@@ -42,14 +43,14 @@ type rig struct {
 }
 
 func newRig(t testing.TB) *rig {
-	clock := &handClock{registry.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
+	clock := &handClock{command.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
 	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
-	core := New(DefaultConfig(), store, quickLog{NewMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
+	core := New(DefaultConfig(), store, quickLog{NewStateMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
 	return &rig{Core: core, t: t, store: store, clock: clock}
 }
 
 var (
-	testCause = registry.Cause{Kind: registry.CauseRequest, API: "test"}
+	testCause = command.Cause{Kind: command.CauseRequest, API: "test"}
 	orders    = registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: "orders"}
 )
 
@@ -87,9 +88,9 @@ func (r *rig) register(reg Registration) {
 }
 
 // refused checks the code of an error.
-func (r *rig) refused(what string, err error, code registry.Code) {
+func (r *rig) refused(what string, err error, code command.Code) {
 	r.t.Helper()
-	var refusal *registry.Error
+	var refusal *command.Error
 	if !errors.As(err, &refusal) || refusal.Code != code {
 		r.t.Errorf("%s: got %v, want code %d", what, err, code)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -24,7 +25,7 @@ type Connected interface {
 // Waiting reports whether a subscriber has not acknowledged the newest revision of its
 // service. since is when the oldest unacknowledged change was made, or the zero instant
 // when the push reports no change. It must not block.
-type Waiting func(sub *registry.Subscriber) (since registry.Instant, waiting bool)
+type Waiting func(sub *registry.Subscriber) (since command.Instant, waiting bool)
 
 // Roster lists the clients of a server: gRPC connections, HTTP clients that send beats,
 // and receivers of UDP packets. Persistent instances have no client. It is safe for
@@ -290,7 +291,7 @@ func (r *Roster) collectInstances(index map[clientKey]*Client, offset, limit int
 	if len(addresses) == 0 {
 		return
 	}
-	r.core.store.EachBeating(func(h registry.Holding) {
+	r.core.store.EachBeating(func(h registry.Ownership) {
 		if c := index[addressKey(&h)]; c != nil {
 			c.Publications = append(c.Publications, Publication{c.ID, h.Service, h.Instance.Key()})
 		}
@@ -306,7 +307,7 @@ func (r *Roster) collectInstances(index map[clientKey]*Client, offset, limit int
 }
 
 // summarize adds what follows from the subscriptions.
-func (c *Client) summarize(now registry.Instant, waiting Waiting) {
+func (c *Client) summarize(now command.Instant, waiting Waiting) {
 	c.Subscribed = len(c.Subscriptions)
 	for i := range c.Subscriptions {
 		s := &c.Subscriptions[i]
@@ -321,7 +322,7 @@ func (c *Client) summarize(now registry.Instant, waiting Waiting) {
 	c.Namespaces = slices.Clip(slices.Compact(c.Namespaces))
 }
 
-func (s *Subscription) setWaiting(now registry.Instant, waiting Waiting) {
+func (s *Subscription) setWaiting(now command.Instant, waiting Waiting) {
 	since, ok := waiting(s.Subscriber)
 	s.Waiting = ok
 	if ok && since.Wall != 0 {

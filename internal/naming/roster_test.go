@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -71,12 +72,12 @@ func fleet(t *testing.T) (*rig, *Roster) {
 		{ID: javaConnection, Peer: peer, Version: "Nacos-Java-Client:v2.5.1", Tenant: "dev", Since: 1, LastActive: 2},
 		{ID: idleConnection, Peer: netip.MustParseAddrPort("10.0.0.6:40000"), Version: "Nacos-Go-Client:v2.3.3"},
 	}
-	waiting := func(s *registry.Subscriber) (registry.Instant, bool) {
+	waiting := func(s *registry.Subscriber) (command.Instant, bool) {
 		switch {
 		case s.Client != "":
-			return registry.Instant{Wall: 1, Lease: r.clock.now.Lease - 300*time.Millisecond}, true
+			return command.Instant{Wall: 1, Lease: r.clock.now.Lease - 300*time.Millisecond}, true
 		default:
-			return registry.Instant{}, s.Service == stock
+			return command.Instant{}, s.Service == stock
 		}
 	}
 	return r, NewRoster(r.Core, conns, waiting)
@@ -229,7 +230,7 @@ func TestRosterOfOneAddress(t *testing.T) {
 	reg.Agent = "Nacos-Java-Client:v1.4.2"
 	r.register(reg)
 	r.subscribe("[fe80::1]:80", "")
-	roster := NewRoster(r.Core, connected{}, func(*registry.Subscriber) (registry.Instant, bool) { return registry.Instant{}, false })
+	roster := NewRoster(r.Core, connected{}, func(*registry.Subscriber) (command.Instant, bool) { return command.Instant{}, false })
 	for _, protocol := range []registry.Protocol{"", ProtocolHTTP, registry.ProtocolUDP} {
 		page, total, err := roster.List(t.Context(), ClientFilter{Protocol: protocol}, 0, 10, 10)
 		if err != nil || total != 1 {
@@ -281,7 +282,7 @@ func BenchmarkRosterList(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	roster := NewRoster(core, connected{}, func(*registry.Subscriber) (registry.Instant, bool) { return registry.Instant{}, false })
+	roster := NewRoster(core, connected{}, func(*registry.Subscriber) (command.Instant, bool) { return command.Instant{}, false })
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, total, err := roster.List(b.Context(), ClientFilter{}, 0, 1000, 10); err != nil || total != 20_000 {
@@ -306,7 +307,7 @@ func BenchmarkRosterConnections(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	roster := NewRoster(core, conns, func(*registry.Subscriber) (registry.Instant, bool) { return registry.Instant{}, false })
+	roster := NewRoster(core, conns, func(*registry.Subscriber) (command.Instant, bool) { return command.Instant{}, false })
 	b.ReportAllocs()
 	for b.Loop() {
 		if page, total, err := roster.List(b.Context(), ClientFilter{}, 0, 1000, 10); err != nil || total != 200 || page[199].Registered != 500 {

@@ -4,12 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // CreateService creates a service, which stays when it is empty. check checks the name;
 // nil means the rule of 1.x.
-func (c *Core) CreateService(ctx context.Context, cause registry.Cause, key registry.ServiceKey, info registry.ServiceInfo, check func(registry.ServiceKey) error) error {
+func (c *Core) CreateService(ctx context.Context, cause command.Cause, key registry.ServiceKey, info registry.ServiceInfo, check func(registry.ServiceKey) error) error {
 	if check == nil {
 		check = registry.CheckServiceV1
 	}
@@ -29,10 +30,10 @@ func (c *Core) CreateService(ctx context.Context, cause registry.Cause, key regi
 
 // UpdateService changes the settings of a service. change modifies a copy of the current
 // ones; only the differences are stored. It refuses with ServiceNotFound.
-func (c *Core) UpdateService(ctx context.Context, cause registry.Cause, key registry.ServiceKey, change func(*registry.ServiceInfo)) error {
+func (c *Core) UpdateService(ctx context.Context, cause command.Cause, key registry.ServiceKey, change func(*registry.ServiceInfo)) error {
 	view := c.store.View(key)
 	if view == nil {
-		return registry.Refuse(registry.ServiceNotFound, "serviceName", key.Grouped(), "service %s not found!", key.Grouped())
+		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service %s not found!", key.Grouped())
 	}
 	info := *view.Info
 	change(&info)
@@ -46,17 +47,17 @@ func (c *Core) UpdateService(ctx context.Context, cause registry.Cause, key regi
 
 // DeleteService removes a service and its settings. It refuses with ServiceNotEmpty
 // while the service has instances: their clients would not register them again.
-func (c *Core) DeleteService(ctx context.Context, cause registry.Cause, key registry.ServiceKey) error {
+func (c *Core) DeleteService(ctx context.Context, cause command.Cause, key registry.ServiceKey) error {
 	return c.propose(ctx, &registry.DeleteService{Meta: c.meta(cause), Service: key, IfEmpty: true})
 }
 
 // SetCluster changes the settings of a cluster, which is created when it does not exist.
 // change modifies a copy of the current ones; only the differences are stored. It refuses
 // with ServiceNotFound.
-func (c *Core) SetCluster(ctx context.Context, cause registry.Cause, key registry.ServiceKey, name string, change func(*registry.Cluster)) error {
+func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry.ServiceKey, name string, change func(*registry.Cluster)) error {
 	view := c.store.View(key)
 	if view == nil {
-		return registry.Refuse(registry.ServiceNotFound, "serviceName", key.Grouped(), "service not found:%s", key.Grouped())
+		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found:%s", key.Grouped())
 	}
 	was := view.Cluster(name)
 	if was == nil {
@@ -80,17 +81,17 @@ func (c *Core) SetCluster(ctx context.Context, cause registry.Cause, key registr
 
 // SetHealth sets the health of an instance for an operator. It refuses with HealthChecked
 // when the cluster has a probe. It does nothing when the instance does not exist.
-func (c *Core) SetHealth(_ context.Context, cause registry.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
+func (c *Core) SetHealth(_ context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
 	view := c.store.View(key)
 	if view == nil {
-		return registry.Refuse(registry.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
+		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
 	}
 	cluster := view.Cluster(instance.Cluster)
 	if cluster == nil {
-		return registry.Refuse(registry.ClusterNotFound, "clusterName", instance.Cluster, "cluster not found: %s", instance.Cluster)
+		return command.Refuse(command.ClusterNotFound, "clusterName", instance.Cluster, "cluster not found: %s", instance.Cluster)
 	}
 	if cluster.Checker.Type != registry.CheckNone {
-		return registry.Refuse(registry.HealthChecked, "healthy", key.Grouped(), "health check is still working, service: %s", key.Grouped())
+		return command.Refuse(command.HealthChecked, "healthy", key.Grouped(), "health check is still working, service: %s", key.Grouped())
 	}
 	return c.setHealth(&registry.SetHealth{
 		Meta: c.meta(cause), Service: key, Instance: instance, Healthy: healthy, All: true,
@@ -100,14 +101,14 @@ func (c *Core) SetHealth(_ context.Context, cause registry.Cause, key registry.S
 // SetPersistentHealth is [Core.SetHealth] for persistent instances in 2.x and later. Like
 // Nacos it refuses the change in a service that these versions made persistent, because
 // Nacos handles it as the registration of an ephemeral instance.
-func (c *Core) SetPersistentHealth(_ context.Context, cause registry.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
+func (c *Core) SetPersistentHealth(_ context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
 	view := c.store.View(key)
 	var cluster *registry.Cluster
 	if view != nil {
 		cluster = view.Cluster(instance.Cluster)
 	}
 	if cluster == nil || cluster.Checker.Type != registry.CheckNone {
-		return registry.Refuse(registry.HealthChecked, "healthy", key.Grouped(),
+		return command.Refuse(command.HealthChecked, "healthy", key.Grouped(),
 			"health check is still working, service: %s, cluster: %s", key.Grouped(), instance.Cluster)
 	}
 	instance = c.Locate(key, instance)
@@ -115,7 +116,7 @@ func (c *Core) SetPersistentHealth(_ context.Context, cause registry.Cause, key 
 		return nil
 	}
 	if view.Info.Kind == registry.KindPersistent {
-		return registry.Refuse(registry.KindMismatch, "ephemeral", key.Grouped(),
+		return command.Refuse(command.KindMismatch, "ephemeral", key.Grouped(),
 			"Current service %s is persistent service, can't register ephemeral instance.", key.Grouped())
 	}
 	return c.setHealth(&registry.SetHealth{
@@ -135,26 +136,26 @@ func (c *Core) setHealth(cmd *registry.SetHealth) error {
 }
 
 // CreateNamespace adds a namespace to the list.
-func (c *Core) CreateNamespace(ctx context.Context, cause registry.Cause, n registry.Namespace) error {
+func (c *Core) CreateNamespace(ctx context.Context, cause command.Cause, n registry.Namespace) error {
 	return c.propose(ctx, &registry.CreateNamespace{Meta: c.meta(cause), Namespace: n})
 }
 
 // UpdateNamespace renames a namespace of the list.
-func (c *Core) UpdateNamespace(ctx context.Context, cause registry.Cause, n registry.Namespace) error {
+func (c *Core) UpdateNamespace(ctx context.Context, cause command.Cause, n registry.Namespace) error {
 	return c.propose(ctx, &registry.UpdateNamespace{Meta: c.meta(cause), Namespace: n})
 }
 
 // DeleteNamespace removes a namespace from the list. It refuses with NamespaceNotEmpty
 // while the namespace has services with instances or settings. Other empty services are
 // removed after a while.
-func (c *Core) DeleteNamespace(ctx context.Context, cause registry.Cause, id string) error {
+func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id string) error {
 	services, _ := c.store.Services(id, "", 0, -1)
 	inUse := slices.DeleteFunc(services, func(key registry.ServiceKey) bool {
 		view := c.store.View(key)
 		return view == nil || len(view.Instances) == 0 && !c.store.Configured(key)
 	})
 	if len(inUse) > 0 {
-		return registry.Refuse(registry.NamespaceNotEmpty, "namespaceId", id,
+		return command.Refuse(command.NamespaceNotEmpty, "namespaceId", id,
 			"namespace %s is not empty: delete its services first (%d, such as %s)", id, len(inUse), inUse[0].Grouped())
 	}
 	return c.propose(ctx, &registry.DeleteNamespace{Meta: c.meta(cause), ID: id})
@@ -162,7 +163,7 @@ func (c *Core) DeleteNamespace(ctx context.Context, cause registry.Cause, id str
 
 // SetSwitch sets a switch. With inMemory it is set for this server only, until the next
 // start.
-func (c *Core) SetSwitch(ctx context.Context, cause registry.Cause, entry, value string, inMemory bool) error {
+func (c *Core) SetSwitch(ctx context.Context, cause command.Cause, entry, value string, inMemory bool) error {
 	if err := c.store.CheckSwitch(entry, value); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package naming
 import (
 	"context"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -17,7 +18,7 @@ type Slot struct {
 // the connection leaves the service. All of them are ephemeral. Weights out of range are
 // corrected. The caller checks names and timeouts, for which the calls have different
 // rules. Publish returns the instances that the connection no longer registers.
-func (c *Core) Publish(ctx context.Context, cause registry.Cause, s Slot) (released []*registry.Instance, err error) {
+func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (released []*registry.Instance, err error) {
 	for n := range s.Instances {
 		if err := c.checkSlot(&s.Instances[n]); err != nil {
 			return nil, err
@@ -65,7 +66,7 @@ func (c *Core) admitSlot(s *Slot) error {
 }
 
 // Leave deregisters all instances of a connection in a service and ends their overrides.
-func (c *Core) Leave(ctx context.Context, cause registry.Cause, key registry.ServiceKey, client registry.ClientID) error {
+func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID) error {
 	released, err := c.Publish(ctx, cause, Slot{Service: key, Client: client})
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func (c *Core) Open(client registry.ClientID) {
 }
 
 // Close ends the instances and subscriptions of a connection.
-func (c *Core) Close(cause registry.Cause, client registry.ClientID) {
+func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 	cmd := &registry.CloseClient{Meta: c.meta(cause), Client: client}
 	if c.replica != nil {
 		c.replica.disconnect(cmd)
@@ -100,7 +101,7 @@ func (c *Core) Close(cause registry.Cause, client registry.ClientID) {
 // Detach ends the subscriptions of a connection but keeps its instances, because its client
 // was asked to move to another server. The instances belong to the new connection once the
 // client registers them there. [Core.Close] removes those that are left.
-func (c *Core) Detach(cause registry.Cause, client registry.ClientID) {
+func (c *Core) Detach(cause command.Cause, client registry.ClientID) {
 	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client}
 	if c.replica != nil {
 		c.replica.detach(cmd)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -31,7 +32,7 @@ func (r *rig) publish(s Slot) []*registry.Instance {
 func TestPublish(t *testing.T) {
 	r := newRig(t)
 	_, err := r.Publish(t.Context(), testCause, slot(key("10.0.0.1", 1, "DEFAULT")))
-	r.refused("an unknown connection", err, registry.ClientClosed)
+	r.refused("an unknown connection", err, command.ClientClosed)
 	r.Open("c1")
 	s := slot(key("10.0.0.1", 1, "DEFAULT"), key("10.0.0.1", 2, "a_b"))
 	s.Instances[0].Weight = 1e9
@@ -43,7 +44,7 @@ func TestPublish(t *testing.T) {
 	if released := r.publish(slot(key("10.0.0.1", 3, "DEFAULT"))); len(released) != 2 {
 		t.Errorf("released %v", released)
 	}
-	r.Close(registry.Cause{Kind: registry.CauseDisconnect}, "c1")
+	r.Close(command.Cause{Kind: command.CauseDisconnect}, "c1")
 	if got := r.clusters(); len(got) != 0 {
 		t.Errorf("after the connection was closed: %v", got)
 	}
@@ -54,15 +55,15 @@ func TestPublishRefuses(t *testing.T) {
 	r.Open("c1")
 	for name, tt := range map[string]struct {
 		change func(*Slot)
-		code   registry.Code
+		code   command.Code
 	}{
-		"without address":        {func(s *Slot) { s.Instances[0].IP = "" }, registry.InvalidArgument},
-		"weight is not a number": {func(s *Slot) { s.Instances[0].Weight = math.NaN() }, registry.InvalidWeight},
-		"invalid service name":   {func(s *Slot) { s.Service.Name = "a b" }, registry.RefusedName},
+		"without address":        {func(s *Slot) { s.Instances[0].IP = "" }, command.InvalidArgument},
+		"weight is not a number": {func(s *Slot) { s.Instances[0].Weight = math.NaN() }, command.InvalidWeight},
+		"invalid service name":   {func(s *Slot) { s.Service.Name = "a b" }, command.RefusedName},
 		"large metadata": {func(s *Slot) {
 			s.Instances[0].Metadata = registry.NewMetadata(map[string]string{"a": string(make([]byte, 1<<17))})
-		}, registry.MetadataTooLarge},
-		"only one of two is valid": {func(s *Slot) { s.Instances = append(s.Instances, registry.Instance{}) }, registry.InvalidArgument},
+		}, command.MetadataTooLarge},
+		"only one of two is valid": {func(s *Slot) { s.Instances = append(s.Instances, registry.Instance{}) }, command.InvalidArgument},
 	} {
 		s := slot(key("10.0.0.1", 1, "DEFAULT"))
 		tt.change(&s)
@@ -75,7 +76,7 @@ func TestPublishRefuses(t *testing.T) {
 	r.cfg.InstanceLimit = 1
 	r.publish(slot(key("10.0.0.1", 1, "DEFAULT")))
 	_, err := r.Publish(t.Context(), testCause, slot(key("10.0.0.1", 2, "DEFAULT")))
-	r.refused("the limit", err, registry.LimitExceeded)
+	r.refused("the limit", err, command.LimitExceeded)
 	r.publish(slot(key("10.0.0.1", 1, "DEFAULT"))) // existing instances can be renewed at the limit
 }
 
@@ -90,7 +91,7 @@ func TestSubscriptionLimit(t *testing.T) {
 		SubscriberKey: registry.SubscriberKey{Addr: netip.MustParseAddrPort("10.0.0.2:5000")},
 		Service:       orders, Protocol: registry.ProtocolUDP,
 	})
-	r.refused("one more", err, registry.LimitExceeded)
+	r.refused("one more", err, command.LimitExceeded)
 	for range 120 { // one attempt per second
 		if err := r.admitSubscription(&registry.Subscriber{Service: orders}); err == nil {
 			t.Fatal("a subscription above the limit was accepted")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -53,7 +54,7 @@ type Replacement struct {
 }
 
 // Replace changes an instance that exists, whoever owns it, or registers it.
-func (c *Core) Replace(ctx context.Context, cause registry.Cause, r Replacement) error {
+func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) error {
 	i := &r.Instance
 	i.Weight = registry.ClampWeight(i.Weight)
 	if err := c.checkInstance(i); err != nil {
@@ -90,7 +91,7 @@ func (c *Core) present(r *Replacement) bool {
 // replaceable returns an error if the service has no instance with that address and kind.
 func replaceable(view *registry.View, r *Replacement) error {
 	if view == nil {
-		return registry.Refuse(registry.ServiceNotFound, "serviceName", r.Service.Grouped(),
+		return command.Refuse(command.ServiceNotFound, "serviceName", r.Service.Grouped(),
 			"service not found, namespace: %s, service: %s", r.Service.Namespace, r.Service.Grouped())
 	}
 	ip := registry.CanonicalIP(r.Instance.IP)
@@ -101,7 +102,7 @@ func replaceable(view *registry.View, r *Replacement) error {
 		}
 	}
 	text := describe(&r.Instance)
-	return registry.Refuse(registry.InstanceNotFound, "ip", text, "instance not exist: %s", text)
+	return command.Refuse(command.InstanceNotFound, "ip", text, "instance not exist: %s", text)
 }
 
 // describe prints an instance as 1.x does in its errors:
@@ -118,12 +119,12 @@ func describe(i *registry.Instance) string {
 // Overlay handles the PUT request for an instance in 2.x and later. r contains all fields
 // with their defaults, change only those that were sent. The service must exist; the
 // instance need not.
-func (c *Core) Overlay(ctx context.Context, cause registry.Cause, r Registration, change Change) error {
+func (c *Core) Overlay(ctx context.Context, cause command.Cause, r Registration, change Change) error {
 	if err := c.checkRegistration(&r); err != nil {
 		return err
 	}
 	if c.store.View(r.Service) == nil {
-		return registry.Refuse(registry.ServiceNotFound, "serviceName", r.Service.Grouped(),
+		return command.Refuse(command.ServiceNotFound, "serviceName", r.Service.Grouped(),
 			"service not found, namespace: %s, service: %s", r.Service.Namespace, r.Service.Grouped())
 	}
 	return c.change(ctx, cause, r.Service, change, r.Instance.Key())
@@ -140,9 +141,9 @@ type Patch struct {
 }
 
 // Patch applies p, or refuses with InstanceNotFound.
-func (c *Core) Patch(ctx context.Context, cause registry.Cause, p Patch) error {
+func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
 	if c.instance(p.Service, p.Instance) == nil {
-		return registry.Refuse(registry.InstanceNotFound, "ip", p.Instance.IP, "instance not found")
+		return command.Refuse(command.InstanceNotFound, "ip", p.Instance.IP, "instance not found")
 	}
 	if err := c.change(ctx, cause, p.Service, p.Change, p.Instance); err != nil {
 		return err
@@ -157,7 +158,7 @@ func (c *Core) Patch(ctx context.Context, cause registry.Cause, p Patch) error {
 
 // EndOverride ends all changes of operators to an instance, which then has the values that
 // its client registered. ended is false if there were none.
-func (c *Core) EndOverride(ctx context.Context, cause registry.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
+func (c *Core) EndOverride(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
 	if _, ok := c.store.Override(key, instance); !ok {
 		return false, nil
 	}
@@ -165,7 +166,7 @@ func (c *Core) EndOverride(ctx context.Context, cause registry.Cause, key regist
 }
 
 // change overrides fields of instances of one service. On an error nothing is changed.
-func (c *Core) change(ctx context.Context, cause registry.Cause, key registry.ServiceKey, change Change, targets ...registry.InstanceKey) error {
+func (c *Core) change(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, targets ...registry.InstanceKey) error {
 	if w := change.Weight; w != nil {
 		if err := registry.CheckWeight(*w); err != nil {
 			return err
@@ -190,10 +191,10 @@ func (c *Core) change(ctx context.Context, cause registry.Cause, key registry.Se
 
 // UpdateMetadata changes the metadata of those instances of a service for which
 // match is true, and returns them as they were before.
-func (c *Core) UpdateMetadata(ctx context.Context, cause registry.Cause, key registry.ServiceKey, op MetadataOp, m registry.Metadata, match func(*registry.Instance) bool) ([]*registry.Instance, error) {
+func (c *Core) UpdateMetadata(ctx context.Context, cause command.Cause, key registry.ServiceKey, op MetadataOp, m registry.Metadata, match func(*registry.Instance) bool) ([]*registry.Instance, error) {
 	view := c.store.View(key)
 	if view == nil {
-		return nil, registry.Refuse(registry.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
+		return nil, command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
 	}
 	var matched []*registry.Instance
 	var targets []registry.InstanceKey

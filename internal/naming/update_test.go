@@ -3,6 +3,7 @@ package naming
 import (
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -120,7 +121,7 @@ func TestOverlay(t *testing.T) {
 		return r.Overlay(t.Context(), testCause, registration(k).Modern(), c)
 	}
 	entries := func(m registry.Metadata) Change { return Change{Metadata: m, MetadataOp: OverlayMetadata} }
-	r.refused("no service", put(k, Change{}), registry.ServiceNotFound)
+	r.refused("no service", put(k, Change{}), command.ServiceNotFound)
 	r.register(registration(k, described(`{"own":"1"}`)).Modern())
 	change := entries(`{"x":"1"}`)
 	change.Weight, change.Enabled = new(5.0), new(false)

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -24,11 +25,11 @@ import (
 var update = flag.Bool("update", false, "create the directory of the current format")
 
 // at is the time of all changes in these directories: 2026-01-02 03:04:05 UTC.
-var at = registry.Instant{Wall: 1767323045000}
+var at = command.Instant{Wall: 1767323045000}
 
 type fixedClock struct{}
 
-func (fixedClock) Now() registry.Instant { return at }
+func (fixedClock) Now() command.Instant { return at }
 
 type noSink struct{}
 
@@ -50,7 +51,7 @@ func open(t *testing.T, path string) *durable {
 		t.Fatal(err)
 	}
 	state := registry.NewStore(registry.DefaultConfig(), noSink{})
-	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), naming.NewMachine(state, fixedClock{}), logger)
+	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), naming.NewStateMachine(state, fixedClock{}), logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +166,7 @@ func contains(got, want any) bool {
 }
 
 func meta() registry.Meta {
-	return registry.Meta{At: at, Cause: registry.Cause{Kind: registry.CauseRequest, API: "http-v1", Op: "register"}}
+	return registry.Meta{At: at, Cause: command.Cause{Kind: command.CauseRequest, API: "http-v1", Op: "register"}}
 }
 
 // register returns the registration of a persistent instance.

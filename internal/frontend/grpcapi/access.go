@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -172,7 +173,7 @@ func (r *route) target(t *grpcv2.Target) (Target, error) {
 }
 
 // cause returns the cause of a change that the call makes.
-func (x *call) cause(op string) registry.Cause {
+func (x *call) cause(op string) command.Cause {
 	c := x.client.cause(op)
 	c.Actor = x.permit.User
 	return c

@@ -49,7 +49,7 @@ func guarded(t *testing.T, test func(*testing.T, *rig, *guard)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		g := &guard{}
-		test(t, newRig(t, func(p *Parts) { p.Authorize = g.authorize }), g)
+		test(t, newRig(t, func(p *Deps) { p.Authorize = g.authorize }), g)
 	})
 }
 

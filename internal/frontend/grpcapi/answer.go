@@ -77,9 +77,9 @@ func (c *client) Blocks(request *grpcv2.Payload) bool {
 	case grpcv2.PersistentInstance:
 		return true
 	case grpcv2.BatchInstance:
-		return c.api.core.IsShared()
+		return c.api.core.IsClustered()
 	case grpcv2.InstanceType:
-		return c.api.core.IsShared() || c.api.core.Store().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
+		return c.api.core.IsClustered() || c.api.core.Store().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
 	default:
 		return false
 	}

@@ -276,7 +276,7 @@ func TestConcurrentCalls(t *testing.T) {
 			if n := r.store.Counts(); n.Ephemeral != 0 || n.Subscribers != 0 {
 				t.Errorf("left after the connection: %+v", n)
 			}
-			if got := r.store.ClientHoldings(c.id()); len(got) > 0 {
+			if got := r.store.ClientInstances(c.id()); len(got) > 0 {
 				t.Errorf("the connection still holds %v", got)
 			}
 		})
@@ -411,7 +411,7 @@ func (k *typeKeeper) Answered(requestType string, code int, took time.Duration) 
 func TestObserverMayKeepTypes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kept := &typeKeeper{}
-		r := newRig(t, func(p *Parts) {
+		r := newRig(t, func(p *Deps) {
 			kept.counter = p.Observer.(*counter)
 			p.Observer = kept
 		})

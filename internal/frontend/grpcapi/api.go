@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -19,13 +20,13 @@ import (
 // other servers. Their requests are still answered.
 var ErrStopping = errors.New("stopping")
 
-// Parts is what an [API] works with. History, Ready, Limit and Authorize may be nil.
-type Parts struct {
+// Deps is what an [API] works with. History, Ready, Limit and Authorize may be nil.
+type Deps struct {
 	Core    *naming.Core
 	Encoder *naming.Encoder
 	// Later pushes the state of a service to one subscriber after a delay. It is
 	// push.Pusher.Schedule.
-	Later    func(sub *registry.Subscriber, delay time.Duration, changed registry.Instant)
+	Later    func(sub *registry.Subscriber, delay time.Duration, changed command.Instant)
 	Observer Observer
 	// History, if set, receives the end of each push.
 	History registry.Sink
@@ -74,7 +75,7 @@ type API struct {
 	cfg      Config
 	core     *naming.Core
 	encoder  *naming.Encoder
-	later    func(*registry.Subscriber, time.Duration, registry.Instant)
+	later    func(*registry.Subscriber, time.Duration, command.Instant)
 	observer Observer
 	history  registry.Sink
 	ready    func() error
@@ -102,7 +103,7 @@ type API struct {
 }
 
 // New returns an API without clients. It starts nothing; cfg must be valid.
-func New(cfg Config, p Parts) *API {
+func New(cfg Config, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, later: p.Later, observer: p.Observer,
 		history: p.History, ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -21,7 +22,7 @@ type client struct {
 	id     registry.ClientID
 	peer   netip.AddrPort
 	local  string // the address that the client connected to
-	since  registry.Instant
+	since  command.Instant
 	active atomic.Int64 // when the client last sent anything, on the lease clock
 	// identity is how the client describes itself in its setup; nil while it is not
 	// registered.
@@ -58,16 +59,16 @@ type client struct {
 }
 
 // touch notes that the client has sent something.
-func (c *client) touch(now registry.Instant) { c.active.Store(int64(now.Lease)) }
+func (c *client) touch(now command.Instant) { c.active.Store(int64(now.Lease)) }
 
 // silence returns how long ago the client last sent anything.
-func (c *client) silence(now registry.Instant) time.Duration {
+func (c *client) silence(now command.Instant) time.Duration {
 	return now.Lease - time.Duration(c.active.Load())
 }
 
 // keepsChecking reports whether a client that is not registered repeats its health checks. It
 // then believes that it is registered.
-func (c *client) keepsChecking(now registry.Instant) bool {
+func (c *client) keepsChecking(now command.Instant) bool {
 	at := max(int64(now.Lease), 1)
 	if c.firstCheck.CompareAndSwap(0, at) {
 		return false
@@ -76,8 +77,8 @@ func (c *client) keepsChecking(now registry.Instant) bool {
 }
 
 // cause returns the cause of a change that the client asked for.
-func (c *client) cause(op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: "grpc", Op: op, From: c.peer.Addr()}
+func (c *client) cause(op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: "grpc", Op: op, From: c.peer.Addr()}
 }
 
 // Closed implements grpcconn.Session. When the server stops, the instances of its
@@ -109,7 +110,7 @@ func (c *client) leave(why string) bool {
 	c.leaveConnection()
 	c.api.fuzzies.dropAll(c)
 	if who != nil && who.naming {
-		c.release(registry.Cause{Kind: registry.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
+		c.release(command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
 	}
 	for _, p := range pending {
 		p.request.finished(disconnected)
@@ -119,7 +120,7 @@ func (c *client) leave(why string) bool {
 
 // release removes what the client registered and subscribed to. If it was asked to go to
 // another server, its instances stay until it is back; see [API.Reset].
-func (c *client) release(cause registry.Cause) {
+func (c *client) release(cause command.Cause) {
 	now := c.api.core.Now().Lease
 	if until := time.Duration(c.moving.Load()); until > now {
 		c.api.core.Detach(cause, c.id)
@@ -159,7 +160,7 @@ func (c *client) evict(why string) {
 
 // checkSilence sends a ClientDetectionRequest to a silent client, and evicts one that
 // does not answer. A client without a stream cannot be asked.
-func (c *client) checkSilence(now registry.Instant) {
+func (c *client) checkSilence(now command.Instant) {
 	silence, cfg := c.silence(now), &c.api.cfg
 	switch {
 	case c.identity.Load() == nil:
@@ -186,7 +187,7 @@ func (c *client) checkSilence(now registry.Instant) {
 
 // isStuck reports whether messages have been waiting too long for the client to read
 // its stream.
-func (c *client) isStuck(now registry.Instant) bool {
+func (c *client) isStuck(now command.Instant) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.requests)+len(c.pushes) > 0 && now.Lease-c.taken >= stuckMax

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -51,7 +52,7 @@ const redoTime = 5 * time.Second
 
 // mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
 // register its instances again.
-func (c *client) mayRegisterAgain(now registry.Instant) bool {
+func (c *client) mayRegisterAgain(now command.Instant) bool {
 	who := c.identity.Load()
 	if who == nil {
 		return true
@@ -67,7 +68,7 @@ func (c *client) mayRegisterAgain(now registry.Instant) bool {
 			return false
 		}
 	}
-	return len(c.api.core.Store().ClientHoldings(c.id)) == 0
+	return len(c.api.core.Store().ClientInstances(c.id)) == 0
 }
 
 // Connection returns the registered client with this ID; ok is false if there is none.
@@ -83,7 +84,7 @@ func (a *API) Connection(id registry.ClientID) (conn naming.Connection, ok bool)
 	return c.describe(who, a.core.Now()), true
 }
 
-func (c *client) describe(who *identity, now registry.Instant) naming.Connection {
+func (c *client) describe(who *identity, now command.Instant) naming.Connection {
 	conn := naming.Connection{
 		ID: c.id, Peer: c.peer, IP: who.ip, Version: who.version, App: who.app, Module: who.module, Tenant: who.tenant,
 		Labels: make(map[string]string, len(who.labels)), Since: c.since.Wall,
@@ -98,7 +99,7 @@ func (c *client) describe(who *identity, now registry.Instant) naming.Connection
 
 // lag returns how many services have a push that the client has not acknowledged, and how
 // long the oldest of their changes has been waiting.
-func (c *client) lag(now registry.Instant) (untold int, oldest time.Duration) {
+func (c *client) lag(now command.Instant) (untold int, oldest time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.watches {
@@ -116,7 +117,7 @@ func (c *client) lag(now registry.Instant) (untold int, oldest time.Duration) {
 // waiting reports whether the newest state of the service has not been acknowledged, and
 // the time of the oldest change in it; zero if there is none. The caller holds the client's
 // mutex.
-func (w *watch) waiting() (since registry.Instant, waiting bool) {
+func (w *watch) waiting() (since command.Instant, waiting bool) {
 	if w.sent != 0 && w.sentChange.Wall != 0 {
 		return w.sentChange, true
 	}
@@ -124,17 +125,17 @@ func (w *watch) waiting() (since registry.Instant, waiting bool) {
 }
 
 // Waiting implements [naming.Waiting].
-func (a *API) Waiting(sub *registry.Subscriber) (since registry.Instant, waiting bool) {
+func (a *API) Waiting(sub *registry.Subscriber) (since command.Instant, waiting bool) {
 	c := a.client(sub.Client)
 	if c == nil {
-		return registry.Instant{}, false
+		return command.Instant{}, false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w := c.watches[sub.Service]; w != nil && w.sub == sub {
 		return w.waiting()
 	}
-	return registry.Instant{}, false
+	return command.Instant{}, false
 }
 
 // Agents counts the registered clients by name and version of their SDK.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // decodeFault is the error of a request that cannot be decoded.
@@ -27,7 +27,7 @@ func decoded(err error) error {
 // fault answers a call that failed with the codes and texts that were recorded from Nacos.
 func (x *call) fault(err error) {
 	var unread decodeFault
-	var refusal *registry.Error
+	var refusal *command.Error
 	switch {
 	case errors.Is(err, grpcv2.ErrNull):
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeBadRequest, "Invalid request")
@@ -40,18 +40,18 @@ func (x *call) fault(err error) {
 	}
 }
 
-func (x *call) refusal(e *registry.Error) {
+func (x *call) refusal(e *command.Error) {
 	switch e.Code {
-	case registry.RefusedName, registry.MetadataTooLarge:
+	case command.RefusedName, command.MetadataTooLarge:
 		x.refuse(grpcv2.CodeInvalid, "Param check invalid:"+e.Msg)
-	case registry.KindMismatch:
+	case command.KindMismatch:
 		x.fail(grpcv2.CodeInvalid, grpcv2.CodeInvalid, "errCode: 400, errMsg: "+e.Msg+" ")
-	case registry.ClientClosed:
+	case command.ClientClosed:
 		x.fail(grpcv2.CodeDisconnected, grpcv2.CodeDisconnected, "errCode: -401, errMsg: Client ["+
 			string(x.client.id)+"] connection already disconnect, can't register ephemeral instance. ")
-	case registry.InvalidClusterName:
+	case command.InvalidClusterName:
 		x.fail(grpcv2.CodeInvalid, grpcv2.CodeInvalid, "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: "+e.Value+")")
-	case registry.LimitExceeded, registry.RegistrationDisabled, registry.ServiceDisabled, registry.Unavailable:
+	case command.LimitExceeded, command.RegistrationDisabled, command.ServiceDisabled, command.Unavailable:
 		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError, e.Msg)
 	default:
 		x.fail(grpcv2.CodeInvalid, grpcv2.CodeInvalid, e.Msg)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -84,13 +85,13 @@ func (x *call) fuzzyWatch() error {
 		x.succeed()
 		return nil
 	default:
-		return registry.Refuse(registry.InvalidArgument, "watchType", "", "Unsupported watch type %.64s", q.WatchType)
+		return command.Refuse(command.InvalidArgument, "watchType", "", "Unsupported watch type %.64s", q.WatchType)
 	}
 }
 
 func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 	if len(q.Pattern) > maxPattern {
-		return registry.Refuse(registry.InvalidArgument, "groupKeyPattern", "",
+		return command.Refuse(command.InvalidArgument, "groupKeyPattern", "",
 			"Param 'groupKeyPattern' is illegal, the param length should not exceed %d.", maxPattern)
 	}
 	f := newFuzzy(x.client, q.Pattern)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -59,7 +60,7 @@ func (a *API) awaitReturn(id registry.ClientID, until time.Duration) {
 }
 
 // endWaits removes the instances of clients that have not come back in time.
-func (a *API) endWaits(now registry.Instant) {
+func (a *API) endWaits(now command.Instant) {
 	var late []registry.ClientID
 	a.mu.Lock()
 	for id, until := range a.away {
@@ -69,8 +70,8 @@ func (a *API) endWaits(now registry.Instant) {
 		}
 	}
 	a.mu.Unlock()
-	cause := registry.Cause{
-		Kind: registry.CauseDisconnect, API: "grpc",
+	cause := command.Cause{
+		Kind: command.CauseDisconnect, API: "grpc",
 		Detail: "asked to go to another server, and not back within " + a.reconnectTime.String(),
 	}
 	for _, id := range late {

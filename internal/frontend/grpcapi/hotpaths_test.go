@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -55,9 +56,9 @@ func newCounted(t testing.TB) *counted {
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
 	log := slog.New(slog.DiscardHandler)
 	c := &counted{t: t, store: store, message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, 64<<10)}}
-	c.api = New(DefaultConfig(), Parts{
-		Core:    naming.New(naming.DefaultConfig(), store, quickLog{naming.NewMachine(store, clock)}, clock, log),
-		Encoder: naming.NewEncoder(1 << 20), Later: func(*registry.Subscriber, time.Duration, registry.Instant) {},
+	c.api = New(DefaultConfig(), Deps{
+		Core:    naming.New(naming.DefaultConfig(), store, quickLog{naming.NewStateMachine(store, clock)}, clock, log),
+		Encoder: naming.NewEncoder(1 << 20), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
 		Observer: unobserved{}, Log: log,
 	})
 	c.session = c.api.Accept(idler{})

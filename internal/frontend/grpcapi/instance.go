@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -217,7 +218,7 @@ func checkInstance(i *grpcv2.Instance) error {
 // checkMember checks an instance of a batch. It must not name another service.
 func checkMember(i *grpcv2.Instance) error {
 	if i == nil {
-		return registry.Refuse(registry.RefusedName, "instances", "", "Param 'instances' is illegal, one of them is null.")
+		return command.Refuse(command.RefusedName, "instances", "", "Param 'instances' is illegal, one of them is null.")
 	}
 	if err := registry.CheckServiceNameV2(trimBlank(i.Service)); err != nil {
 		return err
@@ -228,7 +229,7 @@ func checkMember(i *grpcv2.Instance) error {
 // registrable converts an instance that is registered on its own, and checks it.
 func registrable(i *grpcv2.Instance, key registry.ServiceKey) (registry.Instance, error) {
 	if i == nil {
-		return registry.Instance{}, registry.Refuse(registry.InvalidArgument, "instance", "", "Instance can not be null.")
+		return registry.Instance{}, command.Refuse(command.InvalidArgument, "instance", "", "Instance can not be null.")
 	}
 	converted, err := instanceOf(i, key)
 	if err == nil {
@@ -258,7 +259,7 @@ func instanceOf(i *grpcv2.Instance, key registry.ServiceKey) (registry.Instance,
 	}
 	if id := ownID(i, &out, key); id != "" {
 		if len(id) > maxInstanceID {
-			return out, registry.Refuse(registry.RefusedName, "instanceId", "",
+			return out, command.Refuse(command.RefusedName, "instanceId", "",
 				"Param 'instanceId' is illegal, the param length should not exceed %d.", maxInstanceID)
 		}
 		out.Rare = &registry.Rare{ID: id}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -24,7 +25,7 @@ func (r *rig) gone(c *connection, why string) {
 		r.t.Errorf("a call after that: %v", got)
 	}
 	_, last := r.history.count(registry.InstanceRemoved)
-	if last.Cause.Kind != registry.CauseDisconnect || !strings.Contains(last.Cause.Detail, why) || last.Cause.From != c.peer.Addr() {
+	if last.Cause.Kind != command.CauseDisconnect || !strings.Contains(last.Cause.Detail, why) || last.Cause.From != c.peer.Addr() {
 		r.t.Errorf("cause %v, want %q", last.Cause, why)
 	}
 	if got := r.listed(); got != "" {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -15,7 +16,7 @@ const pushCost = 10 * time.Microsecond
 
 // Push implements push.Sender. It queues a push for each subscriber, which is sent as
 // soon as the client reads its stream.
-func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) time.Duration {
+func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) time.Duration {
 	for _, sub := range subs {
 		if c := a.client(sub.Client); c != nil {
 			c.notify(view, key, changed)
@@ -26,7 +27,7 @@ func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registr
 
 // notify queues a push of a service. If one is queued already, that one will carry the
 // newer state.
-func (c *client) notify(view *registry.View, key registry.ServiceKey, changed registry.Instant) {
+func (c *client) notify(view *registry.View, key registry.ServiceKey, changed command.Instant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.watches[key]
@@ -55,11 +56,11 @@ type delivery struct {
 	sub      *registry.Subscriber
 	view     *registry.View // nil when there is no such service
 	revision int64
-	changed  registry.Instant // of the oldest change in it; zero if there is none
+	changed  command.Instant // of the oldest change in it; zero if there is none
 	// superseded: an earlier push had not been acknowledged; before is the time of its
 	// change.
 	superseded bool
-	before     registry.Instant
+	before     command.Instant
 	// copied: it repeats a push on a further stream, and is not counted.
 	copied bool
 }
@@ -79,7 +80,7 @@ func (d *delivery) readView() {
 
 // nextPush removes the first push that may be sent from the queue. The caller holds
 // c.mu.
-func (c *client) nextPush(now registry.Instant) (d delivery, found bool) {
+func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
 	n := slices.IndexFunc(c.pushes, func(w *watch) bool { return w.held == 0 })
 	if n < 0 {
 		return d, false
@@ -101,7 +102,7 @@ func (c *client) nextPush(now registry.Instant) (d delivery, found bool) {
 	awaited := c.api.deliveries.Get().(*delivery)
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
-	w.queued, w.view, w.changed = false, nil, registry.Instant{}
+	w.queued, w.view, w.changed = false, nil, command.Instant{}
 	w.sent, w.sentChange = d.id, d.changed
 	if len(c.streams) > 1 {
 		c.copyPush(w)
@@ -160,7 +161,7 @@ func (d *delivery) drop(size int) {
 }
 
 // since returns the time since a change, 0 without one.
-func (a *API) since(changed registry.Instant) time.Duration {
+func (a *API) since(changed command.Instant) time.Duration {
 	if changed.Wall == 0 {
 		return 0
 	}
@@ -224,7 +225,7 @@ func (d *delivery) end() bool {
 	if w.sent != d.id {
 		return false
 	}
-	w.sent, w.sentChange = 0, registry.Instant{}
+	w.sent, w.sentChange = 0, command.Instant{}
 	return true
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -315,7 +316,7 @@ func TestStatesAreNumbered(t *testing.T) {
 		push = s.one(grpcv2.NotifySubscriber)
 		check("deregistered", push)
 		s.ack(push)
-		if err := r.core.DeleteService(context.Background(), registry.Cause{}, orders); err != nil {
+		if err := r.core.DeleteService(context.Background(), command.Cause{}, orders); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Millisecond)

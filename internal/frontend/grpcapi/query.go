@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -41,7 +42,7 @@ func checkLookup(s *grpcv2.Service, clusters string) error {
 		return err
 	}
 	if len(clusters) > maxClusters {
-		return registry.Refuse(registry.RefusedName, "cluster", "", "Param 'cluster' is illegal, the param length should not exceed %d.", maxClusters)
+		return command.Refuse(command.RefusedName, "cluster", "", "Param 'cluster' is illegal, the param length should not exceed %d.", maxClusters)
 	}
 	for name := range strings.SplitSeq(clusters, ",") {
 		if err := registry.CheckClusterV2(trimBlank(name)); err != nil {

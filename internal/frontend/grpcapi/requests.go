@@ -3,7 +3,7 @@ package grpcapi
 import (
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // outcome is how a request to a client ended.
@@ -62,7 +62,7 @@ func (c *client) send(r *serverRequest) bool {
 
 // expectAnswer registers a request that is about to be sent, and returns its ID. The
 // caller holds c.mu.
-func (c *client) expectAnswer(r answerable, timeout time.Duration, now registry.Instant) uint64 {
+func (c *client) expectAnswer(r answerable, timeout time.Duration, now command.Instant) uint64 {
 	id := c.api.requests.Add(1)
 	if c.pending == nil {
 		c.pending = map[uint64]pendingAnswer{}
@@ -87,7 +87,7 @@ func (c *client) answered(id uint64, ok bool) {
 }
 
 // expireRequests finishes the requests that were not answered in time.
-func (c *client) expireRequests(now registry.Instant) {
+func (c *client) expireRequests(now command.Instant) {
 	var late []answerable
 	c.mu.Lock()
 	for id, p := range c.pending {

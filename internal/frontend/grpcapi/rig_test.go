@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -21,7 +22,7 @@ import (
 )
 
 // quickLog encodes, decodes and applies durable commands at once.
-type quickLog struct{ machine *naming.Machine }
+type quickLog struct{ machine *naming.StateMachine }
 
 func (l quickLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
 	data, err := registry.EncodeCommand(c)
@@ -35,9 +36,9 @@ func (l quickLog) Propose(_ context.Context, c registry.Command) (registry.Resul
 // bubbleClock returns the time of a synctest bubble.
 type bubbleClock struct{ start time.Time }
 
-func (c bubbleClock) Now() registry.Instant {
+func (c bubbleClock) Now() command.Instant {
 	now := time.Now()
-	return registry.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
+	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
 }
 
 // history records the events of a store and of pushes.
@@ -123,18 +124,18 @@ type rig struct {
 }
 
 // newRig returns a rig that runs until the end of the test.
-func newRig(t testing.TB, change ...func(*Parts)) *rig {
+func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	r := &rig{
 		t: t, history: &history{},
 		observed: &counter{answered: map[string]int{}, ended: map[string]int{}},
 	}
 	clock := bubbleClock{time.Now().Add(-time.Hour)}
-	gate := &naming.Gate{}
+	gate := &naming.EventRelay{}
 	r.store = registry.NewStore(registry.DefaultConfig(), gate)
 	log := slog.New(slog.DiscardHandler)
-	core := naming.New(naming.DefaultConfig(), r.store, quickLog{naming.NewMachine(r.store, clock)}, clock, log)
+	core := naming.New(naming.DefaultConfig(), r.store, quickLog{naming.NewStateMachine(r.store, clock)}, clock, log)
 	pusher := push.New(push.DefaultConfig(), r.store, clock, noPushes{}, log)
-	parts := Parts{
+	parts := Deps{
 		Core: core, Encoder: naming.NewEncoder(1 << 20), Later: pusher.Schedule, Observer: r.observed, History: r.history,
 		Ready: func() error { return r.notReady }, ReconnectTime: 45 * time.Second, Log: log,
 	}

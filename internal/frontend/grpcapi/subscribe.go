@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -20,11 +21,11 @@ type watch struct {
 	// changed is the time of the first change since the last push, zero if there is none.
 	queued  bool
 	view    *registry.View
-	changed registry.Instant
+	changed command.Instant
 	// sent is the ID of the push that has not been acknowledged, 0 if there is none;
 	// sentChange is the time of its change.
 	sent       uint64
-	sentChange registry.Instant
+	sentChange command.Instant
 	// failures counts the pushes that have failed in a row.
 	failures int
 	// holds reports whether the subscription is still allowed; see [Permit].
@@ -106,7 +107,7 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if before != nil {
 		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
 	}
-	c.api.later(sub, welcomeDelay, registry.Instant{})
+	c.api.later(sub, welcomeDelay, command.Instant{})
 	return nil
 }
 
@@ -128,7 +129,7 @@ func (x *call) endSubscription(key registry.ServiceKey) error {
 // closed returns the refusal for a client that may not register or subscribe: it has left, or
 // its connection is for another module.
 func (c *client) closed() error {
-	return registry.Refuse(registry.ClientClosed, "", string(c.id), "connection %s is closed", c.id)
+	return command.Refuse(command.ClientClosed, "", string(c.id), "connection %s is closed", c.id)
 }
 
 // watch returns the client's watch of a service, a new one if there is none. No push is sent
@@ -142,7 +143,7 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 	w := c.watches[key]
 	if w == nil {
 		if len(c.watches) >= maxWatches {
-			return nil, registry.Refuse(registry.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
+			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
 		}
 		w = &watch{}
 		if c.watches == nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -132,7 +133,7 @@ func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visi
 // [Inspector.Past] reads.
 func recordOf(e *opsv1.Event) *history.Record {
 	r := &history.Record{Seq: e.Seq, Count: e.Lost, Event: registry.Event{
-		Kind: registry.EventKind(e.Kind), At: registry.Instant{Wall: e.Time}, Revision: e.Revision,
+		Kind: registry.EventKind(e.Kind), At: command.Instant{Wall: e.Time}, Revision: e.Revision,
 		Service: registry.ServiceKey{Namespace: e.Namespace, Group: e.Group, Name: e.Service.Service},
 	}}
 	if i := e.Instance; i != nil {

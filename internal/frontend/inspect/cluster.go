@@ -21,11 +21,11 @@ func (in *Inspector) heartbeatsOf(q *serviceQuestion) []opsv1.InstanceState {
 		wanted[key] = true
 	}
 	names, list := in.agents(), []opsv1.InstanceState{}
-	for _, st := range in.cfg.Naming.Store().Standings(q.Service, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.Store().InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
 		if !wanted[st.Instance.Key()] {
 			continue
 		}
-		state := wireStanding(&st)
+		state := wireStatus(&st)
 		names.fill(&state)
 		state.Metadata, state.Override = nil, nil // all members have them
 		list = append(list, state)

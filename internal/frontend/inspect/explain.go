@@ -84,13 +84,13 @@ func (in *Inspector) present(q *Question) opsv1.Explanation {
 	standings, names := in.standings(q.Service), in.agents()
 	for n, inst := range matched {
 		c := opsv1.Candidate{
-			InstanceState: wireStanding(&registry.Standing{Instance: inst, SinceBeat: -1}),
+			InstanceState: wireStatus(&registry.InstanceStatus{Instance: inst, SinceBeat: -1}),
 			Kept:          verdicts[n] == registry.Kept || verdicts[n] == registry.KeptByThreshold,
 			Verdict:       string(verdicts[n]), Shown: selection.Healthy(inst),
 		}
 		if st, ok := standings[inst.Key()]; ok { // else it was removed since the view was made
 			st.Instance = inst
-			c.InstanceState = wireStanding(&st)
+			c.InstanceState = wireStatus(&st)
 			names.fill(&c.InstanceState)
 		}
 		out.Candidates = append(out.Candidates, c)
@@ -98,9 +98,9 @@ func (in *Inspector) present(q *Question) opsv1.Explanation {
 	return out
 }
 
-func (in *Inspector) standings(key registry.ServiceKey) map[registry.InstanceKey]registry.Standing {
-	all := map[registry.InstanceKey]registry.Standing{}
-	for _, st := range in.cfg.Naming.Store().Standings(key, in.cfg.Naming.Now()) {
+func (in *Inspector) standings(key registry.ServiceKey) map[registry.InstanceKey]registry.InstanceStatus {
+	all := map[registry.InstanceKey]registry.InstanceStatus{}
+	for _, st := range in.cfg.Naming.Store().InstanceStatuses(key, in.cfg.Naming.Now()) {
 		all[st.Instance.Key()] = st
 	}
 	return all

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func TestHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &Hour{}
+		h := &Activity{}
 		emit := func(kind registry.EventKind) {
-			h.Emit(&registry.Event{Kind: kind, At: registry.Instant{Wall: time.Now().UnixMilli()}})
+			h.Emit(&registry.Event{Kind: kind, At: command.Instant{Wall: time.Now().UnixMilli()}})
 		}
 		last := func(back int) opsv1.Minute {
 			m := h.read(time.Now().UnixMilli())[minutes-1-back]

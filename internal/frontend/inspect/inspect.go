@@ -31,8 +31,8 @@ type Config struct {
 	Pushes History
 	// Feed is told of every change after Changes was.
 	Feed *Feed
-	// Hour counts changes and pushes.
-	Hour *Hour
+	// Activity counts changes and pushes.
+	Activity *Activity
 	// Agents counts the connected gRPC clients by what they call themselves.
 	Agents func() map[string]int
 	// Members counts the servers of the cluster; nil for a standalone one.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -63,7 +64,7 @@ func TestHistoriesMerge(t *testing.T) {
 		record := func(n int, at int64, kind registry.EventKind, detail string) {
 			h := &histories[n]
 			seq := uint64(100*(n+1) + len(*h) + 1)
-			*h = append(*h, history.Record{Seq: seq, Event: registry.Event{Kind: kind, At: registry.Instant{Wall: at}, Detail: detail}})
+			*h = append(*h, history.Record{Seq: seq, Event: registry.Event{Kind: kind, At: command.Instant{Wall: at}, Detail: detail}})
 		}
 		total := 0
 		for i := range int64(shared) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -88,11 +89,11 @@ func TestErrorsOfTheHistory(t *testing.T) {
 }
 
 func TestLearned(t *testing.T) {
-	change := &history.Record{Event: registry.Event{Revision: 100, At: registry.Instant{Wall: 1000}}}
+	change := &history.Record{Event: registry.Event{Revision: 100, At: command.Instant{Wall: 1000}}}
 	acked := opsv1.Learned{State: opsv1.Acknowledged, Time: 1003, Took: 3}
 	failed := opsv1.Learned{State: opsv1.Failed, Time: 21000, Problem: "lost"}
 	since := func(wall int64) *registry.Subscriber {
-		return &registry.Subscriber{Since: registry.Instant{Wall: wall}}
+		return &registry.Subscriber{Since: command.Instant{Wall: wall}}
 	}
 	for _, tt := range []struct {
 		name    string
@@ -122,7 +123,7 @@ func TestLearned(t *testing.T) {
 func TestAddResult(t *testing.T) {
 	sub := &registry.Subscriber{Protocol: registry.ProtocolUDP}
 	record := func(kind registry.EventKind, revision, wall int64) *registry.Event {
-		return &registry.Event{Kind: kind, Revision: revision, At: registry.Instant{Wall: wall}, Subscriber: sub, Took: time.Duration(wall) * time.Millisecond}
+		return &registry.Event{Kind: kind, Revision: revision, At: command.Instant{Wall: wall}, Subscriber: sub, Took: time.Duration(wall) * time.Millisecond}
 	}
 	change := &history.Record{Event: registry.Event{Revision: 100}}
 	told := map[opsv1.Subscription]opsv1.Learned{}

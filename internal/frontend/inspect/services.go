@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -184,12 +185,12 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 	}
 	names := in.agents()
 	q.Search = strings.ToLower(q.Search)
-	for _, st := range reader.Standings(key, in.cfg.Naming.Now()) {
+	for _, st := range reader.InstanceStatuses(key, in.cfg.Naming.Now()) {
 		if !q.matches(st.Instance) {
 			continue
 		}
 		if out.Total >= q.Offset && len(out.Instances) < q.Limit {
-			state := wireStanding(&st)
+			state := wireStatus(&st)
 			names.fill(&state)
 			out.Instances = append(out.Instances, state)
 		}
@@ -210,9 +211,9 @@ func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.
 		wanted[target] = true
 	}
 	names, list := in.agents(), make([]opsv1.InstanceState, 0, len(targets))
-	for _, st := range in.cfg.Naming.Store().Standings(key, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.Store().InstanceStatuses(key, in.cfg.Naming.Now()) {
 		if wanted[st.Instance.Key()] {
-			state := wireStanding(&st)
+			state := wireStatus(&st)
 			names.fill(&state)
 			list = append(list, state)
 		}
@@ -228,7 +229,7 @@ func (in *Inspector) Subscribers(ctx context.Context, key registry.ServiceKey, o
 	if view := in.cfg.Naming.Store().View(key); view != nil {
 		out.Revision = view.Revision
 		// Revisions are wall-clock times as far as possible.
-		latest = &history.Record{Event: registry.Event{Revision: view.Revision, At: registry.Instant{Wall: view.Revision}}}
+		latest = &history.Record{Event: registry.Event{Revision: view.Revision, At: command.Instant{Wall: view.Revision}}}
 	}
 	list, err := in.subscribers(ctx, key, latest)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -23,7 +24,7 @@ func wireInstance(i *registry.Instance) opsv1.Instance {
 	return out
 }
 
-func wireStanding(st *registry.Standing) opsv1.InstanceState {
+func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 	out := opsv1.InstanceState{Instance: wireInstance(st.Instance), Owners: make([]opsv1.Owner, 0, len(st.Owners))}
 	for _, o := range st.Owners {
 		out.Owners = append(out.Owners, opsv1.Owner{Kind: o.Kind.String(), Client: string(o.Client), Agent: o.Agent, Healthy: o.Healthy})
@@ -51,7 +52,7 @@ func wireOverride(o *registry.Override) *opsv1.Override {
 	return out
 }
 
-func wireCause(c registry.Cause) opsv1.Cause {
+func wireCause(c command.Cause) opsv1.Cause {
 	out := opsv1.Cause{
 		Text: c.String(), Kind: string(c.Kind), API: c.API, Op: c.Op, Actor: c.Actor, Detail: c.Detail,
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -171,12 +172,12 @@ func (a *acks) waits(d delivery) bool {
 
 // waiting reports whether a packet to a subscriber waits for its acknowledgement, and
 // the time of the change in it.
-func (a *acks) waiting(sub *registry.Subscriber) (changed registry.Instant, waiting bool) {
+func (a *acks) waiting(sub *registry.Subscriber) (changed command.Instant, waiting bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	u := a.bySub[sub]
 	if u == nil {
-		return registry.Instant{}, false
+		return command.Instant{}, false
 	}
 	return u.changed, true
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -15,7 +16,7 @@ func TestAcksSendAgainOnceThenGiveUp(t *testing.T) {
 	if _, waiting := a.waiting(sub); waiting {
 		t.Error("it waits before it was sent")
 	}
-	changed := registry.Instant{Wall: 7}
+	changed := command.Instant{Wall: 7}
 	a.add(delivery{sub: sub, packet: &packet{1, []byte("x")}, changed: changed}, netip.AddrPort{}, start)
 	if at, waiting := a.waiting(sub); !waiting || at != changed {
 		t.Errorf("waiting %v since %v, want since %v", waiting, at, changed)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -33,7 +34,7 @@ func BenchmarkPush1000(b *testing.B) {
 	batch := make([]delivery, 0, 1000)
 	b.ReportAllocs()
 	for b.Loop() {
-		r.sender.Push(view, serviceKey("svc"), subs, registry.Instant{})
+		r.sender.Push(view, serviceKey("svc"), subs, command.Instant{})
 		batch, _ = r.sender.outbox.take(batch[:0], 1000, 1<<30)
 	}
 	if len(batch) != 1000 {

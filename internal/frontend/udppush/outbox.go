@@ -3,6 +3,7 @@ package udppush
 import (
 	"sync"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -13,7 +14,7 @@ type delivery struct {
 	// revision is the revision of the state in the packet.
 	revision int64
 	// changed is the time of the change that the packet reports, zero if there is none.
-	changed registry.Instant
+	changed command.Instant
 	// again is set if the packet was sent before and not acknowledged.
 	again bool
 }

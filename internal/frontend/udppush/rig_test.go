@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"github.com/klauspost/compress/gzip"
 	"go.uber.org/goleak"
 
@@ -32,9 +34,9 @@ const (
 // clock is the time of a test.
 type clock struct{ start time.Time }
 
-func (c clock) Now() registry.Instant {
+func (c clock) Now() command.Instant {
 	now := time.Now()
-	return registry.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
+	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
 }
 
 // sink lets the store be made before the pusher.
@@ -108,7 +110,7 @@ func newRig(t testing.TB, cfg Config) *rig {
 	logger := slog.New(slog.NewTextHandler(r.log, nil))
 	r.pusher = push.New(push.DefaultConfig(), r.store, r.clock, r.counts, logger)
 	out.Sink = r.pusher
-	r.sender = New(cfg, Parts{Store: r.store, Clock: r.clock, Payload: listPayload, Later: r.pusher.Schedule, Observer: r.counts}, logger)
+	r.sender = New(cfg, Deps{Store: r.store, Clock: r.clock, Payload: listPayload, Later: r.pusher.Schedule, Observer: r.counts}, logger)
 	r.pusher.Deliver(registry.ProtocolUDP, r.sender)
 	return r
 }

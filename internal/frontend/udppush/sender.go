@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -32,7 +33,7 @@ const (
 // Store is the part of the registry that a [Sender] uses.
 type Store interface {
 	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
-	ExpireSubscribers(at registry.Instant, ttl time.Duration)
+	ExpireSubscribers(at command.Instant, ttl time.Duration)
 	Switches() *registry.Switches
 	// Floor returns a revision that is not lower than the last one of any deleted
 	// service.
@@ -41,7 +42,7 @@ type Store interface {
 
 // Clock reads the time by which commands are stamped.
 type Clock interface {
-	Now() registry.Instant
+	Now() command.Instant
 }
 
 // Observer receives metrics of packets. Its methods are called concurrently and must not
@@ -63,14 +64,14 @@ type Observer interface {
 // change afterwards.
 type Payload func(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte
 
-// Parts are the dependencies of a [Sender]. All but History are required.
-type Parts struct {
+// Deps are the dependencies of a [Sender]. All but History are required.
+type Deps struct {
 	Store   Store
 	Clock   Clock
 	Payload Payload
 	// Later pushes the current state of a service to one subscriber after a delay. It
 	// is push.Pusher.Schedule.
-	Later    func(sub *registry.Subscriber, delay time.Duration, changed registry.Instant)
+	Later    func(sub *registry.Subscriber, delay time.Duration, changed command.Instant)
 	Observer Observer
 	// History, if set, receives the end of each push: [registry.PushAcknowledged] or
 	// [registry.PushFailed], at most once per revision and subscriber.
@@ -89,7 +90,7 @@ type datagrams interface {
 // Create it with [New], bind it with [Sender.Listen], run it with [Sender.Run].
 type Sender struct {
 	cfg       Config
-	parts     Parts
+	parts     Deps
 	log       *slog.Logger
 	admission Admission
 	hosts     hosts
@@ -108,7 +109,7 @@ type Sender struct {
 }
 
 // New returns a sender that is not bound yet.
-func New(cfg Config, parts Parts, logger *slog.Logger) *Sender {
+func New(cfg Config, parts Deps, logger *slog.Logger) *Sender {
 	s := &Sender{
 		cfg: cfg, parts: parts, log: logger.With("component", "udppush"),
 		outbox: newOutbox(), acks: newAcks(),
@@ -208,7 +209,7 @@ const answerGrace = 5 * time.Millisecond
 
 // Push implements push.Sender. It encodes and queues packets and never waits for the
 // network.
-func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) (backlog time.Duration) {
+func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) (backlog time.Duration) {
 	now := s.parts.Clock.Now()
 	e := edition{view: view, key: key, sender: s, wall: now.Wall, forms: map[form]*packet{}}
 	revision := s.parts.Store.Floor()
@@ -240,8 +241,8 @@ func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*regi
 }
 
 // since returns the time since a change, or 0 if there is none.
-func (s *Sender) since(changed registry.Instant) time.Duration {
-	if changed == (registry.Instant{}) {
+func (s *Sender) since(changed command.Instant) time.Duration {
+	if changed == (command.Instant{}) {
 		return 0
 	}
 	return s.parts.Clock.Now().Lease - changed.Lease

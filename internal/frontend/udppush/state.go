@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -42,7 +43,7 @@ func (s *Sender) State(texts int) State {
 // Waiting reports whether a packet to a subscriber has not been acknowledged, and the
 // time of the change in it, which is zero if there is none. Packets that are still
 // queued do not count, because that takes only milliseconds.
-func (s *Sender) Waiting(sub *registry.Subscriber) (changed registry.Instant, waiting bool) {
+func (s *Sender) Waiting(sub *registry.Subscriber) (changed command.Instant, waiting bool) {
 	return s.acks.waiting(sub)
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -38,7 +39,7 @@ func BenchmarkRound(b *testing.B) {
 func BenchmarkReadAll(b *testing.B) {
 	store := registry.NewStore(registry.DefaultConfig(), &sinks{})
 	for n := range 100_000 {
-		apply(b, store, ephemeral(registry.Instant{}, fmt.Sprint("svc-", n/10), n, ""))
+		apply(b, store, ephemeral(command.Instant{}, fmt.Sprint("svc-", n/10), n, ""))
 	}
 	c := NewChecker(DefaultConfig(), store, nil, slog.New(slog.DiscardHandler))
 	b.ReportAllocs()

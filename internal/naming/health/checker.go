@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -20,7 +21,7 @@ type Source interface {
 	ServiceNamespaces() []string
 	Services(namespace, group string, offset, limit int) (page []registry.ServiceKey, total int)
 	View(registry.ServiceKey) *registry.View
-	Standings(registry.ServiceKey, registry.Instant) []registry.Standing
+	InstanceStatuses(registry.ServiceKey, command.Instant) []registry.InstanceStatus
 	Switches() *registry.Switches
 }
 
@@ -50,9 +51,9 @@ type Checker struct {
 	// OnProbe, if set before Run, is called after each probe, on the goroutine of Run. It
 	// must not block.
 	OnProbe func(kind registry.CheckType, outcome probe.Outcome, took time.Duration)
-	// Share, if set before Run, reports whether this server probes an instance, or another
+	// Owns, if set before Run, reports whether this server probes an instance, or another
 	// member of the cluster does. Call Reassign when its results change.
-	Share func(registry.ServiceKey, registry.InstanceKey) bool
+	Owns func(registry.ServiceKey, registry.InstanceKey) bool
 
 	cfg     Config
 	source  Source
@@ -61,7 +62,7 @@ type Checker struct {
 	log     *slog.Logger
 	random  func() float64 // at least 0, below 1
 	changes *changes
-	shares  chan struct{} // signals that Share has changed; capacity 1
+	shares  chan struct{} // signals that Owns has changed; capacity 1
 	timings *timings
 
 	targets, inFlight, flips, denied, late, lag atomic.Int64
@@ -90,7 +91,7 @@ func (c *Checker) Emit(e *registry.Event) {
 	switch e.Kind {
 	case registry.InstanceRegistered, registry.InstanceUpdated, registry.InstanceRenewed, registry.InstanceRemoved,
 		registry.InstanceHealthy, registry.InstanceUnhealthy, registry.OwnerAdded, registry.OwnerRemoved:
-		if e.Owner.Kind == registry.OwnerDurable && e.Cause.Kind != registry.CauseProbe {
+		if e.Owner.Kind == registry.OwnerDurable && e.Cause.Kind != command.CauseProbe {
 			c.changes.add(e.Service)
 		}
 	case registry.ServiceUpdated, registry.ServiceRemoved, registry.ClusterUpdated:
@@ -99,7 +100,7 @@ func (c *Checker) Emit(e *registry.Event) {
 	}
 }
 
-// Reassign makes the checker call [Checker].Share again for every instance.
+// Reassign makes the checker call [Checker].Owns again for every instance.
 func (c *Checker) Reassign() {
 	select {
 	case c.shares <- struct{}{}:

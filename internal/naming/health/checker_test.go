@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -246,9 +247,9 @@ type countingSource struct {
 	reads atomic.Int64
 }
 
-func (s *countingSource) Standings(key registry.ServiceKey, at registry.Instant) []registry.Standing {
+func (s *countingSource) InstanceStatuses(key registry.ServiceKey, at command.Instant) []registry.InstanceStatus {
 	s.reads.Add(1)
-	return s.Source.Standings(key, at)
+	return s.Source.InstanceStatuses(key, at)
 }
 
 func TestSwitchStopsAll(t *testing.T) {
@@ -296,10 +297,10 @@ func TestMarkedAndEphemeralAreLeftAlone(t *testing.T) {
 		marked := persistent("orders", 1)
 		marked.Instance.Marked = true
 		apply(t, f.store, marked)
-		apply(t, f.store, ephemeral(registry.Instant{}, "orders", 2, ""))
+		apply(t, f.store, ephemeral(command.Instant{}, "orders", 2, ""))
 		// Persistent, and kept by a client's beats too: probed.
 		apply(t, f.store, persistent("orders", 3))
-		apply(t, f.store, ephemeral(registry.Instant{}, "orders", 3, ""))
+		apply(t, f.store, ephemeral(command.Instant{}, "orders", 3, ""))
 		stop := f.run()
 		time.Sleep(time.Minute)
 		stop()
@@ -341,7 +342,7 @@ func TestOperatorSetsHealth(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for range 3 {
 			apply(t, f.store, &registry.SetHealth{
-				Meta:    registry.Meta{Cause: registry.Cause{Kind: registry.CauseRequest}},
+				Meta:    registry.Meta{Cause: command.Cause{Kind: command.CauseRequest}},
 				Service: r.Service, Instance: r.Instance.Key(), All: true,
 			})
 			if f.healthy(r.Service, r.Instance.Key()) {

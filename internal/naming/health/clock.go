@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // The clock records the time every clockTick. If a tick comes more than maxGap after the
@@ -67,11 +67,11 @@ func newClock(cfg Config, logger *slog.Logger, read func() (int64, time.Duration
 }
 
 // Now returns the current time.
-func (c *Clock) Now() registry.Instant {
+func (c *Clock) Now() command.Instant {
 	// Load the mark before reading the time, so that the time is never before the mark.
 	m := c.last.Load()
 	wall, mono := c.read()
-	return registry.Instant{Wall: c.wallAt(wall, mono), Lease: m.leaseAt(mono)}
+	return command.Instant{Wall: c.wallAt(wall, mono), Lease: m.leaseAt(mono)}
 }
 
 // wallAt returns the wall time for a reading of the machine's clocks.

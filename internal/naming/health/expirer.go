@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -104,11 +105,11 @@ func (e *Expirer) logOutcome(err error) {
 func (e *Expirer) Emit(ev *registry.Event) {
 	switch ev.Kind {
 	case registry.InstanceUnhealthy:
-		if ev.Cause.Kind == registry.CauseBeatLost {
+		if ev.Cause.Kind == command.CauseBeatLost {
 			e.unhealthy.Add(1)
 		}
 	case registry.InstanceRemoved, registry.OwnerRemoved:
-		if ev.Cause.Kind == registry.CauseBeatLost {
+		if ev.Cause.Kind == command.CauseBeatLost {
 			e.expired.Add(1)
 		}
 	case registry.ExpiryHeld:

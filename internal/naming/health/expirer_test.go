@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -49,9 +50,9 @@ func (d *diary) Emit(e *registry.Event) {
 }
 
 // ephemeral is the registration of an HTTP client's instance.
-func ephemeral(at registry.Instant, service string, n int, m registry.Metadata) *registry.Register {
+func ephemeral(at command.Instant, service string, n int, m registry.Metadata) *registry.Register {
 	return &registry.Register{
-		Meta:    registry.Meta{At: at, Cause: registry.Cause{Kind: registry.CauseRequest}},
+		Meta:    registry.Meta{At: at, Cause: command.Cause{Kind: command.CauseRequest}},
 		Service: serviceKey(service), Owner: registry.Owner{Kind: registry.OwnerHTTP},
 		Instance: registry.Instance{
 			IP: fmt.Sprintf("10.0.%d.%d", n>>8, n&255), Port: 8080, Cluster: registry.DefaultCluster,
@@ -64,7 +65,7 @@ func serviceKey(name string) registry.ServiceKey {
 	return registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: name}
 }
 
-func beat(at registry.Instant, r *registry.Register) *registry.Beat {
+func beat(at command.Instant, r *registry.Register) *registry.Beat {
 	return &registry.Beat{Meta: registry.Meta{At: at}, Service: r.Service, Instance: r.Instance.Key()}
 }
 
@@ -194,7 +195,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 	var text bytes.Buffer
 	out := &sinks{}
 	store := registry.NewStore(registry.DefaultConfig(), out)
-	now := registry.Instant{}
+	now := command.Instant{}
 	e := NewExpirer(func(context.Context) error { store.Expire(now); return nil }, slog.New(slog.NewTextHandler(&text, nil)))
 	out.set(e)
 	for service := range maxBrakeNotes + 3 {
@@ -292,7 +293,7 @@ func TestExpiryWithoutLeader(t *testing.T) {
 func BenchmarkExpiry(b *testing.B) {
 	const instances, perService = 100_000, 10
 	store := registry.NewStore(registry.DefaultConfig(), &sinks{})
-	now := registry.Instant{Wall: 1_700_000_000_000}
+	now := command.Instant{Wall: 1_700_000_000_000}
 	fleet := make([]*registry.Beat, instances)
 	for n := range fleet {
 		r := ephemeral(now, fmt.Sprint("service-", n/perService), n, `{"zone":"a","version":"1.2.3","weight":"1"}`)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -85,7 +86,7 @@ func (f *field) Probed(key registry.ServiceKey, instance registry.InstanceKey, h
 		return fault
 	}
 	_, err := f.store.Apply(&registry.SetHealth{
-		Meta: registry.Meta{Cause: registry.Cause{Kind: registry.CauseProbe}}, Service: key, Instance: instance,
+		Meta: registry.Meta{Cause: command.Cause{Kind: command.CauseProbe}}, Service: key, Instance: instance,
 		Healthy: healthy, Kind: registry.OwnerDurable,
 	})
 	return err
@@ -161,7 +162,7 @@ func (f *field) wait(r *registry.Register, healthy bool) time.Duration {
 
 // persistent is the registration of a persistent instance 10.0.0.n:8080.
 func persistent(service string, n int) *registry.Register {
-	r := ephemeral(registry.Instant{}, service, n, "")
+	r := ephemeral(command.Instant{}, service, n, "")
 	r.Owner.Kind = registry.OwnerDurable
 	r.Instance.Ephemeral = false
 	return r

@@ -15,7 +15,7 @@ func TestSharedProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newField(t)
 		var ownsAll atomic.Bool
-		f.checker.Share = func(_ registry.ServiceKey, i registry.InstanceKey) bool { return ownsAll.Load() || i.IP == "10.0.0.1" }
+		f.checker.Owns = func(_ registry.ServiceKey, i registry.InstanceKey) bool { return ownsAll.Load() || i.IP == "10.0.0.1" }
 		first, second := persistent("orders", 1), persistent("billing", 2)
 		apply(t, f.store, first)
 		apply(t, f.store, second)

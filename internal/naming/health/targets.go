@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -88,7 +89,7 @@ func (p *scheduler) read(key registry.ServiceKey, now time.Time) {
 func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 	var found []candidate
 	var view *registry.View // built only for services with persistent instances
-	for _, s := range p.source.Standings(key, registry.Instant{}) {
+	for _, s := range p.source.InstanceStatuses(key, command.Instant{}) {
 		healthy, durable := durableHealth(s.Owners)
 		if !durable || s.Instance.Marked {
 			continue
@@ -104,7 +105,7 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 		}
 		id := s.Instance.Key()
 		id.IP = registry.CanonicalIP(id.IP)
-		if p.Share != nil && !p.Share(key, id) {
+		if p.Owns != nil && !p.Owns(key, id) {
 			continue
 		}
 		found = append(found, candidate{key: id, cluster: cluster, healthy: healthy})

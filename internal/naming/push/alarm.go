@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -14,7 +15,7 @@ type alarm struct {
 	service *service
 	// target is set for scheduled pushes.
 	target  registry.SubscriberKey
-	changed registry.Instant
+	changed command.Instant
 }
 
 // alarms is a heap, the earliest first.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -64,7 +65,7 @@ func BenchmarkPush(b *testing.B) {
 
 type senderFunc func()
 
-func (f senderFunc) Push(*registry.View, registry.ServiceKey, []*registry.Subscriber, registry.Instant) time.Duration {
+func (f senderFunc) Push(*registry.View, registry.ServiceKey, []*registry.Subscriber, command.Instant) time.Duration {
 	f()
 	return 0
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -207,7 +208,7 @@ func TestSchedule(t *testing.T) {
 		for _, delay := range ms(500, 700, 300, 900) { // the earliest counts
 			h.pusher.Schedule(other, delay, changed)
 		}
-		h.pusher.Schedule(gone, 300*time.Millisecond, registry.Instant{})
+		h.pusher.Schedule(gone, 300*time.Millisecond, command.Instant{})
 		h.apply(&registry.Unsubscribe{Meta: h.meta(), Service: key, Subscriber: gone.SubscriberKey})
 		time.Sleep(time.Minute)
 		calls := r.all()[before:]
@@ -232,7 +233,7 @@ func TestScheduledPushDoesNotWaitForTheWindow(t *testing.T) {
 		h.register(service1(0), 1, 1)
 		synctest.Wait()
 		h.register(service1(0), 1, 2)
-		h.pusher.Schedule(h.store.Subscriber(service1(0), addr(0)), 100*time.Millisecond, registry.Instant{})
+		h.pusher.Schedule(h.store.Subscriber(service1(0), addr(0)), 100*time.Millisecond, command.Instant{})
 		time.Sleep(time.Minute)
 		if got, want := r.times(), ms(0, 100, 500); !closeTo(got, want) {
 			t.Errorf("pushed at %v, want %v", got, want)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -18,7 +19,7 @@ type Sender interface {
 	// has not taken yet. It may keep view and the subscribers, which are immutable, but not
 	// the slice. It returns how long the sender will be busy with its backlog; the merge
 	// window grows with it. Calls for the same service never overlap.
-	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) (backlog time.Duration)
+	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) (backlog time.Duration)
 }
 
 // Store is the part of the registry that a [Pusher] reads. None of its methods may block.
@@ -32,7 +33,7 @@ type Store interface {
 
 // Clock returns the time on the same clock as the time stamps of commands.
 type Clock interface {
-	Now() registry.Instant
+	Now() command.Instant
 }
 
 // Observer receives metrics of pushes. Its methods are called concurrently and must not
@@ -108,7 +109,7 @@ func (p *Pusher) Emit(e *registry.Event) {
 
 // addChange records a change of a service that has subscribers. Later subscribers see the
 // change in the answer to their first look-up.
-func (p *Pusher) addChange(key registry.ServiceKey, at registry.Instant, settings bool) {
+func (p *Pusher) addChange(key registry.ServiceKey, at command.Instant, settings bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.services[key]
@@ -144,7 +145,7 @@ func (p *Pusher) unsubscribed(key registry.ServiceKey) {
 // read when the delay is over. At most one such push is pending per subscription, the
 // earlier of two. It is dropped if the subscription has ended. changed is passed to the
 // sender; it is zero if no change caused the push. Schedule never blocks.
-func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed registry.Instant) {
+func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed command.Instant) {
 	a := &alarm{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"go.uber.org/goleak"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -21,9 +23,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // clock returns the time since the test began as the lease time.
 type clock struct{ start time.Time }
 
-func (c clock) Now() registry.Instant {
+func (c clock) Now() command.Instant {
 	now := time.Now()
-	return registry.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
+	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
 }
 
 // sink passes events to a pusher that is created after the store.
@@ -130,7 +132,7 @@ type pushed struct {
 	key      registry.ServiceKey
 	revision int64 // 0 if the service did not exist
 	ports    []uint16
-	changed  registry.Instant
+	changed  command.Instant
 }
 
 // recorder is a sender that records its calls.
@@ -143,7 +145,7 @@ type recorder struct {
 	calls []pushed
 }
 
-func (r *recorder) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed registry.Instant) time.Duration {
+func (r *recorder) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) time.Duration {
 	p := pushed{at: time.Since(r.start), key: key, changed: changed}
 	if view != nil {
 		p.revision = view.Revision

@@ -3,6 +3,7 @@ package push
 import (
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -21,7 +22,7 @@ type service struct {
 	// changes counts the changes since the last push began, and commands the commands
 	// that made them. changed is the time of the first change, latest that of the last.
 	changes, commands int
-	changed, latest   registry.Instant
+	changed, latest   command.Instant
 	// instances is set if at least one change affects an instance, not only the
 	// settings.
 	instances bool
@@ -38,12 +39,12 @@ type service struct {
 // target is a subscriber to which a push is due.
 type target struct {
 	key     registry.SubscriberKey
-	changed registry.Instant
+	changed command.Instant
 }
 
 // addChange records a change. settings is set if it affects only settings of the
 // service.
-func (s *service) addChange(at registry.Instant, settings bool) {
+func (s *service) addChange(at command.Instant, settings bool) {
 	if s.changes == 0 {
 		s.changed = at
 	}
@@ -56,9 +57,9 @@ func (s *service) addChange(at registry.Instant, settings bool) {
 }
 
 // takeChanges returns the recorded changes and resets them.
-func (s *service) takeChanges() (changes, commands int, changed registry.Instant) {
+func (s *service) takeChanges() (changes, commands int, changed command.Instant) {
 	changes, commands, changed = s.changes, s.commands, s.changed
-	s.changes, s.commands, s.changed, s.instances = 0, 0, registry.Instant{}, false
+	s.changes, s.commands, s.changed, s.instances = 0, 0, command.Instant{}, false
 	return changes, commands, changed
 }
 
@@ -98,7 +99,7 @@ type job struct {
 	settings          bool
 	targets           []target
 	changes, commands int
-	changed           registry.Instant
+	changed           command.Instant
 	// left is set if the worker must check whether the service still has subscribers.
 	// joined is the value of service.joined when the job began.
 	left   bool

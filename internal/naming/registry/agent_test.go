@@ -9,7 +9,7 @@ import (
 
 func agentsOf(w *world) string {
 	var names []string
-	for _, st := range w.Standings(orders(), w.now) {
+	for _, st := range w.InstanceStatuses(orders(), w.now) {
 		for _, o := range st.Owners {
 			names = append(names, o.Kind.String()+" "+o.Agent)
 		}
@@ -49,7 +49,7 @@ func TestAgentOfOwner(t *testing.T) {
 		}
 	}
 	names := map[string]bool{}
-	w.EachHolding(func(h Holding) { names[h.Owner.Kind.String()+" "+h.Agent] = true })
+	w.EachOwnership(func(h Ownership) { names[h.Owner.Kind.String()+" "+h.Agent] = true })
 	if len(names) != 2 || !names["http go"] || !names["durable "] {
 		t.Errorf("holdings show %v", names)
 	}

@@ -1,6 +1,10 @@
 package registry
 
-import "time"
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
 
 // Beat renews the lease of an instance's HTTP owner. It is not a [Command], because beats
 // are by far the most frequent calls: usually a beat is a look-up under a read lock and
@@ -78,7 +82,7 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	}
 	state.Known = true
 	state.Interval = r.inst.BeatTimes().Interval
-	h := r.holdingOf(OwnerHTTP)
+	h := r.ownershipOf(OwnerHTTP)
 	if h == nil {
 		return state, false
 	}
@@ -95,7 +99,7 @@ func (s *Store) markHealthy(sh *shard, b *Beat) {
 	if r == nil {
 		return
 	}
-	if h := r.holdingOf(OwnerHTTP); h != nil && !h.healthy {
+	if h := r.ownershipOf(OwnerHTTP); h != nil && !h.healthy {
 		h.healthy = true
 		s.refresh(sh, r, b.Meta, "", h.owner())
 	}
@@ -126,7 +130,7 @@ func (c *SetHealth) apply(s *Store) (Result, error) {
 	if r == nil {
 		return Result{}, nil
 	}
-	set := func(h *holding) {
+	set := func(h *ownership) {
 		if c.All || h.kind == c.Kind {
 			h.healthy = c.Healthy
 		}
@@ -140,6 +144,6 @@ func (c *SetHealth) apply(s *Store) (Result, error) {
 	return Result{}, nil
 }
 
-func serviceNotFound(key ServiceKey) *Error {
-	return Refuse(ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
+func serviceNotFound(key ServiceKey) *command.Error {
+	return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
 }

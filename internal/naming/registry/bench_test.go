@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // discard is a sink that drops all events.
@@ -35,7 +37,7 @@ func filled(services, each int) (*Store, []Register) {
 
 func registration(n, i int) Register {
 	return Register{
-		Meta:    Meta{At: Instant{Wall: wall0}, Cause: Cause{Kind: CauseRequest, API: "http-v1", Op: "register"}},
+		Meta:    Meta{At: command.Instant{Wall: wall0}, Cause: command.Cause{Kind: command.CauseRequest, API: "http-v1", Op: "register"}},
 		Service: named("service-" + strconv.Itoa(n)),
 		Instance: Instance{
 			IP: fmt.Sprintf("10.%d.%d.%d", n/250, n%250, i%250), Port: int32(8080 + i/250), Cluster: DefaultCluster,
@@ -203,7 +205,7 @@ func BenchmarkSelect(b *testing.B) {
 func BenchmarkExpire(b *testing.B) {
 	const leases, period = 100_000, 5 * time.Second
 	s, commands := filled(leases/10, 10)
-	now := Instant{Wall: wall0}
+	now := command.Instant{Wall: wall0}
 	next := 0
 	b.ReportAllocs()
 	for b.Loop() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // clients holds the open connections with the instances that each keeps alive, so that
@@ -20,7 +22,7 @@ type clients struct {
 // other way round.
 type client struct {
 	id   ClientID
-	home *Home // nil on a standalone server
+	home *MemberRun // nil on a standalone server
 	// recalled: no client uses the connection. It is remembered from before a restart, or
 	// its client was asked to move to another server; see [DetachClient].
 	recalled atomic.Bool
@@ -38,9 +40,9 @@ type client struct {
 }
 
 // at returns where the connection ends; zero on a standalone server.
-func (c *client) at() Home {
+func (c *client) at() MemberRun {
 	if c.home == nil {
-		return Home{}
+		return MemberRun{}
 	}
 	return *c.home
 }
@@ -56,7 +58,9 @@ func (cs *clients) get(id ClientID) *client {
 func (s *Store) OpenClient(id ClientID) { s.clients.open(&client{id: id}) }
 
 // OpenClientAt is OpenClient for a connection in a cluster.
-func (s *Store) OpenClientAt(id ClientID, home Home) { s.clients.open(&client{id: id, home: &home}) }
+func (s *Store) OpenClientAt(id ClientID, home MemberRun) {
+	s.clients.open(&client{id: id, home: &home})
+}
 
 // RecallClient opens a connection that is remembered from before a restart. Its instances
 // stay until it is closed, or until another connection registers them: the client has
@@ -98,16 +102,16 @@ func (s *Store) replaceRecalled(sh *shard, r *record, m Meta) {
 	}
 }
 
-func clientClosed(id ClientID) *Error {
-	return Refuse(ClientClosed, "", string(id), "connection %s is closed", id)
+func clientClosed(id ClientID) *command.Error {
+	return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 }
 
 // lockOwner is lockOpen for an owner. In a cluster, the log defines which connections
 // exist. An unknown one is therefore added: it belongs to another member, or it was just
 // closed here and its end is not yet in the log.
 func (cs *clients) lockOwner(o Owner) *client {
-	if o.Home != (Home{}) {
-		home := o.Home // so that only this copy is allocated
+	if o.Run != (MemberRun{}) {
+		home := o.Run // so that only this copy is allocated
 		cs.open(&client{id: o.Client, home: &home})
 	}
 	return cs.lockOpen(o.Client)
@@ -272,9 +276,9 @@ func (s *Store) eachRecord(records []*record, f func(*shard, *record)) {
 	}
 }
 
-// ClientHoldings returns the instances that an open connection registered, sorted, by
+// ClientInstances returns the instances that an open connection registered, sorted, by
 // service.
-func (s *Store) ClientHoldings(id ClientID) map[ServiceKey][]InstanceKey {
+func (s *Store) ClientInstances(id ClientID) map[ServiceKey][]InstanceKey {
 	c := s.clients.get(id)
 	if c == nil {
 		return nil

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestCloseClient(t *testing.T) {
@@ -22,7 +24,7 @@ func TestCloseClient(t *testing.T) {
 		w.must(&Subscribe{Meta: w.meta(), Subscriber: grpcSubscriber(id)})
 	}
 	held := 0
-	for _, list := range w.ClientHoldings("c1") {
+	for _, list := range w.ClientInstances("c1") {
 		held += len(list)
 	}
 	if held != many+1 {
@@ -44,10 +46,10 @@ func TestCloseClient(t *testing.T) {
 	if n := w.Counts(); n.Ephemeral != 2 || n.Healthy != 2 || n.Subscribers != 1 {
 		t.Errorf("counts after the connection was closed: %+v", n)
 	}
-	if h := w.ClientHoldings("c1"); h != nil {
+	if h := w.ClientInstances("c1"); h != nil {
 		t.Errorf("a closed connection holds %v", h)
 	}
-	if h := w.ClientHoldings("c2"); !slices.Equal(h[orders()], []InstanceKey{first, at("10.0.0.2", 1)}) {
+	if h := w.ClientInstances("c2"); !slices.Equal(h[orders()], []InstanceKey{first, at("10.0.0.2", 1)}) {
 		t.Errorf("c2 holds %v", h)
 	}
 	w.rec.take()
@@ -86,9 +88,9 @@ func TestLateRequestOfAClosedConnection(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("c1")
 	w.must(&CloseClient{Meta: w.meta(), Client: "c1"})
-	w.refuse(&Register{Meta: w.meta(), Service: orders(), Owner: connection("c1"), Instance: instanceAt(first)}, ClientClosed)
-	w.refuse(&Subscribe{Meta: w.meta(), Subscriber: grpcSubscriber("c1")}, ClientClosed)
-	w.refuse(&Register{Meta: w.meta(), Service: orders(), Owner: connection("never"), Instance: instanceAt(first)}, ClientClosed)
+	w.refuse(&Register{Meta: w.meta(), Service: orders(), Owner: connection("c1"), Instance: instanceAt(first)}, command.ClientClosed)
+	w.refuse(&Subscribe{Meta: w.meta(), Subscriber: grpcSubscriber("c1")}, command.ClientClosed)
+	w.refuse(&Register{Meta: w.meta(), Service: orders(), Owner: connection("never"), Instance: instanceAt(first)}, command.ClientClosed)
 	w.events()
 	if w.View(orders()) != nil || w.HasSubscribers(orders()) {
 		t.Error("a late request changed the store")
@@ -107,11 +109,11 @@ func TestHoldingsFollowTheInstances(t *testing.T) {
 			w.register(httpOwner, first)
 			w.register(connection("c1"), first)
 			w.must(remove)
-			if h := w.ClientHoldings("c1"); len(h) != 0 || w.clients.get("c1").records.len() != 0 {
+			if h := w.ClientInstances("c1"); len(h) != 0 || w.clients.get("c1").records.len() != 0 {
 				t.Errorf("still holds %v", h)
 			}
 			w.register(connection("c1"), first)
-			if h := w.ClientHoldings("c1"); len(h[orders()]) != 1 {
+			if h := w.ClientInstances("c1"); len(h[orders()]) != 1 {
 				t.Errorf("holds %v after registering again", h)
 			}
 		})
@@ -143,7 +145,7 @@ func TestSubscriptionsOfAConnectionAreForgotten(t *testing.T) {
 func TestErrorsAreRefusals(t *testing.T) {
 	w := newWorld(t)
 	_, err := w.propose(&DeleteService{Service: orders()})
-	var refusal *Error
+	var refusal *command.Error
 	if !errors.As(err, &refusal) || refusal.Value != "DEFAULT_GROUP@@orders" || refusal.Error() != refusal.Msg || refusal.Msg == "" {
 		t.Errorf("got %#v", err)
 	}

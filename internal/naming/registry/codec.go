@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // logCommands has the commands that a log can contain.
-var logCommands = CommandTable[Command]{
+var logCommands = command.Table[Command]{
 	{"register", &Register{}},
 	{"deregister", &Deregister{}},
 	{"set-override", &SetOverride{}},
@@ -26,11 +28,11 @@ var logCommands = CommandTable[Command]{
 	{"set-switch", &SetSwitch{}},
 	// Only the log of a cluster has the rest, which concern ephemeral instances.
 	{"set-health", &SetHealth{}},
-	{"lapse", &Lapse{}},
+	{"lapse", &ExpireLease{}},
 	{"clean-service", &CleanService{}},
 	{"detach-client", &DetachClient{}},
 	{"close-client", &CloseClient{}},
-	{"lose-home", &LoseHome{}},
+	{"lose-home", &MemberLost{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeCommand] knows.
@@ -103,7 +105,7 @@ func DecodeCommand(data []byte) (Command, error) {
 
 // Restamp sets the lease-clock time of a durable command to now, because the lease clock
 // starts at 0 with each start of the server. The wall-clock time stays.
-func Restamp(c Command, now Instant) {
+func Restamp(c Command, now command.Instant) {
 	if m := metaOf(c); m != nil {
 		m.At.Lease = now.Lease
 	}

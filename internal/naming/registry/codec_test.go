@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // durableCommands returns one command of each type with every field set.
 func durableCommands() []Command {
 	m := Meta{
-		At: Instant{Wall: wall0, Lease: 5 * time.Second},
-		Cause: Cause{
-			Kind: CauseRequest, API: "http-v1", Op: "register", From: netip.MustParseAddr("2001:db8::7"),
+		At: command.Instant{Wall: wall0, Lease: 5 * time.Second},
+		Cause: command.Cause{
+			Kind: command.CauseRequest, API: "http-v1", Op: "register", From: netip.MustParseAddr("2001:db8::7"),
 			Actor: "alice", Detail: "<&> \u2028",
 		},
 	}
@@ -62,11 +64,11 @@ func durableCommands() []Command {
 		&DeleteNamespace{Meta: m, ID: "n"},
 		&SetSwitch{Meta: m, Entry: "check", Value: "false"},
 		&SetHealth{Meta: m, Service: key, Instance: at("10.0.0.1", 1), Healthy: true, All: true, Kind: OwnerDurable},
-		&Lapse{Meta: m, Service: key, Instance: at("10.0.0.1", 1), Changed: 7, Remove: true},
+		&ExpireLease{Meta: m, Service: key, Instance: at("10.0.0.1", 1), Changed: 7, Remove: true},
 		&CleanService{Meta: m, Service: key},
 		&DetachClient{Meta: m, Client: "c"},
 		&CloseClient{Meta: m, Client: "c"},
-		&LoseHome{Meta: m, Home: Home{"m", 3}, State: HomeLost},
+		&MemberLost{Meta: m, Run: MemberRun{"m", 3}, State: RunLost},
 	}
 }
 
@@ -86,8 +88,8 @@ func TestCommandRoundTrip(t *testing.T) {
 		} else {
 			names[name] = true
 		}
-		Restamp(back, Instant{Wall: 1, Lease: time.Hour})
-		if at := metaOf(back).At; at != (Instant{Wall: wall0, Lease: time.Hour}) {
+		Restamp(back, command.Instant{Wall: 1, Lease: time.Hour})
+		if at := metaOf(back).At; at != (command.Instant{Wall: wall0, Lease: time.Hour}) {
 			t.Errorf("%T after Restamp: %+v", c, at)
 		}
 	}
@@ -98,7 +100,7 @@ func TestLocalCommandsAreNotEncoded(t *testing.T) {
 		if data, err := EncodeCommand(c); err == nil {
 			t.Errorf("%T became %s", c, data)
 		}
-		Restamp(c, Instant{}) // must not panic
+		Restamp(c, command.Instant{}) // must not panic
 	}
 }
 
@@ -147,7 +149,7 @@ func FuzzDecodeCommand(f *testing.F) {
 		w.OpenClient("")
 		for range 2 {
 			if _, err := w.Apply(c); err != nil {
-				var refusal *Error
+				var refusal *command.Error
 				if !errors.As(err, &refusal) {
 					t.Errorf("%v is not an *Error", err)
 				}

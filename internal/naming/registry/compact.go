@@ -7,6 +7,8 @@ import (
 	"math"
 	"net/netip"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Registrations and deregistrations of ephemeral instances are by far the most frequent
@@ -109,8 +111,8 @@ func (w *compactWriter) head(command byte, m *Meta, service ServiceKey, o *Owner
 	w.text(service.Group)
 	w.text(service.Name)
 	w.text(string(o.Client))
-	w.text(o.Home.Member)
-	w.unsigned(o.Home.Epoch)
+	w.text(o.Run.Member)
+	w.unsigned(o.Run.Epoch)
 	w.text(i.IP)
 	w.number(int64(i.Port))
 	w.text(i.Cluster)
@@ -264,12 +266,12 @@ func (r *compactReader) deregister(kind OwnerKind) *Deregister {
 
 func (r *compactReader) head(kind OwnerKind) (m Meta, service ServiceKey, o Owner, i InstanceKey) {
 	m.At.Wall = r.number()
-	m.Cause.Kind = CauseKind(r.text())
+	m.Cause.Kind = command.CauseKind(r.text())
 	m.Cause.API, m.Cause.Op = r.text(), r.text()
 	m.Cause.Actor, m.Cause.Detail = r.text(), r.text()
 	m.Cause.From = r.address()
 	service = ServiceKey{Namespace: r.text(), Group: r.text(), Name: r.text()}
-	o = Owner{Kind: kind, Client: ClientID(r.text()), Home: Home{Member: r.text(), Epoch: r.unsigned()}}
+	o = Owner{Kind: kind, Client: ClientID(r.text()), Run: MemberRun{Member: r.text(), Epoch: r.unsigned()}}
 	i = InstanceKey{IP: r.text(), Port: r.int32(), Cluster: r.text()}
 	return m, service, o, i
 }

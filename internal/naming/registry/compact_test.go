@@ -5,19 +5,21 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // replicatedChanges returns registrations and deregistrations of ephemeral instances, with
 // every field set, with few, and with texts that need JSON.
 func replicatedChanges() []Command {
 	m := Meta{
-		At: Instant{Wall: wall0, Lease: time.Second},
-		Cause: Cause{
-			Kind: CauseRequest, API: "grpc", Op: "register", From: netip.MustParseAddr("fe80::7%eth0"), Actor: "alice", Detail: "<&> \u2028",
+		At: command.Instant{Wall: wall0, Lease: time.Second},
+		Cause: command.Cause{
+			Kind: command.CauseRequest, API: "grpc", Op: "register", From: netip.MustParseAddr("fe80::7%eth0"), Actor: "alice", Detail: "<&> \u2028",
 		},
 	}
 	key := ServiceKey{"n1", "g", "orders"}
-	connection := Owner{Kind: OwnerConnection, Client: "1_10.0.0.1_9", Home: Home{Member: "m", Epoch: 7}}
+	connection := Owner{Kind: OwnerConnection, Client: "1_10.0.0.1_9", Run: MemberRun{Member: "m", Epoch: 7}}
 	full := Instance{
 		IP: "::1", Cluster: "c", App: "a", Metadata: `{"k":"\u0000","中":"v"}`, Weight: 0.1, Port: 8080, Serial: -1,
 		Healthy: true, Enabled: true, Ephemeral: true, Marked: true, HideID: true, Unclustered: BlankCluster, Rare: &Rare{ID: "own"},
@@ -25,7 +27,7 @@ func replicatedChanges() []Command {
 	return []Command{
 		&Register{Meta: m, Service: key, Owner: connection, Instance: full, Kind: KindEphemeral, TakeHealth: true, Changed: 9, Age: 12},
 		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Metadata: `{"a":"b"}`}},
-		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Weight: 1}, Meta: Meta{Cause: Cause{From: netip.MustParseAddr("10.0.0.1")}}},
+		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Weight: 1}, Meta: Meta{Cause: command.Cause{From: netip.MustParseAddr("10.0.0.1")}}},
 		&Deregister{Meta: m, Service: key, Owner: connection, Instance: at("10.0.0.1", 1), Age: 5},
 		&Deregister{Service: key, Instance: at("10.0.0.1", 1)},
 	}
@@ -68,9 +70,9 @@ func TestReplicatedAsJSON(t *testing.T) {
 // replicatedRegister returns a registration as most clients make it.
 func replicatedRegister() *Register {
 	return &Register{
-		Meta:    Meta{At: Instant{Wall: wall0}, Cause: Cause{Kind: CauseRequest, API: "grpc", Op: "register", From: netip.MustParseAddr("10.0.0.7")}},
+		Meta:    Meta{At: command.Instant{Wall: wall0}, Cause: command.Cause{Kind: command.CauseRequest, API: "grpc", Op: "register", From: netip.MustParseAddr("10.0.0.7")}},
 		Service: ServiceKey{DefaultNamespace, DefaultGroup, "orders"}, Kind: KindEphemeral, TakeHealth: true,
-		Owner: Owner{Kind: OwnerConnection, Client: "1795996800000_10.0.0.7_40000", Home: Home{Member: "649c6e13ea49d57d6cbac9be77734a61", Epoch: 3}},
+		Owner: Owner{Kind: OwnerConnection, Client: "1795996800000_10.0.0.7_40000", Run: MemberRun{Member: "649c6e13ea49d57d6cbac9be77734a61", Epoch: 3}},
 		Instance: Instance{
 			IP: "10.0.0.7", Port: 8080, Cluster: DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 			Metadata: `{"preserved.register.source":"SPRING_CLOUD","version":"1.4.2","zone":"b"}`,

@@ -8,18 +8,20 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // atomicClock is a lease clock that one goroutine advances while others read it.
 type atomicClock struct{ lease atomic.Int64 }
 
-func (c *atomicClock) now() Instant {
+func (c *atomicClock) now() command.Instant {
 	lease := time.Duration(c.lease.Load())
-	return Instant{Wall: wall0 + lease.Milliseconds(), Lease: lease}
+	return command.Instant{Wall: wall0 + lease.Milliseconds(), Lease: lease}
 }
 
 func (c *atomicClock) meta() Meta {
-	return Meta{At: c.now(), Cause: Cause{Kind: CauseRequest, API: "test"}}
+	return Meta{At: c.now(), Cause: command.Cause{Kind: command.CauseRequest, API: "test"}}
 }
 
 // countingSink counts registered and removed instances.
@@ -139,8 +141,8 @@ func (w *worker) step() error {
 		}
 	}
 	_, err := w.store.Apply(c)
-	var refusal *Error
-	if errors.As(err, &refusal) && (refusal.Code == ClientClosed || refusal.Code == ServiceNotFound) {
+	var refusal *command.Error
+	if errors.As(err, &refusal) && (refusal.Code == command.ClientClosed || refusal.Code == command.ServiceNotFound) {
 		return nil
 	}
 	return err
@@ -172,12 +174,12 @@ func readWhile(t *testing.T, s *Store, done <-chan struct{}) {
 					t.Errorf("%s: %v was selected but is not in the view", key, i.Key())
 				}
 			}
-			s.Standings(key, Instant{})
+			s.InstanceStatuses(key, command.Instant{})
 		}
 		s.Ephemeral()
 		s.Durable()
 		s.FindSubscribers(func(ServiceKey) bool { return true })
-		s.ClientHoldings(clientOf(0, 0))
+		s.ClientInstances(clientOf(0, 0))
 		s.HighestRevision()
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"pgregory.net/rapid"
 )
 
@@ -23,7 +25,7 @@ func TestDurableStateDependsOnTheLogAlone(t *testing.T) {
 				busy.ephemeralStep(s)
 				continue
 			}
-			c := s.durable(Meta{At: Instant{Wall: wall0 + int64(n)}, Cause: Cause{Kind: CauseRequest, API: "test"}})
+			c := s.durable(Meta{At: command.Instant{Wall: wall0 + int64(n)}, Cause: command.Cause{Kind: command.CauseRequest, API: "test"}})
 			data, err := EncodeCommand(c)
 			if err != nil {
 				t.Fatal(err)
@@ -32,7 +34,7 @@ func TestDurableStateDependsOnTheLogAlone(t *testing.T) {
 			if (plainErr == nil) != (busyErr == nil) {
 				t.Fatalf("after these commands:\n%s%s\nreturned %v without ephemeral data, %v with it", printSteps(steps[:n]), data, plainErr, busyErr)
 			}
-			if got, want := durableState(t, busy.store), durableState(t, plain.store); got != want {
+			if got, want := durableText(t, busy.store), durableText(t, plain.store); got != want {
 				t.Fatalf("after these commands:\n%sthe durable state is\n%s\nwant\n%s", printSteps(steps[:n+1]), got, want)
 			}
 		}
@@ -75,7 +77,7 @@ func (p *pair) applyEncoded(data []byte) error {
 
 // ephemeralStep applies a change that is not part of the durable log.
 func (p *pair) ephemeralStep(s step) {
-	m := Meta{At: p.now, Cause: Cause{Kind: CauseRequest, API: "test"}}
+	m := Meta{At: p.now, Cause: command.Cause{Kind: command.CauseRequest, API: "test"}}
 	var c Command
 	switch s.Do {
 	case "pass":
@@ -103,7 +105,7 @@ func (p *pair) ephemeralStep(s step) {
 	_, _ = p.store.Apply(c) // a rejected command changes nothing
 }
 
-func durableState(t *rapid.T, s *Store) string {
+func durableText(t *rapid.T, s *Store) string {
 	var b bytes.Buffer
 	if err := s.Durable()(&b); err != nil {
 		t.Fatal(err)

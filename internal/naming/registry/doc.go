@@ -3,7 +3,7 @@
 // reported as an event, and readers get immutable views.
 //
 // The package does no I/O, starts no goroutine, reads no clock and writes no log. Every
-// command carries its time ([Instant]) and its [Cause], and every event repeats both, for
+// command carries its time ([command.Instant]) and its [command.Cause], and every event repeats both, for
 // the history and for replays. Package naming and the front-ends decide what a protocol
 // accepts and how a change becomes durable.
 //

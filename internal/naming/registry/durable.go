@@ -3,12 +3,14 @@ package registry
 import (
 	"slices"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// durablePart is the part of a service that the durable log defines. It depends only on the
+// durableState is the part of a service that the durable log defines. It depends only on the
 // log, so all servers that apply the same log have the same durable part. Readers see the
 // service with its ephemeral instances, which can add clusters and determine its kind.
-type durablePart struct {
+type durableState struct {
 	info     *ServiceInfo
 	clusters []*Cluster // sorted by name
 	revision int64
@@ -23,9 +25,9 @@ func (svc *service) configured() bool { return svc.durable != nil && svc.durable
 
 // changeDurable returns the durable part of a service for a change. It creates the part if
 // there is none.
-func (s *Store) changeDurable(svc *service, at Instant) *durablePart {
+func (s *Store) changeDurable(svc *service, at command.Instant) *durableState {
 	if svc.durable == nil {
-		svc.durable = &durablePart{info: s.blank[KindAny]}
+		svc.durable = &durableState{info: s.blank[KindAny]}
 	}
 	svc.durable.revision = max(at.Wall, svc.durable.revision+1)
 	return svc.durable
@@ -48,7 +50,7 @@ func (s *Store) addDurable(svc *service, c *Register, known bool) {
 
 // releaseDurable records the removal of a persistent instance. Without any, the durable
 // part of a service ends, unless somebody configured the service.
-func (s *Store) releaseDurable(svc *service, at Instant) {
+func (s *Store) releaseDurable(svc *service, at command.Instant) {
 	part := s.changeDurable(svc, at)
 	part.instances--
 	if part.instances == 0 && !part.configured {
@@ -111,7 +113,7 @@ func (s *Store) configureCluster(sh *shard, key ServiceKey, cluster *Cluster, m 
 // persistent instances. If it has ephemeral instances, they and the service stay.
 func (s *Store) removeDurable(sh *shard, svc *service, m Meta) {
 	for _, r := range slices.Clone(svc.records) {
-		if h := r.holdingOf(OwnerDurable); h != nil {
+		if h := r.ownershipOf(OwnerDurable); h != nil {
 			s.release(sh, r, m, h.owner())
 		}
 	}

@@ -1,71 +1,10 @@
 package registry
 
 import (
-	"net/netip"
-	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
-
-// Cause describes the origin of a change: the kind of trigger, the API call and the user.
-// Every command has one, and its events repeat it.
-type Cause struct {
-	// Kind is the class of cause.
-	Kind CauseKind `json:"kind"`
-	// API and Op name the call, such as "http-v1" and "register". They are constants, so
-	// that a cause costs no memory.
-	API string `json:"api,omitempty"`
-	Op  string `json:"op,omitempty"`
-	// From is the client's address, when there is a client.
-	From netip.Addr `json:"from,omitzero"`
-	// Actor is the user who was logged in.
-	Actor string `json:"actor,omitempty"`
-	// Detail holds specifics, such as "15s without a beat".
-	Detail string `json:"detail,omitempty"`
-}
-
-// CauseKind is the class of a [Cause].
-type CauseKind string
-
-// The classes of causes.
-const (
-	CauseRequest    CauseKind = "request"           // a client's call
-	CauseBeat       CauseKind = "beat"              // a heartbeat made the instance healthy again
-	CauseBeatLost   CauseKind = "beat timeout"      // no heartbeat within the timeout
-	CauseProbe      CauseKind = "probe"             // a server-side check
-	CauseDisconnect CauseKind = "connection closed" // a gRPC connection ended
-	CauseRestart    CauseKind = "restart"           // remembered from before a restart
-	CauseExpiry     CauseKind = "expiry"            // a subscription, an override or an empty service ran out
-	CauseBrake      CauseKind = "brake"             // mass expiry held or released
-	CauseRestore    CauseKind = "restore"           // a backup replaced the durable state
-	CauseStart      CauseKind = "start"             // the server created it when it started
-)
-
-// String renders the cause for people: "http-v1 register from 10.0.0.7".
-func (c Cause) String() string {
-	var b strings.Builder
-	if c.Kind != CauseRequest {
-		b.WriteString(string(c.Kind))
-	}
-	for _, part := range []string{c.API, c.Op} {
-		if part == "" {
-			continue
-		}
-		if b.Len() > 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteString(part)
-	}
-	if c.Actor != "" {
-		b.WriteString(" by " + c.Actor)
-	}
-	if c.From.IsValid() {
-		b.WriteString(" from " + c.From.String())
-	}
-	if c.Detail != "" {
-		b.WriteString(": " + c.Detail)
-	}
-	return b.String()
-}
 
 // EventKind says what happened.
 type EventKind string
@@ -128,8 +67,8 @@ const (
 // Event is one change of state.
 type Event struct {
 	Kind    EventKind
-	At      Instant
-	Cause   Cause
+	At      command.Instant
+	Cause   command.Cause
 	Service ServiceKey // zero for namespaces and switches
 	// Instance is the state after the change, or the last state of a removed instance. It
 	// is nil for events that are about no instance.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Brake delays mass expiry. When many instances of one service stop sending beats at the
@@ -38,7 +40,7 @@ type Due []DropOverride
 // those that stay silent are removed, and so are empty services. Calling it twice with
 // the same time has no further effect, except that Due are returned until they are
 // applied. It locks one shard at a time.
-func (s *Store) Expire(at Instant) Due {
+func (s *Store) Expire(at command.Instant) Due {
 	var due Due
 	var sh *shard
 	check := func(r *record) { s.checkLease(sh, r, at) }
@@ -61,7 +63,7 @@ func (s *Store) Expire(at Instant) Due {
 // due returns when the HTTP owner of r becomes unhealthy or is removed if it sends no
 // further beat. ok is false when neither will happen.
 func (s *Store) due(r *record) (due time.Duration, ok bool) {
-	h := r.holdingOf(OwnerHTTP)
+	h := r.ownershipOf(OwnerHTTP)
 	if h == nil || r.inst.Marked {
 		return 0, false
 	}
@@ -86,14 +88,14 @@ func (s *Store) scheduleCheck(sh *shard, r *record) {
 
 // checkLease marks the HTTP owner of r unhealthy, or removes it, if it is silent for too
 // long. Otherwise it schedules the next check.
-func (s *Store) checkLease(sh *shard, r *record, at Instant) {
-	h := r.holdingOf(OwnerHTTP)
+func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
+	h := r.ownershipOf(OwnerHTTP)
 	if h == nil || r.inst.Marked {
 		return
 	}
 	timeout, remove := r.inst.Lease()
 	silence := r.silence(at.Lease)
-	m := Meta{At: at, Cause: Cause{Kind: CauseBeatLost}}
+	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost}}
 	if silence > timeout && h.healthy {
 		h.healthy = false
 		m.Cause.Detail = timeout.String() + " without a beat"
@@ -119,7 +121,7 @@ func (s *Store) checkLease(sh *shard, r *record, at Instant) {
 
 // brakeHolds reports whether the removal of silent instances of svc must wait. It waits
 // for the shortest of their delete timeouts, so that none waits for longer than its own.
-func (s *Store) brakeHolds(sh *shard, svc *service, at Instant) bool {
+func (s *Store) brakeHolds(sh *shard, svc *service, at command.Instant) bool {
 	if svc.brake == nil {
 		svc.brake = &brakeState{}
 	}
@@ -139,13 +141,13 @@ func (s *Store) brakeHolds(sh *shard, svc *service, at Instant) bool {
 	sh.held = append(sh.held, svc)
 	s.emit(sh, Event{
 		Kind: ExpiryHeld, At: at, Service: svc.key,
-		Cause: Cause{Kind: CauseBrake, Detail: brakeDetail(silent, beating)},
+		Cause: command.Cause{Kind: command.CauseBrake, Detail: brakeDetail(silent, beating)},
 	})
 	return true
 }
 
 // releaseBrakes releases the brakes that have held for long enough.
-func (s *Store) releaseBrakes(sh *shard, at Instant) {
+func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 	if len(sh.held) == 0 {
 		return
 	}
@@ -157,7 +159,7 @@ func (s *Store) releaseBrakes(sh *shard, at Instant) {
 		if sh.services[svc.key] == svc {
 			s.emit(sh, Event{
 				Kind: ExpiryReleased, At: at, Service: svc.key,
-				Cause: Cause{Kind: CauseBrake, Detail: "held for one delete timeout; instances that are still silent are removed now"},
+				Cause: command.Cause{Kind: command.CauseBrake, Detail: "held for one delete timeout; instances that are still silent are removed now"},
 			})
 		}
 		return true
@@ -169,7 +171,7 @@ func (s *Store) releaseBrakes(sh *shard, at Instant) {
 func (svc *service) silent(now time.Duration) (silent, beating int, shortest time.Duration) {
 	shortest = maxBeatTime
 	for _, r := range svc.records {
-		if r.holdingOf(OwnerHTTP) == nil || r.inst.Marked {
+		if r.ownershipOf(OwnerHTTP) == nil || r.inst.Marked {
 			continue
 		}
 		beating++
@@ -191,7 +193,7 @@ func (s *Store) Held(key ServiceKey) bool {
 }
 
 // noteIfEmpty schedules the removal of a service that has become empty.
-func (sh *shard) noteIfEmpty(svc *service, at Instant, memory time.Duration) {
+func (sh *shard) noteIfEmpty(svc *service, at command.Instant, memory time.Duration) {
 	if len(svc.records) > 0 || svc.configured() {
 		return
 	}
@@ -208,7 +210,7 @@ func (sh *shard) noteIfEmpty(svc *service, at Instant, memory time.Duration) {
 
 // cleanEmptied removes the services that are empty for long enough and that nobody
 // created or configured. Their subscribers stay.
-func (s *Store) cleanEmptied(sh *shard, at Instant) {
+func (s *Store) cleanEmptied(sh *shard, at command.Instant) {
 	if len(sh.emptied) == 0 || at.Lease < sh.cleanAt {
 		return
 	}
@@ -223,8 +225,8 @@ func (s *Store) cleanEmptied(sh *shard, at Instant) {
 		}
 		svc.queued = false
 		if empty {
-			s.dropService(sh, svc, Meta{At: at, Cause: Cause{
-				Kind: CauseExpiry, Detail: "empty for " + memory.String(),
+			s.dropService(sh, svc, Meta{At: at, Cause: command.Cause{
+				Kind: command.CauseExpiry, Detail: "empty for " + memory.String(),
 			}})
 		}
 		return true
@@ -236,14 +238,14 @@ func (s *Store) cleanEmptied(sh *shard, at Instant) {
 
 // lapsedOverrides appends commands that end the overrides whose instance is gone for
 // longer than memory.
-func (sh *shard) lapsedOverrides(due Due, at Instant, memory time.Duration) Due {
+func (sh *shard) lapsedOverrides(due Due, at command.Instant, memory time.Duration) Due {
 	for svc, overs := range sh.overlays {
 		for key, o := range overs {
 			if o.goneAt == present || at.Lease-o.goneAt < memory {
 				continue
 			}
-			due = append(due, DropOverride{Service: svc, Target: key, Meta: Meta{At: at, Cause: Cause{
-				Kind: CauseExpiry, Detail: "its instance has been gone for " + memory.String(),
+			due = append(due, DropOverride{Service: svc, Target: key, Meta: Meta{At: at, Cause: command.Cause{
+				Kind: command.CauseExpiry, Detail: "its instance has been gone for " + memory.String(),
 			}}})
 		}
 	}

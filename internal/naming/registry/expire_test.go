@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 var first = at("10.0.0.1", 8080)
@@ -224,10 +226,10 @@ func TestLateClock(t *testing.T) {
 func TestExpireOutOfOrder(t *testing.T) {
 	w := newWorld(t)
 	w.register(httpOwner, first)
-	w.Expire(Instant{Wall: wall0, Lease: 20 * time.Second})
+	w.Expire(command.Instant{Wall: wall0, Lease: 20 * time.Second})
 	w.rec.take()
-	w.Expire(Instant{Wall: wall0, Lease: 10 * time.Second})
+	w.Expire(command.Instant{Wall: wall0, Lease: 10 * time.Second})
 	w.events()
-	w.Expire(Instant{Wall: wall0, Lease: 31 * time.Second})
+	w.Expire(command.Instant{Wall: wall0, Lease: 31 * time.Second})
 	w.events("removed orders 10.0.0.1:8080/DEFAULT")
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // wall0 is the initial wall clock of a test: 2026-11-30T00:00:00Z.
@@ -45,7 +47,7 @@ func eventLine(e *Event) string {
 type world struct {
 	*Store
 	t   *testing.T
-	now Instant
+	now command.Instant
 	rec *recorder
 }
 
@@ -53,11 +55,11 @@ func newWorld(t *testing.T) *world { return newWorldWith(t, DefaultConfig()) }
 
 func newWorldWith(t *testing.T, cfg Config) *world {
 	rec := &recorder{}
-	return &world{Store: NewStore(cfg, rec), t: t, now: Instant{Wall: wall0}, rec: rec}
+	return &world{Store: NewStore(cfg, rec), t: t, now: command.Instant{Wall: wall0}, rec: rec}
 }
 
 func (w *world) meta() Meta {
-	return Meta{At: w.now, Cause: Cause{Kind: CauseRequest, API: "test"}}
+	return Meta{At: w.now, Cause: command.Cause{Kind: command.CauseRequest, API: "test"}}
 }
 
 // advance moves both clocks without letting anything expire.
@@ -86,7 +88,7 @@ func (w *world) propose(c Command) (Result, error) {
 // empty deregisters all instances of a service and deletes it.
 func (w *world) empty(key ServiceKey) {
 	w.t.Helper()
-	for _, st := range w.Standings(key, w.now) {
+	for _, st := range w.InstanceStatuses(key, w.now) {
 		for _, o := range st.Owners {
 			w.must(&Deregister{Meta: w.meta(), Service: key, Owner: o.Owner, Instance: st.Instance.Key()})
 		}
@@ -104,10 +106,10 @@ func (w *world) must(c Command) Result {
 }
 
 // refuse applies a command and checks that it fails with the code.
-func (w *world) refuse(c Command, code Code) {
+func (w *world) refuse(c Command, code command.Code) {
 	w.t.Helper()
 	_, err := w.propose(c)
-	var refusal *Error
+	var refusal *command.Error
 	if !errors.As(err, &refusal) || refusal.Code != code {
 		w.t.Fatalf("%T: got error %v, want code %d", c, err, code)
 	}
@@ -162,7 +164,7 @@ func (w *world) deregister(o Owner, k InstanceKey) {
 
 func (w *world) beat(k InstanceKey) BeatState {
 	m := w.meta()
-	m.Cause.Kind = CauseBeat
+	m.Cause.Kind = command.CauseBeat
 	return w.Beat(&Beat{Meta: m, Service: orders(), Instance: k})
 }
 

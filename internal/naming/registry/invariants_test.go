@@ -42,7 +42,7 @@ func checkStore(t reporter, s *Store) {
 				if r.inst.Healthy {
 					counted.Healthy++
 				}
-				for _, h := range append([]holding{r.top}, r.below()...) {
+				for _, h := range append([]ownership{r.top}, r.below()...) {
 					if h.client == nil {
 						continue
 					}
@@ -92,7 +92,7 @@ func checkClientPages(t reporter, s *Store) {
 	const offset, limit = 1, 3
 	var registrants []ClientID
 	for n, page := range s.ClientPages(ids, offset, limit) {
-		held := s.ClientHoldings(ids[n])
+		held := s.ClientInstances(ids[n])
 		var all []Registered
 		for _, service := range slices.SortedFunc(maps.Keys(held), ServiceKey.compare) {
 			for _, instance := range held[service] {
@@ -125,7 +125,7 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 	}
 	beating := int32(0)
 	for _, r := range svc.records {
-		if r.holdingOf(OwnerHTTP) != nil {
+		if r.ownershipOf(OwnerHTTP) != nil {
 			beating++
 		}
 	}
@@ -193,7 +193,7 @@ func checkWheel(t reporter, s *Store, sh *shard) {
 			due, waits := s.due(r)
 			if waits && svc.brake != nil {
 				due = max(due, svc.brake.until)
-				if r.holdingOf(OwnerHTTP).healthy {
+				if r.ownershipOf(OwnerHTTP).healthy {
 					timeout, _ := r.inst.Lease()
 					due = min(due, time.Duration(r.lastBeat.Load())+timeout)
 				}

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestCanonicalIP(t *testing.T) {
@@ -113,47 +115,47 @@ func TestCheckNames(t *testing.T) {
 	for _, tt := range []struct {
 		what string
 		err  error
-		code Code // 0 if valid
+		code command.Code // 0 if valid
 	}{
 		{"service", key("n", "a:b.c_d-e", "orders@2"), 0},
 		{"inner separator", key("n", "a@@b", "c"), 0},
 		{"very long", key("n", "g", strings.Repeat("a", maxName)), 0},
-		{"too long", key("n", "g", strings.Repeat("a", maxName+1)), InvalidArgument},
-		{"group with a space", key("n", "a b", "c"), InvalidServiceName},
-		{"group with a slash", key("n", "a/b", "c"), InvalidServiceName},
-		{"CJK group", key("n", "中", "c"), InvalidServiceName},
+		{"too long", key("n", "g", strings.Repeat("a", maxName+1)), command.InvalidArgument},
+		{"group with a space", key("n", "a b", "c"), command.InvalidServiceName},
+		{"group with a slash", key("n", "a/b", "c"), command.InvalidServiceName},
+		{"CJK group", key("n", "中", "c"), command.InvalidServiceName},
 		{"long namespace", CheckNamespace(strings.Repeat("n", 64)), 0},
-		{"too long namespace", CheckNamespace(strings.Repeat("n", 65)), InvalidArgument},
-		{"no namespace", CheckNamespace(""), InvalidArgument},
-		{"zero-width space in a namespace", CheckNamespace("pub\u200blic"), InvalidArgument},
-		{"slash in a namespace", CheckNamespace("a/b"), InvalidArgument},
+		{"too long namespace", CheckNamespace(strings.Repeat("n", 65)), command.InvalidArgument},
+		{"no namespace", CheckNamespace(""), command.InvalidArgument},
+		{"zero-width space in a namespace", CheckNamespace("pub\u200blic"), command.InvalidArgument},
+		{"slash in a namespace", CheckNamespace("a/b"), command.InvalidArgument},
 		{"port 0", CheckPort(0), 0},
 		{"port 65535", CheckPort(65535), 0},
-		{"port -1", CheckPort(-1), InvalidArgument},
-		{"port 65536", CheckPort(65536), InvalidArgument},
-		{"direction mark in an address", CheckIP("a\u202eb"), InvalidArgument},
-		{"control character", key("n", "a\x00", "s"), InvalidServiceName},
+		{"port -1", CheckPort(-1), command.InvalidArgument},
+		{"port 65536", CheckPort(65536), command.InvalidArgument},
+		{"direction mark in an address", CheckIP("a\u202eb"), command.InvalidArgument},
+		{"control character", key("n", "a\x00", "s"), command.InvalidServiceName},
 		{"cluster", CheckCluster("c-1"), 0},
 		{"cluster None", CheckCluster("None"), 0},
-		{"no cluster", CheckCluster(""), InvalidClusterName},
-		{"cluster with _", CheckCluster("a_b"), InvalidClusterName},
-		{"long cluster", CheckCluster(strings.Repeat("c", 65)), InvalidArgument},
+		{"no cluster", CheckCluster(""), command.InvalidClusterName},
+		{"cluster with _", CheckCluster("a_b"), command.InvalidClusterName},
+		{"long cluster", CheckCluster(strings.Repeat("c", 65)), command.InvalidArgument},
 		{"host name", CheckIP("my-host.example"), 0},
 		{"no address", CheckIP("256.1.1.1"), 0},
 		{"odd address", CheckIP("a#b@c"), 0},
-		{"blank", CheckIP(""), InvalidArgument},
-		{"space", CheckIP("a b"), InvalidArgument},
-		{"CJK", CheckIP("中"), InvalidArgument},
-		{"invalid UTF-8", CheckIP("a\xff"), InvalidArgument},
-		{"long address", CheckIP(strings.Repeat("1", 129)), InvalidArgument},
+		{"blank", CheckIP(""), command.InvalidArgument},
+		{"space", CheckIP("a b"), command.InvalidArgument},
+		{"CJK", CheckIP("中"), command.InvalidArgument},
+		{"invalid UTF-8", CheckIP("a\xff"), command.InvalidArgument},
+		{"long address", CheckIP(strings.Repeat("1", 129)), command.InvalidArgument},
 		{"weight 0", CheckWeight(0), 0},
 		{"weight 10000", CheckWeight(10000), 0},
-		{"weight 10000.1", CheckWeight(10000.1), InvalidWeight},
-		{"negative weight", CheckWeight(-0.1), InvalidWeight},
-		{"infinite weight", CheckWeight(math.Inf(1)), InvalidWeight},
-		{"no weight", CheckWeight(math.NaN()), InvalidWeight},
+		{"weight 10000.1", CheckWeight(10000.1), command.InvalidWeight},
+		{"negative weight", CheckWeight(-0.1), command.InvalidWeight},
+		{"infinite weight", CheckWeight(math.Inf(1)), command.InvalidWeight},
+		{"no weight", CheckWeight(math.NaN()), command.InvalidWeight},
 	} {
-		var refusal *Error
+		var refusal *command.Error
 		if errors.As(tt.err, &refusal); tt.code == 0 && tt.err != nil || tt.code != 0 && (refusal == nil || refusal.Code != tt.code) {
 			t.Errorf("%s: got %v, want code %d", tt.what, tt.err, tt.code)
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Metadata is an immutable map of strings, held as one compact JSON object with
@@ -68,7 +70,7 @@ func ParseMetadata(text string) (Metadata, error) {
 	}
 	m, ok := parseMetadataPairs(text)
 	if !ok || looksLikeJSON(text) {
-		return "", Refuse(InvalidMetadata, "metadata", text, "metadata format incorrect:%s", text)
+		return "", command.Refuse(command.InvalidMetadata, "metadata", text, "metadata format incorrect:%s", text)
 	}
 	return NewMetadata(m), nil
 }

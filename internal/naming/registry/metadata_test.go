@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // The texts are from the recordings reg-meta-* of Nacos 1.4.8, or similar to them.
@@ -60,10 +62,10 @@ func TestParseMetadata(t *testing.T) {
 		{`{"a":"1"} {"b":"2"}`, `refused`},
 	} {
 		got, err := ParseMetadata(tt.text)
-		var refusal *Error
+		var refusal *command.Error
 		switch {
 		case tt.want == "refused":
-			if !errors.As(err, &refusal) || refusal.Code != InvalidMetadata || refusal.Value != tt.text {
+			if !errors.As(err, &refusal) || refusal.Code != command.InvalidMetadata || refusal.Value != tt.text {
 				t.Errorf("%q: got %q, %v; want an error", tt.text, got, err)
 			}
 		case err != nil || got != tt.want:
@@ -140,8 +142,8 @@ func TestCheckMetadata(t *testing.T) {
 		{4, NewMetadata(map[string]string{"a": "xy", "b": "z"}), false},
 	} {
 		err := Limits{Metadata: tt.limit}.CheckMetadata(tt.m)
-		var refusal *Error
-		if (err == nil) != tt.ok || (!tt.ok && (!errors.As(err, &refusal) || refusal.Code != MetadataTooLarge)) {
+		var refusal *command.Error
+		if (err == nil) != tt.ok || (!tt.ok && (!errors.As(err, &refusal) || refusal.Code != command.MetadataTooLarge)) {
 			t.Errorf("%d characters for %.20s: %v, want ok %v", tt.limit, tt.m, err, tt.ok)
 		}
 	}

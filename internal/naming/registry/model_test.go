@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // model is a second, simple implementation of the registry, with plain maps and slices and
@@ -167,18 +169,18 @@ func (m *model) shown(key ServiceKey, i *modelInstance) Instance {
 	return s
 }
 
-func (m *model) register(c *Register, now time.Duration) Code {
+func (m *model) register(c *Register, now time.Duration) command.Code {
 	svc := m.services[c.Service]
 	if svc != nil && c.Kind != KindAny && svc.info.Kind != KindAny && svc.info.Kind != c.Kind {
-		return KindMismatch
+		return command.KindMismatch
 	}
 	durable := c.Owner.Kind == OwnerDurable
 	if durable && svc != nil && svc.durable != nil && c.Kind != KindAny &&
 		svc.durable.info.Kind != KindAny && svc.durable.info.Kind != c.Kind {
-		return KindMismatch
+		return command.KindMismatch
 	}
 	if c.Owner.Kind == OwnerConnection && !m.open[c.Owner.Client] {
-		return ClientClosed
+		return command.ClientClosed
 	}
 	if svc == nil {
 		svc = m.create(c.Service)
@@ -280,10 +282,10 @@ func (m *model) beat(key ServiceKey, k InstanceKey, now time.Duration) (known bo
 	return true
 }
 
-func (m *model) setHealth(c *SetHealth) Code {
+func (m *model) setHealth(c *SetHealth) command.Code {
 	svc := m.services[c.Service]
 	if svc == nil {
-		return ServiceNotFound
+		return command.ServiceNotFound
 	}
 	if i := svc.find(c.Instance); i != nil {
 		for n := range i.owners {
@@ -318,13 +320,13 @@ func (m *model) setService(key ServiceKey, info ServiceInfo) {
 	svc.info = info
 }
 
-func (m *model) deleteService(c *DeleteService, now time.Duration) Code {
+func (m *model) deleteService(c *DeleteService, now time.Duration) command.Code {
 	svc := m.services[c.Service]
 	switch {
 	case svc == nil:
-		return ServiceNotFound
+		return command.ServiceNotFound
 	case c.IfEmpty && len(svc.instances) > 0:
-		return ServiceNotEmpty
+		return command.ServiceNotEmpty
 	}
 	delete(m.overrides, c.Service)
 	for _, i := range slices.Clone(svc.instances) {
@@ -357,10 +359,10 @@ func (m *model) closeClient(id ClientID, now time.Duration) {
 	}
 }
 
-func (m *model) subscribe(s *Subscriber, now time.Duration) Code {
+func (m *model) subscribe(s *Subscriber, now time.Duration) command.Code {
 	known := m.subs[s.Service][s.SubscriberKey]
 	if known == nil && s.Client != "" && !m.open[s.Client] {
-		return ClientClosed
+		return command.ClientClosed
 	}
 	if m.subs[s.Service] == nil {
 		m.subs[s.Service] = map[SubscriberKey]*modelSubscriber{}

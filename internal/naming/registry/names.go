@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Limits are configurable limits of one registration.
@@ -34,7 +36,7 @@ func CheckServiceV1(key ServiceKey) error {
 	}
 	grouped := key.Grouped()
 	if !only(grouped, "@.:_-") {
-		return Refuse(InvalidServiceName, "serviceName", grouped,
+		return command.Refuse(command.InvalidServiceName, "serviceName", grouped,
 			"dom name can only have these characters: 0-9a-zA-Z-._:, current: %s", grouped)
 	}
 	return nil
@@ -49,7 +51,7 @@ func checkLengths(key ServiceKey) error {
 		{"serviceName", key.Name, maxName},
 	} {
 		if n := utf8.RuneCountInString(f.value); n > f.max {
-			return Refuse(InvalidArgument, f.param, f.value,
+			return command.Refuse(command.InvalidArgument, f.param, f.value,
 				"Param '%s' is illegal, it has %d characters and may have %d.", f.param, n, f.max)
 		}
 	}
@@ -61,7 +63,7 @@ func checkLengths(key ServiceKey) error {
 // namespaces that 1.x created with other IDs.
 func CheckNamespace(id string) error {
 	if id == "" || !only(id, "-_") || len(id) > maxNamespace {
-		return Refuse(InvalidArgument, "namespaceId", id,
+		return command.Refuse(command.InvalidArgument, "namespaceId", id,
 			"Param 'namespaceId' is illegal, it may have letters, digits, _ and -, and at most %d of them.", maxNamespace)
 	}
 	return nil
@@ -70,7 +72,7 @@ func CheckNamespace(id string) error {
 // CheckPort refuses ports that do not exist.
 func CheckPort(port int32) error {
 	if port < 0 || port > math.MaxUint16 {
-		return Refuse(InvalidArgument, "port", strconv.Itoa(int(port)),
+		return command.Refuse(command.InvalidArgument, "port", strconv.Itoa(int(port)),
 			"Param 'port' is illegal, the value should be between 0 and 65535.")
 	}
 	return nil
@@ -85,11 +87,11 @@ func invisible(r rune) bool {
 // CheckCluster returns an error if name is not valid for a new cluster.
 func CheckCluster(name string) error {
 	if !only(name, "-") {
-		return Refuse(InvalidClusterName, "clusterName", name,
+		return command.Refuse(command.InvalidClusterName, "clusterName", name,
 			"cluster name can only have these characters: 0-9a-zA-Z-, current: %s", name)
 	}
 	if n := utf8.RuneCountInString(name); n > maxCluster {
-		return Refuse(InvalidArgument, "clusterName", name,
+		return command.Refuse(command.InvalidArgument, "clusterName", name,
 			"Param 'clusterName' is illegal, it has %d characters and may have %d.", n, maxCluster)
 	}
 	return nil
@@ -103,17 +105,17 @@ const maxProbeText = 1024
 // instances.
 func CheckProbe(c *Cluster) error {
 	if c.CheckPort < 1 || c.CheckPort > math.MaxUint16 {
-		return Refuse(InvalidArgument, "checkPort", "", "Param 'checkPort' is illegal, it must be within 1 and 65535.")
+		return command.Refuse(command.InvalidArgument, "checkPort", "", "Param 'checkPort' is illegal, it must be within 1 and 65535.")
 	}
 	for _, text := range []string{
 		c.Checker.Path, c.Checker.Headers, c.Checker.User, c.Checker.Password, c.Checker.Command,
 	} {
 		if n := utf8.RuneCountInString(text); n > maxProbeText {
-			return Refuse(InvalidArgument, "healthChecker", "",
+			return command.Refuse(command.InvalidArgument, "healthChecker", "",
 				"Param 'healthChecker' is illegal, it has a text of %d characters, which may have %d.", n, maxProbeText)
 		}
 		if strings.IndexFunc(text, unicode.IsControl) >= 0 {
-			return Refuse(InvalidArgument, "healthChecker", "", "Param 'healthChecker' is illegal, it has a control character.")
+			return command.Refuse(command.InvalidArgument, "healthChecker", "", "Param 'healthChecker' is illegal, it has a control character.")
 		}
 	}
 	return nil
@@ -142,7 +144,7 @@ const (
 // CheckWeight refuses weights outside 0 to 10000, NaN among them.
 func CheckWeight(w float64) error {
 	if math.IsNaN(w) || w < 0 || w > maxWeight {
-		return Refuse(InvalidWeight, "weight", "", "instance format invalid: The weights range from 0.0 to 10000.0")
+		return command.Refuse(command.InvalidWeight, "weight", "", "instance format invalid: The weights range from 0.0 to 10000.0")
 	}
 	return nil
 }
@@ -162,14 +164,14 @@ func FitWeight(w float64) float64 { return min(max(w, 0), maxWeight) }
 // with white space, control characters or CJK.
 func CheckIP(ip string) error {
 	if ip == "" {
-		return Refuse(InvalidArgument, "ip", ip, "Param 'ip' is required.")
+		return command.Refuse(command.InvalidArgument, "ip", ip, "Param 'ip' is required.")
 	}
 	if n := utf8.RuneCountInString(ip); n > maxIP {
-		return Refuse(InvalidArgument, "ip", ip, "Param 'ip' is illegal, it has %d characters and may have %d.", n, maxIP)
+		return command.Refuse(command.InvalidArgument, "ip", ip, "Param 'ip' is illegal, it has %d characters and may have %d.", n, maxIP)
 	}
 	for _, r := range ip {
 		if unicode.IsSpace(r) || invisible(r) || (r >= 0x4e00 && r <= 0x9fa5) || r == utf8.RuneError {
-			return Refuse(InvalidArgument, "ip", ip, "Param 'ip' is illegal, %q may not be in an address or host name.", r)
+			return command.Refuse(command.InvalidArgument, "ip", ip, "Param 'ip' is illegal, %q may not be in an address or host name.", r)
 		}
 	}
 	return nil
@@ -181,7 +183,7 @@ func (l Limits) CheckMetadata(m Metadata) error {
 		return nil
 	}
 	if n := m.Len(); n > l.Metadata {
-		return Refuse(MetadataTooLarge, "metadata", strconv.Itoa(l.Metadata),
+		return command.Refuse(command.MetadataTooLarge, "metadata", strconv.Itoa(l.Metadata),
 			"Param 'metadata' is illegal, its keys and values have %d characters and may have %d.", n, l.Metadata)
 	}
 	return nil

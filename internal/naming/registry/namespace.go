@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Namespace is an entry in the list of namespaces. The namespace "public" always exists
@@ -59,7 +61,7 @@ func (c *CreateNamespace) apply(s *Store) (Result, error) {
 	s.namespaces.mu.Lock()
 	defer s.namespaces.mu.Unlock()
 	if _, ok := s.namespaces.byID[c.Namespace.ID]; ok || c.Namespace.ID == DefaultNamespace {
-		return Result{}, Refuse(NamespaceExists, "namespaceId", c.Namespace.ID, "namespace %s exists", c.Namespace.ID)
+		return Result{}, command.Refuse(command.NamespaceExists, "namespaceId", c.Namespace.ID, "namespace %s exists", c.Namespace.ID)
 	}
 	if s.namespaces.byID == nil {
 		s.namespaces.byID = map[string]Namespace{}
@@ -104,6 +106,6 @@ func (c *DeleteNamespace) apply(s *Store) (Result, error) {
 	return Result{}, nil
 }
 
-func namespaceNotFound(id string) *Error {
-	return Refuse(NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id)
+func namespaceNotFound(id string) *command.Error {
+	return command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // The functions below check names as 2.x and later do in every call, with their error
@@ -51,7 +53,7 @@ func CheckPortV2(port string) error {
 		return nil
 	}
 	if n, err := strconv.ParseInt(port, 10, 32); err != nil || CheckPort(int32(n)) != nil {
-		return Refuse(RefusedName, "port", port, "Param 'port' is illegal, the value should be between 0 and 65535.")
+		return command.Refuse(command.RefusedName, "port", port, "Param 'port' is illegal, the value should be between 0 and 65535.")
 	}
 	return nil
 }
@@ -75,7 +77,7 @@ func CheckServiceV2(key ServiceKey) error {
 func CheckBeatTimes(m Metadata) error {
 	i := Instance{Rare: rareOf("", m)}
 	if interval := i.BeatInterval(); i.BeatTimeout() < interval || i.DeleteTimeout() < interval {
-		return Refuse(InvalidBeatTimes, "metadata", "",
+		return command.Refuse(command.InvalidBeatTimes, "metadata", "",
 			"Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.")
 	}
 	return nil
@@ -83,7 +85,7 @@ func CheckBeatTimes(m Metadata) error {
 
 func checkName(param, name string, most int, legal func(rune) bool) error {
 	if len(name) > most && utf8.RuneCountInString(name) > most {
-		return Refuse(RefusedName, param, name,
+		return command.Refuse(command.RefusedName, param, name,
 			"Param '%s' is illegal, the param length should not exceed %d.", param, most)
 	}
 	for _, r := range name {
@@ -95,7 +97,7 @@ func checkName(param, name string, most int, legal func(rune) bool) error {
 }
 
 func illegalCharacters(param, name string) error {
-	return Refuse(RefusedName, param, name,
+	return command.Refuse(command.RefusedName, param, name,
 		"Param '%s' is illegal, illegal characters should not appear in the param.", param)
 }
 

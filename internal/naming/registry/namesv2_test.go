@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestChecksOfV2(t *testing.T) {
@@ -52,11 +54,11 @@ func TestChecksOfV2(t *testing.T) {
 		{"port in words", CheckPortV2, "x", "between 0 and 65535."},
 		{"huge port", CheckPortV2, "99999999999999999999", "between 0 and 65535."},
 	} {
-		t.Run(tt.name, func(t *testing.T) { checkRefusal(t, tt.check(tt.value), RefusedName, tt.want) })
+		t.Run(tt.name, func(t *testing.T) { checkRefusal(t, tt.check(tt.value), command.RefusedName, tt.want) })
 	}
 }
 
-func checkRefusal(t *testing.T, err error, code Code, want string) {
+func checkRefusal(t *testing.T, err error, code command.Code, want string) {
 	t.Helper()
 	if want == "" {
 		if err != nil {
@@ -64,7 +66,7 @@ func checkRefusal(t *testing.T, err error, code Code, want string) {
 		}
 		return
 	}
-	var refusal *Error
+	var refusal *command.Error
 	if !errors.As(err, &refusal) || refusal.Code != code || !strings.HasSuffix(refusal.Msg, want) {
 		t.Errorf("got %v, want code %d with …%s", err, code, want)
 	}
@@ -79,7 +81,7 @@ func TestCheckServiceV2(t *testing.T) {
 		{"", "g h", "s", "'group' is illegal, illegal characters should not appear in the param."},
 	} {
 		err := CheckServiceV2(ServiceKey{Namespace: tt.namespace, Group: tt.group, Name: tt.name})
-		checkRefusal(t, err, RefusedName, tt.want)
+		checkRefusal(t, err, command.RefusedName, tt.want)
 	}
 }
 
@@ -103,6 +105,6 @@ func TestCheckBeatTimes(t *testing.T) {
 		if !tt.ok {
 			want = "must less than 'heart beat timeout' and 'ip delete timeout'."
 		}
-		checkRefusal(t, CheckBeatTimes(i.Metadata), InvalidBeatTimes, want)
+		checkRefusal(t, CheckBeatTimes(i.Metadata), command.InvalidBeatTimes, want)
 	}
 }

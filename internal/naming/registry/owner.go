@@ -33,12 +33,12 @@ type ClientID string
 type Owner struct {
 	Kind   OwnerKind `json:"kind"`
 	Client ClientID  `json:"client,omitempty"`
-	// Home is where the connection ends; zero on a standalone server.
-	Home Home `json:"home,omitzero"`
+	// Run is where the connection ends; zero on a standalone server.
+	Run MemberRun `json:"home,omitzero"`
 }
 
-// Home is one run of a member of the cluster: its connections end with it.
-type Home struct {
+// MemberRun is one run of a member of the cluster: its connections end with it.
+type MemberRun struct {
 	Member string `json:"member"`
 	Epoch  uint64 `json:"epoch"` // counts the starts of the member
 }

@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // owners returns the owners of an instance, the latest first. A - marks those that report
 // it as unhealthy.
 func (w *world) owners(k InstanceKey) string {
-	for _, st := range w.Standings(orders(), w.now) {
+	for _, st := range w.InstanceStatuses(orders(), w.now) {
 		if st.Instance.Key().identity() != k.identity() {
 			continue
 		}
@@ -178,7 +180,7 @@ func TestHealthOfARegistration(t *testing.T) {
 
 func TestSetHealth(t *testing.T) {
 	w := newWorld(t)
-	w.refuse(&SetHealth{Meta: w.meta(), Service: orders(), Instance: first}, ServiceNotFound)
+	w.refuse(&SetHealth{Meta: w.meta(), Service: orders(), Instance: first}, command.ServiceNotFound)
 	w.register(httpOwner, first)
 	w.register(durableOwner, first)
 	w.rec.take()
@@ -371,7 +373,7 @@ func TestServiceKinds(t *testing.T) {
 			revision := w.View(orders()).Revision
 			if tt.ok {
 				w.must(c)
-			} else if w.refuse(c, KindMismatch); w.View(orders()).Revision != revision {
+			} else if w.refuse(c, command.KindMismatch); w.View(orders()).Revision != revision {
 				t.Error("a rejected registration changed the service")
 			}
 		})
@@ -382,14 +384,14 @@ func TestServiceKinds(t *testing.T) {
 func TestRefusedRegistrationLeavesNothing(t *testing.T) {
 	w := newWorld(t)
 	c := &Register{Meta: w.meta(), Service: orders(), Owner: connection("closed"), Instance: instanceAt(first), Kind: KindEphemeral}
-	w.refuse(c, ClientClosed)
+	w.refuse(c, command.ClientClosed)
 	w.events()
 	if w.View(orders()) != nil || w.Counts() != (Counts{}) {
 		t.Error("a rejected registration created a service")
 	}
 	w.register(httpOwner, first)
 	w.deregister(httpOwner, first)
-	w.refuse(c, ClientClosed)
+	w.refuse(c, command.ClientClosed)
 	if kind := w.View(orders()).Info.Kind; kind != KindAny {
 		t.Errorf("the service is now of kind %d", kind)
 	}
@@ -459,7 +461,7 @@ func TestRequestMemoryIsNotKept(t *testing.T) {
 // describe formats all names that the store keeps for orders.
 func (w *world) describe() string {
 	v := w.View(orders())
-	text := fmt.Sprint(v.Key, v.Grouped, w.ClientHoldings("c1"))
+	text := fmt.Sprint(v.Key, v.Grouped, w.ClientInstances("c1"))
 	for _, c := range v.Clusters {
 		text += c.Name
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func (w *world) publish(client ClientID, keys ...InstanceKey) []InstanceKey {
@@ -64,7 +66,7 @@ func TestPublishReplacesTheSlot(t *testing.T) {
 			t.Errorf("%s: listed %v, want %v", step.name, got, step.listed)
 		}
 		want := slices.Compact(slices.SortedFunc(slices.Values(step.publish), InstanceKey.compare))
-		if got := w.ClientHoldings(step.client)[orders()]; !slices.Equal(got, want) {
+		if got := w.ClientInstances(step.client)[orders()]; !slices.Equal(got, want) {
 			t.Errorf("%s: the connection holds %v, want %v", step.name, got, want)
 		}
 	}
@@ -103,10 +105,10 @@ func TestPublishIsOneStep(t *testing.T) {
 func TestPublishIsRefused(t *testing.T) {
 	w := newWorld(t)
 	one := []Instance{{IP: "10.0.0.1", Port: 1, Cluster: DefaultCluster}}
-	w.refuse(&Publish{Meta: w.meta(), Service: orders(), Client: "c1", Instances: one, Kind: KindEphemeral}, ClientClosed)
+	w.refuse(&Publish{Meta: w.meta(), Service: orders(), Client: "c1", Instances: one, Kind: KindEphemeral}, command.ClientClosed)
 	w.OpenClient("c1")
 	w.must(&CreateService{Meta: w.meta(), Service: orders(), Info: ServiceInfo{Kind: KindPersistent}})
-	w.refuse(&Publish{Meta: w.meta(), Service: orders(), Client: "c1", Instances: one, Kind: KindEphemeral}, KindMismatch)
+	w.refuse(&Publish{Meta: w.meta(), Service: orders(), Client: "c1", Instances: one, Kind: KindEphemeral}, command.KindMismatch)
 	if _, err := w.Apply(&Publish{Meta: w.meta(), Service: orders(), Client: "c1", Kind: KindEphemeral}); err != nil {
 		t.Errorf("publishing an empty set for a persistent service: %v", err)
 	}

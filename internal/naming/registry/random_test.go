@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"pgregory.net/rapid"
 )
 
@@ -165,7 +167,7 @@ type pair struct {
 	store *Store
 	model *model
 	cfg   Config
-	now   Instant
+	now   command.Instant
 	watch *watcher
 }
 
@@ -173,7 +175,7 @@ func newPair(t *rapid.T, removal bool) *pair {
 	cfg := DefaultConfig()
 	cfg.Brake.MinInstances = 3
 	cfg.Expire = removal
-	p := &pair{t: t, model: newModel(cfg), cfg: cfg, now: Instant{Wall: wall0}}
+	p := &pair{t: t, model: newModel(cfg), cfg: cfg, now: command.Instant{Wall: wall0}}
 	p.watch = &watcher{t: t, revisions: map[ServiceKey]int64{}}
 	p.watch.forget()
 	p.store = NewStore(cfg, p.watch)
@@ -182,7 +184,7 @@ func newPair(t *rapid.T, removal bool) *pair {
 
 // step applies a step to the store and the model.
 func (p *pair) step(s step) {
-	m := Meta{At: p.now, Cause: Cause{Kind: CauseRequest, API: "test", Op: s.Do}}
+	m := Meta{At: p.now, Cause: command.Cause{Kind: command.CauseRequest, API: "test", Op: s.Do}}
 	now := p.now.Lease
 	switch s.Do {
 	case "pass":
@@ -192,10 +194,10 @@ func (p *pair) step(s step) {
 		if c.Owner == durableOwner {
 			p.store.Prepare(c)
 		}
-		p.apply(c, func() Code { return p.model.register(c, now) })
+		p.apply(c, func() command.Code { return p.model.register(c, now) })
 	case "deregister":
 		c := &Deregister{Meta: m, Service: s.service(), Owner: s.owner(), Instance: s.key()}
-		p.apply(c, func() Code { p.model.release(c.Service, c.Instance, c.Owner, now); return 0 })
+		p.apply(c, func() command.Code { p.model.release(c.Service, c.Instance, c.Owner, now); return 0 })
 	case "beat":
 		known := p.store.Beat(&Beat{Meta: m, Service: s.service(), Instance: s.key()}).Known
 		if want := p.model.beat(s.service(), s.key(), now); known != want {
@@ -203,12 +205,12 @@ func (p *pair) step(s step) {
 		}
 	case "health":
 		c := &SetHealth{Meta: m, Service: s.service(), Instance: s.key(), Healthy: s.Healthy, All: s.Flag, Kind: s.owner().Kind}
-		p.apply(c, func() Code { return p.model.setHealth(c) })
+		p.apply(c, func() command.Code { return p.model.setHealth(c) })
 	case "open":
 		p.store.OpenClient(s.client())
 		p.model.open[s.client()] = true
 	case "close":
-		p.apply(&CloseClient{Meta: m, Client: s.client()}, func() Code { p.model.closeClient(s.client(), now); return 0 })
+		p.apply(&CloseClient{Meta: m, Client: s.client()}, func() command.Code { p.model.closeClient(s.client(), now); return 0 })
 	case "restart":
 		p.restart()
 	default:
@@ -220,41 +222,41 @@ func (p *pair) settingStep(s step, m Meta, now time.Duration) {
 	switch s.Do {
 	case "override":
 		c := &SetOverride{Meta: m, Service: s.service(), Entries: []TargetOverride{{Target: s.key(), Override: s.override()}}}
-		p.apply(c, func() Code { p.model.setOverride(c, now); return 0 })
+		p.apply(c, func() command.Code { p.model.setOverride(c, now); return 0 })
 	case "drop-override":
 		c := &DropOverride{Meta: m, Service: s.service(), Target: s.key()}
-		p.apply(c, func() Code { p.model.dropOverride(c.Service, c.Target); return 0 })
+		p.apply(c, func() command.Code { p.model.dropOverride(c.Service, c.Target); return 0 })
 	case "subscribe":
 		c := &Subscribe{Meta: m, Subscriber: s.subscriber()}
-		p.apply(c, func() Code { return p.model.subscribe(c.Subscriber, now) })
+		p.apply(c, func() command.Code { return p.model.subscribe(c.Subscriber, now) })
 	case "unsubscribe":
 		sub := s.subscriber()
 		c := &Unsubscribe{Meta: m, Service: sub.Service, Subscriber: sub.SubscriberKey}
-		p.apply(c, func() Code { p.model.unsubscribe(c.Service, c.Subscriber); return 0 })
+		p.apply(c, func() command.Code { p.model.unsubscribe(c.Service, c.Subscriber); return 0 })
 	case "expire-subscribers":
 		p.store.ExpireSubscribers(p.now, 10*time.Second)
 		p.model.expireSubscribers(now, 10*time.Second)
 	case "create":
 		c := &CreateService{Meta: m, Service: s.service(), Info: ServiceInfo{Kind: s.Kind, ProtectThreshold: 0.5}}
-		p.apply(c, func() Code {
+		p.apply(c, func() command.Code {
 			if p.model.services[c.Service] != nil {
-				return ServiceExists
+				return command.ServiceExists
 			}
 			p.model.setService(c.Service, c.Info)
 			return 0
 		})
 	case "update":
 		c := &UpdateService{Meta: m, Service: s.service(), Info: ServiceInfo{Kind: s.Kind, ProtectThreshold: 0.25}}
-		p.apply(c, func() Code { p.model.setService(c.Service, c.Info); return 0 })
+		p.apply(c, func() command.Code { p.model.setService(c.Service, c.Info); return 0 })
 	case "delete":
 		c := &DeleteService{Meta: m, Service: s.service(), IfEmpty: s.Flag}
-		p.apply(c, func() Code { return p.model.deleteService(c, now) })
+		p.apply(c, func() command.Code { return p.model.deleteService(c, now) })
 	case "cluster":
 		c := &SetCluster{Meta: m, Service: s.service(), Cluster: *NewCluster(s.key().Cluster)}
-		p.apply(c, func() Code { p.model.setCluster(c); return 0 })
+		p.apply(c, func() command.Code { p.model.setCluster(c); return 0 })
 	case "check":
 		c := &SetSwitch{Meta: m, Entry: "check", Value: fmt.Sprint(s.Healthy)}
-		p.apply(c, func() Code { p.model.checks = s.Healthy; return 0 })
+		p.apply(c, func() command.Code { p.model.checks = s.Healthy; return 0 })
 	default:
 		p.t.Fatalf("unknown step: %s", s.Do)
 	}
@@ -272,7 +274,7 @@ func (m *model) setCluster(c *SetCluster) {
 
 // apply applies a command to the store, durable ones after encoding and decoding them, and
 // compares the error code with that of the model.
-func (p *pair) apply(c Command, model func() Code) {
+func (p *pair) apply(c Command, model func() command.Code) {
 	if logCommands.NameOf(c) != "" {
 		data, err := EncodeCommand(c)
 		if err == nil {
@@ -286,8 +288,8 @@ func (p *pair) apply(c Command, model func() Code) {
 	if err == nil {
 		_, err = p.store.Apply(c)
 	}
-	var refusal *Error
-	var got Code
+	var refusal *command.Error
+	var got command.Code
 	if errors.As(err, &refusal) {
 		got = refusal.Code
 	}
@@ -336,7 +338,7 @@ func (p *pair) restart() {
 	p.watch.forget()
 	p.store = NewStore(p.cfg, p.watch)
 	p.store.RaiseFloor(floor)
-	m := Meta{At: p.now, Cause: Cause{Kind: CauseRestart}}
+	m := Meta{At: p.now, Cause: command.Cause{Kind: command.CauseRestart}}
 	first, err := ReadSnapshot(&durable)
 	if err != nil {
 		p.t.Fatal(err)
@@ -381,7 +383,7 @@ func (p *pair) differ() string {
 }
 
 // storeState formats the state of a store as its readers see it.
-func storeState(s *Store, now Instant) string {
+func storeState(s *Store, now command.Instant) string {
 	var b strings.Builder
 	for _, ns := range s.ServiceNamespaces() {
 		keys, _ := s.Services(ns, "", 0, -1)
@@ -393,7 +395,7 @@ func storeState(s *Store, now Instant) string {
 			}
 			fmt.Fprintf(&b, "service %s kind %d set %v threshold %v clusters %v held %v\n",
 				key, v.Info.Kind, v.Info.Set, v.Info.ProtectThreshold, clusters, s.Held(key))
-			for _, st := range s.Standings(key, now) {
+			for _, st := range s.InstanceStatuses(key, now) {
 				b.WriteString(stateLine(st.Instance, st.Owners, st.SinceBeat))
 			}
 		}

@@ -17,19 +17,19 @@ type record struct {
 	// lastBeat is the lease-clock time of the latest beat or registration of
 	// the HTTP owner, in nanoseconds.
 	lastBeat atomic.Int64
-	top      holding       // the latest registration
+	top      ownership     // the latest registration
 	rare     *recordExtras // nil for almost all
 	timer    timer         // in the shard's wheel
 }
 
 // recordExtras holds the fields that few records need.
 type recordExtras struct {
-	ip    string    // the canonical address, when it was ever registered in another spelling
-	below []holding // earlier owners, latest first
+	ip    string      // the canonical address, when it was ever registered in another spelling
+	below []ownership // earlier owners, latest first
 }
 
-// holding is one owner's registration.
-type holding struct {
+// ownership is one owner's registration.
+type ownership struct {
 	base    *Instance // as this owner registered it, before any override
 	client  *client   // the owner's connection; nil for the other kinds of owner
 	kind    OwnerKind
@@ -42,22 +42,22 @@ type holding struct {
 }
 
 // changed returns when an HTTP owner in a cluster registered; 0 for other owners.
-func (h *holding) changed() Tick {
+func (h *ownership) changed() Tick {
 	if h.kind == OwnerConnection {
 		return 0
 	}
 	return Tick(h.number)
 }
 
-func (h *holding) owner() Owner {
+func (h *ownership) owner() Owner {
 	if h.client == nil {
 		return Owner{Kind: h.kind}
 	}
-	return Owner{Kind: h.kind, Client: h.client.id, Home: h.client.at()}
+	return Owner{Kind: h.kind, Client: h.client.id, Run: h.client.at()}
 }
 
 // of reports whether o is the owner.
-func (h *holding) of(o Owner) bool {
+func (h *ownership) of(o Owner) bool {
 	return h.kind == o.Kind && (h.client == nil || h.client.id == o.Client)
 }
 
@@ -70,7 +70,7 @@ func (r *record) address() string {
 }
 
 // below returns the earlier owners, latest first.
-func (r *record) below() []holding {
+func (r *record) below() []ownership {
 	if r.rare == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (r *record) below() []holding {
 
 // ownedBy reports whether a connection is one of the owners.
 func (r *record) ownedBy(c *client) bool {
-	return r.top.client == c || slices.ContainsFunc(r.below(), func(h holding) bool { return h.client == c })
+	return r.top.client == c || slices.ContainsFunc(r.below(), func(h ownership) bool { return h.client == c })
 }
 
 // makeExtras returns r.rare, and creates it when it is nil.
@@ -115,7 +115,7 @@ func (r *record) key() InstanceKey {
 }
 
 // holding returns the registration of owner, nil when it has none.
-func (r *record) holding(o Owner) *holding {
+func (r *record) holding(o Owner) *ownership {
 	if r.top.of(o) {
 		return &r.top
 	}
@@ -128,8 +128,8 @@ func (r *record) holding(o Owner) *holding {
 	return nil
 }
 
-// holdingOf returns the latest registration of a kind, nil when there is none.
-func (r *record) holdingOf(kind OwnerKind) *holding {
+// ownershipOf returns the latest registration of a kind, nil when there is none.
+func (r *record) ownershipOf(kind OwnerKind) *ownership {
 	if r.top.kind == kind {
 		return &r.top
 	}
@@ -143,10 +143,10 @@ func (r *record) holdingOf(kind OwnerKind) *holding {
 }
 
 // setLatest makes h the latest registration.
-func (r *record) setLatest(h holding) {
+func (r *record) setLatest(h ownership) {
 	if owner := h.owner(); !r.top.of(owner) {
 		rare := r.makeExtras()
-		rare.below = slices.DeleteFunc(rare.below, func(have holding) bool { return have.of(owner) })
+		rare.below = slices.DeleteFunc(rare.below, func(have ownership) bool { return have.of(owner) })
 		rare.below = slices.Insert(rare.below, 0, r.top)
 	}
 	r.top = h
@@ -159,7 +159,7 @@ func (r *record) release(o Owner) {
 		r.top = below[0]
 		r.rare.below = slices.Delete(below, 0, 1)
 	} else {
-		r.rare.below = slices.DeleteFunc(below, func(h holding) bool { return h.of(o) })
+		r.rare.below = slices.DeleteFunc(below, func(h ownership) bool { return h.of(o) })
 	}
 	if len(r.rare.below) == 0 {
 		r.rare.below = nil
@@ -172,12 +172,12 @@ func (r *record) release(o Owner) {
 // seen returns the registration that readers see: the latest one, or the latest that is no
 // copy of `rollcall mirror` if there is one. A copy would hide what the client itself has
 // registered, and whether the client is still there.
-func (r *record) seen() *holding {
+func (r *record) seen() *ownership {
 	below := r.below()
 	if len(below) == 0 || !r.top.base.isCopy() {
 		return &r.top
 	}
-	if i := slices.IndexFunc(below, func(h holding) bool { return !h.base.isCopy() }); i >= 0 {
+	if i := slices.IndexFunc(below, func(h ownership) bool { return !h.base.isCopy() }); i >= 0 {
 		return &below[i]
 	}
 	return &r.top
@@ -190,7 +190,7 @@ func (r *record) healthy() bool {
 		return r.top.healthy
 	}
 	onlyCopies := r.seen().base.isCopy()
-	says := func(h holding) bool { return h.healthy && h.base.isCopy() == onlyCopies }
+	says := func(h ownership) bool { return h.healthy && h.base.isCopy() == onlyCopies }
 	return says(r.top) || slices.ContainsFunc(r.below(), says)
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Register registers an instance for an owner, and replaces what the same owner
@@ -76,7 +78,7 @@ func (c *Register) checkKind(svc *service, kind Kind) error {
 	if kind == KindPersistent {
 		is, not = not, is
 	}
-	return Refuse(KindMismatch, "ephemeral", svc.grouped,
+	return command.Refuse(command.KindMismatch, "ephemeral", svc.grouped,
 		"Current service %s is %s service, can't register %s instance.", svc.grouped, is, not)
 }
 
@@ -128,7 +130,7 @@ func (s *Store) CompleteBeat(c *Register) bool {
 // kind of the service.
 func (c *Register) register(s *Store, sh *shard) error {
 	key := c.Instance.Key().identity()
-	h := holding{kind: c.Owner.Kind, healthy: c.Instance.Healthy, number: uint32(c.Changed)}
+	h := ownership{kind: c.Owner.Kind, healthy: c.Instance.Healthy, number: uint32(c.Changed)}
 	if h.kind == OwnerHTTP {
 		h.agent = s.agents.number(c.Agent)
 	}
@@ -146,7 +148,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 	s.declareKind(svc, c.Kind)
 	i, known := svc.index(key)
 	if h.kind == OwnerDurable {
-		s.addDurable(svc, c, known && svc.records[i].holdingOf(OwnerDurable) != nil)
+		s.addDurable(svc, c, known && svc.records[i].ownershipOf(OwnerDurable) != nil)
 	}
 	if known {
 		s.renew(sh, svc.records[i], key, h, c)
@@ -154,7 +156,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 		s.insert(sh, svc, i, key, h, c)
 	}
 	if h.client != nil {
-		if h.client.at() != (Home{}) && !c.remembered {
+		if h.client.at() != (MemberRun{}) && !c.remembered {
 			h.client.recalled.Store(false) // the client is connected after all
 		}
 		h.client.addRecord(svc.records[i])
@@ -174,7 +176,7 @@ func (s *Store) declareKind(svc *service, kind Kind) {
 }
 
 // insert adds an instance at its place in the service.
-func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h holding, c *Register) {
+func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h ownership, c *Register) {
 	var serial int32
 	if h.kind == OwnerDurable {
 		serial = svc.durableSerial(c)
@@ -201,7 +203,7 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h holdi
 }
 
 // renew registers an instance that exists, for a known or another owner.
-func (s *Store) renew(sh *shard, r *record, key InstanceKey, h holding, c *Register) {
+func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Register) {
 	kind, known := OwnerAdded, r.top.base
 	if before := r.holding(c.Owner); before != nil {
 		kind, known = InstanceUpdated, before.base
@@ -315,7 +317,7 @@ func (svc *service) serial(c *Register) int32 {
 func (svc *service) durableSerial(c *Register) int32 {
 	key := c.Instance.Key().identity()
 	if r := svc.find(key); r != nil {
-		if h := r.holdingOf(OwnerDurable); h != nil {
+		if h := r.ownershipOf(OwnerDurable); h != nil {
 			return h.base.Serial
 		}
 	}
@@ -324,7 +326,7 @@ func (svc *service) durableSerial(c *Register) int32 {
 		return 0
 	}
 	return svc.freeSerial(serial, func(r *record) int32 {
-		if h := r.holdingOf(OwnerDurable); h != nil {
+		if h := r.ownershipOf(OwnerDurable); h != nil {
 			return h.base.Serial
 		}
 		return 0

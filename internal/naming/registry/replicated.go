@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Part identifies one registration: an instance and one of its owners.
-type Part struct {
+// RegistrationKey identifies one registration: an instance and one of its owners.
+type RegistrationKey struct {
 	Service  ServiceKey
 	Instance InstanceKey // the identity of the instance; see [InstanceKey.Identity]
 	Kind     OwnerKind
@@ -24,32 +24,36 @@ type Registration struct {
 	Changed  Tick
 }
 
-// Part returns the key of the registration that c adds or changes.
-func (c *Register) Part() Part { return partOf(c.Service, c.Instance.Key(), c.Owner) }
+// RegistrationKey returns the key of the registration that c adds or changes.
+func (c *Register) RegistrationKey() RegistrationKey {
+	return registrationKey(c.Service, c.Instance.Key(), c.Owner)
+}
 
-// Part returns the key of the registration that c removes.
-func (c *Deregister) Part() Part { return partOf(c.Service, c.Instance, c.Owner) }
+// RegistrationKey returns the key of the registration that c removes.
+func (c *Deregister) RegistrationKey() RegistrationKey {
+	return registrationKey(c.Service, c.Instance, c.Owner)
+}
 
 // Same reports whether c and o result in the same registration.
 func (c *Register) Same(o *Register) bool {
 	return sameRegistration(&c.Instance, &o.Instance) && (!c.TakeHealth || c.Instance.Healthy == o.Instance.Healthy)
 }
 
-func partOf(service ServiceKey, instance InstanceKey, o Owner) Part {
-	return Part{Service: service, Instance: instance.identity(), Kind: o.Kind, Client: o.Client}
+func registrationKey(service ServiceKey, instance InstanceKey, o Owner) RegistrationKey {
+	return RegistrationKey{Service: service, Instance: instance.identity(), Kind: o.Kind, Client: o.Client}
 }
 
 // Clone returns a copy that shares no memory with p.
-func (p Part) Clone() Part {
+func (p RegistrationKey) Clone() RegistrationKey {
 	p.Service, _ = p.Service.clone(strings.Clone(p.Service.Namespace))
 	p.Instance, p.Client = p.Instance.clone(), ClientID(strings.Clone(string(p.Client)))
 	return p
 }
 
-func (p Part) owner() Owner { return Owner{Kind: p.Kind, Client: p.Client} }
+func (p RegistrationKey) owner() Owner { return Owner{Kind: p.Kind, Client: p.Client} }
 
 // Registration returns the registration with a key. ok is false if there is none.
-func (s *Store) Registration(p Part) (r Registration, ok bool) {
+func (s *Store) Registration(p RegistrationKey) (r Registration, ok bool) {
 	sh := s.shard(p.Service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
@@ -66,8 +70,8 @@ func (s *Store) Registration(p Part) (r Registration, ok bool) {
 	return r, true
 }
 
-// Holdings returns the instances that a connection registered in a service, in no order.
-func (s *Store) Holdings(id ClientID, service ServiceKey) []InstanceKey {
+// InstancesOf returns the instances that a connection registered in a service, in no order.
+func (s *Store) InstancesOf(id ClientID, service ServiceKey) []InstanceKey {
 	c := s.clients.get(id)
 	if c == nil {
 		return nil
@@ -94,11 +98,11 @@ type Left struct {
 // form of [Store.Durable]. committed contains the log's version of the registrations that
 // have provisional changes in the store; nil means that the log has none. left are the
 // recently ended registrations.
-func (s *Store) Replicated(committed map[Part]*Registration, left []Left) func(io.Writer) error {
+func (s *Store) Replicated(committed map[RegistrationKey]*Registration, left []Left) func(io.Writer) error {
 	var services, shown []entry
 	counts := s.Counts()
 	held := s.newRegistrations(counts.Ephemeral + counts.Persistent)
-	rest := make(map[ServiceKey][]holding)
+	rest := make(map[ServiceKey][]ownership)
 	for p, r := range committed {
 		if r != nil {
 			rest[p.Service] = append(rest[p.Service], r.holding())
@@ -110,10 +114,10 @@ func (s *Store) Replicated(committed map[Part]*Registration, left []Left) func(i
 		}
 		shown = append(shown, entry{Shown: svc.shown()})
 		held.begin(svc)
-		add := func(h *holding) {
+		add := func(h *ownership) {
 			if len(committed) > 0 {
 				owner := h.owner()
-				if _, corrected := committed[partOf(svc.key, h.base.Key(), owner)]; corrected {
+				if _, corrected := committed[registrationKey(svc.key, h.base.Key(), owner)]; corrected {
 					return
 				}
 			}
@@ -166,11 +170,11 @@ func (s *Store) Replicated(committed map[Part]*Registration, left []Left) func(i
 	}
 }
 
-func (r *Registration) holding() holding {
+func (r *Registration) holding() ownership {
 	base := r.Instance
-	h := holding{base: &base, kind: r.Owner.Kind, healthy: base.Healthy, number: uint32(r.Changed)}
+	h := ownership{base: &base, kind: r.Owner.Kind, healthy: base.Healthy, number: uint32(r.Changed)}
 	if r.Owner.Client != "" {
-		h.client = &client{id: r.Owner.Client, home: &r.Owner.Home}
+		h.client = &client{id: r.Owner.Client, home: &r.Owner.Run}
 	}
 	return h
 }
@@ -182,7 +186,7 @@ func (s *Store) away() []Owner {
 	var list []Owner
 	for id, c := range s.clients.byID {
 		if c.recalled.Load() {
-			list = append(list, Owner{Kind: OwnerConnection, Client: id, Home: c.at()})
+			list = append(list, Owner{Kind: OwnerConnection, Client: id, Run: c.at()})
 		}
 	}
 	return list
@@ -199,14 +203,14 @@ func (snap *Snapshot) Left() []Left {
 	return list
 }
 
-// Parts returns all registrations in the snapshot.
-func (snap *Snapshot) Parts() map[Part]*Registration {
-	parts := map[Part]*Registration{}
+// Registrations returns all registrations in the snapshot.
+func (snap *Snapshot) Registrations() map[RegistrationKey]*Registration {
+	parts := map[RegistrationKey]*Registration{}
 	for _, e := range snap.entries {
 		if e.Instance != nil {
 			r := Registration{Owner: e.Instance.Owner, Instance: *e.Instance.Instance, Changed: e.Instance.Changed}
 			r.Instance.Healthy = e.Instance.Healthy
-			parts[partOf(e.Instance.ServiceKey, r.Instance.Key(), r.Owner)] = &r
+			parts[registrationKey(e.Instance.ServiceKey, r.Instance.Key(), r.Owner)] = &r
 		}
 	}
 	return parts
@@ -247,9 +251,9 @@ func (s *Store) loadShown(e *shownEntry, m Meta) {
 type reconciler struct {
 	store *Store
 	meta  Meta
-	keep  func(Part) bool // registrations that must not be changed
+	keep  func(RegistrationKey) bool // registrations that must not be changed
 
-	parts     map[Part]bool
+	parts     map[RegistrationKey]bool
 	durable   map[ServiceKey]bool // services with durable data
 	shown     map[ServiceKey]bool
 	overrides map[ServiceKey]map[InstanceKey]bool
@@ -259,9 +263,9 @@ type reconciler struct {
 // Reconcile changes the store to match a snapshot of a cluster. It changes only what
 // differs, so readers never see an empty registry and subscribers are notified only of real
 // changes. Registrations for which keep returns true are not changed.
-func (s *Store) Reconcile(snap *Snapshot, keep func(Part) bool, m Meta) {
+func (s *Store) Reconcile(snap *Snapshot, keep func(RegistrationKey) bool, m Meta) {
 	r := &reconciler{
-		store: s, meta: m, keep: keep, parts: map[Part]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
+		store: s, meta: m, keep: keep, parts: map[RegistrationKey]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
 		overrides: map[ServiceKey]map[InstanceKey]bool{}, names: map[string]Namespace{},
 	}
 	for i := range snap.entries {
@@ -314,7 +318,7 @@ func (r *reconciler) service(e *entry) {
 	sh.services[e.Service.ServiceKey].durable.instances = instances
 }
 
-func (d *durablePart) equals(e *serviceEntry) bool {
+func (d *durableState) equals(e *serviceEntry) bool {
 	return d.configured == e.Kept && reflect.DeepEqual(d.info, e.Info) && len(d.clusters) == len(e.Clusters) &&
 		(len(d.clusters) == 0 || reflect.DeepEqual(d.clusters, e.Clusters))
 }
@@ -322,7 +326,7 @@ func (d *durablePart) equals(e *serviceEntry) bool {
 // part loads a registration if it differs.
 func (r *reconciler) part(e *entry) {
 	i := e.Instance
-	p := partOf(i.ServiceKey, i.Instance.Key(), i.Owner)
+	p := registrationKey(i.ServiceKey, i.Instance.Key(), i.Owner)
 	r.parts[p] = true
 	if r.keep(p) {
 		return
@@ -362,7 +366,7 @@ func (r *reconciler) removeOthers(sh *shard) {
 		for _, rec := range slices.Clone(svc.records) {
 			for _, h := range append(slices.Clone(rec.below()), rec.top) {
 				owner := h.owner()
-				if p := partOf(svc.key, rec.key(), owner); !r.parts[p] && !r.keep(p) {
+				if p := registrationKey(svc.key, rec.key(), owner); !r.parts[p] && !r.keep(p) {
 					r.store.release(sh, rec, r.meta, owner)
 				}
 			}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"github.com/cockroachdb/datadriven"
 )
 
@@ -39,7 +41,7 @@ func (s *scenario) run(a *arguments) string {
 	case "advance":
 		return s.advanceBy(a.duration())
 	case "beat":
-		state := s.Beat(&Beat{Meta: s.why(CauseBeat, "beat"), Service: a.service(), Instance: a.key()})
+		state := s.Beat(&Beat{Meta: s.why(command.CauseBeat, "beat"), Service: a.service(), Instance: a.key()})
 		if !state.Known {
 			return "unknown\n"
 		}
@@ -70,12 +72,12 @@ func (s *scenario) run(a *arguments) string {
 	case "restart":
 		return s.restart(a)
 	default:
-		return s.apply(a.command(s.why(CauseRequest, a.d.Cmd)))
+		return s.apply(a.command(s.why(command.CauseRequest, a.d.Cmd)))
 	}
 }
 
-func (s *scenario) why(kind CauseKind, op string) Meta {
-	return Meta{At: s.now, Cause: Cause{Kind: kind, API: "test", Op: op}}
+func (s *scenario) why(kind command.CauseKind, op string) Meta {
+	return Meta{At: s.now, Cause: command.Cause{Kind: kind, API: "test", Op: op}}
 }
 
 // apply applies a command, durable ones after encoding and decoding them.
@@ -91,7 +93,7 @@ func (s *scenario) apply(c Command) string {
 	}
 	_, err := s.propose(c)
 	if err != nil {
-		var refusal *Error
+		var refusal *command.Error
 		if !errors.As(err, &refusal) {
 			s.t.Fatal(err)
 		}
@@ -132,7 +134,7 @@ func (s *scenario) told() string {
 		if e.Detail != "" {
 			b.WriteString(" " + e.Detail)
 		}
-		if cause := e.Cause.String(); e.Cause.Kind != CauseRequest {
+		if cause := e.Cause.String(); e.Cause.Kind != command.CauseRequest {
 			b.WriteString(" (" + cause + ")")
 		}
 		b.WriteByte('\n')
@@ -188,7 +190,7 @@ func (s *scenario) explain(a *arguments) string {
 	if v == nil {
 		return "no such service\n"
 	}
-	standings := s.Standings(key, s.now)
+	standings := s.InstanceStatuses(key, s.now)
 	out, n := "", 0
 	if s.Held(key) {
 		out = "expiry is held\n"
@@ -224,7 +226,7 @@ func (s *scenario) restart(a *arguments) string {
 	wall := s.now.Wall
 	s.world = newWorld(a.t)
 	s.now.Wall = wall
-	why := Meta{At: s.now, Cause: Cause{Kind: CauseRestart}}
+	why := Meta{At: s.now, Cause: command.Cause{Kind: command.CauseRestart}}
 	s.Install(read(a.t, durable.String()), why)
 	snap := read(a.t, ephemeral.String())
 	for _, id := range snap.Clients() {
@@ -425,7 +427,7 @@ func (a *arguments) command(m Meta) Command {
 	case "drop-override":
 		return &DropOverride{Meta: m, Service: a.service(), Target: a.key()}
 	case "close":
-		return &CloseClient{Meta: Meta{At: m.At, Cause: Cause{Kind: CauseDisconnect}}, Client: ClientID(a.next())}
+		return &CloseClient{Meta: Meta{At: m.At, Cause: command.Cause{Kind: command.CauseDisconnect}}, Client: ClientID(a.next())}
 	case "create-service":
 		return &CreateService{Meta: m, Service: a.service(), Info: a.info()}
 	case "update-service":

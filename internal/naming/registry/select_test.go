@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // viewOf returns a view with an instance for each word, such as "1", "2u" (unhealthy), "3d"
@@ -137,10 +139,10 @@ func TestNewSelector(t *testing.T) {
 		{"label", strings.Repeat(" ", maxExpression+1), "refused"},
 	} {
 		got, err := NewSelector(tt.kind, tt.expression)
-		var refusal *Error
+		var refusal *command.Error
 		switch {
 		case tt.labels == "refused":
-			if !errors.As(err, &refusal) || refusal.Code != InvalidSelector {
+			if !errors.As(err, &refusal) || refusal.Code != command.InvalidSelector {
 				t.Errorf("%s %q: got %+v, %v; want an error", tt.kind, tt.expression, got, err)
 			}
 		case err != nil || strings.Join(got.Labels, ",") != tt.labels:

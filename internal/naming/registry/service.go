@@ -1,6 +1,10 @@
 package registry
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
 
 // Kind says which instances a service may hold.
 type Kind uint8
@@ -121,7 +125,7 @@ func NewSelector(kind, expression string) (Selector, error) {
 		return Selector{Type: SelectorNone}, nil
 	case SelectorLabel:
 		if len(expression) > maxExpression {
-			return Selector{}, Refuse(InvalidSelector, "selector", "",
+			return Selector{}, command.Refuse(command.InvalidSelector, "selector", "",
 				"Param 'selector' is illegal, its expression has %d bytes and may have %d.", len(expression), maxExpression)
 		}
 		labels, err := parseLabels(expression)
@@ -130,7 +134,7 @@ func NewSelector(kind, expression string) (Selector, error) {
 		}
 		return Selector{Type: SelectorLabel, Expression: expression, Labels: labels}, nil
 	default:
-		return Selector{}, Refuse(InvalidSelector, "selector", kind,
+		return Selector{}, command.Refuse(command.InvalidSelector, "selector", kind,
 			"not match any type of selector! type %q is neither %q nor %q", kind, SelectorNone, SelectorLabel)
 	}
 }
@@ -146,7 +150,7 @@ func parseLabels(expression string) ([]string, error) {
 		c, okC := strings.CutPrefix(consumer, "CONSUMER.label.")
 		p, okP := strings.CutPrefix(provider, "PROVIDER.label.")
 		if !okC || !okP || c == "" || c != p {
-			return nil, Refuse(InvalidSelector, "selector", expression, "parse expression failed!")
+			return nil, command.Refuse(command.InvalidSelector, "selector", expression, "parse expression failed!")
 		}
 		labels = append(labels, c)
 	}

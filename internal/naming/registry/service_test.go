@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestServiceLife(t *testing.T) {
@@ -15,7 +17,7 @@ func TestServiceLife(t *testing.T) {
 	info := ServiceInfo{ProtectThreshold: 0.5, Selector: Selector{Type: SelectorNone}, Metadata: NewMetadata(map[string]string{"a": "1"})}
 	w.must(&CreateService{Meta: w.meta(), Service: orders(), Info: info})
 	w.events("service created orders")
-	w.refuse(&CreateService{Meta: w.meta(), Service: orders()}, ServiceExists)
+	w.refuse(&CreateService{Meta: w.meta(), Service: orders()}, command.ServiceExists)
 	if v := w.View(orders()); v.Info.ProtectThreshold != 0.5 || !v.Info.Set || v.Info.Metadata != `{"a":"1"}` {
 		t.Errorf("settings %+v", v.Info)
 	}
@@ -24,12 +26,12 @@ func TestServiceLife(t *testing.T) {
 	w.events("service updated orders")
 	w.register(httpOwner, first)
 	w.rec.take()
-	w.refuse(&DeleteService{Meta: w.meta(), Service: orders(), IfEmpty: true}, ServiceNotEmpty)
+	w.refuse(&DeleteService{Meta: w.meta(), Service: orders(), IfEmpty: true}, command.ServiceNotEmpty)
 	w.deregister(httpOwner, first)
 	w.rec.take()
 	w.must(&DeleteService{Meta: w.meta(), Service: orders(), IfEmpty: true})
 	w.events("service removed orders")
-	w.refuse(&DeleteService{Meta: w.meta(), Service: orders()}, ServiceNotFound)
+	w.refuse(&DeleteService{Meta: w.meta(), Service: orders()}, command.ServiceNotFound)
 	if w.View(orders()) != nil || w.beat(first).Known {
 		t.Error("the service still exists")
 	}
@@ -42,7 +44,7 @@ func TestServiceLife(t *testing.T) {
 func TestDurableCommandsIgnoreEphemeralInstances(t *testing.T) {
 	w := newWorld(t)
 	w.register(httpOwner, first)
-	w.refuse(&CreateService{Meta: w.meta(), Service: orders()}, ServiceExists)
+	w.refuse(&CreateService{Meta: w.meta(), Service: orders()}, command.ServiceExists)
 	w.rec.take()
 	apply := func(c Command) {
 		t.Helper()
@@ -170,7 +172,7 @@ func TestEmptyServicesAreCleaned(t *testing.T) {
 				w.events()
 				return
 			}
-			if c := w.rec.events[0].Cause; c.Kind != CauseExpiry || c.Detail != "empty for 1m0s" {
+			if c := w.rec.events[0].Cause; c.Kind != command.CauseExpiry || c.Detail != "empty for 1m0s" {
 				t.Errorf("cause %+v", c)
 			}
 			w.events("service removed orders")
@@ -420,10 +422,10 @@ func TestNamespaces(t *testing.T) {
 	described := new("d")
 	w.must(create("b"))
 	w.must(create("a"))
-	w.refuse(create("a"), NamespaceExists)
-	w.refuse(create(DefaultNamespace), NamespaceExists)
+	w.refuse(create("a"), command.NamespaceExists)
+	w.refuse(create(DefaultNamespace), command.NamespaceExists)
 	w.must(&UpdateNamespace{Meta: w.meta(), Namespace: Namespace{ID: "a", Name: "other", Description: described}})
-	w.refuse(&UpdateNamespace{Meta: w.meta(), Namespace: Namespace{ID: "z"}}, NamespaceNotFound)
+	w.refuse(&UpdateNamespace{Meta: w.meta(), Namespace: Namespace{ID: "z"}}, command.NamespaceNotFound)
 	want := []Namespace{{ID: "a", Name: "other", Description: described}, {ID: "b", Name: "name of b"}}
 	if got := w.Namespaces(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -433,7 +435,7 @@ func TestNamespaces(t *testing.T) {
 	}
 	w.registerIn(ServiceKey{"a", DefaultGroup, "orders"}, httpOwner, first)
 	w.must(&DeleteNamespace{Meta: w.meta(), ID: "a"})
-	w.refuse(&DeleteNamespace{Meta: w.meta(), ID: "a"}, NamespaceNotFound)
+	w.refuse(&DeleteNamespace{Meta: w.meta(), ID: "a"}, command.NamespaceNotFound)
 	if w.View(ServiceKey{"a", DefaultGroup, "orders"}) == nil {
 		t.Error("deleting the namespace removed its services")
 	}
@@ -444,8 +446,8 @@ func TestNamespaces(t *testing.T) {
 func TestCheckLeavesOtherCommandsToApply(t *testing.T) {
 	w := newWorld(t)
 	w.must(&CreateService{Meta: w.meta(), Service: orders()})
-	var refusal *Error
-	if err := w.Check(&CreateService{Service: orders()}); !errors.As(err, &refusal) || refusal.Code != ServiceExists {
+	var refusal *command.Error
+	if err := w.Check(&CreateService{Service: orders()}); !errors.As(err, &refusal) || refusal.Code != command.ServiceExists {
 		t.Errorf("got %v", err)
 	}
 	if err := w.Check(&CreateNamespace{Namespace: Namespace{ID: DefaultNamespace}}); err != nil {
@@ -466,7 +468,7 @@ func TestCauses(t *testing.T) {
 	if !slices.Equal(causes, want) {
 		t.Errorf("got %q, want %q", causes, want)
 	}
-	full := Cause{Kind: CauseRequest, API: "http-v1", Op: "register", Actor: "alice", From: udpSubscriber("10.0.0.7:1").Addr.Addr(), Detail: "x"}
+	full := command.Cause{Kind: command.CauseRequest, API: "http-v1", Op: "register", Actor: "alice", From: udpSubscriber("10.0.0.7:1").Addr.Addr(), Detail: "x"}
 	if got := full.String(); got != "http-v1 register by alice from 10.0.0.7: x" {
 		t.Errorf("got %q", got)
 	}

@@ -1,5 +1,7 @@
 package registry
 
+import "github.com/rollcall-registry/rollcall/internal/command"
+
 // ResolveServiceName returns the group and name of a service in a request of API 2.x or
 // later. The group may be in its own field, in front of the name (group@@service), in both if
 // they are equal, or absent.
@@ -14,12 +16,12 @@ func ResolveServiceName(group, name string) (resolvedGroup, resolvedName string,
 	case !grouped:
 		return group, name, nil
 	case prefix == "":
-		return "", "", Refuse(InvalidArgument, "serviceName", name, "Param 'serviceName' is illegal, groupName can't be empty")
+		return "", "", command.Refuse(command.InvalidArgument, "serviceName", name, "Param 'serviceName' is illegal, groupName can't be empty")
 	case rest == "":
-		return "", "", Refuse(InvalidArgument, "serviceName", name,
+		return "", "", command.Refuse(command.InvalidArgument, "serviceName", name,
 			"Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'")
 	case group != "" && group != prefix:
-		return "", "", Refuse(InvalidArgument, "groupName", group,
+		return "", "", command.Refuse(command.InvalidArgument, "groupName", group,
 			"Param 'groupName' is illegal, it is '%s' while serviceName '%s' names the group '%s'", group, name, prefix)
 	}
 	return prefix, rest, nil

@@ -1,5 +1,7 @@
 package registry
 
+import "github.com/rollcall-registry/rollcall/internal/command"
+
 // The commands for the settings of services and clusters are durable. Their effect depends
 // only on the log and never on ephemeral instances, because the log is replayed after a
 // restart before these have registered again. [Store.Check] rejects calls because of
@@ -17,7 +19,7 @@ func (c *CreateService) check(svc *service) error {
 	if svc == nil {
 		return nil
 	}
-	return Refuse(ServiceExists, "serviceName", svc.grouped,
+	return command.Refuse(command.ServiceExists, "serviceName", svc.grouped,
 		"specified service already exists, serviceName : %s", svc.grouped)
 }
 
@@ -130,7 +132,7 @@ type DeleteService struct {
 
 func (c *DeleteService) check(svc *service) error {
 	if svc == nil {
-		return Refuse(ServiceNotFound, "serviceName", c.Service.Grouped(),
+		return command.Refuse(command.ServiceNotFound, "serviceName", c.Service.Grouped(),
 			"specified service not exist, serviceName : %s", c.Service.Grouped())
 	}
 	if c.IfEmpty && len(svc.records) > 0 {
@@ -140,7 +142,7 @@ func (c *DeleteService) check(svc *service) error {
 }
 
 func serviceNotEmpty(svc *service) error {
-	return Refuse(ServiceNotEmpty, "serviceName", svc.grouped,
+	return command.Refuse(command.ServiceNotEmpty, "serviceName", svc.grouped,
 		"service %s is not empty, can't be delete. Please unregister instance first", svc.grouped)
 }
 

@@ -83,7 +83,7 @@ func (s *Store) Durable() func(io.Writer) error {
 	s.eachService(func(svc *service) {
 		held.begin(svc)
 		for _, r := range svc.records {
-			if h := r.holdingOf(OwnerDurable); h != nil {
+			if h := r.ownershipOf(OwnerDurable); h != nil {
 				held.add(h)
 			}
 		}
@@ -146,7 +146,7 @@ func (s *Store) Ephemeral() func(io.Writer) error {
 // objects.
 type registrations struct {
 	services []span
-	held     []holding
+	held     []ownership
 }
 
 // newRegistrations returns registrations with room for a number of instances. Growing to a
@@ -154,7 +154,7 @@ type registrations struct {
 func (s *Store) newRegistrations(instances int64) *registrations {
 	return &registrations{
 		services: make([]span, 0, min(instances, s.counts.services.Load())),
-		held:     make([]holding, 0, instances),
+		held:     make([]ownership, 0, instances),
 	}
 }
 
@@ -170,7 +170,7 @@ func (r *registrations) begin(svc *service) {
 	r.services = append(r.services, span{svc: svc, from: len(r.held)})
 }
 
-func (r *registrations) add(h *holding) { r.held = append(r.held, *h) }
+func (r *registrations) add(h *ownership) { r.held = append(r.held, *h) }
 
 func (r *registrations) end() bool {
 	last := &r.services[len(r.services)-1]
@@ -287,7 +287,7 @@ func (l *lineWriter) registrations(r *registrations) {
 	}
 }
 
-func (l *lineWriter) registration(key ServiceKey, h *holding) {
+func (l *lineWriter) registration(key ServiceKey, h *ownership) {
 	if h.base.isCommon() {
 		_, l.err = l.out.Write(appendInstanceLine(l.out.AvailableBuffer(), key, h))
 		return
@@ -382,7 +382,7 @@ func (s *Store) load(e *entry, m Meta) {
 	case e.Shown != nil:
 		s.loadShown(e.Shown, m)
 	case e.Away != nil:
-		c := &client{id: e.Away.Client, home: &e.Away.Home}
+		c := &client{id: e.Away.Client, home: &e.Away.Run}
 		c.recalled.Store(true)
 		s.clients.open(c)
 	case e.Override != nil:
@@ -402,7 +402,7 @@ func (s *Store) loadService(e *serviceEntry, m Meta) {
 		svc.revision = max(svc.revision, e.Revision)
 		s.setInfo(sh, svc, e.Info, m)
 	}
-	svc.durable = &durablePart{info: e.Info, clusters: e.Clusters, revision: e.Revision, configured: e.Kept}
+	svc.durable = &durableState{info: e.Info, clusters: e.Clusters, revision: e.Revision, configured: e.Kept}
 	for _, c := range e.Clusters {
 		svc.clusters = withCluster(svc.clusters, c)
 	}
@@ -446,7 +446,7 @@ func (s *Store) ReviveDurable(m Meta) {
 // unhealthyDurable returns the persistent instances that are unhealthy.
 func (svc *service) unhealthyDurable() (keys []InstanceKey) {
 	for _, r := range svc.records {
-		if h := r.holdingOf(OwnerDurable); h != nil && !h.healthy {
+		if h := r.ownershipOf(OwnerDurable); h != nil && !h.healthy {
 			keys = append(keys, r.inst.Key())
 		}
 	}

@@ -55,7 +55,7 @@ func (w *world) state() string {
 		for _, key := range keys {
 			v := w.View(key)
 			fmt.Fprintf(&b, "service %s %s %s\n", key, marshal(w.t, v.Info), marshal(w.t, v.Clusters))
-			for _, st := range w.Standings(key, w.now) {
+			for _, st := range w.InstanceStatuses(key, w.now) {
 				fmt.Fprintf(&b, "  %s %s beats %v owners %v override %s\n",
 					st.Instance.ID(v.Grouped), marshal(w.t, st.Instance), st.Instance.BeatTimes(), st.Owners, marshal(w.t, st.Override))
 			}

@@ -21,7 +21,7 @@ func (i *Instance) isCommon() bool {
 }
 
 // appendInstanceLine appends the line for one owner of an instance without rare fields.
-func appendInstanceLine(b []byte, key ServiceKey, h *holding) []byte {
+func appendInstanceLine(b []byte, key ServiceKey, h *ownership) []byte {
 	i := h.base
 	b = appendText(b, `{"instance":{"ns":`, key.Namespace)
 	b = appendText(b, `,"group":`, key.Group)
@@ -30,7 +30,7 @@ func appendInstanceLine(b []byte, key ServiceKey, h *holding) []byte {
 	b = strconv.AppendInt(b, int64(h.kind), 10)
 	if h.client != nil {
 		b = appendText(b, `,"client":`, string(h.client.id))
-		if home := h.client.at(); home != (Home{}) {
+		if home := h.client.at(); home != (MemberRun{}) {
 			b = appendText(b, `,"home":{"member":`, home.Member)
 			b = append(b, `,"epoch":`...)
 			b = append(strconv.AppendUint(b, home.Epoch, 10), '}')
@@ -139,9 +139,9 @@ func (r *entryReader) instance(line string) (e *instanceEntry, ok bool) {
 		e.Owner.Client = ClientID(l.text())
 	}
 	if l.skip(`,"home":{"member":`) {
-		e.Owner.Home.Member = l.text()
+		e.Owner.Run.Member = l.text()
 		l.expect(`,"epoch":`)
-		e.Owner.Home.Epoch = uint64(l.number(64))
+		e.Owner.Run.Epoch = uint64(l.number(64))
 		l.expect("}")
 	}
 	l.expect(`},"healthy":`)

@@ -15,7 +15,7 @@ var plainInstance = Instance{
 	Healthy: true, Enabled: true, Ephemeral: true,
 }
 
-func lineOf(t testing.TB, key ServiceKey, h *holding) string {
+func lineOf(t testing.TB, key ServiceKey, h *ownership) string {
 	t.Helper()
 	var b bytes.Buffer
 	if err := writeSnapshot(&b, func(l *lineWriter) { l.registration(key, h) }); err != nil {
@@ -40,7 +40,7 @@ func jsonLine(t testing.TB, e *entry) string {
 func TestInstanceLine(t *testing.T) {
 	bare := plainInstance
 	bare.App, bare.Metadata = "", ""
-	for name, h := range map[string]*holding{
+	for name, h := range map[string]*ownership{
 		"plain":      {base: &plainInstance, healthy: true},
 		"bare":       {base: &bare, kind: OwnerDurable},
 		"connection": {base: &plainInstance, kind: OwnerConnection, client: &client{id: "1_10.0.0.1_9"}},
@@ -117,7 +117,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		default:
 			t.Fatalf("%s: the test has no value for a field of this kind", kind.Field(n).Name)
 		}
-		line := lineOf(t, orders(), &holding{base: &i})
+		line := lineOf(t, orders(), &ownership{base: &i})
 		snap, err := ReadSnapshot(strings.NewReader(line))
 		if err != nil || len(snap.entries) != 1 {
 			t.Fatalf("%s: %v from %s", kind.Field(n).Name, err, line)
@@ -130,7 +130,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 
 // If the fast decoder and encoding/json both accept a line, their results are equal.
 func FuzzSnapshotLine(f *testing.F) {
-	line := lineOf(f, orders(), &holding{base: &plainInstance})
+	line := lineOf(f, orders(), &ownership{base: &plainInstance})
 	service := jsonLine(f, &entry{Service: &serviceEntry{ServiceKey: orders(), Info: blankInfo(KindAny), Revision: 9}})
 	for _, seed := range []string{
 		line, strings.TrimSpace(line), strings.Replace(line, "10.0.0.7", `\u0041`, 1), strings.Replace(line, "0.5", "5e-1", 1),

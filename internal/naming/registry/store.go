@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Config holds the settings of a [Store].
@@ -117,7 +119,7 @@ type service struct {
 	clusters  []*Cluster // sorted by name
 	records   []*record  // sorted by [record.compare]
 	revision  int64
-	durable   *durablePart         // nil when the durable log has nothing of it
+	durable   *durableState        // nil when the durable log has nothing of it
 	queued    bool                 // in the shard's list of emptied services
 	emptiedAt time.Duration        // when it last became empty
 	brake     *brakeState          // nil before anybody was to be removed
@@ -148,8 +150,8 @@ func (s *Store) shard(key ServiceKey) *shard {
 
 // Meta is the time and the cause of a command.
 type Meta struct {
-	At    Instant `json:"at"`
-	Cause Cause   `json:"cause"`
+	At    command.Instant `json:"at"`
+	Cause command.Cause   `json:"cause"`
 	// Provisional is set for a change that only this member of a cluster makes for now. It
 	// increases the revision of the service by one and not to the present time. Otherwise clients
 	// that change to another member would ignore its list, although that has later changes.
@@ -167,7 +169,7 @@ type Result struct {
 	Released []*Instance
 }
 
-// Apply applies a command. An error is an *[Error], and the state is then unchanged.
+// Apply applies a command. An error is an *[command.Error], and the state is then unchanged.
 func (s *Store) Apply(c Command) (Result, error) { return c.apply(s) }
 
 // Check returns an error if a durable command must be rejected because of the current
@@ -206,7 +208,7 @@ func (s *Store) RaiseFloor(r int64) {
 // AbsentRevision returns a revision for a service that does not exist. It is at least the
 // last revision that the service had, and below the first that it will have. It is close
 // to the wall clock where possible.
-func (s *Store) AbsentRevision(now Instant) int64 {
+func (s *Store) AbsentRevision(now command.Instant) int64 {
 	s.RaiseFloor(now.Wall - 1)
 	return s.floor.Load()
 }

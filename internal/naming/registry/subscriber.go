@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Protocol is the protocol of a client or a push.
@@ -42,7 +44,7 @@ type Subscriber struct {
 	// Refused says why the server never pushes to this subscriber; empty for all others.
 	Refused string
 	// Since is when the subscription began.
-	Since Instant
+	Since command.Instant
 	// lastSeen is lease-clock time in nanoseconds.
 	lastSeen atomic.Int64
 
@@ -54,7 +56,7 @@ type Subscriber struct {
 func (s *Subscriber) LastSeen() time.Duration { return time.Duration(s.lastSeen.Load()) }
 
 // Renew renews the subscription.
-func (s *Subscriber) Renew(at Instant) { s.lastSeen.Store(int64(at.Lease)) }
+func (s *Subscriber) Renew(at command.Instant) { s.lastSeen.Store(int64(at.Lease)) }
 
 // subscriptions are the subscribers of one service.
 type subscriptions map[SubscriberKey]*Subscriber
@@ -169,8 +171,8 @@ func (subs subscriptions) matching(match func(*Subscriber) bool) []*Subscriber {
 
 // ExpireSubscribers ends the UDP subscriptions that were not renewed for ttl. It scans
 // all subscribers; call it every few seconds.
-func (s *Store) ExpireSubscribers(at Instant, ttl time.Duration) {
-	m := Meta{At: at, Cause: Cause{Kind: CauseExpiry, Detail: "not renewed for " + ttl.String()}}
+func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
+	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry, Detail: "not renewed for " + ttl.String()}}
 	lapsed := func(sub *Subscriber) bool {
 		return sub.Protocol == ProtocolUDP && at.Lease-sub.LastSeen() > ttl
 	}

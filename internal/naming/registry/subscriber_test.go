@@ -3,6 +3,8 @@ package registry
 import (
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestSubscribers(t *testing.T) {
@@ -79,7 +81,7 @@ func TestSubscribersExpire(t *testing.T) {
 	w.events() // the age must exceed the limit
 	w.advance(time.Millisecond)
 	w.ExpireSubscribers(w.now, 10*time.Second)
-	if e := w.rec.events[0]; e.Cause.Kind != CauseExpiry || e.Cause.Detail != "not renewed for 10s" {
+	if e := w.rec.events[0]; e.Cause.Kind != command.CauseExpiry || e.Cause.Detail != "not renewed for 10s" {
 		t.Errorf("cause %+v", e.Cause)
 	}
 	w.events("unsubscribed orders")

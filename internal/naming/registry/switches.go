@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Switches are the runtime settings of Nacos. Those marked "stored" have no effect, as in
@@ -207,7 +209,7 @@ func (s *Switches) setFlag(entry, value string) error {
 	}
 	flag := flags[entry]
 	if flag == nil {
-		return Refuse(UnknownSwitch, entry, value, "%q is no switch", entry)
+		return command.Refuse(command.UnknownSwitch, entry, value, "%q is no switch", entry)
 	}
 	*flag = strings.EqualFold(value, "true")
 	if entry == "autoChangeHealthCheckEnabled" || entry == "lightBeatEnabled" { // these take yes, on and the like
@@ -225,11 +227,11 @@ func lenientTrue(value string) bool {
 }
 
 func badSwitch(entry, value, format string, args ...any) error {
-	return Refuse(InvalidSwitch, entry, value, format, args...)
+	return command.Refuse(command.InvalidSwitch, entry, value, format, args...)
 }
 
 func malformedSwitch(entry, value, format string, args ...any) error {
-	return Refuse(MalformedSwitch, entry, value, format, args...)
+	return command.Refuse(command.MalformedSwitch, entry, value, format, args...)
 }
 
 // wrongType refuses a value that is not of the type of its switch, such as "a number".

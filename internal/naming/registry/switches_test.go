@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // The entries, values and messages are from the recordings v1-1.4.8-serial and
@@ -99,7 +101,7 @@ func TestSetSwitch(t *testing.T) {
 				t.Errorf("CheckSwitch returned %v, Apply %v", check, err)
 			}
 			if tt.want == nil {
-				var refusal *Error
+				var refusal *command.Error
 				if !errors.As(err, &refusal) || refusal.Msg != tt.text || refusal.Param != tt.entry {
 					t.Errorf("got %v, want %q", err, tt.text)
 				}
@@ -152,10 +154,10 @@ func TestSwitchesBatch(t *testing.T) {
 		`{"tcpHealthParams":{"max":3000,"min":500,"factor":1.1}}`, `{"overriddenServerStatus":"zzz"}`, `{"limitedUrlMap":{"":404}}`,
 		`{"limitedUrlMap":{"/a":1}}`,
 	} {
-		w.refuse(&SetSwitch{Meta: w.meta(), Entry: "batch", Value: value}, InvalidSwitch)
+		w.refuse(&SetSwitch{Meta: w.meta(), Entry: "batch", Value: value}, command.InvalidSwitch)
 	}
 	for _, value := range []string{`{"checkTimes":"x"}`, `{"checkTimes":1} x`, `{`, `[]`, ``} {
-		w.refuse(&SetSwitch{Meta: w.meta(), Entry: "batch", Value: value}, MalformedSwitch)
+		w.refuse(&SetSwitch{Meta: w.meta(), Entry: "batch", Value: value}, command.MalformedSwitch)
 	}
 	if got := w.Switches(); !reflect.DeepEqual(got, want) {
 		t.Errorf("a rejected change left\n%+v", got)
@@ -182,8 +184,8 @@ func FuzzSetSwitch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, entry, value string) {
 		got, err := DefaultSwitches().with(entry, value)
 		if err != nil {
-			var refusal *Error
-			if !errors.As(err, &refusal) || !slices.Contains([]Code{InvalidSwitch, MalformedSwitch, UnknownSwitch}, refusal.Code) {
+			var refusal *command.Error
+			if !errors.As(err, &refusal) || !slices.Contains([]command.Code{command.InvalidSwitch, command.MalformedSwitch, command.UnknownSwitch}, refusal.Code) {
 				t.Errorf("%q=%q: %v is not an *Error", entry, value, err)
 			}
 			return

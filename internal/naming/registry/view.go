@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // View is the state of one service at one revision. It is immutable and may be kept and
@@ -153,8 +155,8 @@ type Holder struct {
 	Agent string `json:"agent,omitempty"`
 }
 
-// Standing is an instance with its owners and its override.
-type Standing struct {
+// InstanceStatus is an instance with its owners and its override.
+type InstanceStatus struct {
 	Instance *Instance
 	Owners   []Holder // latest first
 	// SinceBeat is the age of the last beat; negative when no HTTP client owns
@@ -163,9 +165,9 @@ type Standing struct {
 	Override  *Override // nil when there is none
 }
 
-// Standings returns every instance of a service with its owners, in the order of
+// InstanceStatuses returns every instance of a service with its owners, in the order of
 // [View.Instances]; nil when there is no such service.
-func (s *Store) Standings(key ServiceKey, now Instant) []Standing {
+func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []InstanceStatus {
 	sh := s.shard(key)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
@@ -173,13 +175,13 @@ func (s *Store) Standings(key ServiceKey, now Instant) []Standing {
 	if svc == nil {
 		return nil
 	}
-	out := make([]Standing, len(svc.records))
+	out := make([]InstanceStatus, len(svc.records))
 	for i, r := range svc.records {
-		st := Standing{Instance: r.inst, SinceBeat: -1, Owners: []Holder{s.holder(&r.top)}}
+		st := InstanceStatus{Instance: r.inst, SinceBeat: -1, Owners: []Holder{s.holder(&r.top)}}
 		for _, h := range r.below() {
 			st.Owners = append(st.Owners, s.holder(&h))
 		}
-		if r.holdingOf(OwnerHTTP) != nil {
+		if r.ownershipOf(OwnerHTTP) != nil {
 			st.SinceBeat = r.silence(now.Lease)
 		}
 		if o := sh.overlay(key, r.key()); o != nil {
@@ -191,7 +193,7 @@ func (s *Store) Standings(key ServiceKey, now Instant) []Standing {
 	return out
 }
 
-func (s *Store) holder(h *holding) Holder {
+func (s *Store) holder(h *ownership) Holder {
 	return Holder{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent)}
 }
 
@@ -262,7 +264,7 @@ func (s *Store) HasOwner(key ServiceKey, instance InstanceKey, kind OwnerKind) b
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	r := sh.services[key].find(instance.identity())
-	return r != nil && r.holdingOf(kind) != nil
+	return r != nil && r.ownershipOf(kind) != nil
 }
 
 // Find returns an instance, nil when it is not in the view.

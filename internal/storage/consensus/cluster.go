@@ -43,7 +43,7 @@ type ClusterConfig struct {
 type cluster struct {
 	cfg     Config
 	log     *slog.Logger
-	fsm     *machine
+	fsm     *raftFSM
 	book    addressBook
 	peers   *peer.Node
 	address string
@@ -97,7 +97,7 @@ const (
 
 // openCluster opens the listener for other members. Calls are answered only after
 // [peer.Node.Start].
-func openCluster(ctx context.Context, cfg Config, fsm *machine, log *slog.Logger) (*cluster, error) {
+func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, log *slog.Logger) (*cluster, error) {
 	self, err := nextStart(cfg.Dir)
 	if err != nil {
 		return nil, err

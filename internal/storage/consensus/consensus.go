@@ -119,7 +119,7 @@ func (c Config) Validate() error {
 type Log struct {
 	cfg   Config
 	log   *slog.Logger
-	fsm   *machine
+	fsm   *raftFSM
 	disk  *diskHealth
 	ready chan struct{} // closed when the state is complete, see Ready
 	slots chan struct{} // holds one token for each proposal in flight
@@ -152,7 +152,7 @@ func New(cfg Config, fsm FSM, logger *slog.Logger) (*Log, error) {
 	return &Log{
 		cfg:   cfg,
 		log:   logger.With("component", "consensus"),
-		fsm:   &machine{fsm: fsm},
+		fsm:   &raftFSM{fsm: fsm},
 		disk:  newDiskHealth(),
 		ready: make(chan struct{}),
 		slots: make(chan struct{}, maxInFlight),

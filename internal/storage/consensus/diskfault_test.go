@@ -83,8 +83,8 @@ func TestSlowDiskOfLeader(t *testing.T) {
 		}
 		begun := time.Now()
 		other.propose(t, "x")
-		if took := time.Since(begun); took >= time.Second || old.Leads() {
-			t.Errorf("after 20 changes another one takes %v, and the member with the slow disk leads: %t", took, old.Leads())
+		if took := time.Since(begun); took >= time.Second || old.IsLeader() {
+			t.Errorf("after 20 changes another one takes %v, and the member with the slow disk leads: %t", took, old.IsLeader())
 		}
 		slow.Store(nil)
 		c.agree("x", 21)

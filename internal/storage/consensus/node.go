@@ -65,7 +65,7 @@ type node struct {
 
 // openNode checks and opens the files and starts the library.
 // connect returns the transport of a cluster; it is nil on a standalone server.
-func openNode(cfg Config, fsm *machine, disk *diskHealth, logger *slog.Logger, connect func(hclog.Logger) raft.Transport) (_ *node, err error) {
+func openNode(cfg Config, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, connect func(hclog.Logger) raft.Transport) (_ *node, err error) {
 	found, err := inspect(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func openNode(cfg Config, fsm *machine, disk *diskHealth, logger *slog.Logger, c
 	n.logs.bytes.Store(int64(found.log.recent.bytes))
 	n.committed = found.log.committed
 	if connect == nil {
-		err = n.startAlone(cfg, fsm, hlog)
+		err = n.startStandalone(cfg, fsm, hlog)
 	} else {
 		err = n.start(cfg, fsm, hlog, connect(hlog))
 	}
@@ -115,9 +115,9 @@ func openNode(cfg Config, fsm *machine, disk *diskHealth, logger *slog.Logger, c
 	return n, nil
 }
 
-// startAlone starts the library for a standalone server, after giving a new
+// startStandalone starts the library for a standalone server, after giving a new
 // directory its configuration of one voter.
-func (n *node) startAlone(cfg Config, fsm *machine, hlog hclog.Logger) error {
+func (n *node) startStandalone(cfg Config, fsm *raftFSM, hlog hclog.Logger) error {
 	switch _, belongs, err := readIdentity(cfg.Dir); {
 	case err != nil:
 		return err
@@ -133,7 +133,7 @@ func (n *node) startAlone(cfg Config, fsm *machine, hlog hclog.Logger) error {
 
 // start starts the library, which restores the state machine from the newest
 // snapshot.
-func (n *node) start(cfg Config, fsm *machine, hlog hclog.Logger, transport raft.Transport) error {
+func (n *node) start(cfg Config, fsm *raftFSM, hlog hclog.Logger, transport raft.Transport) error {
 	var err error
 	if n.raft, err = raft.NewRaft(raftConfig(cfg, hlog), fsm, n.logs, n.logs, n.snaps, transport); err != nil {
 		return fmt.Errorf("load %s: %w", cfg.Dir, errors.Join(fsm.restoreErr, err))
@@ -212,7 +212,7 @@ func (n *node) join(cfg Config) error {
 // committed. The library would apply them only when there is a leader. So without
 // replay, a server with a full disk or without a majority could not serve the data
 // that it has.
-func (n *node) replay(fsm *machine, last uint64) error {
+func (n *node) replay(fsm *raftFSM, last uint64) error {
 	for index := n.raft.AppliedIndex() + 1; index <= last; index++ {
 		var entry raft.Log
 		if err := n.logs.GetLog(index, &entry); err != nil {

@@ -30,7 +30,7 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	}
 	hlog, mute := newHCLog(logger)
 	defer mute()
-	m := &machine{fsm: fsm, keep: keep}
+	m := &raftFSM{fsm: fsm, keep: keep}
 	if m.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	return errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
 }
 
-func recoverLog(cfg Config, m *machine, logs *logStore, keep []string, conf *raft.Config) error {
+func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raft.Config) error {
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.ID))
 	present, err := raft.GetConfiguration(conf, m, logs, logs, m.snaps, transport)
 	if err != nil {

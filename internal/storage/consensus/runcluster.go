@@ -257,8 +257,8 @@ func (l *Log) Epoch() uint64 {
 	return 0
 }
 
-// Leads reports whether this member is the leader of a cluster.
-func (l *Log) Leads() bool {
+// IsLeader reports whether this member is the leader of a cluster.
+func (l *Log) IsLeader() bool {
 	c := l.clusterPart()
 	return c != nil && c.leads()
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -140,10 +141,10 @@ func microseconds(n int64) time.Duration {
 	return time.Duration(n) * time.Microsecond
 }
 
-func parseCause(c *registry.Cause, m *members) {
+func parseCause(c *command.Cause, m *members) {
 	switch m.key {
 	case fieldCause:
-		c.Kind = registry.CauseKind(m.text())
+		c.Kind = command.CauseKind(m.text())
 	case fieldAPI:
 		c.API = m.text()
 	case fieldOp:

@@ -4,9 +4,9 @@
 //
 // # How it works
 //
-// [Ledger.Emit] is called under a lock of the registry. It encodes the event as one line
+// [Log.Emit] is called under a lock of the registry. It encodes the event as one line
 // into a chunk of memory and returns; it never waits for a disk. One goroutine,
-// [Ledger.Run], writes the chunks to segment files: at once after a quiet time, otherwise
+// [Log.Run], writes the chunks to segment files: at once after a quiet time, otherwise
 // about every 100 ms. Writes are not synced: a killed process loses at most that time, a
 // machine that loses power perhaps some seconds. Written chunks stay in memory for a while
 // as the recent history.
@@ -14,7 +14,7 @@
 // While the disk is full or slower than the registry, unwritten chunks wait in memory, up
 // to a limit. Beyond it the oldest is dropped, and a record of kind [Lost] is written in
 // its place later. The history is then incomplete and cannot restore the registry alone,
-// so [Ledger.SnapshotWanted] asks for a snapshot.
+// so [Log.SnapshotWanted] asks for a snapshot.
 //
 // # On disk
 //
@@ -27,7 +27,7 @@
 // When the ledger is opened, an incomplete last line is removed. Damaged lines elsewhere
 // are skipped, counted and logged.
 //
-// A [Ledger] is safe for concurrent use, except where a method says otherwise. Other packages
+// A [Log] is safe for concurrent use, except where a method says otherwise. Other packages
 // write snapshots, restore the registry from the replayed events and explain events to
 // people.
 package history

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -105,7 +106,7 @@ func appendSubscriber(b []byte, s *registry.Subscriber) []byte {
 	return appendNonEmpty(b, `,"`+fieldSubscriberClusters+`":`, s.Clusters)
 }
 
-func appendCause(b []byte, c *registry.Cause) []byte {
+func appendCause(b []byte, c *command.Cause) []byte {
 	b = appendNonEmpty(b, `,"`+fieldCause+`":`, string(c.Kind))
 	b = appendNonEmpty(b, `,"`+fieldAPI+`":`, c.API)
 	b = appendNonEmpty(b, `,"`+fieldOp+`":`, c.Op)

@@ -11,11 +11,11 @@ import (
 
 // Open reads the directory and prepares the ledger for records. floor is the sequence
 // number of the snapshot from which the registry will be restored, or 0 without a snapshot;
-// see [Ledger.SetRecoveryFloor].
+// see [Log.SetRecoveryFloor].
 //
 // Open removes an incomplete last line. The error is [datadir.ErrNewer], or names the file
 // that cannot be read or written.
-func (l *Ledger) Open(floor uint64) error {
+func (l *Log) Open(floor uint64) error {
 	ending, err := l.openSegments()
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ type ending struct {
 	how string // endedInOrder, or empty
 }
 
-func (l *Ledger) openSegments() (ending, error) {
+func (l *Log) openSegments() (ending, error) {
 	if l.cfg.Dir == "" {
 		return ending{}, nil
 	}
@@ -83,7 +83,7 @@ func (l *Ledger) openSegments() (ending, error) {
 
 // repairEnd reads the newest segment, removes an incomplete last line, and sets the
 // segment's sequence numbers, times and number of damaged lines.
-func (l *Ledger) repairEnd(s *segment) (ending, error) {
+func (l *Log) repairEnd(s *segment) (ending, error) {
 	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
 		return ending{}, datadir.Explain("open", s.path, err)
@@ -126,7 +126,7 @@ func (l *Ledger) repairEnd(s *segment) (ending, error) {
 
 // repairTail handles the text after the last newline. If it is a complete line, it appends
 // the missing newline; otherwise it removes the text.
-func (l *Ledger) repairTail(f *os.File, s *segment, complete int64, tail []byte, check func([]byte)) error {
+func (l *Log) repairTail(f *os.File, s *segment, complete int64, tail []byte, check func([]byte)) error {
 	if len(tail) == 0 {
 		return nil
 	}
@@ -146,4 +146,4 @@ func (l *Ledger) repairTail(f *os.File, s *segment, complete int64, tail []byte,
 	return nil
 }
 
-var _ registry.Sink = (*Ledger)(nil)
+var _ registry.Sink = (*Log)(nil)

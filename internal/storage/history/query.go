@@ -55,7 +55,7 @@ type Page struct {
 // Query returns a page of the records that match f. The work per call is limited, so a
 // truncated page can have few records or none. Only a few queries run at a time; others
 // wait until ctx ends.
-func (l *Ledger) Query(ctx context.Context, f Filter) (Page, error) {
+func (l *Log) Query(ctx context.Context, f Filter) (Page, error) {
 	select {
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -19,10 +20,10 @@ import (
 func registration(n int) *registry.Event {
 	e := &registry.Event{
 		Kind:    registry.InstanceRegistered,
-		At:      registry.Instant{Wall: 1764556800000 + int64(n)},
+		At:      command.Instant{Wall: 1764556800000 + int64(n)},
 		Service: registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: fmt.Sprintf("orders-%d", n/10)},
-		Cause: registry.Cause{
-			Kind: registry.CauseRequest, API: "http-v1", Op: "register",
+		Cause: command.Cause{
+			Kind: command.CauseRequest, API: "http-v1", Op: "register",
 			From: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}),
 		},
 		Instance: &registry.Instance{
@@ -41,7 +42,7 @@ func registration(n int) *registry.Event {
 func removal(n int) *registry.Event {
 	e := registration(n)
 	e.Kind, e.Base = registry.InstanceRemoved, nil
-	e.Cause = registry.Cause{Kind: registry.CauseBeatLost, Detail: "30s without a beat"}
+	e.Cause = command.Cause{Kind: command.CauseBeatLost, Detail: "30s without a beat"}
 	return e
 }
 
@@ -72,10 +73,10 @@ func sumOf(line string) string {
 func TestRecordRoundTrip(t *testing.T) {
 	full := registry.Event{
 		Kind:    registry.OverrideSet,
-		At:      registry.Instant{Wall: 1764556800000},
+		At:      command.Instant{Wall: 1764556800000},
 		Service: registry.ServiceKey{Namespace: "ns-\"1\"", Group: "g\\1", Name: "服务\n"},
-		Cause: registry.Cause{
-			Kind: registry.CauseRequest, API: "v3", Op: "update",
+		Cause: command.Cause{
+			Kind: command.CauseRequest, API: "v3", Op: "update",
 			From: netip.MustParseAddr("fe80::1%eth\"0"), Actor: "alice", Detail: "weight=0.25",
 		},
 		Instance: &registry.Instance{
@@ -102,7 +103,7 @@ func TestRecordRoundTrip(t *testing.T) {
 		{"empty", 1, registry.Event{}},
 		{"registration", 2, *registration(3)},
 		{"everything", math.MaxUint64, full},
-		{"before the epoch", 3, registry.Event{At: registry.Instant{Wall: -1}}},
+		{"before the epoch", 3, registry.Event{At: command.Instant{Wall: -1}}},
 		{"switch", 4, registry.Event{Kind: registry.SwitchSet, Detail: "pushEnabled=false"}},
 		{"bare registration below an override", 7, registry.Event{
 			Instance: &registry.Instance{Weight: 2, Enabled: true, App: "a", Metadata: `{"a":"1"}`}, Base: &registry.Instance{},
@@ -166,16 +167,16 @@ func TestParseRecordTolerates(t *testing.T) {
 	}{
 		{
 			"unknown members", `{"q":1,"t":2,"k":"removed","new":{"deep":[1,{"ip":"x"}]},"s":"orders","z":"00000000"}`,
-			Record{Seq: 1, Event: registry.Event{Kind: "removed", At: registry.Instant{Wall: 2}, Service: registry.ServiceKey{Name: "orders"}}},
+			Record{Seq: 1, Event: registry.Event{Kind: "removed", At: command.Instant{Wall: 2}, Service: registry.ServiceKey{Name: "orders"}}},
 		},
 		{
 			"wrong types", `{"q":1,"t":2,"k":"removed","s":5,"e":1,"p":1e300,"sn":"x","ip":{},"md":[1],"f":"nowhere","rv":"x"}`,
-			Record{Seq: 1, Event: registry.Event{Kind: "removed", At: registry.Instant{Wall: 2}, Instance: &registry.Instance{Ephemeral: true}}},
+			Record{Seq: 1, Event: registry.Event{Kind: "removed", At: command.Instant{Wall: 2}, Instance: &registry.Instance{Ephemeral: true}}},
 		},
 		{
 			"metadata in another spelling", `{"q":1,"t":2,"k":"registered","e":0,"md":{ "b":"2", "a":"1"},"o":"http"}`,
 			Record{Seq: 1, Event: registry.Event{
-				Kind: "registered", At: registry.Instant{Wall: 2},
+				Kind: "registered", At: command.Instant{Wall: 2},
 				Instance: &registry.Instance{Metadata: `{"a":"1","b":"2"}`},
 			}},
 		},

@@ -26,7 +26,7 @@ type Replayed struct {
 //
 // A record may be older than the state in a snapshot, because taking a snapshot takes time.
 // Applying all records in order still produces the correct final state.
-func (l *Ledger) Replay(ctx context.Context, after uint64, fn func(*Record) error) (Replayed, error) {
+func (l *Log) Replay(ctx context.Context, after uint64, fn func(*Record) error) (Replayed, error) {
 	var sum Replayed
 	var failed error
 	var rec Record

@@ -70,7 +70,7 @@ func (w *writer) logPinned(s *segment) {
 }
 
 // forget removes s from the list.
-func (l *Ledger) forget(s *segment) {
+func (l *Log) forget(s *segment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.segments = slices.DeleteFunc(l.segments, func(o *segment) bool { return o == s })

@@ -43,7 +43,7 @@ type part struct {
 
 // scan visits the records in memory and in segments. It does not visit records that are
 // emitted during the scan.
-func (l *Ledger) scan(ctx context.Context, s scan) (scanned, error) {
+func (l *Log) scan(ctx context.Context, s scan) (scanned, error) {
 	parts, held := l.capture()
 	defer l.release(held...)
 	s.splitter.backwards = s.backwards
@@ -68,7 +68,7 @@ func (l *Ledger) scan(ctx context.Context, s scan) (scanned, error) {
 
 // capture returns the parts of the history, oldest first, and the chunks that it holds for
 // them. Records that are also in memory are left out of the segments.
-func (l *Ledger) capture() (parts []part, held []*chunk) {
+func (l *Log) capture() (parts []part, held []*chunk) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	oldest, ok := l.mem.first()
@@ -98,7 +98,7 @@ func (l *Ledger) capture() (parts []part, held []*chunk) {
 	return parts, held
 }
 
-func (l *Ledger) scanPart(ctx context.Context, s *scan, p *part, end *scanned) error {
+func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) error {
 	if p.segment == nil {
 		s.block(p, p.data, &lineStats{}, end)
 		return ctx.Err()
@@ -160,7 +160,7 @@ func (s *scan) block(p *part, block []byte, seen *lineStats, end *scanned) (done
 
 // saveLineStats adds what a scan found out about a segment: its number of damaged lines,
 // which is logged if it has grown, and its time range if the scan read the complete segment.
-func (l *Ledger) saveLineStats(s *segment, seen lineStats, complete bool) {
+func (l *Log) saveLineStats(s *segment, seen lineStats, complete bool) {
 	l.mu.Lock()
 	if complete && !s.times.known {
 		s.times = seen.times

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -50,7 +51,7 @@ func (osFiles) open(path string) (segmentFile, error) {
 
 // writer writes chunks to segments. Only the goroutine of Run uses it.
 type writer struct {
-	*Ledger
+	*Log
 	file          segmentFile // of the active segment; nil until the next write opens it
 	unsynced      int         // bytes written to file since its last sync
 	active        *segment    // receives the records; nil if the next write begins a segment
@@ -62,12 +63,12 @@ type writer struct {
 // Run writes emitted records to disk until ctx ends. It then writes and syncs the remaining
 // records and returns the error of this last attempt; earlier errors are logged, counted and
 // retried. End ctx only after everything that emits events has stopped.
-func (l *Ledger) Run(ctx context.Context) error {
+func (l *Log) Run(ctx context.Context) error {
 	if l.cfg.Dir == "" {
 		<-ctx.Done()
 		return nil
 	}
-	w := &writer{Ledger: l, active: l.newestSegment()}
+	w := &writer{Log: l, active: l.newestSegment()}
 	upkeep := time.NewTicker(upkeepInterval)
 	defer upkeep.Stop()
 	wake := l.wake
@@ -164,7 +165,7 @@ type piece struct {
 // nextPiece returns the oldest records that are not on disk. ok is false if there are none.
 // If the oldest ones were dropped from memory, the piece is a record of kind [Lost] that
 // reports them. Pass the chunk of the piece to release after use.
-func (l *Ledger) nextPiece() (p piece, ok bool) {
+func (l *Log) nextPiece() (p piece, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unflushed = 0
@@ -185,7 +186,7 @@ func (l *Ledger) nextPiece() (p piece, ok bool) {
 // missing.
 func lostPiece(first, last uint64) piece {
 	now := time.Now().UnixMilli()
-	e := registry.Event{Kind: Lost, At: registry.Instant{Wall: now}}
+	e := registry.Event{Kind: Lost, At: command.Instant{Wall: now}}
 	p := piece{first: first, last: last, lost: last - first + 1}
 	p.data = appendRecord(nil, last, &e, p.lost)
 	p.times.add(now)
@@ -193,7 +194,7 @@ func lostPiece(first, last uint64) piece {
 }
 
 // release ends the use of chunks by a reader. Nil chunks are ignored.
-func (l *Ledger) release(chunks ...*chunk) {
+func (l *Log) release(chunks ...*chunk) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range chunks {
@@ -334,7 +335,7 @@ func (w *writer) abandonFile() {
 	w.file, w.unsynced = nil, 0
 }
 
-func (l *Ledger) newestSegment() *segment {
+func (l *Log) newestSegment() *segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.segments) == 0 {

@@ -24,7 +24,7 @@ type snapshot struct {
 // read reads the snapshot file. If there is none, the snapshot is empty. A damaged file does not
 // prevent the start, because clients register again: read renames it and returns the entries
 // before the damage.
-func (k *Keeper) read() (*snapshot, error) {
+func (k *Snapshotter) read() (*snapshot, error) {
 	f, err := os.Open(k.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return &snapshot{instances: &registry.Snapshot{}}, nil
@@ -81,7 +81,7 @@ func salvage(r io.Reader) *snapshot {
 }
 
 // setAside renames the damaged file, so that it can be examined, and logs the new name.
-func (k *Keeper) setAside(damage error) error {
+func (k *Snapshotter) setAside(damage error) error {
 	at := time.UnixMilli(k.clock.Now().Wall).UTC()
 	aside := k.path + "-damaged-" + at.Format("20060102T150405.000Z")
 	if err := os.Rename(k.path, aside); err != nil {

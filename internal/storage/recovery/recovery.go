@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
@@ -58,13 +59,13 @@ type head struct {
 	Revision int64 `json:"revision"`
 }
 
-// Keeper writes the snapshots and restores from them. Call New, [Keeper.Open],
-// [State.Restore] and [Keeper.Run], in this order.
-type Keeper struct {
+// Snapshotter writes the snapshots and restores from them. Call New, [Snapshotter.Open],
+// [State.Restore] and [Snapshotter.Run], in this order.
+type Snapshotter struct {
 	cfg     Config
 	path    string
 	store   *registry.Store
-	ledger  *history.Ledger
+	ledger  *history.Log
 	clock   naming.Clock
 	log     *slog.Logger
 	clients []registry.ClientID // restored gRPC clients, until ReconnectTime is over
@@ -73,22 +74,22 @@ type Keeper struct {
 }
 
 // New returns a keeper whose snapshot is the file at path.
-func New(cfg Config, path string, st *registry.Store, l *history.Ledger, clock naming.Clock, log *slog.Logger) *Keeper {
-	return &Keeper{cfg: cfg, path: path, store: st, ledger: l, clock: clock, log: log.With("component", "recovery")}
+func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, log *slog.Logger) *Snapshotter {
+	return &Snapshotter{cfg: cfg, path: path, store: st, ledger: l, clock: clock, log: log.With("component", "recovery")}
 }
 
 // SetAway sets a function that selects the restored gRPC clients that have not
 // reconnected. Their instances become unhealthy before they are removed. Without the function,
-// all clients count as away. Call it before [Keeper.Run].
+// all clients count as away. Call it before [Snapshotter.Run].
 //
 // SDKs for Python connect within seconds after a restart, but register again only up to 30 s
 // later. Their instances stay healthy meanwhile.
-func (k *Keeper) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
+func (k *Snapshotter) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
 
 // Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
 // before the damage. It returns an error if a newer version wrote the snapshot, or if the disk
 // cannot be read. Call it before the registry emits events.
-func (k *Keeper) Open() (*State, error) {
+func (k *Snapshotter) Open() (*State, error) {
 	snap, err := k.read()
 	if err != nil {
 		return nil, err
@@ -102,16 +103,16 @@ func (k *Keeper) Open() (*State, error) {
 
 // State is the snapshot from before the start. [State.Restore] adds the history after it.
 type State struct {
-	keeper *Keeper
+	keeper *Snapshotter
 	snap   *snapshot
 }
 
 // Restore restores the ephemeral instances in the store. Call it once, after the durable state
 // was restored. Instances of HTTP clients get a new lease. Those of gRPC clients are kept until
-// [Keeper.Run] has waited for their clients.
+// [Snapshotter.Run] has waited for their clients.
 func (m *State) Restore(ctx context.Context) error {
 	k := m.keeper
-	at := registry.Meta{At: k.clock.Now(), Cause: registry.Cause{Kind: registry.CauseRestart}}
+	at := registry.Meta{At: k.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
 	r := replayer{store: k.store, meta: at, clients: map[registry.ClientID]bool{}}
 	for _, id := range m.snap.instances.Clients() {
 		r.open(id)
@@ -140,7 +141,7 @@ func (m *State) Restore(ctx context.Context) error {
 
 // Run writes a snapshot every SnapshotInterval, when the history needs one, and when ctx ends.
 // It also removes the instances of restored gRPC clients that do not register again.
-func (k *Keeper) Run(ctx context.Context) error {
+func (k *Snapshotter) Run(ctx context.Context) error {
 	ticker := time.NewTicker(k.cfg.SnapshotInterval)
 	defer ticker.Stop()
 	began := k.clock.Now().Lease
@@ -169,7 +170,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 // all instances that were not registered again. It returns the time until the next call, or 0
 // if there is none. waited is measured by the lease clock, which does not count pauses of the
 // server.
-func (k *Keeper) awaitClients(waited time.Duration) (next time.Duration) {
+func (k *Snapshotter) awaitClients(waited time.Duration) (next time.Duration) {
 	if len(k.clients) == 0 {
 		return 0
 	}
@@ -200,20 +201,20 @@ func (k *Keeper) awaitClients(waited time.Duration) (next time.Duration) {
 // follow without a pause while the lease clock stands still.
 const clientsTick = 250 * time.Millisecond
 
-func (k *Keeper) notReconnected(within time.Duration) registry.Meta {
+func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {
 	return registry.Meta{
 		At:    k.clock.Now(),
-		Cause: registry.Cause{Kind: registry.CauseRestart, Detail: "not reconnected within " + within.String()},
+		Cause: command.Cause{Kind: command.CauseRestart, Detail: "not reconnected within " + within.String()},
 	}
 }
 
 // SavedAt returns when the latest snapshot of this run was written, in
 // milliseconds since the epoch; 0 before the first.
-func (k *Keeper) SavedAt() int64 { return k.written.Load() }
+func (k *Snapshotter) SavedAt() int64 { return k.written.Load() }
 
 // save writes a snapshot and syncs it. If that fails, the previous one stays. Then it
 // allows the ledger to delete the history before the snapshot.
-func (k *Keeper) save() error {
+func (k *Snapshotter) save() error {
 	// Read the sequence number first: later changes may be in the snapshot, and are replayed
 	// in any case.
 	at := k.clock.Now()

@@ -486,7 +486,7 @@ func TestNewerSnapshot(t *testing.T) {
 	if err := os.WriteFile(path, newer, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err := (&Keeper{path: path}).Open()
+	_, err := (&Snapshotter{path: path}).Open()
 	if !errors.Is(err, datadir.ErrNewer) || !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), "\n") {
 		t.Errorf("got %v", err)
 	}

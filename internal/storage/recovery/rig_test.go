@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"go.uber.org/goleak"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -27,11 +29,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type handClock struct {
 	began time.Time
 
-	mu  sync.Mutex // the Keeper reads the clock while tests move it
-	now registry.Instant
+	mu  sync.Mutex // the Snapshotter reads the clock while tests move it
+	now command.Instant
 }
 
-func (c *handClock) Now() registry.Instant {
+func (c *handClock) Now() command.Instant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.now
@@ -46,10 +48,10 @@ func (c *handClock) advance(d time.Duration) {
 	c.now.Wall += d.Milliseconds()
 }
 
-// rig is a registry with its history and a Keeper, in one data directory. Use it within a
+// rig is a registry with its history and a Snapshotter, in one data directory. Use it within a
 // synctest bubble.
 type rig struct {
-	*Keeper
+	*Snapshotter
 	t     *testing.T
 	dir   string
 	clock *handClock
@@ -57,20 +59,20 @@ type rig struct {
 	stop  func() error     // stops the keeper, then the history, as a server does
 }
 
-var startTime = registry.Instant{Wall: 1795996800000} // 2026-11-30T00:00:00Z
+var startTime = command.Instant{Wall: 1795996800000} // 2026-11-30T00:00:00Z
 
 // open restores a rig from dir. Its wall clock begins at wall, and its lease clock at 0.
 // durable functions are called first, in place of the durable log.
 func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 	t.Helper()
-	h := &rig{t: t, dir: dir, clock: &handClock{now: registry.Instant{Wall: wall}, began: time.Now()}, logs: &strings.Builder{}}
+	h := &rig{t: t, dir: dir, clock: &handClock{now: command.Instant{Wall: wall}, began: time.Now()}, logs: &strings.Builder{}}
 	log := slog.New(slog.NewTextHandler(h.logs, nil))
 	history, err := history.New(history.DefaultConfig(filepath.Join(dir, "history")), log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := &naming.Gate{Sink: history}
-	h.Keeper = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), gate), history, h.clock, log)
+	gate := &naming.EventRelay{Sink: history}
+	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), gate), history, h.clock, log)
 	saved, err := h.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +142,7 @@ func (h *rig) apply(c registry.Command) {
 }
 
 func (h *rig) meta() registry.Meta {
-	return registry.Meta{At: h.clock.Now(), Cause: registry.Cause{Kind: registry.CauseRequest, API: "test"}}
+	return registry.Meta{At: h.clock.Now(), Cause: command.Cause{Kind: command.CauseRequest, API: "test"}}
 }
 
 func (h *rig) register(owner registry.Owner, port int32, change ...func(*registry.Instance)) {
@@ -177,7 +179,7 @@ func (h *rig) state() string {
 		return ""
 	}
 	owners := map[registry.InstanceKey]string{}
-	h.store.EachHolding(func(o registry.Holding) {
+	h.store.EachOwnership(func(o registry.Ownership) {
 		owners[o.Instance.Key()] += fmt.Sprintf(" %v(%s)", o.Owner.Kind, o.Owner.Client)
 	})
 	var b strings.Builder

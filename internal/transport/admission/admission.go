@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Gate counts connections. It is safe for concurrent use and does not block.
-type Gate struct {
+// Limiter counts connections. It is safe for concurrent use and does not block.
+type Limiter struct {
 	mu             sync.Mutex
 	max, maxFrom   int // 0 is no limit
 	total          int
@@ -21,12 +21,12 @@ type Gate struct {
 
 // New returns a gate that admits up to inAll connections in total and up to ofAddress from one
 // address. 0 means no limit.
-func New(inAll, ofAddress int) *Gate {
-	return &Gate{max: inAll, maxFrom: ofAddress, from: map[netip.Addr]int{}}
+func New(inAll, ofAddress int) *Limiter {
+	return &Limiter{max: inAll, maxFrom: ofAddress, from: map[netip.Addr]int{}}
 }
 
 // Limit changes the limits. Connections that were admitted stay.
-func (g *Gate) Limit(inAll, ofAddress int) {
+func (g *Limiter) Limit(inAll, ofAddress int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.max, g.maxFrom = inAll, ofAddress
@@ -46,8 +46,8 @@ func (r *Refusal) Error() string {
 }
 
 // Enter admits a connection whose address is not known yet, or returns why it is refused.
-// [Gate.Leave] must follow for each one that was admitted.
-func (g *Gate) Enter() *Refusal {
+// [Limiter.Leave] must follow for each one that was admitted.
+func (g *Limiter) Enter() *Refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.max > 0 && g.total >= g.max {
@@ -58,17 +58,17 @@ func (g *Gate) Enter() *Refusal {
 	return nil
 }
 
-// Leave ends a connection that [Gate.Enter] admitted.
-func (g *Gate) Leave() {
+// Leave ends a connection that [Limiter.Enter] admitted.
+func (g *Limiter) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.total--
 }
 
 // EnterFrom admits a connection from an address, or returns why it is refused.
-// [Gate.LeaveFrom] must follow for each one that was admitted. Connections without an IP
+// [Limiter.LeaveFrom] must follow for each one that was admitted. Connections without an IP
 // address, such as those in memory, are not limited.
-func (g *Gate) EnterFrom(ip netip.Addr) *Refusal {
+func (g *Limiter) EnterFrom(ip netip.Addr) *Refusal {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.maxFrom > 0 && ip.IsValid() && g.from[ip] >= g.maxFrom {
@@ -79,8 +79,8 @@ func (g *Gate) EnterFrom(ip netip.Addr) *Refusal {
 	return nil
 }
 
-// LeaveFrom ends a connection that [Gate.EnterFrom] admitted.
-func (g *Gate) LeaveFrom(ip netip.Addr) {
+// LeaveFrom ends a connection that [Limiter.EnterFrom] admitted.
+func (g *Limiter) LeaveFrom(ip netip.Addr) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.from[ip]--; g.from[ip] == 0 {
@@ -88,9 +88,9 @@ func (g *Gate) LeaveFrom(ip netip.Addr) {
 	}
 }
 
-// Admit does both [Gate.Enter] and [Gate.EnterFrom]. [Gate.Release] must follow for each
+// Admit does both [Limiter.Enter] and [Limiter.EnterFrom]. [Limiter.Release] must follow for each
 // connection that was admitted.
-func (g *Gate) Admit(ip netip.Addr) *Refusal {
+func (g *Limiter) Admit(ip netip.Addr) *Refusal {
 	if r := g.Enter(); r != nil {
 		return r
 	}
@@ -101,8 +101,8 @@ func (g *Gate) Admit(ip netip.Addr) *Refusal {
 	return nil
 }
 
-// Release ends a connection that [Gate.Admit] admitted.
-func (g *Gate) Release(ip netip.Addr) {
+// Release ends a connection that [Limiter.Admit] admitted.
+func (g *Limiter) Release(ip netip.Addr) {
 	g.LeaveFrom(ip)
 	g.Leave()
 }
@@ -112,8 +112,8 @@ func (g *Gate) Release(ip netip.Addr) {
 const maxRefusing = 64
 
 // StartRefusing reports whether a refused client may be sent the reason. If so,
-// [Gate.StopRefusing] must follow.
-func (g *Gate) StartRefusing() bool {
+// [Limiter.StopRefusing] must follow.
+func (g *Limiter) StartRefusing() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.refusing >= maxRefusing {
@@ -124,21 +124,21 @@ func (g *Gate) StartRefusing() bool {
 }
 
 // StopRefusing must be called after a refused client was sent the reason.
-func (g *Gate) StopRefusing() {
+func (g *Limiter) StopRefusing() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refusing--
 }
 
 // Refusing returns how many refused clients are being sent the reason.
-func (g *Gate) Refusing() int {
+func (g *Limiter) Refusing() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.refusing
 }
 
 // Connections returns the number of admitted connections.
-func (g *Gate) Connections() int {
+func (g *Limiter) Connections() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.total
@@ -146,7 +146,7 @@ func (g *Gate) Connections() int {
 
 // Refused returns how many connections were refused by the limit of all connections
 // and by that of one address.
-func (g *Gate) Refused() (inAll, ofAddress uint64) {
+func (g *Limiter) Refused() (inAll, ofAddress uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.refusedInAll, g.refusedAddress

@@ -24,7 +24,7 @@ import (
 type Server struct {
 	handler   grpcconn.Handler
 	log       *slog.Logger
-	admission *admission.Gate
+	admission *admission.Limiter
 	health    *health.Server
 	queue     *queue
 	stopping  atomic.Bool

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
-
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
@@ -21,7 +20,7 @@ type Server struct {
 	handler   grpcconn.Handler
 	log       *slog.Logger
 	times     times
-	admission *admission.Gate
+	admission *admission.Limiter
 	health    health
 	writers   writers
 	monitor   socket.Monitor

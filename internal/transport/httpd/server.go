@@ -22,7 +22,7 @@ type Server struct {
 	router *Router
 	log    *slog.Logger
 
-	admission *admission.Gate
+	admission *admission.Limiter
 	date      atomic.Pointer[dateLine]
 	panics    atomic.Uint64 // number of recovered panics, for their ids
 	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes

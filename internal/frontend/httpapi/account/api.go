@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -109,7 +109,7 @@ func (a nacosAPI) refuseLogin(x *httpd.Exchange, c auth.Credentials, err error) 
 // auditLogin records a refused login in the history. The user name is quoted: anybody can
 // send one.
 func (a *API) auditLogin(x *httpd.Exchange, api, user string, refusal *auth.Error) {
-	a.audit(registry.Cause{Kind: registry.CauseRequest, API: api, Op: "login", From: x.Client()}, "login of "+strconv.Quote(clip(user))+": "+refusal.Text)
+	a.audit(command.Cause{Kind: command.CauseRequest, API: api, Op: "login", From: x.Client()}, "login of "+strconv.Quote(clip(user))+": "+refusal.Text)
 }
 
 // clip returns at most the first 64 bytes of text, with an ellipsis if it is longer.
@@ -139,7 +139,7 @@ func (a nacosAPI) fail(x *httpd.Exchange, err error) {
 		a.form.refuse(x, refusal.Text)
 		return
 	}
-	if refusal, ok := errors.AsType[*registry.Error](err); ok { // the durable log accepts no changes now
+	if refusal, ok := errors.AsType[*command.Error](err); ok { // the durable log accepts no changes now
 		x.ErrorPage(503, refusal.Msg)
 		return
 	}
@@ -162,8 +162,8 @@ func required(x *httpd.Exchange, names ...string) ([]string, error) {
 }
 
 // cause returns the cause of a change that a request makes.
-func cause(x *httpd.Exchange, op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: "http", Op: op, From: x.Client(), Actor: x.User()}
+func cause(x *httpd.Exchange, op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: "http", Op: op, From: x.Client(), Actor: x.User()}
 }
 
 func (a nacosAPI) createUser(x *httpd.Exchange) {

@@ -1,4 +1,4 @@
-// Package account implements authentication over HTTP. A [Gate] decides for every route
+// Package account implements authentication over HTTP. A [Authorizer] decides for every route
 // whether the caller may use it. An [API] serves logins, and the calls that manage
 // users, roles, permissions, access keys and tokens: those of Nacos 1.x and 2.x
 // (/v1/auth), of 3.x (/v3/auth), and Rollcall's own (/rollcall/v1). The rules are in

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -82,7 +83,7 @@ func (a *API) answer(change func(x *httpd.Exchange) (any, error)) httpd.Handler 
 			answerJSON(x, statusOf(refusal.Reason), opsv1.Error{Error: refusal.Text})
 			return
 		}
-		if refusal, ok := errors.AsType[*registry.Error](err); ok {
+		if refusal, ok := errors.AsType[*command.Error](err); ok {
 			answerJSON(x, 503, opsv1.Error{Error: refusal.Msg})
 			return
 		}

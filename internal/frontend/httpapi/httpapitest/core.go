@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -15,12 +16,12 @@ import (
 // stores nothing.
 func Core(clock naming.Clock) (*naming.Core, *registry.Store) {
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
-	log := instantLog{naming.NewMachine(store, clock)}
+	log := instantLog{naming.NewStateMachine(store, clock)}
 	return naming.New(naming.DefaultConfig(), store, log, clock, slog.New(slog.DiscardHandler)), store
 }
 
 // instantLog encodes each command like a real log, and applies it at once.
-type instantLog struct{ machine *naming.Machine }
+type instantLog struct{ machine *naming.StateMachine }
 
 // Propose implements [naming.Log].
 func (l instantLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
@@ -36,9 +37,9 @@ func (l instantLog) Propose(_ context.Context, c registry.Command) (registry.Res
 type Running time.Time
 
 // Now implements [naming.Clock].
-func (c Running) Now() registry.Instant {
+func (c Running) Now() command.Instant {
 	now := time.Now()
-	return registry.Instant{Wall: now.UnixMilli(), Lease: now.Sub(time.Time(c))}
+	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(time.Time(c))}
 }
 
 // Stopped is a clock that does not advance, so that revisions are 1700000000000,
@@ -46,8 +47,8 @@ func (c Running) Now() registry.Instant {
 type Stopped struct{}
 
 // Now implements [naming.Clock].
-func (Stopped) Now() registry.Instant {
-	return registry.Instant{Wall: 1700000000000, Lease: time.Second}
+func (Stopped) Now() command.Instant {
+	return command.Instant{Wall: 1700000000000, Lease: time.Second}
 }
 
 // OwnAddress is a [lookup.PacketPolicy] that allows packets only to the address from which the

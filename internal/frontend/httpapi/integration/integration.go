@@ -8,18 +8,18 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Parts are what an [API] is made of. All are required.
-type Parts struct {
+// Deps are what an [API] is made of. All are required.
+type Deps struct {
 	Core *naming.Core
 	// Servers returns host:port of every member, sorted.
 	Servers func() []string
 }
 
 // API serves the calls of this package. Create it with [New].
-type API struct{ parts Parts }
+type API struct{ parts Deps }
 
 // New returns an API over p.
-func New(p Parts) *API { return &API{parts: p} }
+func New(p Deps) *API { return &API{parts: p} }
 
 // Routes returns the routes of the API, without the context path.
 func (a *API) Routes() []httpd.Route {

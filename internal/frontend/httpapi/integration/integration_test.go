@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -31,7 +32,7 @@ func newTestServer(t testing.TB) *testServer {
 	discard := slog.New(slog.DiscardHandler)
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
 	core := naming.New(naming.DefaultConfig(), store, noLog{}, stopped{}, discard)
-	api := New(Parts{Core: core, Servers: func() []string { return []string{"10.0.0.1:8848", "[::1]:8848"} }})
+	api := New(Deps{Core: core, Servers: func() []string { return []string{"10.0.0.1:8848", "[::1]:8848"} }})
 	router, err := httpd.NewRouter("/nacos", httpd.Hooks{}, []httpd.Group{
 		{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported},
 	}, api.Routes())
@@ -54,7 +55,7 @@ func (noLog) Propose(context.Context, registry.Command) (registry.Result, error)
 
 type stopped struct{}
 
-func (stopped) Now() registry.Instant { return registry.Instant{Wall: 1700000000000} }
+func (stopped) Now() command.Instant { return command.Instant{Wall: 1700000000000} }
 
 func (s *testServer) register(t testing.TB, namespace, grouped string, i registry.Instance) {
 	t.Helper()
@@ -63,7 +64,7 @@ func (s *testServer) register(t testing.TB, namespace, grouped string, i registr
 	if i.Cluster == "" {
 		i.Cluster = registry.DefaultCluster
 	}
-	err := s.core.Register(t.Context(), registry.Cause{Kind: registry.CauseRequest}, naming.Registration{
+	err := s.core.Register(t.Context(), command.Cause{Kind: command.CauseRequest}, naming.Registration{
 		Service: registry.ServiceKey{Namespace: namespace, Group: group, Name: name}, Instance: i,
 	})
 	if err != nil {

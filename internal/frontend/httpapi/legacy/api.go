@@ -3,14 +3,15 @@ package legacy
 import (
 	"log/slog"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Parts are the dependencies of an [API]. All are required.
-type Parts struct {
+// Deps are the dependencies of an [API]. All are required.
+type Deps struct {
 	Core *naming.Core
 	// Encoder caches encoded instance lists.
 	Encoder *naming.Encoder
@@ -60,7 +61,7 @@ type API struct {
 }
 
 // New returns an API over p.
-func New(p Parts) *API {
+func New(p Deps) *API {
 	return &API{
 		core: p.Core, encoder: p.Encoder, admit: p.Admit, probeTime: p.ProbeTime, load: p.Load,
 		members: p.Members, shared: p.Shared, defaults: *registry.DefaultSwitches(),
@@ -157,6 +158,6 @@ func isLater(agent httpd.Agent) bool {
 }
 
 // cause returns the cause of a change that a request to this API makes.
-func cause(x *httpd.Exchange, op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: "http-0.9", Op: op, From: x.Client(), Actor: x.User()}
+func cause(x *httpd.Exchange, op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: "http-0.9", Op: op, From: x.Client(), Actor: x.User()}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -14,7 +15,7 @@ import (
 // (recorded: api-beat-no-weight).
 func parseBeat(text string) (values.Beat, error) {
 	body, err := values.ParseBeat(text, values.Beat{Cluster: registry.DefaultCluster})
-	if refusal, ok := errors.AsType[*registry.Error](err); ok {
+	if refusal, ok := errors.AsType[*command.Error](err); ok {
 		err = impossible("%s", refusal.Msg)
 	}
 	return body, err

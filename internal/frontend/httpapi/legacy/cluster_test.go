@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -64,7 +65,7 @@ func FuzzClusters(f *testing.F) {
 		list, err := parseClusters(text)
 		if err != nil {
 			_, ours := errors.AsType[*refusal](err)
-			_, core := errors.AsType[*registry.Error](err)
+			_, core := errors.AsType[*command.Error](err)
 			if !ours && !core || err.Error() == "" {
 				t.Fatalf("%q: %v is not an error for clients", text, err)
 			}

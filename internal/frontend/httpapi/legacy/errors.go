@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -66,20 +67,20 @@ func refusalOf(err error) *refusal {
 	if fault, ok := errors.AsType[*httpd.ParamError](err); ok {
 		return &refusal{400, true, fault.Error()}
 	}
-	refused, ok := errors.AsType[*registry.Error](err)
+	refused, ok := errors.AsType[*command.Error](err)
 	if !ok {
 		return nil
 	}
 	switch refused.Code {
-	case registry.InvalidMetadata: // a NacosException with code 400 in 0.9
+	case command.InvalidMetadata: // a NacosException with code 400 in 0.9
 		return &refusal{400, false, refused.Msg}
-	case registry.ServiceDisabled:
+	case command.ServiceDisabled:
 		return &refusal{500, false, "domain is disabled now."}
-	case registry.RegistrationDisabled:
+	case command.RegistrationDisabled:
 		return &refusal{500, false, "Adding IP for dom is forbidden now."}
-	case registry.MalformedSwitch: // only batch updates cause it
+	case command.MalformedSwitch: // only batch updates cause it
 		return &refusal{500, false, "Param 'json' is illegal, it has a switch with a value of the wrong type."}
-	case registry.ServiceNotFound:
+	case command.ServiceNotFound:
 		return &refusal{404, false, "dom not found: " + plain(refused.Value)}
 	default:
 		return &refusal{400, true, refused.Msg}
@@ -91,8 +92,8 @@ func plain(grouped string) string {
 	return strings.TrimPrefix(grouped, registry.DefaultGroup+registry.GroupSeparator)
 }
 
-// isRefusal reports whether err is a [registry.Error] with that code.
-func isRefusal(err error, code registry.Code) bool {
-	refused, ok := errors.AsType[*registry.Error](err)
+// isRefusal reports whether err is a [command.Error] with that code.
+func isRefusal(err error, code command.Code) bool {
+	refused, ok := errors.AsType[*command.Error](err)
 	return ok && refused.Code == code
 }

@@ -3,6 +3,7 @@ package legacy
 import (
 	"context"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -43,7 +44,7 @@ func formerType(c registry.HealthCheck) registry.CheckType {
 }
 
 // changeMode moves the instances and clusters of a service to another mode.
-func (a *API) changeMode(ctx context.Context, by registry.Cause, view *registry.View, to mode) error {
+func (a *API) changeMode(ctx context.Context, by command.Cause, view *registry.View, to mode) error {
 	from := modeOf(view)
 	if (from == unchecked) != (to == unchecked) {
 		change := enableCheck
@@ -69,7 +70,7 @@ func (a *API) changeMode(ctx context.Context, by registry.Cause, view *registry.
 
 // changeOwner replaces the persistent registration of an instance by an ephemeral one,
 // or the reverse. It leaves instances alone that are registered over gRPC.
-func (a *API) changeOwner(ctx context.Context, by registry.Cause, key registry.ServiceKey, i registry.Instance, beats bool) error {
+func (a *API) changeOwner(ctx context.Context, by command.Cause, key registry.ServiceKey, i registry.Instance, beats bool) error {
 	owner := registry.OwnerHTTP
 	if beats {
 		owner = registry.OwnerDurable

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -40,8 +41,8 @@ func shown(key registry.ServiceKey) string {
 // no @, and so no group.
 func checkName(key registry.ServiceKey) error {
 	err := registry.CheckServiceV1(key)
-	if name := shown(key); name == "" || strings.Contains(name, "@") || isRefusal(err, registry.InvalidServiceName) {
-		return registry.Refuse(registry.InvalidServiceName, "serviceName", name,
+	if name := shown(key); name == "" || strings.Contains(name, "@") || isRefusal(err, command.InvalidServiceName) {
+		return command.Refuse(command.InvalidServiceName, "serviceName", name,
 			"dom name can only have these characters: 0-9a-zA-Z.:_-; current: %s", name)
 	}
 	return err

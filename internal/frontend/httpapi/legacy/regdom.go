@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -52,7 +53,7 @@ func alreadyThere(key registry.ServiceKey) error {
 
 // createDom creates a service with the settings in the parameters. An invalid parameter
 // refuses the whole call.
-func (a *API) createDom(ctx context.Context, by registry.Cause, key registry.ServiceKey, p *httpd.Params) error {
+func (a *API) createDom(ctx context.Context, by command.Cause, key registry.ServiceKey, p *httpd.Params) error {
 	if err := checkName(key); err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (a *API) createDom(ctx context.Context, by registry.Cause, key registry.Ser
 		return err
 	}
 	err = a.core.CreateService(ctx, by, key, s.info, checkName)
-	if isRefusal(err, registry.ServiceExists) {
+	if isRefusal(err, command.ServiceExists) {
 		return alreadyThere(key)
 	}
 	if err != nil {
@@ -164,7 +165,7 @@ func (a *API) remvDom(x *httpd.Exchange) {
 		return
 	}
 	err = a.core.DeleteService(x.Context(), cause(x, "remvDom"), key)
-	if isRefusal(err, registry.ServiceNotFound) {
+	if isRefusal(err, command.ServiceNotFound) {
 		err = impossible("specified domain doesn't exists.")
 	}
 	if err != nil {

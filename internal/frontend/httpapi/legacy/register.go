@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -28,9 +29,9 @@ func (a *API) regService(x *httpd.Exchange) {
 		err = a.registerAt(x.Context(), by, key, i)
 	}
 	switch {
-	case isRefusal(err, registry.InvalidServiceName): // 0.9 reports that the service does not exist
+	case isRefusal(err, command.InvalidServiceName): // 0.9 reports that the service does not exist
 		a.fail(x, illegal("dom not found: %s", shown(key)))
-	case isRefusal(err, registry.InvalidWeight):
+	case isRefusal(err, command.InvalidWeight):
 		a.fail(x, illegal("malfomed ip config: %s", describe(&i)))
 	case err != nil:
 		a.fail(x, err)
@@ -88,7 +89,7 @@ func appOf(p *httpd.Params, def string) (string, error) {
 // registerAt registers an instance as the mode of its service requires. Because 0.9
 // identifies an instance by address and port, a registration of the same address in
 // another cluster is removed.
-func (a *API) registerAt(ctx context.Context, by registry.Cause, key registry.ServiceKey, i registry.Instance) error {
+func (a *API) registerAt(ctx context.Context, by command.Cause, key registry.ServiceKey, i registry.Instance) error {
 	view := a.core.Store().View(key)
 	mode := modeOf(view)
 	i.Ephemeral = mode.beats
@@ -112,7 +113,7 @@ func (a *API) registerAt(ctx context.Context, by registry.Cause, key registry.Se
 }
 
 // deregister removes the ephemeral and the persistent registration of an instance.
-func (a *API) deregister(ctx context.Context, by registry.Cause, key registry.ServiceKey, i *registry.Instance) error {
+func (a *API) deregister(ctx context.Context, by command.Cause, key registry.ServiceKey, i *registry.Instance) error {
 	for _, ephemeral := range []bool{true, false} {
 		if err := a.core.Deregister(ctx, by, key, i.Key(), ephemeral); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -85,8 +86,8 @@ func TestBeatFindsTheInstanceInItsCluster(t *testing.T) {
 // movable is a clock that shows the time that the test sets.
 type movable struct{ at time.Duration }
 
-func (m *movable) Now() registry.Instant {
-	return registry.Instant{Wall: 1700000000000 + m.at.Milliseconds(), Lease: m.at}
+func (m *movable) Now() command.Instant {
+	return command.Instant{Wall: 1700000000000 + m.at.Milliseconds(), Lease: m.at}
 }
 
 func TestBeatRefuses(t *testing.T) {

@@ -43,10 +43,10 @@ func newTestAPI(t testing.TB, clock naming.Clock) *testServer {
 	discard := slog.New(slog.DiscardHandler)
 	core, store := httpapitest.Core(clock)
 	encoder := naming.NewEncoder(naming.DefaultEncoderBudget)
-	later := v1.New(v1.Parts{
+	later := v1.New(v1.Deps{
 		Core: core, Encoder: encoder, Admit: httpapitest.OwnAddress, Pushes: noPushes{}, Members: oneMember{}, Log: discard,
 	})
-	api := New(Parts{
+	api := New(Deps{
 		Core: core, Encoder: encoder, Admit: httpapitest.OwnAddress,
 		ProbeTime: func(registry.ServiceKey, string) (best, worst, normalized int64) { return 1<<63 - 1, 0, 4419 },
 		Load:      func() (cpu, average, memory float64) { return 0.25, 1.5, 0.5 },

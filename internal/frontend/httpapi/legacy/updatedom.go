@@ -3,6 +3,7 @@ package legacy
 import (
 	"context"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -43,7 +44,7 @@ func (a *API) updateDom(x *httpd.Exchange) {
 
 // apply executes an update. The settings of the service come first, so that new
 // registrations already follow the new mode.
-func (a *API) apply(ctx context.Context, by registry.Cause, view *registry.View, u *domUpdate) error {
+func (a *API) apply(ctx context.Context, by command.Cause, view *registry.View, u *domUpdate) error {
 	set := func(info *registry.ServiceInfo) { *info = u.info }
 	if err := a.core.UpdateService(ctx, by, view.Key, set); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -59,7 +60,7 @@ const maxSubscriber = 8 << 10
 // Subscribe subscribes a client that wants UDP pushes and may receive them. The service
 // need not exist. form is the [registry.Subscriber.Form] of its packets. It must be
 // called before the instances are read, so that no change is missed in between.
-func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause registry.Cause) (Outcome, error) {
+func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (Outcome, error) {
 	if q.UDPPort <= 0 || q.size(x.UserAgent()) > maxSubscriber {
 		return Polls, nil
 	}
@@ -92,8 +93,8 @@ func beyondLimit(err error) bool {
 	if err == nil { // the usual case, without the allocation of errors.As
 		return false
 	}
-	var refusal *registry.Error
-	return errors.As(err, &refusal) && refusal.Code == registry.LimitExceeded
+	var refusal *command.Error
+	return errors.As(err, &refusal) && refusal.Code == command.LimitExceeded
 }
 
 // size returns the length of the texts that a subscription would store, in bytes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -11,8 +12,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Parts are the dependencies of the APIs. All but Levels are required.
-type Parts struct {
+// Deps are the dependencies of the APIs. All but Levels are required.
+type Deps struct {
 	Core *naming.Core
 	// Encoder caches encoded instance lists.
 	Encoder *naming.Encoder
@@ -68,20 +69,20 @@ type LogLevels interface {
 
 // API serves the calls of one generation (2.x or 3.x).
 type API struct {
-	Parts
+	Deps
 	result.Answers
 	name string // the name of the API in the history
 }
 
 // New returns the calls of one generation. name is how the history calls it, such as
 // http-v2.
-func New(p Parts, name string) *API {
-	return &API{Parts: p, Answers: result.NewAnswers(p.Log.With("component", name)), name: name}
+func New(p Deps, name string) *API {
+	return &API{Deps: p, Answers: result.NewAnswers(p.Log.With("component", name)), name: name}
 }
 
 // Cause returns the cause of a change that a request to this API makes.
-func (a *API) Cause(x *httpd.Exchange, op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: a.name, Op: op, From: x.Client(), Actor: x.User()}
+func (a *API) Cause(x *httpd.Exchange, op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: a.name, Op: op, From: x.Client(), Actor: x.User()}
 }
 
 // Named returns a handler that checks the names in a request with [result.CheckNaming]

@@ -3,6 +3,7 @@ package modern
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -41,7 +42,7 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		return
 	}
 	touched, err := a.Core.UpdateMetadata(x.Context(), a.Cause(x, "update metadata"), key, op, metadata, match)
-	if err != nil && !IsRefusal(err, registry.ServiceNotFound) {
+	if err != nil && !IsRefusal(err, command.ServiceNotFound) {
 		a.Fail(x, err)
 		return
 	}

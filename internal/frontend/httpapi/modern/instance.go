@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -103,16 +104,16 @@ func (a *API) update(x *httpd.Exchange, r naming.Registration, err error) {
 	if err == nil {
 		err = a.Core.Overlay(x.Context(), a.Cause(x, "update"), r, SentFields(x, &r.Instance))
 	}
-	if IsRefusal(err, registry.ServiceNotFound) {
+	if IsRefusal(err, command.ServiceNotFound) {
 		err = &result.Fault{Status: 400, Code: result.InstanceError, Data: "service not found, namespace: " +
 			r.Service.Namespace + ", service: " + JavaService(r.Service, r.Instance.Ephemeral)}
 	}
 	a.Done(x, err)
 }
 
-// IsRefusal reports whether err is a [registry.Error] with that code.
-func IsRefusal(err error, code registry.Code) bool {
-	refusal, ok := errors.AsType[*registry.Error](err)
+// IsRefusal reports whether err is a [command.Error] with that code.
+func IsRefusal(err error, code command.Code) bool {
+	refusal, ok := errors.AsType[*command.Error](err)
 	return ok && refusal.Code == code
 }
 

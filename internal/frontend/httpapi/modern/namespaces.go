@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -53,7 +54,7 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 		}
 		n, ok := a.Core.Store().NamespaceByID(id)
 		if !ok {
-			a.Fail(x, registry.Refuse(registry.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
+			a.Fail(x, command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
 			return
 		}
 		a.Data(x, s.append(result.Begin(x.Scratch[:0]), n))
@@ -119,7 +120,7 @@ func RefuseTaken(id string) error {
 			Data: "namespaceId [" + id + "] is default namespace id and already exist.",
 		}
 	}
-	return registry.Refuse(registry.NamespaceExists, "namespaceId", id, "namespace %s exists", id)
+	return command.Refuse(command.NamespaceExists, "namespaceId", id, "namespace %s exists", id)
 }
 
 func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists func(id string) error) error {
@@ -131,7 +132,7 @@ func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists fu
 		return exists(n.ID)
 	}
 	err := a.Core.CreateNamespace(x.Context(), a.Cause(x, "create namespace"), n)
-	if IsRefusal(err, registry.NamespaceExists) {
+	if IsRefusal(err, command.NamespaceExists) {
 		return exists(n.ID)
 	}
 	return err
@@ -163,7 +164,7 @@ func (a *API) DeleteNamespace(x *httpd.Exchange) {
 }
 
 func unlessMissing(err error) error {
-	if IsRefusal(err, registry.NamespaceNotFound) {
+	if IsRefusal(err, command.NamespaceNotFound) {
 		return nil
 	}
 	return err

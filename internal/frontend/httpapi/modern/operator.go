@@ -3,6 +3,7 @@ package modern
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -18,7 +19,7 @@ func (a *API) SetSwitch(x *httpd.Exchange) {
 	if err == nil {
 		err = a.Core.SetSwitch(x.Context(), a.Cause(x, "set switch"), entry, value, debug)
 	}
-	if IsRefusal(err, registry.UnknownSwitch) {
+	if IsRefusal(err, command.UnknownSwitch) {
 		err = nil
 	}
 	a.Done(x, err)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -42,7 +43,7 @@ func parseSelector(text string) (registry.Selector, error) {
 	}
 	s, err := values.ParseEscapedSelector(text)
 	switch {
-	case IsRefusal(err, registry.InvalidArgument):
+	case IsRefusal(err, command.InvalidArgument):
 		return registry.Selector{}, &result.Fault{Status: 400, Code: result.SelectorError, Data: "not match any type of selector!"}
 	case err != nil:
 		return registry.Selector{}, &result.Fault{Status: 400, Code: result.SelectorError, Data: err.Error()}
@@ -69,7 +70,7 @@ func (a *API) UpdateService(x *httpd.Exchange) {
 // for a service that does not exist.
 func (a *API) UpdateServiceConsole(x *httpd.Exchange) {
 	key, err := a.updateService(x)
-	if IsRefusal(err, registry.ServiceNotFound) {
+	if IsRefusal(err, command.ServiceNotFound) {
 		err = &result.Fault{Status: 404, Code: result.ServiceNotExist, Data: "service " + JavaService(key, true) + " is not exist."}
 	}
 	a.Done(x, err)

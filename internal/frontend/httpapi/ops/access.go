@@ -1,7 +1,7 @@
 package ops
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -55,6 +55,6 @@ func withinTarget(x *httpd.Exchange) httpd.Target {
 func everything(*httpd.Exchange) httpd.Target { return httpd.Target{} }
 
 // cause returns the cause of a change that a request to this API makes.
-func cause(x *httpd.Exchange, op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: "operator", Op: op, From: x.Client(), Actor: x.User()}
+func cause(x *httpd.Exchange, op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: "operator", Op: op, From: x.Client(), Actor: x.User()}
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -51,7 +51,7 @@ func (a *API) restore(x *httpd.Exchange) {
 		return
 	}
 	status, text, cut := httpd.BodyFault(err)
-	refusal, refused := errors.AsType[*registry.Error](err)
+	refusal, refused := errors.AsType[*command.Error](err)
 	switch {
 	case body.n == 0 && errors.Is(body.err, io.EOF):
 		refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -65,7 +66,7 @@ func (a *API) deregister(x *httpd.Exchange) {
 	}
 	for _, target := range targets {
 		removed, err := a.cfg.Naming.Remove(x.Context(), cause(x, "deregister"), key, target)
-		if refusal, ok := errors.AsType[*registry.Error](err); ok && refusal.Code == registry.InstanceNotFound && len(targets) > 1 {
+		if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Code == command.InstanceNotFound && len(targets) > 1 {
 			continue // it expired or was deregistered meanwhile
 		}
 		if err != nil {
@@ -176,7 +177,7 @@ func entries(p *httpd.Params, name string) (set map[string]string, removed []str
 
 // refuseChange answers a request whose change failed with err.
 func (a *API) refuseChange(x *httpd.Exchange, action string, err error) {
-	refusal, ok := errors.AsType[*registry.Error](err)
+	refusal, ok := errors.AsType[*command.Error](err)
 	if !ok {
 		a.fail(x, action, err)
 		return
@@ -184,13 +185,13 @@ func (a *API) refuseChange(x *httpd.Exchange, action string, err error) {
 	refuse(x, statusOf(refusal.Code), refusal.Msg)
 }
 
-func statusOf(code registry.Code) int {
+func statusOf(code command.Code) int {
 	switch code {
-	case registry.ServiceNotFound, registry.ClusterNotFound, registry.InstanceNotFound, registry.NamespaceNotFound, registry.UnknownSwitch:
+	case command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound, command.NamespaceNotFound, command.UnknownSwitch:
 		return 404
-	case registry.ServiceExists, registry.ServiceNotEmpty, registry.NamespaceExists, registry.NamespaceNotEmpty:
+	case command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty:
 		return 409
-	case registry.Unavailable:
+	case command.Unavailable:
 		return 503
 	default:
 		return 400

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -193,7 +193,7 @@ func TestClient(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	past := ask[opsv1.History](r, "history", "client="+id, "kind=removed")
-	if len(past.Events) != 1 || past.Events[0].Client != id || past.Events[0].Cause.Kind != string(registry.CauseDisconnect) ||
+	if len(past.Events) != 1 || past.Events[0].Client != id || past.Events[0].Cause.Kind != string(command.CauseDisconnect) ||
 		past.Events[0].Cause.Text != "connection closed grpc from 127.0.0.1: by the client" {
 		t.Errorf("the history has %+v", past.Events)
 	}

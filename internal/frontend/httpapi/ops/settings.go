@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -31,7 +32,7 @@ func (a *API) answerSettings(x *httpd.Exchange, key registry.ServiceKey) {
 }
 
 // changeService returns a handler that changes a service, and answers with its new settings.
-func (a *API) changeService(action string, change func(x *httpd.Exchange, cause registry.Cause, key registry.ServiceKey) error) httpd.Handler {
+func (a *API) changeService(action string, change func(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		key := service(x.Params()).Clone()
 		if key.Name == "" {
@@ -59,7 +60,7 @@ func (a *API) changeService(action string, change func(x *httpd.Exchange, cause 
 type paramError struct{ error }
 
 // createService answers POST /rollcall/v1/service with the parameters of updateService.
-func (a *API) createService(x *httpd.Exchange, cause registry.Cause, key registry.ServiceKey) error {
+func (a *API) createService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
 	change, err := readServiceChange(x.Params())
 	if err != nil {
 		return err
@@ -72,7 +73,7 @@ func (a *API) createService(x *httpd.Exchange, cause registry.Cause, key registr
 // updateService answers PATCH /rollcall/v1/service. Parameters: protectThreshold,
 // selector, disabled, and metadata as for instances. Without a parameter, its setting stays as
 // it is.
-func (a *API) updateService(x *httpd.Exchange, cause registry.Cause, key registry.ServiceKey) error {
+func (a *API) updateService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
 	change, err := readServiceChange(x.Params())
 	if err != nil {
 		return err
@@ -80,7 +81,7 @@ func (a *API) updateService(x *httpd.Exchange, cause registry.Cause, key registr
 	return a.cfg.Naming.UpdateService(x.Context(), cause, key, change)
 }
 
-func (a *API) deleteService(x *httpd.Exchange, cause registry.Cause, key registry.ServiceKey) error {
+func (a *API) deleteService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
 	return a.cfg.Naming.DeleteService(x.Context(), cause, key)
 }
 
@@ -138,7 +139,7 @@ func readMerge(p *httpd.Params) (func(registry.Metadata) registry.Metadata, erro
 // updateCluster answers PATCH /rollcall/v1/cluster. Parameters: cluster, probe (tcp, http
 // or none), port (0 for the port of each instance), path, headers, status and metadata.
 // Without a parameter, its setting stays as it is.
-func (a *API) updateCluster(x *httpd.Exchange, cause registry.Cause, key registry.ServiceKey) error {
+func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
 	p := x.Params()
 	name, _ := p.Copy("cluster")
 	if name == "" {

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -58,7 +58,7 @@ func (a *Answers) Fail(x *httpd.Exchange, err error) {
 		x.ErrorPage(500, httpd.ErrorText(e.Error()))
 		return
 	}
-	if e, ok := errors.AsType[*registry.Error](err); ok {
+	if e, ok := errors.AsType[*command.Error](err); ok {
 		a.refusal(x, e)
 		return
 	}
@@ -67,13 +67,13 @@ func (a *Answers) Fail(x *httpd.Exchange, err error) {
 }
 
 // refusal answers with an error of the core.
-func (a *Answers) refusal(x *httpd.Exchange, e *registry.Error) {
+func (a *Answers) refusal(x *httpd.Exchange, e *command.Error) {
 	switch e.Code {
-	case registry.RefusedName:
+	case command.RefusedName:
 		refuseCheck(x, e.Msg)
-	case registry.MetadataTooLarge:
+	case command.MetadataTooLarge:
 		refuseCheck(x, "Param 'Metadata' is illegal, the param length should not exceed "+e.Value+".")
-	case registry.InvalidMetadata: // Nacos finds it in the check of names, outside of the handler
+	case command.InvalidMetadata: // Nacos finds it in the check of names, outside of the handler
 		x.ErrorPage(500, "ErrCode:400, ErrMsg:"+httpd.ErrorText(e.Msg))
 	default:
 		f := faultOf(e)
@@ -82,39 +82,39 @@ func (a *Answers) refusal(x *httpd.Exchange, e *registry.Error) {
 }
 
 // faultOf returns the answer to an error of the core.
-func faultOf(e *registry.Error) Fault {
+func faultOf(e *command.Error) Fault {
 	switch e.Code {
-	case registry.InvalidWeight:
+	case command.InvalidWeight:
 		return Fault{400, WeightError, e.Msg}
-	case registry.InvalidClusterName:
+	case command.InvalidClusterName:
 		return Fault{400, InstanceError, "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: " + e.Value + ")"}
-	case registry.InvalidBeatTimes:
+	case command.InvalidBeatTimes:
 		return Fault{400, InstanceError, e.Msg}
-	case registry.InvalidSelector:
+	case command.InvalidSelector:
 		return Fault{500, ServerError, "Selector parses failed: " + e.Msg}
-	case registry.ServiceExists:
+	case command.ServiceExists:
 		return Fault{400, ServiceExists, "specified service " + e.Value + " already exists!"}
-	case registry.ServiceNotFound:
+	case command.ServiceNotFound:
 		return Fault{400, ServiceNotExist, "service " + e.Value + " not found!"}
-	case registry.ServiceNotEmpty:
+	case command.ServiceNotEmpty:
 		return Fault{400, ServiceDelete, "Service " + e.Value + " is not empty, can't be delete. Please unregister instance first"}
-	case registry.InstanceNotFound:
+	case command.InstanceNotFound:
 		return Fault{404, ResourceNotFound, e.Msg}
-	case registry.ClusterNotFound:
+	case command.ClusterNotFound:
 		return Fault{404, ServerError, e.Msg}
-	case registry.KindMismatch:
+	case command.KindMismatch:
 		return Fault{400, ServerError, "errCode: 400, errMsg: " + e.Msg + " "}
-	case registry.NamespaceExists:
+	case command.NamespaceExists:
 		return Fault{400, NamespaceExists, "namespaceId [" + e.Value + "] already exist."}
-	case registry.NamespaceNotFound:
+	case command.NamespaceNotFound:
 		return Fault{404, NamespaceNotExist, "namespaceId [ " + e.Value + " ] not exist"}
-	case registry.InvalidArgument, registry.InvalidServiceName:
+	case command.InvalidArgument, command.InvalidServiceName:
 		return Fault{400, ParameterInvalid, e.Msg}
-	case registry.ServiceDisabled, registry.InvalidSwitch, registry.UnknownSwitch, registry.MalformedSwitch, registry.Unavailable:
+	case command.ServiceDisabled, command.InvalidSwitch, command.UnknownSwitch, command.MalformedSwitch, command.Unavailable:
 		return Fault{500, ServerError, e.Msg}
-	case registry.HealthChecked, registry.NamespaceNotEmpty, registry.RegistrationDisabled, registry.ClientClosed, registry.LimitExceeded:
+	case command.HealthChecked, command.NamespaceNotEmpty, command.RegistrationDisabled, command.ClientClosed, command.LimitExceeded:
 		return Fault{400, ServerError, e.Msg}
-	case registry.RefusedName, registry.MetadataTooLarge, registry.InvalidMetadata: // have no envelope
+	case command.RefusedName, command.MetadataTooLarge, command.InvalidMetadata: // have no envelope
 	}
 	return Fault{500, ServerError, e.Msg}
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -66,12 +66,12 @@ func TestFail(t *testing.T) {
 		},
 		{"a value of the wrong type, for a browser", httpd.WrongType("a", "x", httpd.TypeInt), "text/html", 500, "text/html", "Param &#39;a&#39; is illegal"},
 		{"JSON", &DecodeError{errors.New("not JSON")}, "", 500, jsonType, `"message":"not JSON"`},
-		{"a name", registry.Refuse(registry.RefusedName, "ip", "", "Param 'ip' is illegal."), "text/html", 400, "", "Param 'ip' is illegal.\r\n"},
-		{"much metadata", registry.Refuse(registry.MetadataTooLarge, "metadata", "7", "too large"), "", 400, "", "Param 'Metadata' is illegal, the param length should not exceed 7.\r\n"},
-		{"no metadata", registry.Refuse(registry.InvalidMetadata, "metadata", "", "no metadata"), "", 500, jsonType, "ErrCode:400, ErrMsg:no metadata"},
-		{"a service", registry.Refuse(registry.ServiceNotFound, "serviceName", "g@@s", "x"), "", 400, jsonType, `{"code":21008,"message":"service not exist","data":"service g@@s not found!"}`},
-		{"an instance", registry.Refuse(registry.InstanceNotFound, "ip", "", "no instance"), "", 404, jsonType, `{"code":20004,`},
-		{"a limit", registry.Refuse(registry.LimitExceeded, "", "", "too many"), "", 400, jsonType, `"data":"too many"}`},
+		{"a name", command.Refuse(command.RefusedName, "ip", "", "Param 'ip' is illegal."), "text/html", 400, "", "Param 'ip' is illegal.\r\n"},
+		{"much metadata", command.Refuse(command.MetadataTooLarge, "metadata", "7", "too large"), "", 400, "", "Param 'Metadata' is illegal, the param length should not exceed 7.\r\n"},
+		{"no metadata", command.Refuse(command.InvalidMetadata, "metadata", "", "no metadata"), "", 500, jsonType, "ErrCode:400, ErrMsg:no metadata"},
+		{"a service", command.Refuse(command.ServiceNotFound, "serviceName", "g@@s", "x"), "", 400, jsonType, `{"code":21008,"message":"service not exist","data":"service g@@s not found!"}`},
+		{"an instance", command.Refuse(command.InstanceNotFound, "ip", "", "no instance"), "", 404, jsonType, `{"code":20004,`},
+		{"a limit", command.Refuse(command.LimitExceeded, "", "", "too many"), "", 400, jsonType, `"data":"too many"}`},
 		{"a long text", Invalid(long), "", 400, jsonType, "ü…\"}"},
 		{"anything else", errors.New("disk /var/x is full"), "", 500, jsonType, `{"code":30000,"message":"server error","data":"internal error, see the server's log"}`},
 	} {
@@ -91,8 +91,8 @@ func TestFail(t *testing.T) {
 // TestRefusalsHaveAnswers checks that every error code of the core has a status, a code and a
 // text.
 func TestRefusalsHaveAnswers(t *testing.T) {
-	for code := registry.Code(1); code < registry.Code(100); code++ {
-		f := faultOf(&registry.Error{Code: code, Msg: "m", Value: "v"})
+	for code := command.Code(1); code < command.Code(100); code++ {
+		f := faultOf(&command.Error{Code: code, Msg: "m", Value: "v"})
 		if f.Data == "" || f.Code.Message() == "" || f.Status < 400 {
 			t.Errorf("code %d: %+v", code, f)
 		}

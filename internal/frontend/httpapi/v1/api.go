@@ -4,14 +4,15 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Parts are the dependencies of an [API]. All but Levels are required.
-type Parts struct {
+// Deps are the dependencies of an [API]. All but Levels are required.
+type Deps struct {
 	Core *naming.Core
 	// Encoder caches encoded instance lists for answers and UDP packets.
 	Encoder *naming.Encoder
@@ -21,7 +22,7 @@ type Parts struct {
 	// Probes measures how long health checks take. Machine measures the load of the
 	// host.
 	Probes  ProbeTimer
-	Machine Machine
+	Host    Host
 	Members Members
 	// Connections counts the gRPC clients, for the metrics.
 	Connections naming.Connected
@@ -59,15 +60,15 @@ type ProbeTimer interface {
 // has the initial values of Nacos 1.x, see package health.
 type ProbeTime struct{ Best, Worst, Normalized int64 }
 
-// Machine measures the load of the host.
-type Machine interface {
+// Host measures the load of the host.
+type Host interface {
 	// Load may read a file of the kernel, but must not block for longer.
-	Load() MachineLoad
+	Load() HostLoad
 }
 
-// MachineLoad is the load of a host: the used share of its processors and of its
+// HostLoad is the load of a host: the used share of its processors and of its
 // memory, from 0 to 1, and the load average of one minute.
-type MachineLoad struct{ CPU, Average, Memory float64 }
+type HostLoad struct{ CPU, Average, Memory float64 }
 
 // API serves the 1.x calls. Create it with [New].
 type API struct {
@@ -76,7 +77,7 @@ type API struct {
 	admit   lookup.PacketPolicy
 	pushes  PushCounter
 	probes  ProbeTimer
-	machine Machine
+	machine Host
 	members Members
 	clients naming.Connected
 	ready   func() error
@@ -85,9 +86,9 @@ type API struct {
 }
 
 // New returns an API over p.
-func New(p Parts) *API {
+func New(p Deps) *API {
 	return &API{
-		core: p.Core, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Machine,
+		core: p.Core, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Host,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
 }
@@ -128,6 +129,6 @@ func (a *API) instanceRoutes(base string) []httpd.Route {
 }
 
 // cause returns the cause of a change that a request to this API makes.
-func cause(x *httpd.Exchange, op string) registry.Cause {
-	return registry.Cause{Kind: registry.CauseRequest, API: "http-v1", Op: op, From: x.Client(), Actor: x.User()}
+func cause(x *httpd.Exchange, op string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: "http-v1", Op: op, From: x.Client(), Actor: x.User()}
 }

@@ -3,6 +3,7 @@ package v1
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -33,7 +34,7 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		return
 	}
 	touched, err := a.core.UpdateMetadata(x.Context(), cause(x, "update metadata"), key, op, metadata, match)
-	if err != nil && !isRefusal(err, registry.ServiceNotFound) {
+	if err != nil && !isRefusal(err, command.ServiceNotFound) {
 		a.fail(x, err)
 		return
 	}

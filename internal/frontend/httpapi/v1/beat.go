@@ -3,6 +3,7 @@ package v1
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -26,7 +27,7 @@ func (a *API) beat(x *httpd.Exchange) {
 	if !light {
 		var err error
 		if body, err = values.ParseBeat(text, values.Beat{Weight: 1, Ephemeral: true}); err != nil {
-			a.failAs(x, 500, err, registry.InvalidArgument) // recorded: beat-bad-types
+			a.failAs(x, 500, err, command.InvalidArgument) // recorded: beat-bad-types
 			return
 		}
 	}

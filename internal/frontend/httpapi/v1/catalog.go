@@ -3,6 +3,7 @@ package v1
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -96,7 +97,7 @@ func (a *API) probeTimes(x *httpd.Exchange) {
 	view := a.core.Store().View(key)
 	if view == nil {
 		a.failAs(x, 400,
-			registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "request service doesn't exist"), registry.ServiceNotFound)
+			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "request service doesn't exist"), command.ServiceNotFound)
 		return
 	}
 	b := append(x.Scratch[:0], `{"clusters":[`...)

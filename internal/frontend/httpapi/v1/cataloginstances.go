@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -39,7 +40,7 @@ func (a *API) catalogInstances(x *httpd.Exchange) {
 		return
 	}
 	if view.Cluster(cluster) == nil {
-		a.fail(x, registry.Refuse(registry.ClusterNotFound, "clusterName", cluster, "cluster %s is not found!", cluster))
+		a.fail(x, command.Refuse(command.ClusterNotFound, "clusterName", cluster, "cluster %s is not found!", cluster))
 		return
 	}
 	x.Scratch = a.appendCatalogPage(x.Scratch[:0], view, cluster, page)
@@ -51,7 +52,7 @@ func (a *API) catalogInstances(x *httpd.Exchange) {
 func (a *API) appendCatalogPage(b []byte, view *registry.View, cluster string, page page) []byte {
 	now := a.core.Now()
 	var rows []catalogRow
-	for _, s := range a.core.Store().Standings(view.Key, now) {
+	for _, s := range a.core.Store().InstanceStatuses(view.Key, now) {
 		if s.Instance.Cluster == cluster {
 			rows = appendRows(rows, s, view, now)
 		}
@@ -79,7 +80,7 @@ type catalogRow struct {
 // appendRows appends the rows of an instance. An instance that is registered both as
 // ephemeral and as persistent has two rows, so that an administrator sees both
 // registrations (recorded: put-kind). Look-ups list it once.
-func appendRows(rows []catalogRow, s registry.Standing, view *registry.View, now registry.Instant) []catalogRow {
+func appendRows(rows []catalogRow, s registry.InstanceStatus, view *registry.View, now command.Instant) []catalogRow {
 	// An instance without heartbeats has no time of its own, so the time of the
 	// latest change of its service is shown.
 	row := catalogRow{Instance: s.Instance, lastBeat: view.Revision}

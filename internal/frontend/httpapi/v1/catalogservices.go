@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -76,7 +77,7 @@ func (q *catalogQuery) searchBy(p *httpd.Params) (err error) {
 	if q.service, err = read("serviceNameParam"); err == nil {
 		q.group, err = read("groupNameParam")
 	}
-	if isRefusal(err, registry.InvalidArgument) {
+	if isRefusal(err, command.InvalidArgument) {
 		q.nothing = true
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -67,7 +68,7 @@ func weight(p *httpd.Params) (float64, error) {
 		return 0, err
 	}
 	if math.IsNaN(w) {
-		return 0, registry.Refuse(registry.InvalidArgument, "weight", "NaN", "Param 'weight' is illegal, it must be a number.")
+		return 0, command.Refuse(command.InvalidArgument, "weight", "NaN", "Param 'weight' is illegal, it must be a number.")
 	}
 	return w, nil
 }
@@ -82,7 +83,7 @@ const maxApp = 512
 func app(p *httpd.Params) (string, error) {
 	name := p.Optional("app", defaultApp)
 	if len(name) > maxApp {
-		return "", registry.Refuse(registry.InvalidArgument, "app", "",
+		return "", command.Refuse(command.InvalidArgument, "app", "",
 			"Param 'app' is illegal, it has %d bytes and may have %d.", len(name), maxApp)
 	}
 	return name, nil

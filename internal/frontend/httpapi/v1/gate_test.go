@@ -3,7 +3,7 @@ package v1
 import (
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // TestStatusGate checks which requests each server status allows (live 1.4.8; recorded:
@@ -51,7 +51,7 @@ func TestStatusGate(t *testing.T) {
 // setSwitch sets a switch directly, because the gate may refuse requests.
 func (s *testServer) setSwitch(t testing.TB, entry, value string) {
 	t.Helper()
-	cause := registry.Cause{Kind: registry.CauseRequest, API: "test"}
+	cause := command.Cause{Kind: command.CauseRequest, API: "test"}
 	if err := s.core.SetSwitch(t.Context(), cause, entry, value, true); err != nil {
 		t.Fatal(err)
 	}

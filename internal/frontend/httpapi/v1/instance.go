@@ -3,6 +3,7 @@ package v1
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -72,7 +73,7 @@ func (a *API) patch(x *httpd.Exchange) {
 		err = a.core.Patch(x.Context(), cause(x, "patch"), change)
 	}
 	if err != nil {
-		a.failAs(x, 400, err, registry.InstanceNotFound)
+		a.failAs(x, 400, err, command.InstanceNotFound)
 		return
 	}
 	x.OK()
@@ -146,7 +147,7 @@ func (a *API) instance(x *httpd.Exchange) {
 	id.Cluster = p.Optional("clusterName", registry.DefaultCluster) // "cluster" is no alias here (recorded: detail-cluster)
 	view, i, err := a.core.Find(key, id)
 	if err != nil {
-		a.failAs(x, 404, err, registry.ServiceNotFound, registry.ClusterNotFound, registry.InstanceNotFound)
+		a.failAs(x, 404, err, command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound)
 		return
 	}
 	b := append(x.Scratch[:0], `{"service":`...)
@@ -180,7 +181,7 @@ func (a *API) instanceStatuses(x *httpd.Exchange) {
 	}
 	view := a.core.Store().View(key)
 	if view == nil {
-		a.fail(x, registry.Refuse(registry.ServiceNotFound, "key", key.Name, "service: %s not found.", key.Grouped()))
+		a.fail(x, command.Refuse(command.ServiceNotFound, "key", key.Name, "service: %s not found.", key.Grouped()))
 		return
 	}
 	b := append(x.Scratch[:0], `{"ips":[`...)

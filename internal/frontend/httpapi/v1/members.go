@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -66,7 +67,7 @@ func (a *API) responsibleServer(x *httpd.Exchange) {
 	}
 	if a.core.Store().View(key) == nil {
 		a.failAs(x, 400,
-			registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "service not found"), registry.ServiceNotFound)
+			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service not found"), command.ServiceNotFound)
 		return
 	}
 	b := append(x.Scratch[:0], `{"responsibleServer":`...)
@@ -129,7 +130,7 @@ func (a *API) serverStatus(x *httpd.Exchange) {
 			continue
 		}
 		if !a.isMember(fields[1]) {
-			a.fail(x, registry.Refuse(registry.InvalidArgument, "serverStatus", fields[1], "server: %s is not in serverlist", fields[1]))
+			a.fail(x, command.Refuse(command.InvalidArgument, "serverStatus", fields[1], "server: %s is not in serverlist", fields[1]))
 			return
 		}
 	}

@@ -3,6 +3,7 @@ package v1
 import (
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -61,11 +62,11 @@ func serviceKey(p *httpd.Params) (registry.ServiceKey, error) {
 // separators counts as empty.
 func checkedKey(namespace, group, name string) (registry.ServiceKey, error) {
 	if strings.ReplaceAll(name, registry.GroupSeparator, "") == "" {
-		return registry.ServiceKey{}, registry.Refuse(registry.InvalidArgument, "serviceName", name,
+		return registry.ServiceKey{}, command.Refuse(command.InvalidArgument, "serviceName", name,
 			"Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'")
 	}
 	if group == "" {
-		return registry.ServiceKey{}, registry.Refuse(registry.InvalidArgument, "serviceName", name,
+		return registry.ServiceKey{}, command.Refuse(command.InvalidArgument, "serviceName", name,
 			"Param 'serviceName' is illegal, groupName can't be empty")
 	}
 	return registry.ServiceKey{Namespace: namespace, Group: group, Name: name}, nil

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -65,7 +66,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 	n, ok := a.core.Store().NamespaceByID(id)
 	if !ok { // recorded: console-ns-bad; also for the ID public
 		a.failAs(x, 500,
-			registry.Refuse(registry.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), registry.NamespaceNotFound)
+			command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), command.NamespaceNotFound)
 		return
 	}
 	b := appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
@@ -112,7 +113,7 @@ func (a *API) createNamespace(x *httpd.Exchange) {
 		return
 	}
 	err = a.core.CreateNamespace(x.Context(), cause(x, "create namespace"), n)
-	if err != nil && !isRefusal(err, registry.NamespaceExists) {
+	if err != nil && !isRefusal(err, command.NamespaceExists) {
 		a.fail(x, err)
 		return
 	}
@@ -133,7 +134,7 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 		n.ID = id
 		err = a.core.UpdateNamespace(x.Context(), cause(x, "update namespace"), n)
 	}
-	if err != nil && !isRefusal(err, registry.NamespaceNotFound) {
+	if err != nil && !isRefusal(err, command.NamespaceNotFound) {
 		a.fail(x, err)
 		return
 	}
@@ -147,7 +148,7 @@ func (a *API) deleteNamespace(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.DeleteNamespace(x.Context(), cause(x, "delete namespace"), id)
 	}
-	if err != nil && !isRefusal(err, registry.NamespaceNotFound) {
+	if err != nil && !isRefusal(err, command.NamespaceNotFound) {
 		a.fail(x, err)
 		return
 	}

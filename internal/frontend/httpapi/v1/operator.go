@@ -3,6 +3,7 @@ package v1
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -130,7 +131,7 @@ func (a *API) setSwitch(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.SetSwitch(x.Context(), cause(x, "set switch"), entry, value, debug)
 	}
-	if err != nil && !isRefusal(err, registry.UnknownSwitch) {
+	if err != nil && !isRefusal(err, command.UnknownSwitch) {
 		a.fail(x, err)
 		return
 	}

@@ -1,7 +1,7 @@
 package v1
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -12,7 +12,7 @@ type page struct{ offset, limit int } // neither is negative
 // first page. Both arguments are 32-bit numbers, so their product does not overflow.
 func newPage(number, size int) (page, error) {
 	if size < 0 {
-		return page{}, registry.Refuse(registry.InvalidArgument, "pageSize", "",
+		return page{}, command.Refuse(command.InvalidArgument, "pageSize", "",
 			"Param 'pageSize' is illegal, it can't be negative.")
 	}
 	return page{offset: max(number-1, 0) * size, limit: size}, nil

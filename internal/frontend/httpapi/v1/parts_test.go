@@ -39,7 +39,7 @@ func (f *fakeParts) ProbeTime(registry.ServiceKey, string) ProbeTime {
 	return ProbeTime{Best: 1<<63 - 1, Normalized: 4419}
 }
 
-func (f *fakeParts) Load() MachineLoad { return MachineLoad{CPU: 0.25, Average: 1.5, Memory: 0.5} }
+func (f *fakeParts) Load() HostLoad { return HostLoad{CPU: 0.25, Average: 1.5, Memory: 0.5} }
 
 // members is the list of members. The first one is this server.
 type members []naming.Member
@@ -58,7 +58,7 @@ func twoMembers() members {
 // recordings use.
 func testHTTP(t testing.TB, api *API, more ...httpd.Route) *httpd.Server {
 	t.Helper()
-	others := integration.New(integration.Parts{Core: api.core, Servers: func() []string { return []string{"127.0.0.1:8848"} }})
+	others := integration.New(integration.Deps{Core: api.core, Servers: func() []string { return []string{"127.0.0.1:8848"} }})
 	router, err := httpd.NewRouter("/nacos", httpd.Hooks{}, api.Groups(), api.Routes(), api.OpenAuthRoutes(), others.Routes(), more)
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -172,7 +173,7 @@ func TestListSwitches(t *testing.T) {
 	s := newTestServer(t)
 	set := func(entry, value string) {
 		t.Helper()
-		if err := s.core.SetSwitch(t.Context(), registry.Cause{}, entry, value, true); err != nil {
+		if err := s.core.SetSwitch(t.Context(), command.Cause{}, entry, value, true); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -207,7 +208,7 @@ func TestProtectThresholdInAList(t *testing.T) {
 	if got := s.list(t, "serviceName=th&healthyOnly=true").ports(); got != "1" {
 		t.Errorf("threshold 0: got ports %s, want 1", got)
 	}
-	err := s.core.UpdateService(t.Context(), registry.Cause{}, key("th"), func(i *registry.ServiceInfo) { i.ProtectThreshold = 0.5 })
+	err := s.core.UpdateService(t.Context(), command.Cause{}, key("th"), func(i *registry.ServiceInfo) { i.ProtectThreshold = 0.5 })
 	if err != nil {
 		t.Fatal(err)
 	}

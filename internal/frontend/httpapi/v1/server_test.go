@@ -37,11 +37,11 @@ func newTestAPI(t testing.TB, clock naming.Clock) *testServer {
 	discard := slog.New(slog.DiscardHandler)
 	core, store := httpapitest.Core(clock)
 	fake := &fakeParts{}
-	alone := naming.NewAlone(clock)
+	alone := naming.NewStandalone(clock)
 	alone.SetAddress("127.0.0.1", 8848)
-	api := New(Parts{
+	api := New(Deps{
 		Core: core, Encoder: naming.NewEncoder(naming.DefaultEncoderBudget),
-		Admit: httpapitest.OwnAddress, Pushes: fake, Probes: fake, Machine: fake, Members: alone, Connections: fake,
+		Admit: httpapitest.OwnAddress, Pushes: fake, Probes: fake, Host: fake, Members: alone, Connections: fake,
 		Ready: func() error { return fake.ready }, Levels: OneLevel{&fake.level}, Log: discard,
 	})
 	nothing := httpd.Route{ // for benchmarks, to measure the HTTP server alone

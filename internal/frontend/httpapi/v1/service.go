@@ -3,6 +3,7 @@ package v1
 import (
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -63,7 +64,7 @@ func (a *API) createService(x *httpd.Exchange) {
 		err = a.core.CreateService(x.Context(), cause(x, "create service"), key, info, nil)
 	}
 	if err != nil {
-		a.failAs(x, 500, err, registry.InvalidSelector)
+		a.failAs(x, 500, err, command.InvalidSelector)
 		return
 	}
 	x.OK()
@@ -77,7 +78,7 @@ func newService(p *httpd.Params) (registry.ServiceKey, error) {
 		return key, err
 	}
 	if shown(key) == "" {
-		return key, registry.Refuse(registry.InvalidServiceName, "serviceName", "",
+		return key, command.Refuse(command.InvalidServiceName, "serviceName", "",
 			"dom name can only have these characters: 0-9a-zA-Z-._:, current: ")
 	}
 	return checkedKey(key.Namespace, key.Group, key.Name)
@@ -104,7 +105,7 @@ func (a *API) updateService(x *httpd.Exchange) {
 		})
 	}
 	if err != nil {
-		a.failAs(x, 500, err, registry.InvalidSelector)
+		a.failAs(x, 500, err, command.InvalidSelector)
 		return
 	}
 	x.OK()
@@ -126,13 +127,13 @@ func namedService(p *httpd.Params) (registry.ServiceKey, error) {
 func (a *API) deleteService(x *httpd.Exchange) {
 	key, err := boundService(x.Params())
 	if err == nil && shown(key) == "" {
-		err = registry.Refuse(registry.ServiceNotFound, "serviceName", "", "specified service not exist, serviceName : ")
+		err = command.Refuse(command.ServiceNotFound, "serviceName", "", "specified service not exist, serviceName : ")
 	}
 	if err == nil {
 		err = a.core.DeleteService(x.Context(), cause(x, "delete service"), key)
 	}
 	if err != nil {
-		a.failAs(x, 400, err, registry.ServiceNotFound)
+		a.failAs(x, 400, err, command.ServiceNotFound)
 		return
 	}
 	x.OK()
@@ -180,7 +181,7 @@ func (a *API) service(x *httpd.Exchange) {
 func (a *API) existing(key registry.ServiceKey) (*registry.View, error) {
 	view := a.core.Store().View(key)
 	if view == nil {
-		return nil, registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "service %s is not found!", shown(key))
+		return nil, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service %s is not found!", shown(key))
 	}
 	return view, nil
 }
@@ -204,7 +205,7 @@ func (a *API) checksum(x *httpd.Exchange) {
 	}
 	view := a.core.Store().View(key)
 	if view == nil {
-		a.fail(x, registry.Refuse(registry.ServiceNotFound, "serviceName", shown(key), "serviceName not found: %s", shown(key)))
+		a.fail(x, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "serviceName not found: %s", shown(key)))
 		return
 	}
 	b := append(x.Scratch[:0], `{"checksum":"`...)

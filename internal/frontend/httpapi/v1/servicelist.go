@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -24,7 +25,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 	var filter metadataFilter
 	if _, services := a.core.Store().Services(namespace(p), "", 0, 0); services > 0 { // as in 1.4.8, an empty list comes before errors
 		if filter, err = metadataFilterOf(p); err != nil {
-			a.failAs(x, 500, err, registry.InvalidSelector)
+			a.failAs(x, 500, err, command.InvalidSelector)
 			return
 		}
 	}
@@ -163,7 +164,7 @@ func (a *API) namespaces(ns string) ([]string, error) {
 	}
 	if _, count := store.Services(ns, "", 0, 0); count == 0 && ns != registry.DefaultNamespace {
 		if _, known := store.NamespaceByID(ns); !known {
-			return nil, registry.Refuse(registry.ServiceNotFound, "namespaceId", ns, "namespace %s has no services", ns)
+			return nil, command.Refuse(command.ServiceNotFound, "namespaceId", ns, "namespace %s has no services", ns)
 		}
 	}
 	return []string{ns}, nil

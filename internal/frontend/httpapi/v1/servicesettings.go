@@ -3,6 +3,7 @@ package v1
 import (
 	"math"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -32,7 +33,7 @@ func requiredThreshold(p *httpd.Params) (float32, error) {
 // accepts any other number.
 func threshold(f float64) (float32, error) {
 	if math.IsNaN(f) || math.Abs(f) > math.MaxFloat32 {
-		return 0, registry.Refuse(registry.InvalidArgument, "protectThreshold", "",
+		return 0, command.Refuse(command.InvalidArgument, "protectThreshold", "",
 			"Param 'protectThreshold' is illegal, it must be a number.")
 	}
 	return float32(f), nil

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -442,7 +443,7 @@ func TestAgents(t *testing.T) {
 func TestDisableAddIP(t *testing.T) {
 	s := newTestServer(t)
 	s.ok(t, "POST", "/instance", "serviceName=off&ip=1.1.1.1&port=1")
-	if err := s.core.SetSwitch(t.Context(), registry.Cause{}, "disableAddIP", "true", true); err != nil {
+	if err := s.core.SetSwitch(t.Context(), command.Cause{}, "disableAddIP", "true", true); err != nil {
 		t.Fatal(err)
 	}
 	want(t, "a new instance", s.call(t, "POST", "/instance", "serviceName=off&ip=1.1.1.1&port=2"), 400, "disableAddIP is on")

@@ -15,7 +15,7 @@ const Version = "2.5.1"
 type API struct{ *modern.API }
 
 // New returns an API over p.
-func New(p modern.Parts) *API { return &API{modern.New(p, "http-v2")} }
+func New(p modern.Deps) *API { return &API{modern.New(p, "http-v2")} }
 
 // Groups returns how paths below /v2 behave.
 func (a *API) Groups() []httpd.Group {

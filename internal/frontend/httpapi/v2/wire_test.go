@@ -10,6 +10,6 @@ import (
 
 var update = flag.Bool("update", false, "write the answers of this build into testdata/wire")
 
-func newAPI(p modern.Parts) moderntest.API { return New(p) }
+func newAPI(p modern.Deps) moderntest.API { return New(p) }
 
 func TestWire(t *testing.T) { moderntest.Wire(t, *update, newAPI) }

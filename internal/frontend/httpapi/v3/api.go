@@ -15,7 +15,7 @@ const Version = "3.0.3"
 type API struct{ *modern.API }
 
 // New returns an API over p.
-func New(p modern.Parts) *API { return &API{modern.New(p, "http-v3")} }
+func New(p modern.Deps) *API { return &API{modern.New(p, "http-v3")} }
 
 // Groups returns how paths below /v3 behave, including those of the console, which has no
 // port of its own here.

@@ -3,6 +3,7 @@ package v3
 import (
 	"cmp"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
@@ -158,7 +159,7 @@ func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error
 		}
 	}
 	if !found {
-		return nil, nil, registry.Refuse(registry.ClusterNotFound, "clusterName", l.clusters, "cluster %s is not found!", l.clusters)
+		return nil, nil, command.Refuse(command.ClusterNotFound, "clusterName", l.clusters, "cluster %s is not found!", l.clusters)
 	}
 	return view, list, nil
 }

@@ -3,6 +3,7 @@ package v3
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
@@ -116,7 +117,7 @@ func (a *API) setCluster(x *httpd.Exchange) {
 			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort
 		})
 	}
-	if modern.IsRefusal(err, registry.ServiceNotFound) {
+	if modern.IsRefusal(err, command.ServiceNotFound) {
 		err = &result.Fault{
 			Status: 400, Code: result.ServerError,
 			Data: "service not found groupName: " + key.Group + ",serviceName: " + key.Name,

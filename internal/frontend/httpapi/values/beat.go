@@ -3,6 +3,7 @@ package values
 import (
 	"github.com/tidwall/gjson"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -48,7 +49,7 @@ func illegalBeat(field, reason string) error {
 	if field != "" {
 		reason = "its field '" + field + "' " + reason
 	}
-	return registry.Refuse(registry.InvalidArgument, "beat", field, "Param 'beat' is illegal, %s.", reason)
+	return command.Refuse(command.InvalidArgument, "beat", field, "Param 'beat' is illegal, %s.", reason)
 }
 
 // set stores one field and reports whether its value has the right type.

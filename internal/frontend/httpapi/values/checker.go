@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -51,7 +52,7 @@ func malformedChecker(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
 		reason = "its field " + wrong.Field + " has the type " + wrong.Value
 	}
-	return registry.Refuse(registry.InvalidMetadata, "healthChecker", "", "Param 'healthChecker' is illegal, %s.", reason)
+	return command.Refuse(command.InvalidMetadata, "healthChecker", "", "Param 'healthChecker' is illegal, %s.", reason)
 }
 
 // AppendChecker appends a health check as JSON.

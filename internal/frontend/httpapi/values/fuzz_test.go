@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// refused reports whether err is a [registry.Error] with that code.
-func refused(err error, code registry.Code) bool {
-	refusal, ok := errors.AsType[*registry.Error](err)
+// refused reports whether err is a [command.Error] with that code.
+func refused(err error, code command.Code) bool {
+	refusal, ok := errors.AsType[*command.Error](err)
 	return ok && refusal.Code == code
 }
 
@@ -31,7 +32,7 @@ func FuzzParseBeat(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		body, err := ParseBeat(text, Beat{Weight: 1, Ephemeral: true})
 		if err != nil {
-			if _, ok := errors.AsType[*registry.Error](err); !ok || !strings.Contains(err.Error(), "'beat'") {
+			if _, ok := errors.AsType[*command.Error](err); !ok || !strings.Contains(err.Error(), "'beat'") {
 				t.Fatalf("%q: %v is no refusal of the parameter", text, err)
 			}
 			return
@@ -106,7 +107,7 @@ func FuzzInstances(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		list, err := ParseInstances(text)
-		if err != nil && (len(list) > 0 || !refused(err, registry.InvalidArgument)) {
+		if err != nil && (len(list) > 0 || !refused(err, command.InvalidArgument)) {
 			t.Fatalf("%q: got %v, %v", text, list, err)
 		}
 		for _, one := range list {

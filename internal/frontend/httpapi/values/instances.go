@@ -3,6 +3,7 @@ package values
 import (
 	"github.com/tidwall/gjson"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -43,7 +44,7 @@ func ParseInstances(text string) ([]Listed, error) {
 }
 
 func illegalInstances(reason string) error {
-	return registry.Refuse(registry.InvalidArgument, "instances", "", "Param 'instances' is illegal, %s.", reason)
+	return command.Refuse(command.InvalidArgument, "instances", "", "Param 'instances' is illegal, %s.", reason)
 }
 
 // listedOf reads one instance, and reports whether it is an object with values of the

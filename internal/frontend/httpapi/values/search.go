@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // Limits of one search, because clients choose the pattern: its length and the size of
@@ -38,12 +38,12 @@ func NewSearch(param, expression string) (*Search, error) {
 		return s, nil
 	}
 	if len(expression) > maxPattern {
-		return nil, registry.Refuse(registry.LimitExceeded, param, "",
+		return nil, command.Refuse(command.LimitExceeded, param, "",
 			"Param '%s' is illegal, it has %d bytes and a pattern may have %d.", param, len(expression), maxPattern)
 	}
 	tree, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
-		return nil, registry.Refuse(registry.InvalidArgument, param, expression,
+		return nil, command.Refuse(command.InvalidArgument, param, expression,
 			"Param '%s' is illegal, it is not a regular expression: %s", param, strings.TrimPrefix(err.Error(), "error parsing regexp: "))
 	}
 	program, err := syntax.Compile(tree.Simplify())
@@ -60,7 +60,7 @@ func NewSearch(param, expression string) (*Search, error) {
 func (s *Search) All() bool { return s.pattern == nil && s.literal == "" }
 
 func (s *Search) tooCostly() error {
-	return registry.Refuse(registry.LimitExceeded, s.param, "", "Param '%s' is illegal, the pattern is too costly.", s.param)
+	return command.Refuse(command.LimitExceeded, s.param, "", "Param '%s' is illegal, the pattern is too costly.", s.param)
 }
 
 // Matches reports whether the search matches name. It returns an error when the search

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 func TestSearch(t *testing.T) {
@@ -13,7 +13,7 @@ func TestSearch(t *testing.T) {
 	for _, tt := range []struct {
 		expression string
 		found      bool
-		refused    registry.Code // 0 if the expression is valid
+		refused    command.Code // 0 if the expression is valid
 	}{
 		{"", true, 0},
 		{"orders", true, 0},
@@ -25,14 +25,14 @@ func TestSearch(t *testing.T) {
 		{"@@shop", true, 0},
 		{"%", false, 0},
 		{`\.orders`, true, 0},
-		{"(", false, registry.InvalidArgument},
-		{"[", false, registry.InvalidArgument},
-		{"*", false, registry.InvalidArgument},
-		{`\`, false, registry.InvalidArgument},
-		{"(?<=x)y", false, registry.InvalidArgument}, // valid in Java, but not in RE2
-		{strings.Repeat("(a+)+", 2000), false, registry.LimitExceeded},
-		{strings.Repeat("a{1000}", 20), false, registry.LimitExceeded},
-		{"((a{100}){100}){100}", false, registry.InvalidArgument},
+		{"(", false, command.InvalidArgument},
+		{"[", false, command.InvalidArgument},
+		{"*", false, command.InvalidArgument},
+		{`\`, false, command.InvalidArgument},
+		{"(?<=x)y", false, command.InvalidArgument}, // valid in Java, but not in RE2
+		{strings.Repeat("(a+)+", 2000), false, command.LimitExceeded},
+		{strings.Repeat("a{1000}", 20), false, command.LimitExceeded},
+		{"((a{100}){100}){100}", false, command.InvalidArgument},
 	} {
 		s, err := NewSearch("expr", tt.expression)
 		if tt.refused != 0 {
@@ -61,7 +61,7 @@ func TestSearchTimeout(t *testing.T) {
 		if found || (err != nil) != (n >= searchBatch) {
 			t.Fatalf("name %d: got %v, %v", n, found, err)
 		}
-		if err != nil && !refused(err, registry.LimitExceeded) {
+		if err != nil && !refused(err, command.LimitExceeded) {
 			t.Fatalf("name %d: got %v, want a refusal with LimitExceeded", n, err)
 		}
 		s.until = time.Now().Add(-time.Nanosecond)
@@ -75,7 +75,7 @@ func FuzzSearch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, expression, name string) {
 		s, err := NewSearch("expr", expression)
 		if err != nil {
-			if !refused(err, registry.InvalidArgument) && !refused(err, registry.LimitExceeded) {
+			if !refused(err, command.InvalidArgument) && !refused(err, command.LimitExceeded) {
 				t.Fatalf("%q: %v is no refusal", expression, err)
 			}
 			return

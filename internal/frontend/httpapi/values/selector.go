@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/url"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -32,7 +33,7 @@ func ParseSelector(text string) (Selector, error) {
 		}
 		return s, nil
 	default:
-		return Selector{}, registry.Refuse(registry.InvalidArgument, "selector", s.Kind,
+		return Selector{}, command.Refuse(command.InvalidArgument, "selector", s.Kind,
 			"Param 'selector' is illegal, its type is %.100q and must be %q or %q.",
 			s.Kind, registry.SelectorNone, registry.SelectorLabel)
 	}
@@ -40,7 +41,7 @@ func ParseSelector(text string) (Selector, error) {
 
 // MalformedSelector returns the error for a selector that cannot be parsed.
 func MalformedSelector(reason string) error {
-	return registry.Refuse(registry.InvalidSelector, "selector", "", "Param 'selector' is illegal, %s.", reason)
+	return command.Refuse(command.InvalidSelector, "selector", "", "Param 'selector' is illegal, %s.", reason)
 }
 
 // ParseEscapedSelector works like [ParseSelector], but accepts a text with an

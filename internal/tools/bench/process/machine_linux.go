@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// Machine describes the processor, the number of cores and the kernel of this machine.
-func Machine() string {
+// Hardware describes the processor, the number of cores and the kernel of this machine.
+func Hardware() string {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
 		return ""

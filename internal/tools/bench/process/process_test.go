@@ -26,7 +26,7 @@ func TestRead(t *testing.T) {
 	if _, err := Read(1 << 30); err == nil {
 		t.Error("Read of a missing process succeeded")
 	}
-	if Machine() == "" {
+	if Hardware() == "" {
 		t.Error("Machine returned nothing")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -20,10 +21,10 @@ func (s *Server) Connect(t testing.TB) {
 	key := registry.ServiceKey{Namespace: "public", Group: "g", Name: "held"}
 	held := registry.Instance{IP: "10.0.0.5", Port: 8080, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
 	reg := naming.Registration{Service: key, Instance: held, Client: id}
-	if err := s.Core.Register(t.Context(), registry.Cause{}, reg.Modern()); err != nil {
+	if err := s.Core.Register(t.Context(), command.Cause{}, reg.Modern()); err != nil {
 		t.Fatal(err)
 	}
-	err := s.Core.Subscribe(t.Context(), registry.Cause{}, &registry.Subscriber{
+	err := s.Core.Subscribe(t.Context(), command.Cause{}, &registry.Subscriber{
 		SubscriberKey: registry.SubscriberKey{Client: id, Addr: netip.MustParseAddrPort("10.0.0.5:51234"), Agent: "Nacos-Java-Client:v2.5.1"},
 		Service:       key, Protocol: registry.ProtocolGRPC, App: "shop",
 	})

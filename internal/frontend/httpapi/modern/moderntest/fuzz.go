@@ -15,7 +15,7 @@ import (
 // Fuzz sends requests to all calls of an API. The service a has an instance 1.1.1.1:1. It checks
 // that the server does not panic or report an internal error, that the answer is complete and
 // valid, and that the instances of all services can still be encoded.
-func Fuzz(f *testing.F, make func(modern.Parts) API) {
+func Fuzz(f *testing.F, make func(modern.Deps) API) {
 	for n, params := range []string{
 		"serviceName=a&ip=1.1.1.1&port=1&metadata=k=v&weight=0.5&enabled=no&healthy=1", "serviceName=a&ip=::1&port=-1&clusterName=c&ephemeral=false",
 		`serviceName=g@@a&beat={"ip":"1.1.1.1","port":"1","cluster":"c"}`, "serviceName=a&clusterName=a,b&port=1&ip=127.0.0.1&healthyOnly=true",

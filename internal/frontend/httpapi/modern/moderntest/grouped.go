@@ -12,7 +12,7 @@ import (
 // GroupedNames checks that every call with a service name accepts group@@service, and refuses
 // a groupName that contradicts it. instance is the path for registrations; nameless are the
 // paths of calls without a service name.
-func GroupedNames(t *testing.T, newAPI func(modern.Parts) API, instance string, nameless ...string) {
+func GroupedNames(t *testing.T, newAPI func(modern.Deps) API, instance string, nameless ...string) {
 	s := New(t, newAPI).Start(t)
 	for _, service := range []string{"orders", "stock"} {
 		if got := s.Call(t, "POST", instance, "ip=10.0.0.1&port=80&serviceName=g@@"+service); got.Status != 200 {

@@ -38,14 +38,14 @@ type Server struct {
 }
 
 // New returns a server without a listener.
-func New(t testing.TB, make func(modern.Parts) API) *Server {
+func New(t testing.TB, make func(modern.Deps) API) *Server {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
 	s := &Server{Fake: &FakeServer{}}
 	s.Core, s.Store = httpapitest.Core(httpapitest.Stopped{})
-	alone := naming.NewAlone(httpapitest.Stopped{})
+	alone := naming.NewStandalone(httpapitest.Stopped{})
 	alone.SetAddress("127.0.0.1", 8848)
-	api := make(modern.Parts{
+	api := make(modern.Deps{
 		Core: s.Core, Encoder: naming.NewEncoder(naming.DefaultEncoderBudget), Members: alone,
 		Admit: httpapitest.OwnAddress, Load: s.Fake.load, Connections: s.Fake,
 		Ready: func() error { return s.Fake.Ready }, Levels: s.Fake, Log: discard,

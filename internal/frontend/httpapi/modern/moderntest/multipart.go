@@ -10,7 +10,7 @@ import (
 )
 
 // Multipart registers an instance by a multipart form at a path, as `curl -F` does.
-func Multipart(t *testing.T, make func(modern.Parts) API, path string) {
+func Multipart(t *testing.T, make func(modern.Deps) API, path string) {
 	t.Helper()
 	s := New(t, make)
 	var body strings.Builder

@@ -9,7 +9,7 @@ import (
 
 // Targets checks for which part of the registry each call needs a permission. That is the
 // service in the request, except for the paths in lists.
-func Targets(t *testing.T, newAPI func(modern.Parts) API, lists map[string]httpd.Target) {
+func Targets(t *testing.T, newAPI func(modern.Deps) API, lists map[string]httpd.Target) {
 	s := New(t, newAPI).Start(t)
 	for _, r := range s.routes {
 		if r.Resource != httpd.Naming {

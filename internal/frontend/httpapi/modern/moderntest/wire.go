@@ -13,7 +13,7 @@ var timestamp = regexp.MustCompile(`"timestamp":"[^"]*"`)
 
 // Wire sends the requests in testdata/wire, see [httpapitest.Wire], to servers with a gRPC
 // client. It removes the time in error pages, and the line break at the end of an answer.
-func Wire(t *testing.T, update bool, make func(modern.Parts) API) {
+func Wire(t *testing.T, update bool, make func(modern.Deps) API) {
 	t.Helper()
 	httpapitest.Wire(t, update, func(t *testing.T) func(httpapitest.WireRequest) httpapitest.WireAnswer {
 		s := New(t, make).Start(t)

@@ -14,7 +14,7 @@ func TestMachineLoad(t *testing.T) {
 			{busy: 130, total: 1040, average: 2, memory: 0.5},
 			{busy: 129, total: 1040}, // counters of a virtual machine may step back
 		}
-		m := &Machine{read: func() (sample, bool) {
+		m := &HostLoad{read: func() (sample, bool) {
 			if len(readings) == 0 {
 				return sample{}, false
 			}
@@ -41,7 +41,7 @@ func TestMachineLoad(t *testing.T) {
 }
 
 func TestReadMachine(t *testing.T) {
-	s, ok := readMachine()
+	s, ok := readHostLoad()
 	if ok != (runtime.GOOS == "linux") {
 		t.Fatalf("read: %v on %s", ok, runtime.GOOS)
 	}

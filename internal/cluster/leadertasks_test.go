@@ -8,14 +8,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // bubbleClock is a [Clock] that uses the virtual time of a synctest bubble.
 type bubbleClock struct{ start time.Time }
 
-func (c bubbleClock) Now() registry.Instant {
-	return registry.Instant{Wall: time.Now().UnixMilli(), Lease: time.Since(c.start)}
+func (c bubbleClock) Now() command.Instant {
+	return command.Instant{Wall: time.Now().UnixMilli(), Lease: time.Since(c.start)}
 }
 
 type noSink struct{}
@@ -30,13 +31,13 @@ type hungPeer struct {
 	began time.Time
 }
 
-func (p hungPeer) Leads() bool { return true }
+func (p hungPeer) IsLeader() bool { return true }
 
 func (p hungPeer) Members() []Member {
 	return []Member{
-		{Home: registry.Home{Member: "leader", Epoch: 1}, Self: true, Seen: time.Now()},
-		{Home: registry.Home{Member: "hung", Epoch: 1}, Seen: p.began},
-		{Home: registry.Home{Member: "other", Epoch: 1}, Seen: time.Now()},
+		{Run: registry.MemberRun{Member: "leader", Epoch: 1}, Self: true, Seen: time.Now()},
+		{Run: registry.MemberRun{Member: "hung", Epoch: 1}, Seen: p.began},
+		{Run: registry.MemberRun{Member: "other", Epoch: 1}, Seen: time.Now()},
 	}
 }
 

@@ -38,7 +38,7 @@ func (l *logs) count(text string) int {
 
 // testLedger is a ledger with its log output and a function that stops it.
 type testLedger struct {
-	*Ledger
+	*Log
 	logs *logs
 	stop func() error // ends Run and returns its error
 }
@@ -47,7 +47,7 @@ func newTestLedger(t testing.TB, cfg Config, floor uint64) *testLedger {
 	t.Helper()
 	h := &testLedger{logs: &logs{}}
 	var err error
-	if h.Ledger, err = New(cfg, slog.New(slog.NewTextHandler(h.logs, nil))); err != nil {
+	if h.Log, err = New(cfg, slog.New(slog.NewTextHandler(h.logs, nil))); err != nil {
 		t.Fatal(err)
 	}
 	if err := h.Open(floor); err != nil {

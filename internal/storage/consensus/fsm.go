@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// machine adapts an [FSM] to the library's interface. In a cluster it also keeps the
+// raftFSM adapts an [FSM] to the library's interface. In a cluster it also keeps the
 // table of members and passes the results of this member's commands to its proposer.
-type machine struct {
+type raftFSM struct {
 	applied atomic.Uint64  // index of the last entry that the FSM has applied
 	snaps   *snapshotStore // the source of the snapshots for Restore; set before the library starts
 	logs    *logStore      // set before the library starts
@@ -42,7 +42,7 @@ var errBehind = errors.New("the state holds entries that the library has not app
 // Apply again later, which then ignores it. If a leader was quicker and the library has
 // applied the entry already, replay does nothing. It returns an error if this entry or one
 // before it could not be applied.
-func (m *machine) replay(entry *raft.Log) error {
+func (m *raftFSM) replay(entry *raft.Log) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if entry.Index <= m.applied.Load() {
@@ -54,7 +54,7 @@ func (m *machine) replay(entry *raft.Log) error {
 }
 
 // Apply implements [raft.FSM].
-func (m *machine) Apply(entry *raft.Log) any {
+func (m *raftFSM) Apply(entry *raft.Log) any {
 	if m.committed != nil {
 		m.committed()
 	}
@@ -70,7 +70,7 @@ func (m *machine) Apply(entry *raft.Log) any {
 }
 
 // apply applies one entry. The caller holds mu.
-func (m *machine) apply(entry *raft.Log) any {
+func (m *raftFSM) apply(entry *raft.Log) any {
 	if m.stopped != nil {
 		return nil
 	}
@@ -101,7 +101,7 @@ func mustStop(result any) error {
 }
 
 // applyKind applies an entry of a cluster.
-func (m *machine) applyKind(entry *raft.Log) error {
+func (m *raftFSM) applyKind(entry *raft.Log) error {
 	kind, millis := readExtensions(entry.Extensions)
 	switch kind {
 	case kindMember:
@@ -118,7 +118,7 @@ func (m *machine) applyKind(entry *raft.Log) error {
 	return fmt.Errorf("it is of kind %q, which this version does not know: upgrade this member", kind)
 }
 
-func (m *machine) applyBatch(entry *raft.Log, millis int64) error {
+func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) error {
 	h, commands, err := readBatch(entry.Data)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (m *machine) applyBatch(entry *raft.Log, millis int64) error {
 
 // fail stops the member. If it skipped the entry instead, its state would differ from
 // that of the others.
-func (m *machine) fail(err error) {
+func (m *raftFSM) fail(err error) {
 	m.stopped = err
 	if m.fatal != nil {
 		m.fatal(err)
@@ -150,7 +150,7 @@ func (m *machine) fail(err error) {
 }
 
 // Snapshot implements [raft.FSM].
-func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if m.ahead() {
 		return nil, errBehind
 	}
@@ -176,7 +176,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 // ahead reports whether replay has applied entries that the library has not. The
 // result cannot become outdated: only the library's goroutine, which calls ahead,
 // changes it from true to false.
-func (m *machine) ahead() bool {
+func (m *raftFSM) ahead() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.replayed != 0
@@ -184,7 +184,7 @@ func (m *machine) ahead() bool {
 
 // capture captures the state of the FSM and returns the index and term of the last
 // entry in it.
-func (m *machine) capture() (write func(io.Writer) error, at BackupInfo, err error) {
+func (m *raftFSM) capture() (write func(io.Writer) error, at BackupInfo, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	write, err = m.fsm.Snapshot()
@@ -199,7 +199,7 @@ type BackupFSM interface {
 }
 
 // captureBackup is like capture, for a backup.
-func (m *machine) captureBackup() (write func(io.Writer) error, at BackupInfo, err error) {
+func (m *raftFSM) captureBackup() (write func(io.Writer) error, at BackupInfo, err error) {
 	fsm, ok := m.fsm.(BackupFSM)
 	if !ok {
 		return m.capture()
@@ -211,7 +211,7 @@ func (m *machine) captureBackup() (write func(io.Writer) error, at BackupInfo, e
 }
 
 // Restore implements [raft.FSM].
-func (m *machine) Restore(r io.ReadCloser) error {
+func (m *raftFSM) Restore(r io.ReadCloser) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	err := m.restore(r)
@@ -233,7 +233,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return m.restoreErr
 }
 
-func (m *machine) restore(r io.Reader) error {
+func (m *raftFSM) restore(r io.Reader) error {
 	head, state, err := readMembersHead(r)
 	if err != nil {
 		return err
@@ -252,7 +252,7 @@ func (m *machine) restore(r io.Reader) error {
 }
 
 // try decodes a snapshot like Restore, without changing the state.
-func (m *machine) try(r io.Reader) error {
+func (m *raftFSM) try(r io.Reader) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, err := m.fsm.Restore(r)

@@ -2,8 +2,8 @@ package registry
 
 import "time"
 
-// Holding is one owner of one instance; see [Store.EachHolding].
-type Holding struct {
+// Ownership is one owner of one instance; see [Store.EachOwnership].
+type Ownership struct {
 	Service ServiceKey
 	// Instance is what readers see, which depends on all owners.
 	Instance *Instance
@@ -15,10 +15,10 @@ type Holding struct {
 	Agent string
 }
 
-// EachHolding calls visit for every owner of every instance, in no order. visit is called
+// EachOwnership calls visit for every owner of every instance, in no order. visit is called
 // with a shard's read lock held: it must be quick and must not call the store. It may
 // keep names and instances.
-func (s *Store) EachHolding(visit func(Holding)) {
+func (s *Store) EachOwnership(visit func(Ownership)) {
 	s.eachService(func(svc *service) {
 		for _, r := range svc.records {
 			visit(s.describe(r, &r.top))
@@ -30,23 +30,23 @@ func (s *Store) EachHolding(visit func(Holding)) {
 	})
 }
 
-// EachBeating is [Store.EachHolding] for HTTP owners alone. It skips the services that have
+// EachBeating is [Store.EachOwnership] for HTTP owners alone. It skips the services that have
 // none.
-func (s *Store) EachBeating(visit func(Holding)) {
+func (s *Store) EachBeating(visit func(Ownership)) {
 	s.eachService(func(svc *service) {
 		if svc.beating == 0 {
 			return
 		}
 		for _, r := range svc.records {
-			if h := r.holdingOf(OwnerHTTP); h != nil {
+			if h := r.ownershipOf(OwnerHTTP); h != nil {
 				visit(s.describe(r, h))
 			}
 		}
 	})
 }
 
-func (s *Store) describe(r *record, h *holding) Holding {
-	d := Holding{Service: r.svc.key, Instance: r.inst, Owner: h.owner()}
+func (s *Store) describe(r *record, h *ownership) Ownership {
+	d := Ownership{Service: r.svc.key, Instance: r.inst, Owner: h.owner()}
 	if h.kind == OwnerHTTP {
 		d.LastBeat = time.Duration(r.lastBeat.Load())
 		d.Agent = s.agents.text(h.agent)

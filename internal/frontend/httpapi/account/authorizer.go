@@ -10,30 +10,30 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // Audit records a refused request or login in the history. It must not block.
-type Audit func(cause registry.Cause, why string)
+type Audit func(cause command.Cause, why string)
 
-// Gate checks requests against the permissions of their callers.
-type Gate struct {
+// Authorizer checks requests against the permissions of their callers.
+type Authorizer struct {
 	guard *auth.Guard
 	audit Audit
 	log   *slog.Logger
 }
 
-// NewGate returns a Gate that checks credentials and permissions with guard.
-func NewGate(guard *auth.Guard, audit Audit, logger *slog.Logger) *Gate {
-	return &Gate{guard, audit, logger.With("component", "auth")}
+// NewAuthorizer returns a Authorizer that checks credentials and permissions with guard.
+func NewAuthorizer(guard *auth.Guard, audit Audit, logger *slog.Logger) *Authorizer {
+	return &Authorizer{guard, audit, logger.With("component", "auth")}
 }
 
 // resourcePassword is the password of a user. Users may change their own.
 const resourcePassword httpd.Resource = "console/user/password"
 
 // Authorize implements [httpd.Authorizer].
-func (g *Gate) Authorize(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
+func (g *Authorizer) Authorize(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
 	id, err := g.guard.Identify(credentials(x, a))
 	if err == nil && a.Resource != resourceSelf && !(a.Resource == resourcePassword && owns(x, id)) {
 		err = g.guard.Allow(id, resourceOf(a), actionOf(a.Action))
@@ -54,7 +54,7 @@ func owns(x *httpd.Exchange, id auth.Identity) bool {
 
 // deny converts an error to an answer in the format of the requested API, and records it in the
 // history.
-func (g *Gate) deny(x *httpd.Exchange, a httpd.Access, id auth.Identity, err error) *httpd.Denial {
+func (g *Authorizer) deny(x *httpd.Exchange, a httpd.Access, id auth.Identity, err error) *httpd.Denial {
 	refusal, ok := errors.AsType[*auth.Error](err)
 	if !ok {
 		g.log.Error("cannot check credentials", "path", x.Path(), "err", err)
@@ -63,8 +63,8 @@ func (g *Gate) deny(x *httpd.Exchange, a httpd.Access, id auth.Identity, err err
 	// The console requests the caller's identity to find out whether it has to show the login
 	// page. The history does not need these requests.
 	if loggedOut := refusal.Reason == auth.NoCredentials || refusal.Reason == auth.TokenExpired; a.Resource != resourceSelf || !loggedOut {
-		g.audit(registry.Cause{
-			Kind: registry.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: id.Name,
+		g.audit(command.Cause{
+			Kind: command.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: id.Name,
 		}, refusal.Text)
 	}
 	explain(x, refusal)

@@ -12,11 +12,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// minutes is how many minutes an [Hour] shows: those that are over, and the present one.
+// minutes is how many minutes an [Activity] shows: those that are over, and the present one.
 const minutes = 61
 
-// Hour counts changes and pushes by the minute. It is a [registry.Sink].
-type Hour struct {
+// Activity counts changes and pushes by the minute. It is a [registry.Sink].
+type Activity struct {
 	mu   sync.Mutex // held while a minute is begun
 	ring [minutes]minute
 }
@@ -29,7 +29,7 @@ type minute struct {
 }
 
 // at returns the counters of a time in milliseconds.
-func (h *Hour) at(wall int64) *minute {
+func (h *Activity) at(wall int64) *minute {
 	number := wall / time.Minute.Milliseconds()
 	m := &h.ring[number%minutes]
 	if m.number.Load() >= number {
@@ -47,7 +47,7 @@ func (h *Hour) at(wall int64) *minute {
 }
 
 // Emit implements [registry.Sink].
-func (h *Hour) Emit(e *registry.Event) {
+func (h *Activity) Emit(e *registry.Event) {
 	if e.Kind == registry.InstanceRenewed {
 		return
 	}
@@ -66,7 +66,7 @@ func (h *Hour) Emit(e *registry.Event) {
 
 // PushAcked counts an acknowledged push and the time since the change in it; 0 for a
 // push that tells of none, which is not counted.
-func (h *Hour) PushAcked(took time.Duration) {
+func (h *Activity) PushAcked(took time.Duration) {
 	if took <= 0 {
 		return
 	}
@@ -79,7 +79,7 @@ func (h *Hour) PushAcked(took time.Duration) {
 }
 
 // read returns the minutes up to now, oldest first, quiet ones too.
-func (h *Hour) read(now int64) []opsv1.Minute {
+func (h *Activity) read(now int64) []opsv1.Minute {
 	list := make([]opsv1.Minute, minutes)
 	first := now/time.Minute.Milliseconds() - minutes + 1
 	for i := range list {
@@ -107,7 +107,7 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 	out := opsv1.Overview{
 		Time: now, Namespaces: len(reader.ServiceNamespaces()), Services: counts.Services,
 		Instances: counts.Ephemeral + counts.Persistent, Healthy: counts.Healthy, Subscribers: counts.Subscribers,
-		Clients: []opsv1.ClientCount{}, Minutes: in.cfg.Hour.read(now), Warnings: in.warnings(),
+		Clients: []opsv1.ClientCount{}, Minutes: in.cfg.Activity.read(now), Warnings: in.warnings(),
 	}
 	if out.Members = 1; in.cfg.Members != nil {
 		out.Members = in.cfg.Members()

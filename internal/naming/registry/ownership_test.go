@@ -17,10 +17,10 @@ func TestEachHolding(t *testing.T) {
 	w.register(durableOwner, at("10.0.0.2", 80))
 	w.registerIn(named("other"), httpOwner, at("10.0.0.1", 80))
 	var got []string
-	w.EachHolding(func(h Holding) {
+	w.EachOwnership(func(h Ownership) {
 		got = append(got, fmt.Sprintf("%s %s %s%s %v", h.Service.Name, h.Instance.IP, h.Owner.Kind, h.Owner.Client, h.LastBeat))
 	})
-	w.EachBeating(func(h Holding) {
+	w.EachBeating(func(h Ownership) {
 		got = append(got, fmt.Sprintf("beating %s %s %v", h.Service.Name, h.Instance.IP, h.LastBeat))
 	})
 	slices.Sort(got)

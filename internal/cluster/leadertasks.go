@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
+
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -20,7 +22,7 @@ const (
 	// connections become unhealthy. It is also how long the leader waits for the
 	// member's answer about heartbeats before it expires HTTP clients.
 	silentAfter = 15 * time.Second
-	// askTimeout is the timeout for a question to another member. [Keeper.Expire] has
+	// askTimeout is the timeout for a question to another member. [LeaderTasks.Expire] has
 	// one second; the rest is for proposing the changes.
 	askTimeout = 600 * time.Millisecond
 	// homesEvery is how often the leader checks the connections of silent members.
@@ -29,8 +31,8 @@ const (
 
 // Peers gives access to the other members and the log.
 type Peers interface {
-	// Leads reports whether this member is the leader.
-	Leads() bool
+	// IsLeader reports whether this member is the leader.
+	IsLeader() bool
 	// Members returns all members of the cluster, this one included.
 	Members() []Member
 	// Call sends a request to another member and returns its answer.
@@ -41,17 +43,17 @@ type Peers interface {
 
 // Member is one server of the cluster, as the leader sees it.
 type Member struct {
-	Home registry.Home
+	Run  registry.MemberRun
 	Self bool
 	Seen time.Time // time of its last report; zero if there is none
 }
 
 // Clock returns the current time of the leases.
-type Clock interface{ Now() registry.Instant }
+type Clock interface{ Now() command.Instant }
 
-// Keeper performs the leader's tasks while this member is the leader. Only
-// [Keeper.Answer] and [Keeper.AnswerAway] are safe for concurrent use.
-type Keeper struct {
+// LeaderTasks performs the leader's tasks while this member is the leader. Only
+// [LeaderTasks.Answer] and [LeaderTasks.AnswerAway] are safe for concurrent use.
+type LeaderTasks struct {
 	store *registry.Store
 	clock Clock
 	peers Peers
@@ -67,32 +69,32 @@ type Keeper struct {
 	since   time.Time     // when this member became the leader
 	floor   time.Duration // heartbeats before this time on the lease clock may be unknown
 	looked  time.Time     // when homes were last checked
-	silent  map[registry.Home]*silence
+	silent  map[registry.MemberRun]*silence
 }
 
 // silence records that a run of a member has stopped reporting while it still has
 // registered connections.
 type silence struct {
 	since time.Time
-	state registry.HomeState // the last proposed state
+	state registry.RunState // the last proposed state
 }
 
 // New returns a keeper. reconnect is how long the instances of a lost member's
 // connections are kept for clients that reconnect.
-func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, logger *slog.Logger) *Keeper {
-	return &Keeper{store: store, clock: clock, peers: peers, reconnect: reconnect, log: logger.With("component", "member")}
+func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, logger *slog.Logger) *LeaderTasks {
+	return &LeaderTasks{store: store, clock: clock, peers: peers, reconnect: reconnect, log: logger.With("component", "member")}
 }
 
 // SetAway sets a function that selects the clients that have not reconnected to
-// this member. Without it, all clients count as away. Call it before [Keeper.Expire] and
-// [Keeper.Answer].
-func (k *Keeper) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
+// this member. Without it, all clients count as away. Call it before [LeaderTasks.Expire] and
+// [LeaderTasks.Answer].
+func (k *LeaderTasks) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
 
 // Expire removes or changes what has expired. On the leader it proposes the changes,
 // so that all members apply them. On other members it only prunes local data.
-func (k *Keeper) Expire(ctx context.Context) error {
+func (k *LeaderTasks) Expire(ctx context.Context) error {
 	now := k.clock.Now()
-	if !k.peers.Leads() {
+	if !k.peers.IsLeader() {
 		k.leading = false
 		k.store.Prune(now)
 		return nil
@@ -100,7 +102,7 @@ func (k *Keeper) Expire(ctx context.Context) error {
 	if !k.leading {
 		// The heartbeats that the previous leader knew of are not known here, so all
 		// leases restart.
-		k.leading, k.since, k.floor, k.silent = true, time.Now(), now.Lease, map[registry.Home]*silence{}
+		k.leading, k.since, k.floor, k.silent = true, time.Now(), now.Lease, map[registry.MemberRun]*silence{}
 	}
 	members := k.peers.Members()
 	due := k.store.Overdue(now, k.floor)
@@ -108,7 +110,7 @@ func (k *Keeper) Expire(ctx context.Context) error {
 	for _, c := range k.confirm(ctx, members, due.Leases) {
 		commands = append(commands, c)
 	}
-	commands = append(commands, k.lostHomes(ctx, members, now)...)
+	commands = append(commands, k.lostMembers(ctx, members, now)...)
 	if len(commands) == 0 {
 		return nil
 	}
@@ -123,11 +125,11 @@ func (k *Keeper) Expire(ctx context.Context) error {
 
 // Questions returns for how many silent instances the leader has asked the other members for
 // heartbeats, and for how many of these one had received a recent one.
-func (k *Keeper) Questions() (asked, renewed int64) { return k.asked.Load(), k.renewed.Load() }
+func (k *LeaderTasks) Questions() (asked, renewed int64) { return k.asked.Load(), k.renewed.Load() }
 
 // confirm asks all members for their heartbeats and returns the leases that have
 // expired nevertheless.
-func (k *Keeper) confirm(ctx context.Context, members []Member, leases []*registry.Lapse) []*registry.Lapse {
+func (k *LeaderTasks) confirm(ctx context.Context, members []Member, leases []*registry.ExpireLease) []*registry.ExpireLease {
 	if len(leases) == 0 {
 		return nil
 	}
@@ -143,7 +145,7 @@ func (k *Keeper) confirm(ctx context.Context, members []Member, leases []*regist
 			// Ask silent members as well: they may have just returned.
 			ages, err := k.ask(ctx, members, m, leases)
 			if err != nil && time.Since(k.lastSeen(m)) < silentAfter {
-				k.log.Debug("a member did not answer which heartbeats it has received", "member", m.Home.Member, "err", err)
+				k.log.Debug("a member did not answer which heartbeats it has received", "member", m.Run.Member, "err", err)
 				return err
 			}
 			answers[n] = ages
@@ -179,7 +181,7 @@ func (k *Keeper) confirm(ctx context.Context, members []Member, leases []*regist
 
 // isSilent reports whether a lease has expired, using the answers of the other
 // members.
-func (k *Keeper) isSilent(c *registry.Lapse, now time.Duration) bool {
+func (k *LeaderTasks) isSilent(c *registry.ExpireLease, now time.Duration) bool {
 	at, ok := k.store.LastHeard(c.Service, c.Instance)
 	return ok && now-max(at, k.floor) > c.After
 }
@@ -187,36 +189,36 @@ func (k *Keeper) isSilent(c *registry.Lapse, now time.Duration) bool {
 // lastSeen returns when a member last reported, but at least the time at which this
 // member became the leader: the others may have reported to the previous leader until
 // then.
-func (k *Keeper) lastSeen(m Member) time.Time {
+func (k *LeaderTasks) lastSeen(m Member) time.Time {
 	if m.Seen.After(k.since) {
 		return m.Seen
 	}
 	return k.since
 }
 
-// lostHomes returns the commands that change the instances of connections of members
+// lostMembers returns the commands that change the instances of connections of members
 // that are silent or have restarted.
-func (k *Keeper) lostHomes(ctx context.Context, members []Member, now registry.Instant) []registry.Command {
+func (k *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) []registry.Command {
 	if time.Since(k.looked) < homesEvery {
 		return nil
 	}
 	k.looked = time.Now()
-	seen := map[registry.Home]time.Time{}
+	seen := map[registry.MemberRun]time.Time{}
 	for _, m := range members {
-		seen[m.Home] = k.lastSeen(m)
+		seen[m.Run] = k.lastSeen(m)
 		if m.Self {
-			seen[m.Home] = k.looked
+			seen[m.Run] = k.looked
 		}
 	}
 	var commands []registry.Command
-	present := map[registry.Home]bool{}
-	for _, home := range k.store.Homes() {
+	present := map[registry.MemberRun]bool{}
+	for _, home := range k.store.MemberRuns() {
 		present[home] = true
 		if state, ok := k.stateOf(home, seen); ok {
-			lost := &registry.LoseHome{Home: home, State: state, Meta: registry.Meta{At: now, Cause: registry.Cause{
-				Kind: registry.CauseDisconnect, Detail: "the member of the cluster that had the connection does not answer",
+			lost := &registry.MemberLost{Run: home, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{
+				Kind: command.CauseDisconnect, Detail: "the member of the cluster that had the connection does not answer",
 			}}}
-			if state == registry.HomeSilent {
+			if state == registry.RunSilent {
 				lost.Present = k.present(ctx, members, home)
 			}
 			commands = append(commands, lost)
@@ -232,7 +234,7 @@ func (k *Keeper) lostHomes(ctx context.Context, members []Member, now registry.I
 
 // stateOf returns the new state of a member's connections; ok is false if the state has
 // not changed.
-func (k *Keeper) stateOf(home registry.Home, seen map[registry.Home]time.Time) (state registry.HomeState, ok bool) {
+func (k *LeaderTasks) stateOf(home registry.MemberRun, seen map[registry.MemberRun]time.Time) (state registry.RunState, ok bool) {
 	last, runs := seen[home]
 	if runs && time.Since(last) < awayAfter {
 		delete(k.silent, home)
@@ -248,14 +250,14 @@ func (k *Keeper) stateOf(home registry.Home, seen map[registry.Home]time.Time) (
 	}
 	switch silent := time.Since(s.since); {
 	case silent >= k.reconnect:
-		state = registry.HomeLost
+		state = registry.RunLost
 	case silent >= silentAfter:
-		state = registry.HomeSilent
+		state = registry.RunSilent
 	default:
-		state = registry.HomeAway
+		state = registry.RunAway
 	}
-	// HomeLost is proposed repeatedly until the connections are removed.
-	if state == s.state && state != registry.HomeLost {
+	// RunLost is proposed repeatedly until the connections are removed.
+	if state == s.state && state != registry.RunLost {
 		return state, false
 	}
 	s.state = state

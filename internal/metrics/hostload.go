@@ -16,9 +16,9 @@ type Load struct {
 	Memory float64
 }
 
-// Machine reads the load of the machine. On systems without /proc all values are 0. It is safe
+// HostLoad reads the load of the machine. On systems without /proc all values are 0. It is safe
 // for concurrent use.
-type Machine struct {
+type HostLoad struct {
 	mu   sync.Mutex
 	read func() (sample, bool)
 	at   time.Time // when last was read
@@ -32,8 +32,8 @@ type sample struct {
 	average, memory float64
 }
 
-// NewMachine returns a Machine. It reads nothing before the first call of Load.
-func NewMachine() *Machine { return &Machine{read: readMachine} }
+// NewHostLoad returns a HostLoad. It reads nothing before the first call of Load.
+func NewHostLoad() *HostLoad { return &HostLoad{read: readHostLoad} }
 
 // loadAge is how long a reading is used. It is also the minimum interval over which the CPU
 // share is measured.
@@ -41,7 +41,7 @@ const loadAge = time.Second
 
 // Load returns values that are at most a second old. Reading them from /proc takes much less
 // than a millisecond.
-func (m *Machine) Load() Load {
+func (m *HostLoad) Load() Load {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()

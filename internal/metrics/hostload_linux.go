@@ -2,8 +2,8 @@ package metrics
 
 import "github.com/prometheus/procfs"
 
-// readMachine reads /proc.
-func readMachine() (sample, bool) {
+// readHostLoad reads /proc.
+func readHostLoad() (sample, bool) {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
 		return sample{}, false

@@ -2,40 +2,40 @@ package registry
 
 import "slices"
 
-// HomeState is the state of a member's connections after the leader lost contact with it.
-type HomeState uint8
+// RunState is the state of a member's connections after the leader lost contact with it.
+type RunState uint8
 
 // The states in the order in which they follow each other.
 const (
-	// HomeAway: other connections may take over the instances.
-	HomeAway HomeState = iota + 1
-	// HomeSilent: instances without other owners are unhealthy.
-	HomeSilent
-	// HomeLost: the connections are closed.
-	HomeLost
+	// RunAway: other connections may take over the instances.
+	RunAway RunState = iota + 1
+	// RunSilent: instances without other owners are unhealthy.
+	RunSilent
+	// RunLost: the connections are closed.
+	RunLost
 )
 
-// LoseHome is a command of a cluster: the leader has lost contact with a run of a member
+// MemberLost is a command of a cluster: the leader has lost contact with a run of a member
 // for some time, so its connections have probably ended.
-type LoseHome struct {
+type MemberLost struct {
 	Meta
-	Home  Home      `json:"home"`
-	State HomeState `json:"state"`
+	Run   MemberRun `json:"home"`
+	State RunState  `json:"state"`
 	// Present are clients that are connected to another member, but have not registered their
-	// instances there yet; sorted. With HomeSilent, these instances keep their health.
+	// instances there yet; sorted. With RunSilent, these instances keep their health.
 	Present []ClientID `json:"present,omitempty"`
 }
 
-func (c *LoseHome) apply(s *Store) (Result, error) {
-	for _, id := range s.ClientsOf(c.Home) {
+func (c *MemberLost) apply(s *Store) (Result, error) {
+	for _, id := range s.ClientsOf(c.Run) {
 		switch c.State {
-		case HomeAway:
+		case RunAway:
 			_, _ = s.Apply(&DetachClient{Meta: c.Meta, Client: id}) // never fails
-		case HomeSilent:
+		case RunSilent:
 			if _, present := slices.BinarySearch(c.Present, id); !present {
 				_, _ = s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: id}) // never fails
 			}
-		case HomeLost:
+		case RunLost:
 			_, _ = s.Apply(&CloseClient{Meta: c.Meta, Client: id}) // never fails
 		}
 	}
@@ -43,7 +43,7 @@ func (c *LoseHome) apply(s *Store) (Result, error) {
 }
 
 // ClientsOf returns the connections of a run of a member, sorted.
-func (s *Store) ClientsOf(home Home) []ClientID {
+func (s *Store) ClientsOf(home MemberRun) []ClientID {
 	s.clients.mu.RLock()
 	defer s.clients.mu.RUnlock()
 	var ids []ClientID
@@ -56,14 +56,14 @@ func (s *Store) ClientsOf(home Home) []ClientID {
 	return ids
 }
 
-// Homes returns the runs of members whose connections are known, in no order.
-func (s *Store) Homes() []Home {
+// MemberRuns returns the runs of members whose connections are known, in no order.
+func (s *Store) MemberRuns() []MemberRun {
 	s.clients.mu.RLock()
 	defer s.clients.mu.RUnlock()
-	seen := map[Home]bool{}
-	var homes []Home
+	seen := map[MemberRun]bool{}
+	var homes []MemberRun
 	for _, c := range s.clients.byID {
-		if c.at() != (Home{}) && !seen[c.at()] {
+		if c.at() != (MemberRun{}) && !seen[c.at()] {
 			seen[c.at()] = true
 			homes = append(homes, c.at())
 		}
@@ -71,13 +71,13 @@ func (s *Store) Homes() []Home {
 	return homes
 }
 
-// Rehome assigns the connections of a former standalone server to a run of this member that
+// AssignRun assigns the connections of a former standalone server to a run of this member that
 // has ended.
-func (s *Store) Rehome(home Home) {
+func (s *Store) AssignRun(home MemberRun) {
 	s.clients.mu.Lock()
 	defer s.clients.mu.Unlock()
 	for _, c := range s.clients.byID {
-		if c.at() == (Home{}) {
+		if c.at() == (MemberRun{}) {
 			c.home = &home
 		}
 	}

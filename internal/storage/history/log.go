@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -18,9 +19,9 @@ const crashLeap = maxBacklog / 32
 // It limits the memory and CPU time of queries.
 const querySlots = 2
 
-// Ledger is the history. Call New, [Ledger.Open], [Ledger.Replay] and [Ledger.Run], in this
+// Log is the history. Call New, [Log.Open], [Log.Replay] and [Log.Run], in this
 // order. It implements registry.Sink.
-type Ledger struct {
+type Log struct {
 	cfg   Config
 	log   *slog.Logger
 	files fileSystem
@@ -59,11 +60,11 @@ type Stats struct {
 }
 
 // New returns a ledger, or an error if cfg is invalid. It does no I/O.
-func New(cfg Config, log *slog.Logger) (*Ledger, error) {
+func New(cfg Config, log *slog.Logger) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	return &Ledger{
+	return &Log{
 		cfg:    cfg,
 		log:    log.With("component", "history"),
 		files:  osFiles{},
@@ -78,9 +79,9 @@ func New(cfg Config, log *slog.Logger) (*Ledger, error) {
 // Emit records an event. It does not block, does no I/O and does not retain e. Events
 // without a change ([registry.InstanceRenewed]) are not recorded.
 //
-// [Ledger.Open] must be called before. Records that are emitted after [Ledger.Run] has
+// [Log.Open] must be called before. Records that are emitted after [Log.Run] has
 // ended stay in memory.
-func (l *Ledger) Emit(e *registry.Event) {
+func (l *Log) Emit(e *registry.Event) {
 	if e.Kind == registry.InstanceRenewed {
 		return
 	}
@@ -98,7 +99,7 @@ func (l *Ledger) Emit(e *registry.Event) {
 }
 
 // append encodes e into memory. The caller holds mu.
-func (l *Ledger) append(e *registry.Event) {
+func (l *Log) append(e *registry.Event) {
 	l.unflushed += l.mem.append(l.next, e)
 	l.next++
 	l.stats.Appended++
@@ -107,7 +108,7 @@ func (l *Ledger) append(e *registry.Event) {
 
 // doneUpTo returns the highest sequence number that the writer no longer needs in memory.
 // The caller holds mu.
-func (l *Ledger) doneUpTo() uint64 {
+func (l *Log) doneUpTo() uint64 {
 	if l.cfg.Dir == "" {
 		return math.MaxUint64
 	}
@@ -115,10 +116,10 @@ func (l *Ledger) doneUpTo() uint64 {
 }
 
 // note records an event of the history itself.
-func (l *Ledger) note(kind registry.EventKind, detail string) {
+func (l *Log) note(kind registry.EventKind, detail string) {
 	l.Emit(&registry.Event{
 		Kind:   kind,
-		At:     registry.Instant{Wall: time.Now().UnixMilli()},
+		At:     command.Instant{Wall: time.Now().UnixMilli()},
 		Detail: detail,
 	})
 }
@@ -126,7 +127,7 @@ func (l *Ledger) note(kind registry.EventKind, detail string) {
 // LastSeq returns the sequence number of the newest record. A snapshot that reads it before
 // the first service contains the effects of all records up to it, because events are
 // emitted under the lock that guards the change.
-func (l *Ledger) LastSeq() uint64 {
+func (l *Log) LastSeq() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.next - 1
@@ -135,7 +136,7 @@ func (l *Ledger) LastSeq() uint64 {
 // SetRecoveryFloor reports that a snapshot on disk contains the effects of all records up
 // to seq. Segments with newer records are not deleted, even beyond the size limits. The
 // floor never decreases.
-func (l *Ledger) SetRecoveryFloor(seq uint64) {
+func (l *Log) SetRecoveryFloor(seq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.floor = max(l.floor, seq)
@@ -143,10 +144,10 @@ func (l *Ledger) SetRecoveryFloor(seq uint64) {
 
 // SnapshotWanted receives a signal if records were lost, so that the log alone cannot
 // restore the registry, or if the log exceeds its size because the last snapshot is old.
-func (l *Ledger) SnapshotWanted() <-chan struct{} { return l.wanted }
+func (l *Log) SnapshotWanted() <-chan struct{} { return l.wanted }
 
 // Stats returns the current metrics.
-func (l *Ledger) Stats() Stats {
+func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stats

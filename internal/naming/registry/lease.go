@@ -1,10 +1,14 @@
 package registry
 
-import "time"
+import (
+	"time"
 
-// Lapse is a command of a cluster: the lease of an HTTP client has expired on all members.
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// ExpireLease is a command of a cluster: the lease of an HTTP client has expired on all members.
 // It has no effect if the client has registered the instance again since.
-type Lapse struct {
+type ExpireLease struct {
 	Meta
 	Service  ServiceKey  `json:"service"`
 	Instance InstanceKey `json:"instance"`
@@ -16,7 +20,7 @@ type Lapse struct {
 	After time.Duration `json:"-"`
 }
 
-func (c *Lapse) apply(s *Store) (Result, error) {
+func (c *ExpireLease) apply(s *Store) (Result, error) {
 	sh := s.shard(c.Service)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -24,7 +28,7 @@ func (c *Lapse) apply(s *Store) (Result, error) {
 	if r == nil {
 		return Result{}, nil
 	}
-	h := r.holdingOf(OwnerHTTP)
+	h := r.ownershipOf(OwnerHTTP)
 	switch {
 	case h == nil || h.changed() != c.Changed:
 	case c.Remove:
@@ -61,19 +65,19 @@ func (c *CleanService) apply(s *Store) (Result, error) {
 type Overdue struct {
 	// Leases have expired on the leader. Other members may have received heartbeats; see
 	// [Store.Heard].
-	Leases []*Lapse
+	Leases []*ExpireLease
 	// Others can be proposed without asking other members.
 	Others []Command
 }
 
 // overdueAgain is the pause after which a lease that has run out is reported again,
-// in case its [Lapse] was not applied.
+// in case its [ExpireLease] was not applied.
 const overdueAgain = time.Second
 
 // Overdue is the counterpart of [Store.Expire] for the leader of a cluster: it returns
 // commands instead of changing instances and services. Leases count from floor at the
 // earliest, because the leader does not know about heartbeats before that time.
-func (s *Store) Overdue(at Instant, floor time.Duration) Overdue {
+func (s *Store) Overdue(at command.Instant, floor time.Duration) Overdue {
 	var due Overdue
 	var sh *shard
 	check := func(r *record) { s.checkOverdue(sh, r, at, floor, &due) }
@@ -96,15 +100,15 @@ func (s *Store) Overdue(at Instant, floor time.Duration) Overdue {
 }
 
 // checkOverdue reports a record whose lease has run out.
-func (s *Store) checkOverdue(sh *shard, r *record, at Instant, floor time.Duration, due *Overdue) {
-	h := r.holdingOf(OwnerHTTP)
+func (s *Store) checkOverdue(sh *shard, r *record, at command.Instant, floor time.Duration, due *Overdue) {
+	h := r.ownershipOf(OwnerHTTP)
 	if h == nil || r.inst.Marked {
 		return
 	}
 	timeout, remove := r.inst.Lease()
 	silence := min(r.silence(at.Lease), at.Lease-floor)
-	c := &Lapse{
-		Meta:    Meta{At: at, Cause: Cause{Kind: CauseBeatLost, Detail: timeout.String() + " without a beat"}},
+	c := &ExpireLease{
+		Meta:    Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost, Detail: timeout.String() + " without a beat"}},
 		Service: r.svc.key, Instance: r.key(), Changed: h.changed(), After: timeout,
 	}
 	next := at.Lease + overdueAgain
@@ -127,7 +131,7 @@ func (s *Store) checkOverdue(sh *shard, r *record, at Instant, floor time.Durati
 
 // Prune deletes expired entries that are kept for a limited time. Members that are not the
 // leader call it.
-func (s *Store) Prune(at Instant) {
+func (s *Store) Prune(at command.Instant) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
@@ -136,13 +140,13 @@ func (s *Store) Prune(at Instant) {
 	}
 }
 
-func (sh *shard) prune(at Instant, memory time.Duration) {
+func (sh *shard) prune(at command.Instant, memory time.Duration) {
 	sh.deregistered.prune(at.Lease, DeregisteredMemory)
 	sh.expired.prune(at.Lease, memory)
 }
 
 // overdueServices finds services that have been empty for long enough.
-func (s *Store) overdueServices(sh *shard, at Instant, due *Overdue) {
+func (s *Store) overdueServices(sh *shard, at command.Instant, due *Overdue) {
 	if len(sh.emptied) == 0 || at.Lease < sh.cleanAt {
 		return
 	}
@@ -155,8 +159,8 @@ func (s *Store) overdueServices(sh *shard, at Instant, due *Overdue) {
 		}
 		kept = append(kept, svc)
 		if at.Lease >= svc.emptiedAt+memory {
-			due.Others = append(due.Others, &CleanService{Service: svc.key, Meta: Meta{At: at, Cause: Cause{
-				Kind: CauseExpiry, Detail: "empty for " + memory.String(),
+			due.Others = append(due.Others, &CleanService{Service: svc.key, Meta: Meta{At: at, Cause: command.Cause{
+				Kind: command.CauseExpiry, Detail: "empty for " + memory.String(),
 			}}})
 		}
 	}
@@ -183,7 +187,7 @@ func (s *Store) LastHeard(service ServiceKey, instance InstanceKey) (at time.Dur
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	r := sh.services[service].find(instance.identity())
-	if r == nil || r.holdingOf(OwnerHTTP) == nil {
+	if r == nil || r.ownershipOf(OwnerHTTP) == nil {
 		return 0, false
 	}
 	return time.Duration(r.lastBeat.Load()), true
