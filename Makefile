@@ -104,7 +104,7 @@ compat: ## drive the built binary with the official client SDKs (SDK=go-v1,java-
 compat-config: ## ten minutes of all client SDKs at once, their configuration half on
 	$(GO) test -count=1 -v -timeout 60m -parallel 40 ./test/compat -sdk $(SDK) -run 'TestSDKs/each/.*/config' -config-for 10m
 
-generate: ## write the generated files anew (docs/config.md)
+generate: ## write the generated files anew (docs/settings.md)
 	$(GO) generate ./...
 
 console-libraries: ## take the newest JavaScript libraries of the web console (needs npm)

@@ -142,12 +142,12 @@ var codeLink = regexp.MustCompile("\\[`[^`]+`\\]\\([^)]+\\)")
 
 var settingName = regexp.MustCompile(`^[a-z]+\.[a-z-]+$`)
 
-// TestSettingsExist checks that docs/config.md, which is generated from the code, has each
+// TestSettingsExist checks that docs/settings.md, which is generated from the code, has each
 // setting that a document names. A word with a dot is a setting if it begins with the name of a
-// section of docs/config.md.
+// section of docs/settings.md.
 func TestSettingsExist(t *testing.T) {
 	sections, settings := make(map[string]bool), make(map[string]bool)
-	for _, line := range document(t, "docs/config.md") {
+	for _, line := range document(t, "docs/settings.md") {
 		if section, ok := strings.CutPrefix(line, "## `"); ok {
 			sections[strings.TrimSuffix(section, "`")] = true
 		}

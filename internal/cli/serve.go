@@ -24,7 +24,7 @@ const serveHelp = `Run a registry server until SIGTERM or SIGINT.
 
 Each setting has a flag, an environment variable and a key in the YAML file of
 --config. A flag overrides the variable, the variable overrides the file, and the file
-overrides the default. SIGHUP reloads the file and the certificate; docs/config.md lists
+overrides the default. SIGHUP reloads the file and the certificate; docs/settings.md lists
 the settings that can change at runtime.
 
 When the server is ready, it writes a line with its addresses to standard error. The line

@@ -88,7 +88,7 @@ var settingLines = regexp.MustCompile("(?m)^### (\\S+)$|^- Set by: `([^`]+)`, `(
 // come from the reference page, which another test compares with the configuration.
 func settings(t *testing.T) []string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "config.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "settings.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
