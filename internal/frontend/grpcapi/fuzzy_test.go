@@ -98,9 +98,9 @@ func TestFuzzyWatch(t *testing.T) {
 		s.none("the answer is not written")
 		c.write()
 		want := []string{
-			"FUcommand.Y_WATCH_INIT_NOTIFY 1/2 public@@g@@s00 public@@g@@s01 public@@g@@s02 public@@g@@s03 public@@g@@s04 public@@g@@s05 public@@g@@s06 public@@g@@s07 public@@g@@s08 public@@g@@s09",
-			"FUcommand.Y_WATCH_INIT_NOTIFY 2/2 public@@g@@s10 public@@g@@s11",
-			"FINISH_FUcommand.Y_WATCH_INIT_NOTIFY 1/1 ",
+			"FUZZY_WATCH_INIT_NOTIFY 1/2 public@@g@@s00 public@@g@@s01 public@@g@@s02 public@@g@@s03 public@@g@@s04 public@@g@@s05 public@@g@@s06 public@@g@@s07 public@@g@@s08 public@@g@@s09",
+			"FUZZY_WATCH_INIT_NOTIFY 2/2 public@@g@@s10 public@@g@@s11",
+			"FINISH_FUZZY_WATCH_INIT_NOTIFY 1/1 ",
 		}
 		if got := s.tell(); !slices.Equal(got, want) {
 			t.Errorf("got %q", got)
@@ -137,7 +137,7 @@ func TestFuzzyWatchAgain(t *testing.T) {
 		provider.inhabit("b", true)
 		c, s := r.newer()
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@gone")
-		if got := s.tell(); !slices.Equal(got, []string{"FUcommand.Y_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b", "DELETE_SERVICE public@@g@@gone"}) {
+		if got := s.tell(); !slices.Equal(got, []string{"FUZZY_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b", "DELETE_SERVICE public@@g@@gone"}) {
 			t.Errorf("got %q", got)
 		}
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@b")
@@ -173,7 +173,7 @@ func TestFuzzyWatchIsRepeated(t *testing.T) {
 		s.say("NamingFuzzyWatchChangeNotifyResponse", fmt.Sprintf(`{"resultCode":500,"requestId":%q}`, again.body["requestId"]))
 		s.none("just refused")
 		time.Sleep(2 * time.Second)
-		if got := s.tell(); !slices.Equal(got, []string{first.told(), "FINISH_FUcommand.Y_WATCH_INIT_NOTIFY 1/1 ", "ADD_SERVICE public@@g@@b"}) {
+		if got := s.tell(); !slices.Equal(got, []string{first.told(), "FINISH_FUZZY_WATCH_INIT_NOTIFY 1/1 ", "ADD_SERVICE public@@g@@b"}) {
 			t.Errorf("got %q", got)
 		}
 		provider.inhabit("b", false)
@@ -228,7 +228,7 @@ func TestFuzzyWatchOfNothing(t *testing.T) {
 		if got := c.watchFuzzily("nonsense", grpcv2.Watch, true); got.code() != 0 {
 			t.Errorf("got %v", got)
 		}
-		if got := s.tell(); !slices.Equal(got, []string{"FINISH_FUcommand.Y_WATCH_INIT_NOTIFY 1/1 "}) {
+		if got := s.tell(); !slices.Equal(got, []string{"FINISH_FUZZY_WATCH_INIT_NOTIFY 1/1 "}) {
 			t.Errorf("got %q", got)
 		}
 	})

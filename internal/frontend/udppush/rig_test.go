@@ -15,11 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
-
 	"github.com/klauspost/compress/gzip"
 	"go.uber.org/goleak"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
