@@ -4,14 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
 // interval is how often the files are checked. Their content is read, because a modification
@@ -120,7 +119,7 @@ func (f *Files) reloadIfChanged(again bool) {
 	f.log.Info("certificate reloaded", "names", next.names, "not_after", next.notAfter)
 }
 
-// content is the raw content of the files.
+// content is the unparsed content of the files.
 type content struct {
 	cfg           Config
 	cert, key, ca []byte
@@ -128,16 +127,16 @@ type content struct {
 
 func (f *Files) read() (c content, err error) {
 	c.cfg = f.cfg
-	if c.cert, err = os.ReadFile(f.cfg.Cert); err != nil {
+	if c.cert, err = textfile.ReadPEM(f.cfg.Cert); err != nil {
 		return c, fmt.Errorf("tls.cert: %w", err)
 	}
-	if c.key, err = os.ReadFile(f.cfg.Key); err != nil {
+	if c.key, err = textfile.ReadPEM(f.cfg.Key); err != nil {
 		return c, fmt.Errorf("tls.key: %w", err)
 	}
 	if f.cfg.ClientCA == "" {
 		return c, nil
 	}
-	if c.ca, err = os.ReadFile(f.cfg.ClientCA); err != nil {
+	if c.ca, err = textfile.ReadPEM(f.cfg.ClientCA); err != nil {
 		return c, fmt.Errorf("tls.client-ca: %w", err)
 	}
 	return c, nil
@@ -154,9 +153,9 @@ func (c *content) sum() string {
 }
 
 func (c *content) parse() (*material, error) {
-	pair, err := tls.X509KeyPair(c.cert, c.key)
+	pair, err := parsePair(c.cfg.Cert, c.cfg.Key, c.cert, c.key)
 	if err != nil {
-		return nil, fmt.Errorf("tls.cert: %s with the key %s: %w", c.cfg.Cert, c.cfg.Key, err)
+		return nil, fmt.Errorf("tls.cert: %w", err)
 	}
 	m := &material{
 		sum: c.sum(), names: pair.Leaf.DNSNames, notAfter: pair.Leaf.NotAfter,
@@ -168,9 +167,9 @@ func (c *content) parse() (*material, error) {
 	if c.cfg.ClientCA == "" {
 		return m, nil
 	}
-	m.tls.ClientAuth, m.tls.ClientCAs = tls.RequireAndVerifyClientCert, x509.NewCertPool()
-	if !m.tls.ClientCAs.AppendCertsFromPEM(c.ca) {
-		return nil, fmt.Errorf("tls.client-ca: %s: %w", c.cfg.ClientCA, errors.New("it holds no certificate in PEM"))
+	m.tls.ClientAuth = tls.RequireAndVerifyClientCert
+	if m.tls.ClientCAs, err = parseAuthorities(c.cfg.ClientCA, c.ca); err != nil {
+		return nil, fmt.Errorf("tls.client-ca: %w", err)
 	}
 	return m, nil
 }
