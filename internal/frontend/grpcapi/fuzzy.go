@@ -85,7 +85,7 @@ func (x *call) fuzzyWatch() error {
 		x.succeed()
 		return nil
 	default:
-		return command.Refuse(command.InvalidArgument, "watchType", "", "Unsupported watch type %.64s", q.WatchType)
+		return command.Refuse(command.InvalidArgument, "watchType", "", "Unsupported request type %.64s", q.WatchType)
 	}
 }
 

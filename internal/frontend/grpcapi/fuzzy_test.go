@@ -137,8 +137,17 @@ func TestFuzzyWatchAgain(t *testing.T) {
 		provider.inhabit("b", true)
 		c, s := r.newer()
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@gone")
-		if got := s.tell(); !slices.Equal(got, []string{"FUZZY_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b", "DELETE_SERVICE public@@g@@gone"}) {
+		if got := s.tell(); !slices.Equal(got, []string{"FUZZY_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b public@@g@@gone"}) {
 			t.Errorf("got %q", got)
+		}
+		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@b", "public@@g@@gone")
+		diff := s.one(grpcv2.FuzzyWatchSync)
+		if want := `[{"serviceKey":"public@@g@@gone","changedType":"DELETE_SERVICE"}]`; !strings.Contains(diff.text, want) {
+			t.Errorf("got %s, want the contexts %s", diff, want)
+		}
+		s.ack(diff)
+		if got := c.watchFuzzily("public>>g>>*", "PEEK", false); got.body["message"] != "Unsupported request type PEEK" {
+			t.Errorf("an unknown watchType: got %s", got)
 		}
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@b")
 		if got := s.tell(); len(got) > 0 {

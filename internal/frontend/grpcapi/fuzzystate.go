@@ -30,8 +30,8 @@ type fuzzyState struct {
 	// paused: the last message was refused or could not be sent. The next one waits for
 	// [fuzzyState.resume].
 	paused bool
-	// initial holds the messages that are sent before any change: the services that existed
-	// when the watch began, in batches, and a message that marks the end.
+	// initial holds the messages that are sent before any change: the difference between what
+	// the client knew and what existed when the watch began, in batches, and a message that marks the end.
 	initial []fuzzyMessage
 	known   map[string]bool // services that the client knows
 	changed map[string]bool // services that may differ from known, and whether they exist
@@ -59,29 +59,32 @@ func (s *fuzzyState) begin(matching, known []string, initializing bool) (tooMany
 	for _, key := range matching {
 		exists[key] = true
 	}
+	var vanished, missing []grpcv2.FuzzyChange
 	for _, key := range known {
+		if s.known[key] {
+			continue
+		}
 		key = strings.Clone(key)
 		s.known[key] = true
 		if _, noted := s.changed[key]; !exists[key] && !noted {
-			s.changed[key] = false
+			vanished = append(vanished, grpcv2.FuzzyChange{Service: key, Change: grpcv2.DeleteService})
 		}
 	}
-	var missing []grpcv2.FuzzyChange
 	for _, key := range matching {
 		if s.known[key] {
 			continue
 		}
-		if s.full(len(s.known) + len(missing)) {
+		if s.full(len(s.known) - len(vanished) + len(missing)) {
 			tooMany = true
 			break
 		}
 		missing = append(missing, grpcv2.FuzzyChange{Service: key, Change: grpcv2.AddService})
 	}
-	s.setInitial(missing, initializing)
+	s.setInitial(append(missing, vanished...), initializing)
 	return tooMany
 }
 
-func (s *fuzzyState) setInitial(missing []grpcv2.FuzzyChange, initializing bool) {
+func (s *fuzzyState) setInitial(difference []grpcv2.FuzzyChange, initializing bool) {
 	kind := grpcv2.SyncDiff
 	if initializing {
 		kind = grpcv2.SyncInit
@@ -90,9 +93,9 @@ func (s *fuzzyState) setInitial(missing []grpcv2.FuzzyChange, initializing bool)
 	if s.large {
 		size = largeBatch
 	}
-	batches := (len(missing) + size - 1) / size
+	batches := (len(difference) + size - 1) / size
 	s.initial = nil
-	for batch := range slices.Chunk(missing, size) {
+	for batch := range slices.Chunk(difference, size) {
 		s.initial = append(s.initial, fuzzyMessage{
 			isSync: true, sync: grpcv2.FuzzySync{Kind: kind, Changes: batch, Batch: len(s.initial) + 1, Batches: batches},
 		})
@@ -187,15 +190,22 @@ func (s *fuzzyState) finished(m fuzzyMessage, how outcome) {
 	case how != accepted:
 	case m.isSync:
 		for _, c := range m.sync.Changes {
-			s.known[c.Service] = true
+			s.learn(c)
 		}
 		if len(s.initial) > 0 {
 			s.initial = s.initial[1:]
 		}
-	case m.change.Change == grpcv2.AddService:
-		s.known[m.change.Service] = true
 	default:
-		delete(s.known, m.change.Service)
+		s.learn(m.change)
+	}
+}
+
+// learn records that the client has acknowledged a change.
+func (s *fuzzyState) learn(c grpcv2.FuzzyChange) {
+	if c.Change == grpcv2.AddService {
+		s.known[c.Service] = true
+	} else {
+		delete(s.known, c.Service)
 	}
 }
 

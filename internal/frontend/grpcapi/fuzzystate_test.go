@@ -116,9 +116,9 @@ func TestFuzzyState(t *testing.T) {
 			{"known", endWith(accepted), ""},
 		},
 		"one who comes back is told the difference": {
-			{"begins", begin("a b", "b gone", false), "diff 1/1:+a"},
-			{"known", endWith(accepted), "-gone"},
+			{"begins", begin("a b", "b gone", false), "diff 1/1:+a-gone"},
 			{"known", endWith(accepted), ""},
+			{"there again", note("+gone"), "+gone"},
 		},
 		"nothing is new": {
 			{"begins", begin("a", "a", false), ""},
