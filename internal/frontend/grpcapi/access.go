@@ -5,27 +5,11 @@ import (
 	"crypto/x509"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-)
-
-// resource is what requests of one type access. The zero value is not valid, so that no
-// request type can be added without one.
-type resource uint8
-
-const (
-	// open requests need no permission.
-	open resource = iota + 1
-	// service requests name one service.
-	service
-	// group requests are about all services of a group.
-	group
-	// matching requests have a pattern for services.
-	matching
 )
 
 // Action is what a request does to its target.
@@ -111,7 +95,7 @@ const recheckInterval = 10 * time.Second
 // call. It returns false if the call has been refused.
 func (x *call) authorize() (allowed bool, err error) {
 	a := x.client.api
-	if x.route.touches == open {
+	if x.route.target == nil {
 		return true, nil
 	}
 	if a.limit != nil {
@@ -132,7 +116,7 @@ func (x *call) authorize() (allowed bool, err error) {
 		return false, err
 	}
 	x.access = Access{
-		Action: x.route.action, Target: target, Lasts: x.route.touches == matching || x.Type == grpcv2.SubscribeService,
+		Action: x.route.action, Target: target, Lasts: x.route.lasts,
 		Peer: x.client.peer, Certificate: x.client.conn.Certificate(), payload: x.Payload, body: t.Headers,
 	}
 	permit, denied := a.authorizer(x.ctx, &x.access)
@@ -150,26 +134,6 @@ func (x *call) authorize() (allowed bool, err error) {
 	}
 	x.permit = permit
 	return true, nil
-}
-
-// target returns what a request touches, by the rules that its handler uses.
-func (r *route) target(t *grpcv2.Target) (Target, error) {
-	if r.touches == matching {
-		p := parsePattern(t.Pattern)
-		out := Target{Namespace: p.namespace, Group: p.exactGroup(), Service: p.service}
-		if strings.Contains(p.service, "*") {
-			out.Service = ""
-		}
-		return out, nil
-	}
-	if err := checkService(&t.Service); err != nil {
-		return Target{}, err
-	}
-	key := keyOf(&t.Service)
-	if r.touches == group {
-		key.Name = ""
-	}
-	return Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}, nil
 }
 
 // cause returns the cause of a change that the call makes.
@@ -198,10 +162,10 @@ func (a *API) endRevoked(ctx context.Context) {
 func (c *client) revoked() (keys []registry.ServiceKey) {
 	c.mu.Lock()
 	var permits map[registry.ServiceKey]func() bool
-	for key, w := range c.watches {
+	for key, w := range c.services.watches {
 		if w.holds != nil {
 			if permits == nil {
-				permits = make(map[registry.ServiceKey]func() bool, len(c.watches))
+				permits = make(map[registry.ServiceKey]func() bool, len(c.services.watches))
 			}
 			permits[key] = w.holds
 		}
@@ -216,8 +180,8 @@ func (c *client) revoked() (keys []registry.ServiceKey) {
 }
 
 func (c *client) endSubscription(ctx context.Context, key registry.ServiceKey) {
-	c.subscribing.Lock()
-	defer c.subscribing.Unlock()
+	c.services.changing.Lock()
+	defer c.services.changing.Unlock()
 	sub := c.dropSubscription(key)
 	if sub == nil {
 		return

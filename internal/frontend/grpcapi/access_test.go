@@ -17,11 +17,11 @@ import (
 func TestRoutesStateAccess(t *testing.T) {
 	for _, r := range routes {
 		switch {
-		case r.touches == open && r.action != "":
+		case r.target == nil && r.action != "":
 			t.Errorf("%s is open and has the action %q", r.request, r.action)
-		case r.touches == open:
-		case r.touches < open || r.touches > matching, r.action != Read && r.action != Write:
-			t.Errorf("%s touches %d with the action %q; set both in the table", r.request, r.touches, r.action)
+		case r.target == nil:
+		case r.action != Read && r.action != Write:
+			t.Errorf("%s has a target and the action %q; set Read or Write in the table", r.request, r.action)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package grpcapi
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -28,61 +27,6 @@ type call struct {
 	// Memory for a request about one instance, as decoded and as converted.
 	decoded grpcv2.Instance
 	slot    [1]registry.Instance
-}
-
-// route defines how requests of one type are answered, and which permission they need.
-type route struct {
-	request  string // request type; a constant, because a call's Type is request memory
-	response string
-	touches  resource
-	action   Action // empty if touches is open
-	serve    func(*call) error
-	// refuse appends a failure as JSON, in the form of the response type.
-	refuse func([]byte, *grpcv2.Failure) []byte
-}
-
-// routes has every request type that is served. Other types are answered with an error;
-// clients send lock, AI and MCP requests only to servers that announce these abilities.
-// Configuration requests need no permission, because Rollcall has no configurations.
-var routes = []*route{
-	{grpcv2.HealthCheck, grpcv2.HealthCheckResponse, open, "", (*call).health, grpcv2.AppendFailure},
-	{grpcv2.InstanceType, grpcv2.InstanceResponse, service, Write, (*call).instance, grpcv2.AppendFailure},
-	{grpcv2.BatchInstance, grpcv2.BatchInstanceResponse, service, Write, (*call).batch, grpcv2.AppendFailure},
-	{grpcv2.PersistentInstance, grpcv2.InstanceResponse, service, Write, (*call).persistent, grpcv2.AppendFailure},
-	{grpcv2.ServiceQuery, grpcv2.QueryServiceResponse, service, Read, (*call).query, grpcv2.AppendFailure},
-	{grpcv2.SubscribeService, grpcv2.SubscribeServiceResponse, service, Read, (*call).subscribe, grpcv2.AppendFailure},
-	{grpcv2.ServiceList, grpcv2.ServiceListResponse, group, Read, (*call).list, grpcv2.AppendServicesRefused},
-	{grpcv2.FuzzyWatch, grpcv2.FuzzyWatchResponse, matching, Read, (*call).fuzzyWatch, grpcv2.AppendFailure},
-	{grpcv2.ConfigQuery, grpcv2.ConfigQueryResponse, open, "", (*call).configQuery, grpcv2.AppendConfigMissing},
-	{grpcv2.ConfigListen, grpcv2.ConfigListenResponse, open, "", (*call).configListen, grpcv2.AppendFailure},
-	{grpcv2.ConfigPublish, grpcv2.ConfigPublishResponse, open, "", (*call).configWrite, grpcv2.AppendFailure},
-	{grpcv2.ConfigRemove, grpcv2.ConfigRemoveResponse, open, "", (*call).configWrite, grpcv2.AppendFailure},
-}
-
-// forMembers reports whether requests of a type are only for servers of a cluster. Source:
-// Nacos, the handlers with @InvokeSource.
-func forMembers(requestType string) bool {
-	switch requestType {
-	case "ServerLoaderInfoRequest", "ServerReloadRequest", "DistroDataRequest", "MemberReportRequest", "ConfigChangeClusterSyncRequest":
-		return true
-	}
-	return false
-}
-
-// Blocks implements grpcconn.Session. Changes of durable data wait for the disk. So may a
-// deregistration, because it also deletes an operator's override of the instance; usually
-// there are no overrides at all.
-func (c *client) Blocks(request *grpcv2.Payload) bool {
-	switch request.Type {
-	case grpcv2.PersistentInstance:
-		return true
-	case grpcv2.BatchInstance:
-		return c.api.core.IsClustered()
-	case grpcv2.InstanceType:
-		return c.api.core.IsClustered() || c.api.core.Store().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
-	default:
-		return false
-	}
 }
 
 // Answer implements grpcconn.Session.
@@ -165,12 +109,7 @@ func (x *call) find() *route {
 	if x.Type == grpcv2.FuzzyWatch && (x.who == nil || !x.who.newer) {
 		return nil
 	}
-	for _, r := range routes {
-		if r.request == x.Type {
-			return r
-		}
-	}
-	return nil
+	return routeOf(x.Type)
 }
 
 // fail answers with an ErrorResponse and drops what was written before.

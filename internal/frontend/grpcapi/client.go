@@ -42,16 +42,11 @@ type client struct {
 	// if there is none without a sign of life since. Only [API.Run] uses it.
 	probed time.Duration
 
-	// subscribing is held while a call changes subscriptions, so that only one does at a
-	// time.
-	subscribing sync.Mutex
-
 	mu       sync.Mutex
 	gone     bool             // the client has left and cannot register again
 	streams  []*clientStream  // those on which it sent a setup, oldest first
 	requests []*serverRequest // requests to the client that have not been sent
-	watches  map[registry.ServiceKey]*watch
-	pushes   []*watch // watches with a push that has not been sent
+	services serviceWatches
 	pending  map[uint64]pendingAnswer
 	// taken is the time when the transport last asked for a message, or when a message began
 	// to wait, on the lease clock.
@@ -104,7 +99,8 @@ func (c *client) leave(why string) bool {
 	c.gone = true
 	who := c.identity.Swap(nil)
 	pending := c.pending
-	c.pending, c.watches, c.pushes, c.requests = nil, nil, nil, nil
+	c.pending, c.requests = nil, nil
+	c.services.clear()
 	c.mu.Unlock()
 	c.api.forget(c)
 	c.leaveConnection()
@@ -190,7 +186,7 @@ func (c *client) checkSilence(now command.Instant) {
 func (c *client) isStuck(now command.Instant) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.requests)+len(c.pushes) > 0 && now.Lease-c.taken >= stuckMax
+	return c.unsent() > 0 && now.Lease-c.taken >= stuckMax
 }
 
 // hasStream reports whether the client has a stream with a setup.
@@ -200,9 +196,12 @@ func (c *client) hasStream() bool {
 	return len(c.streams) > 0
 }
 
+// unsent returns the number of messages that wait for the transport. The caller holds c.mu.
+func (c *client) unsent() int { return len(c.requests) + len(c.services.pushes) }
+
 // queued tells the transport that a message has been queued. The caller holds c.mu.
 func (c *client) queued() {
-	if len(c.requests)+len(c.pushes) == 1 {
+	if c.unsent() == 1 {
 		c.taken = c.api.core.Now().Lease
 	}
 	c.wake()

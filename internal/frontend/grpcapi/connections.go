@@ -102,7 +102,7 @@ func (c *client) describe(who *identity, now command.Instant) naming.Connection 
 func (c *client) lag(now command.Instant) (untold int, oldest time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, w := range c.watches {
+	for _, w := range c.services.watches {
 		since, waiting := w.waiting()
 		if waiting {
 			untold++
@@ -132,7 +132,7 @@ func (a *API) Waiting(sub *registry.Subscriber) (since command.Instant, waiting 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.watches[sub.Service]; w != nil && w.sub == sub {
+	if w := c.services.watches[sub.Service]; w != nil && w.sub == sub {
 		return w.waiting()
 	}
 	return command.Instant{}, false

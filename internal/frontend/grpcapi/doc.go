@@ -10,7 +10,7 @@
 // the transport asks for the next one, and a push carries the newest state of its service. So
 // a slow client delays nobody and needs little memory.
 //
-// Locks are taken in this order: fuzzies.mu, fuzzy.mu, client.subscribing, client.mu,
+// Locks are taken in this order: fuzzies.mu, fuzzy.mu, serviceWatches.changing, client.mu,
 // sharedConn.mu, API.mu, then those of the registry. The registry calls [API.Emit] while it
 // holds its own locks; Emit takes only fuzzies.changing.
 package grpcapi

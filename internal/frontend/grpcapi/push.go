@@ -30,7 +30,7 @@ func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registr
 func (c *client) notify(view *registry.View, key registry.ServiceKey, changed command.Instant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.watches[key]
+	w := c.services.watches[key]
 	if w == nil || w.sub == nil {
 		return
 	}
@@ -42,7 +42,7 @@ func (c *client) notify(view *registry.View, key registry.ServiceKey, changed co
 		return
 	}
 	w.queued = true
-	c.pushes = append(c.pushes, w)
+	c.services.pushes = append(c.services.pushes, w)
 	if w.held == 0 {
 		c.queued()
 	}
@@ -81,16 +81,16 @@ func (d *delivery) readView() {
 // nextPush removes the first push that may be sent from the queue. The caller holds
 // c.mu.
 func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
-	n := slices.IndexFunc(c.pushes, func(w *watch) bool { return w.held == 0 })
+	n := slices.IndexFunc(c.services.pushes, func(w *watch) bool { return w.held == 0 })
 	if n < 0 {
 		return d, false
 	}
-	w := c.pushes[n]
-	if n == 0 && len(c.pushes) > 1 {
-		c.pushes[0] = nil
-		c.pushes = c.pushes[1:]
+	w := c.services.pushes[n]
+	if n == 0 && len(c.services.pushes) > 1 {
+		c.services.pushes[0] = nil
+		c.services.pushes = c.services.pushes[1:]
 	} else { // keeps the memory of a queue of one, the usual length
-		c.pushes = slices.Delete(c.pushes, n, n+1)
+		c.services.pushes = slices.Delete(c.services.pushes, n, n+1)
 	}
 	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
 	d.readView()

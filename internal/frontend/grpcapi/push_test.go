@@ -361,9 +361,9 @@ func TestSubscriptionLimit(t *testing.T) {
 		c, _ := r.join()
 		end := c.session.(*client)
 		end.mu.Lock()
-		end.watches = map[registry.ServiceKey]*watch{}
+		end.services.watches = map[registry.ServiceKey]*watch{}
 		for n := range maxWatches {
-			end.watches[registry.ServiceKey{Name: fmt.Sprint(n)}] = &watch{}
+			end.services.watches[registry.ServiceKey{Name: fmt.Sprint(n)}] = &watch{}
 		}
 		end.mu.Unlock()
 		if got := c.subscribe(true, ""); got.code() != grpcv2.CodeServerError || !strings.Contains(got.text, "65536") {

@@ -2,12 +2,26 @@ package grpcapi
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
+
+// serviceWatches is the part of a client that belongs to the naming module. The client's mutex
+// guards the fields below changing.
+type serviceWatches struct {
+	// changing is held while a call changes subscriptions, so that only one does at a time.
+	changing sync.Mutex
+
+	watches map[registry.ServiceKey]*watch
+	pushes  []*watch // watches with a push that has not been sent, each once
+}
+
+// clear drops all watches and their pushes.
+func (s *serviceWatches) clear() { s.watches, s.pushes = nil, nil }
 
 // watch is a client's subscription to one service and the state of its pushes. The
 // client's mutex guards it.
@@ -81,13 +95,13 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if !x.who.naming {
 		return c.closed()
 	}
-	c.subscribing.Lock()
-	defer c.subscribing.Unlock()
+	c.services.changing.Lock()
+	defer c.services.changing.Unlock()
 	w, err := c.watch(x.answer, key)
 	if err != nil {
 		return err
 	}
-	before := w.sub // changed only with c.subscribing held
+	before := w.sub // changed only with c.services.changing held
 	wanted := c.subscriberKey(x.who, clusters)
 	if before != nil && before.SubscriberKey == wanted {
 		c.setPermit(w, x.permit)
@@ -117,8 +131,8 @@ func (x *call) endSubscription(key registry.ServiceKey) error {
 	if !x.who.naming {
 		return c.closed()
 	}
-	c.subscribing.Lock()
-	defer c.subscribing.Unlock()
+	c.services.changing.Lock()
+	defer c.services.changing.Unlock()
 	sub := c.dropSubscription(key)
 	if sub == nil {
 		return nil
@@ -140,16 +154,16 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 	if c.gone {
 		return nil, c.closed()
 	}
-	w := c.watches[key]
+	w := c.services.watches[key]
 	if w == nil {
-		if len(c.watches) >= maxWatches {
+		if len(c.services.watches) >= maxWatches {
 			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
 		}
 		w = &watch{}
-		if c.watches == nil {
-			c.watches = map[registry.ServiceKey]*watch{}
+		if c.services.watches == nil {
+			c.services.watches = map[registry.ServiceKey]*watch{}
 		}
-		c.watches[key.Clone()] = w
+		c.services.watches[key.Clone()] = w
 	}
 	c.holdUntilWritten(answer, w, key)
 	return w, nil
@@ -160,7 +174,7 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 func (c *client) hold(answer *grpcconn.Message, key registry.ServiceKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.watches[key]; w != nil {
+	if w := c.services.watches[key]; w != nil {
 		c.holdUntilWritten(answer, w, key)
 	}
 }
@@ -181,8 +195,8 @@ func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key regist
 		case w.held > 0:
 		case w.queued:
 			c.queued()
-		case w.sub == nil && c.watches[key] == w:
-			delete(c.watches, key)
+		case w.sub == nil && c.services.watches[key] == w:
+			delete(c.services.watches, key)
 		}
 	}
 }
@@ -217,18 +231,18 @@ func (c *client) dropSubscription(key registry.ServiceKey) *registry.Subscriber 
 func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber, answerable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.watches[key]
+	w := c.services.watches[key]
 	if w == nil || w.sub == nil {
 		return nil, nil
 	}
 	sub, unanswered := w.sub, c.pending[w.sent].request
 	if w.queued {
-		c.pushes = slices.DeleteFunc(c.pushes, func(r *watch) bool { return r == w })
+		c.services.pushes = slices.DeleteFunc(c.services.pushes, func(r *watch) bool { return r == w })
 	}
 	delete(c.pending, w.sent)
 	*w = watch{held: w.held}
 	if w.held == 0 {
-		delete(c.watches, key)
+		delete(c.services.watches, key)
 	}
 	return sub, unanswered
 }

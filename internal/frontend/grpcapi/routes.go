@@ -1,0 +1,128 @@
+package grpcapi
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+)
+
+// route defines how requests of one type are answered, and which permission they need.
+type route struct {
+	request  string // request type; a constant, because a call's Type is request memory
+	response string
+	serve    func(*call) error
+	// refuse appends a failure as JSON, in the form of the response type.
+	refuse func([]byte, *grpcv2.Failure) []byte
+
+	// target returns what a request accesses, by the rules that serve uses. It is nil, and
+	// action is empty, if the request needs no permission.
+	target func(*grpcv2.Target) (Target, error)
+	action Action
+	// lasts is true if the request begins a subscription, which ends with the permission.
+	lasts bool
+
+	// blocks reports whether serve may wait for the disk or for other members; nil means
+	// never. A call that does not block is answered by the goroutine that reads the connection.
+	blocks func(*API, *grpcv2.Payload) bool
+}
+
+// routes has every request type that is served. Other types are answered with an error;
+// clients send lock, AI and MCP requests only to servers that announce these abilities.
+var routes = []*route{
+	{request: grpcv2.HealthCheck, response: grpcv2.HealthCheckResponse, serve: (*call).health, refuse: grpcv2.AppendFailure},
+	{
+		request: grpcv2.InstanceType, response: grpcv2.InstanceResponse, serve: (*call).instance, refuse: grpcv2.AppendFailure,
+		target: serviceTarget, action: Write, blocks: instanceBlocks,
+	},
+	{
+		request: grpcv2.BatchInstance, response: grpcv2.BatchInstanceResponse, serve: (*call).batch, refuse: grpcv2.AppendFailure,
+		target: serviceTarget, action: Write, blocks: inCluster,
+	},
+	{
+		request: grpcv2.PersistentInstance, response: grpcv2.InstanceResponse, serve: (*call).persistent, refuse: grpcv2.AppendFailure,
+		target: serviceTarget, action: Write, blocks: always,
+	},
+	{
+		request: grpcv2.ServiceQuery, response: grpcv2.QueryServiceResponse, serve: (*call).query, refuse: grpcv2.AppendFailure,
+		target: serviceTarget, action: Read,
+	},
+	{
+		request: grpcv2.SubscribeService, response: grpcv2.SubscribeServiceResponse, serve: (*call).subscribe, refuse: grpcv2.AppendFailure,
+		target: serviceTarget, action: Read, lasts: true,
+	},
+	{
+		request: grpcv2.ServiceList, response: grpcv2.ServiceListResponse, serve: (*call).list, refuse: grpcv2.AppendServicesRefused,
+		target: groupTarget, action: Read,
+	},
+	{
+		request: grpcv2.FuzzyWatch, response: grpcv2.FuzzyWatchResponse, serve: (*call).fuzzyWatch, refuse: grpcv2.AppendFailure,
+		target: patternTarget, action: Read, lasts: true,
+	},
+	{request: grpcv2.ConfigQuery, response: grpcv2.ConfigQueryResponse, serve: (*call).configQuery, refuse: grpcv2.AppendConfigMissing},
+	{request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendFailure},
+	{request: grpcv2.ConfigPublish, response: grpcv2.ConfigPublishResponse, serve: (*call).configWrite, refuse: grpcv2.AppendFailure},
+	{request: grpcv2.ConfigRemove, response: grpcv2.ConfigRemoveResponse, serve: (*call).configWrite, refuse: grpcv2.AppendFailure},
+}
+
+// routeOf returns the route of a request type, nil if the type is not served.
+func routeOf(requestType string) *route {
+	for _, r := range routes {
+		if r.request == requestType {
+			return r
+		}
+	}
+	return nil
+}
+
+// forMembers reports whether requests of a type are only for servers of a cluster. Source:
+// Nacos, the handlers with @InvokeSource.
+func forMembers(requestType string) bool {
+	switch requestType {
+	case "ServerLoaderInfoRequest", "ServerReloadRequest", "DistroDataRequest", "MemberReportRequest", "ConfigChangeClusterSyncRequest":
+		return true
+	}
+	return false
+}
+
+// Blocks implements grpcconn.Session.
+func (c *client) Blocks(request *grpcv2.Payload) bool {
+	r := routeOf(request.Type)
+	return r != nil && r.blocks != nil && r.blocks(c.api, request)
+}
+
+func always(*API, *grpcv2.Payload) bool { return true }
+
+func inCluster(a *API, _ *grpcv2.Payload) bool { return a.core.IsClustered() }
+
+// instanceBlocks is true for a deregistration that may delete an operator's override of the
+// instance, which is durable. Usually there are no overrides at all.
+func instanceBlocks(a *API, request *grpcv2.Payload) bool {
+	return a.core.IsClustered() || a.core.Store().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
+}
+
+// serviceTarget is the target of a request that names one service.
+func serviceTarget(t *grpcv2.Target) (Target, error) {
+	if err := checkService(&t.Service); err != nil {
+		return Target{}, err
+	}
+	key := keyOf(&t.Service)
+	return Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}, nil
+}
+
+// groupTarget is the target of a request about all services of a group.
+func groupTarget(t *grpcv2.Target) (Target, error) {
+	target, err := serviceTarget(t)
+	target.Service = ""
+	return target, err
+}
+
+// patternTarget is the target of a request that has a pattern for services.
+func patternTarget(t *grpcv2.Target) (Target, error) {
+	p := parsePattern(t.Pattern)
+	target := Target{Namespace: p.namespace, Group: p.exactGroup(), Service: p.service}
+	if strings.Contains(p.service, "*") {
+		target.Service = ""
+	}
+	return target, nil
+}
