@@ -12,4 +12,8 @@
 // killed: durable data in a snapshot and in the log, ephemeral instances, the history, and
 // overrides by operators. The released program wrote it. TestReleasedDirectoriesOpen lists its
 // content.
+//
+// testdata/released-N-accounts.zip has what the released program wrote with authentication on: the
+// directories of a standalone server and of members of a cluster, each stopped and killed, a backup,
+// and the tokens and keys that belong to them. The members' history is left out.
 package upgrade

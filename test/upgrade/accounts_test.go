@@ -1,0 +1,270 @@
+package upgrade
+
+import (
+	"archive/zip"
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha1"
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// adminPassword is the password of the user nacos in the archive.
+const adminPassword = "the first administrator"
+
+// TestReleasedStandaloneWithAccountsOpens opens the directory of a server with users, both after
+// a clean stop and after a crash.
+func TestReleasedStandaloneWithAccountsOpens(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"stopped", "killed"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			files := archive(t, "standalone")
+			dir := extract(t, files, name)
+			for range 2 { // the second start reads what this version has written
+				s := servertest.New(t, servertest.WithDataDir(dir), withLogin)
+				checkEphemeral(t, s.URL())
+				checkDurable(t, s.URL(), files)
+				checkAnswers(t, s.URL(), []answer{
+					{"the history", "/rollcall/v1/history?service=carts&kind=removed", []string{`"ip":"127.13.9.11"`}},
+				})
+				s.Stop(t)
+			}
+		})
+	}
+}
+
+func TestReleasedBackupRestores(t *testing.T) {
+	t.Parallel()
+	files, dir := archive(t, "standalone"), t.TempDir()
+	backup, err := fs.ReadFile(files, "backup")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := servertest.New(t, servertest.WithDataDir(dir), withLogin, func(c *server.Config) { c.Auth.AdminPassword = adminPassword })
+	resp, err := http.Post(s.URL()+"/rollcall/v1/restore?"+login(t, s.URL(), "nacos", adminPassword).Encode(), "application/octet-stream", bytes.NewReader(backup))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+		t.Fatalf("restore: %s %s", resp.Status, body)
+	}
+	checkDurable(t, s.URL(), files)
+	s.Stop(t)
+	checkDurable(t, servertest.New(t, servertest.WithDataDir(dir), withLogin).URL(), files)
+}
+
+// TestReleasedMembersOpen starts two of three members at new addresses, and lets an empty server
+// join them. One was killed and has a snapshot and a journal; the other has only its log.
+func TestReleasedMembersOpen(t *testing.T) {
+	t.Parallel()
+	files := archive(t, "cluster")
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("the secret of the released cluster"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dirs := []string{extract(t, files, "killed"), extract(t, files, "stopped"), t.TempDir()}
+	var addresses []string
+	for range dirs {
+		addresses = append(addresses, freeAddress(t))
+	}
+	var members []*server.Server
+	ended := make(chan error, len(dirs))
+	for i, dir := range dirs {
+		cfg := server.DefaultConfig()
+		cfg.Listen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, "127.0.0.1", dir
+		cfg.Cluster = server.ClusterConfig{Listen: addresses[i], Secret: secret, Join: addresses[:2]}
+		withLogin(&cfg)
+		s, err := server.New(cfg, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
+		if err != nil {
+			t.Fatal(err)
+		}
+		stopped := make(chan struct{})
+		go func() {
+			defer close(stopped)
+			ended <- s.Run(t.Context())
+		}()
+		t.Cleanup(func() { <-stopped })
+		members = append(members, s)
+	}
+	var bases []string
+	for _, s := range members {
+		select {
+		case <-s.Ready():
+		case err := <-ended:
+			t.Fatalf("a member did not start: %v", err)
+		}
+		bases = append(bases, "http://"+s.Addrs().HTTP[0].String())
+		checkEphemeral(t, bases[len(bases)-1]) // first, because these instances expire
+	}
+	for _, base := range bases {
+		checkDurable(t, base, files)
+	}
+}
+
+// archive returns a folder of the archive.
+func archive(t *testing.T, folder string) fs.FS {
+	t.Helper()
+	r, err := zip.OpenReader("testdata/released-1-accounts.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = r.Close() })
+	files, err := fs.Sub(r, folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// extract copies a data directory out of the archive and returns its path.
+func extract(t *testing.T, files fs.FS, name string) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "data")
+	data, err := fs.Sub(files, name)
+	if err == nil {
+		err = os.CopyFS(dir, data)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// freeAddress returns a loopback address with a free port.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", net.JoinHostPort(servertest.OwnHost(), "0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// withLogin turns authentication on and probes off.
+func withLogin(c *server.Config) {
+	c.Auth.Enabled = true
+	c.Health.ProbeDeny = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+}
+
+// login returns the parameter with a user's access token.
+func login(t *testing.T, base, user, password string) url.Values {
+	t.Helper()
+	resp, err := http.PostForm(base+"/nacos/v1/auth/login", url.Values{"username": {user}, "password": {password}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var session struct{ AccessToken string }
+	if err := json.NewDecoder(resp.Body).Decode(&session); err != nil || session.AccessToken == "" {
+		t.Fatalf("log in as %s: %s, %v", user, resp.Status, err)
+	}
+	return url.Values{"accessToken": {session.AccessToken}}
+}
+
+// answer is a request of the administrator and the texts that its answer must contain.
+type answer struct {
+	what, path string
+	want       []string
+}
+
+func checkAnswers(t *testing.T, base string, answers []answer) {
+	t.Helper()
+	admin := login(t, base, "nacos", adminPassword).Encode()
+	for _, a := range answers {
+		separator := "?"
+		if strings.Contains(a.path, "?") {
+			separator = "&"
+		}
+		got := get(t, base+a.path+separator+admin)
+		for _, want := range a.want {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s: no %s in %s", a.what, want, got)
+			}
+		}
+	}
+}
+
+func checkEphemeral(t *testing.T, base string) {
+	t.Helper()
+	checkAnswers(t, base, []answer{
+		{"an instance that an operator labelled", "/nacos/v1/ns/instance/list?serviceName=carts", []string{`"ip":"127.13.9.12"`, `"canary":"yes"`}},
+		{"an instance that an operator disabled", "/nacos/v1/ns/catalog/instances?serviceName=carts&clusterName=DEFAULT&pageNo=1&pageSize=10", []string{
+			`"ip":"127.13.9.10"`, `"enabled":false`, `"count":2`, // the third was deregistered
+		}},
+		{"an instance of a gRPC client", "/nacos/v1/ns/instance/list?serviceName=mail", []string{`"ip":"127.13.9.13","port":7001`}},
+	})
+}
+
+// checkDurable checks the durable data, and that each credential has the rights that it had.
+func checkDurable(t *testing.T, base string, files fs.FS) {
+	t.Helper()
+	const (
+		list   = "/nacos/v1/ns/instance/list?serviceName="
+		orders = list + "shop@@orders"
+		db     = list + "db&namespaceId=staging"
+	)
+	checkAnswers(t, base, []answer{
+		{"a drained instance", orders, []string{`"ip":"127.13.9.1","port":8080`, `"weight":0.0`, `"metadata":{"zone":"a"}`}},
+		{"a deregistered instance", "/nacos/v1/ns/catalog/instances?serviceName=shop@@orders&clusterName=DEFAULT&pageNo=1&pageSize=10", []string{`"count":1`}},
+		{"an instance in a namespace", db, []string{`"ip":"::1","port":3306`, `"metadata":{"名":"值"}`}},
+		{"an instance after the snapshot", list + "providers:org.example.shop.OrderService:1.0.0:blue&namespaceId=staging", []string{`"port":20880`}},
+		{"service settings", "/nacos/v1/ns/service?serviceName=shop@@orders", []string{`"protectThreshold":0.6`, `"metadata":{"team":"a"}`}},
+		{"probe settings", "/nacos/v1/ns/catalog/service?serviceName=shop@@orders", []string{`"type":"HTTP","path":"/health"`, `"expectedResponseCode":204`}},
+		{"namespaces", "/nacos/v1/console/namespaces", []string{`"namespace":"staging","namespaceShowName":"Staging"`}},
+		{"switches", "/nacos/v1/ns/operator/switches", []string{`"checkTimes":5`}},
+		{"certificates", "/rollcall/v1/certificates", []string{`CN=billing`, `"alice"`}},
+	})
+	var secrets struct{ Token, DeletedToken, KeyID, KeySecret string }
+	text, err := fs.ReadFile(files, "credentials.json")
+	if err == nil {
+		err = json.Unmarshal(text, &secrets)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	signed := strconv.FormatInt(time.Now().UnixMilli(), 10) + "@@DEFAULT_GROUP@@db"
+	mac := hmac.New(sha1.New, []byte(secrets.KeySecret))
+	mac.Write([]byte(signed))
+	for _, c := range []struct {
+		who         string
+		credentials url.Values
+		orders, db  int // the status of each look-up
+	}{
+		{"nobody", nil, 403, 403},
+		{"a user in the snapshot", login(t, base, "alice", "password of alice"), 403, 200},
+		{"a user after the snapshot", login(t, base, "bob", "password of bob 1"), 200, 403},
+		{"a token", url.Values{"accessToken": {secrets.Token}}, 200, 403},
+		{"a deleted token", url.Values{"accessToken": {secrets.DeletedToken}}, 403, 403},
+		{"an access key", url.Values{"ak": {secrets.KeyID}, "data": {signed}, "signature": {base64.StdEncoding.EncodeToString(mac.Sum(nil))}}, 403, 200},
+	} {
+		for path, want := range map[string]int{orders: c.orders, db: c.db} {
+			resp, err := http.Get(base + path + "&" + c.credentials.Encode())
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("%s gets status %d for %s, want %d", c.who, resp.StatusCode, path, want)
+			}
+		}
+	}
+}
