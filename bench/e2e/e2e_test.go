@@ -50,25 +50,16 @@ func TestSoakRow(t *testing.T) {
 	}
 }
 
-// newPeer fails if no process listens at the address.
-func TestPeerWithoutProcess(t *testing.T) {
-	if p, err := newPeer("x=127.0.0.1:1"); err == nil {
-		t.Errorf("got process %d", p.pid)
+func TestBadAgainst(t *testing.T) {
+	for _, text := range []string{"127.0.0.1:1", "=127.0.0.1:1", "x=127.0.0.1:1"} {
+		if other, err := otherServer(text); err == nil {
+			t.Errorf("%s: got process %d", text, other.PID)
+		}
 	}
 }
 
 func TestUsualParts(t *testing.T) {
 	if list := usualParts(); strings.Contains(list, "soak") || !strings.Contains(list, "requests") {
 		t.Errorf("got %s", list)
-	}
-}
-
-func TestFunction(t *testing.T) {
-	name, share, ok := function("     0.22s  0.59% 52.79%      5.91s 15.77%  internal/poll.(*FD).RawRead")
-	if name != "internal/poll.(*FD).RawRead" || share < 0.157 || share > 0.158 || !ok {
-		t.Errorf("got %q %v %t", name, share, ok)
-	}
-	if _, _, ok := function("Showing nodes accounting for 30.88s, 82.41% of 37.47s total"); ok {
-		t.Error("a header line was parsed as a function")
 	}
 }

@@ -24,6 +24,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
 func main() {
@@ -44,7 +46,7 @@ type options struct {
 	server             string
 	serverCPU, loadCPU string
 	only, request      string
-	against            list
+	against            []*target.Target
 	rounds             int
 	length             time.Duration
 	conns              int
@@ -64,9 +66,13 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&o.server, "server", "../bin/rollcall", "the binary to measure")
 	flags.StringVar(&o.serverCPU, "server-cpu", "0", "core of the servers; empty pins nothing")
 	flags.StringVar(&o.loadCPU, "load-cpu", "1", "core of the load; empty pins nothing")
-	flags.StringVar(&o.only, "only", usualParts(), "parts to run; soak and peers run only when they are named")
+	flags.StringVar(&o.only, "only", usualParts(), "parts to run; soak runs only when it is named")
 	flags.StringVar(&o.request, "request", "", "the only call that the part requests measures: beat, query, register or deregister")
-	flags.Var(&o.against, "against", "server of another kind, `NAME=host:port`, for the part peers; may be repeated")
+	flags.Func("against", "a running server of another kind, `NAME=host:port`, to measure beside ours in the part requests; may be repeated", func(text string) error {
+		t, err := otherServer(text)
+		o.against = append(o.against, t)
+		return err
+	})
 	flags.IntVar(&o.rounds, "rounds", 6, "rounds of each server")
 	flags.DurationVar(&o.length, "length", time.Second, "length of a round")
 	flags.DurationVar(&o.pushes, "pushes", 30*time.Second, "how long changes are made for subscribers")
@@ -104,7 +110,6 @@ type part struct {
 func parts() []part {
 	return []part{
 		{name: "requests", run: measureRequests},
-		{name: "profiles", run: measureProfiles},
 		{name: "scale", run: measureScale},
 		{name: "memory", run: measureMemory},
 		{name: "history", run: measureHistory},
@@ -113,9 +118,7 @@ func parts() []part {
 		{name: "push", run: measurePush},
 		{name: "cluster", run: measureCluster},
 		{name: "members", run: measureMembers},
-		{name: "mirror", run: measureMirror},
 		{name: "soak", run: measureSoak, long: true},
-		{name: "peers", run: measurePeers, long: true},
 	}
 }
 
@@ -143,6 +146,9 @@ func measure(ctx context.Context, o options) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	b := &suite{options: o, dir: dir}
+	if err := b.pinOthers(ctx); err != nil {
+		return err
+	}
 	wanted := strings.Split(o.only, ",")
 	for _, p := range parts() {
 		if !slices.Contains(wanted, p.name) {

@@ -10,10 +10,9 @@ import (
 )
 
 // measureMemory registers many ephemeral instances and sends heartbeats for them, like clients. It
-// measures the memory and processor time of the server, and the shares of expiry and snapshots.
+// measures the memory and processor time of the server.
 func measureMemory(ctx context.Context, b *suite) ([]table, error) {
-	sizes := table{name: "memory", head: []string{"Registry", "via", "empty", "just filled", "after a snapshot", "an instance"}}
-	expiry := table{name: "expiry", head: []string{"Registry", "Beats/s", "Server CPU", "of it expiry", "of it snapshots"}}
+	sizes := table{name: "memory", head: []string{"Registry", "via", "empty", "just filled", "after a snapshot", "an instance", "Server CPU"}}
 	for _, c := range []workload.Config{
 		{Workload: "fill", Protocol: target.HTTP},
 		{Workload: "fill", Protocol: target.HTTP, Distinct: true},
@@ -24,37 +23,26 @@ func measureMemory(ctx context.Context, b *suite) ([]table, error) {
 		if c.Distinct {
 			title += ", no two with equal metadata"
 		}
-		r, top, err := b.holdFull(ctx, c)
+		r, err := b.holdFull(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		sizes.rows = append(sizes.rows, append([]string{title, string(c.Protocol)}, memoryOf(r)...))
-		if c.Protocol == target.HTTP && !c.Distinct {
-			busy := r.Process.CPUSeconds / r.Seconds
-			expiry.rows = append(expiry.rows, []string{
-				title, thousands(r.PerSecond()), percent(busy),
-				percent(busy * top.share("health.(*Expirer).Run")), percent(busy * top.share("recovery.(*Keeper).Run")),
-			})
-			expiry.listing = top.summary()
-		}
+		row := append([]string{title, string(c.Protocol)}, memoryOf(r)...)
+		sizes.rows = append(sizes.rows, append(row, percent(r.Process.CPUSeconds/r.Seconds)))
 	}
-	return []table{sizes, expiry}, nil
+	return []table{sizes}, nil
 }
 
 func percent(share float64) string { return fmt.Sprintf("%.2f %%", 100*share) }
 
-// holdFull runs a workload on a new server and takes a profile meanwhile.
-func (b *suite) holdFull(ctx context.Context, c workload.Config) (*report.Result, *profile, error) {
-	profiles, err := freePort()
+// holdFull runs a workload on a new server.
+func (b *suite) holdFull(ctx context.Context, c workload.Config) (*report.Result, error) {
+	server, err := b.newServer(ctx)
 	if err != nil {
-		return nil, nil, err
-	}
-	server, err := b.newServer(ctx, "--pprof-listen", profiles)
-	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer server.end()
-	return b.profiled(ctx, c, server, profiles, b.hold*9/10)
+	return b.one(ctx, c, server)
 }
 
 // memoryOf returns the memory figures of the workload fill.

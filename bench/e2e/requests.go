@@ -41,13 +41,17 @@ func baselines(p target.Protocol) []string {
 }
 
 // measureRequests compares each call with servers without logic, which answer with the same number
-// of bytes from the same amount of memory.
+// of bytes from the same amount of memory, or with the servers of -against.
 func measureRequests(ctx context.Context, b *suite) ([]table, error) {
 	server, err := b.newServer(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer server.end()
+	if len(b.against) > 0 {
+		t, err := b.measureOthers(ctx, server)
+		return []table{t}, err
+	}
 	t := table{
 		name: "requests",
 		head: []string{

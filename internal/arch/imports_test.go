@@ -48,7 +48,6 @@ var rows = []row{
 	{"internal/transport/httpd", []string{"internal/command", "internal/transport/admission", "internal/transport/socket", "internal/naming/registry", "internal/auth"}, "it serves routes without knowing what they do"},
 	{"internal/transport/h2", []string{"internal/transport/admission", "internal/transport/socket", "internal/transport/grpcconn", "api"}, "it carries calls without knowing what they do"},
 	{"internal/transport/grpcconn", []string{"internal/transport/grpctest", "api"}, "it has the interfaces between the gRPC transport and its front-end"},
-	{"internal/transport/grpcgo", []string{"internal/transport", "api"}, "it carries calls without knowing what they do"},
 	{"internal/transport/grpctest", []string{"api"}, "it is a client for tests"},
 	{"internal/frontend/httpapi", []string{"internal/command", "internal/transport/httpd", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/frontend/inspect", []string{"internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
@@ -82,9 +81,9 @@ var libraries = []struct {
 	{"github.com/KimMachineGun/automemlimit", []string{"internal/cli"}, "the limit belongs to the process, not to a server in it"},
 	{"github.com/prometheus", []string{"internal/metrics", "internal/tools/bench/process", "client/rollcallprom"}, "other parts use internal/metrics; bench reads /proc with it; a program should get the library only with the package that needs it"},
 	{"go.opentelemetry.io", []string{"client/rollcallotel"}, "a program should get the library only with the package that needs it"},
-	{"google.golang.org/grpc", []string{"internal/transport/grpcgo", "internal/transport/grpctest", "client/internal/grpcmode", "client/rollcallgrpc"}, "the interfaces in internal/transport/grpcconn and client/internal/wire allow other transports"},
+	{"google.golang.org/grpc", []string{"internal/transport/grpctest", "client/internal/grpcmode", "client/rollcallgrpc"}, "the server has its own transport, and client/internal/wire hides that of the SDK"},
 	{"github.com/miekg/dns", []string{"internal/frontend/dnsapi"}, "one package uses the DNS library"},
-	{"golang.org/x/net/http2", []string{"internal/transport/h2", "internal/transport/grpcgo", "internal/transport/grpcconn/grpcconntest", "internal/transport/portmux", "internal/tools/bench"}, "only transports and their tests handle HTTP/2 frames"},
+	{"golang.org/x/net/http2", []string{"internal/transport/h2", "internal/transport/grpcconn/grpcconntest", "internal/transport/portmux", "internal/tools/bench"}, "only transports and their tests handle HTTP/2 frames"},
 }
 
 // unreachable lists the packages that a tree must not depend on, directly or indirectly.

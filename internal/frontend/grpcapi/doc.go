@@ -1,6 +1,6 @@
 // Package grpcapi serves clients of Nacos 2.x and 3.x over gRPC: it tracks their
 // connections, answers their calls and pushes changes to them. Package grpcv2 has the message
-// formats, package transport the connections, and package naming the rules of the registry.
+// formats, package h2 the connections, and package naming the rules of the registry.
 //
 // A client usually is one connection. It registers with a ConnectionSetupRequest on its
 // stream. Its instances and subscriptions last as long as the connection. A client that is

@@ -1,5 +1,5 @@
 // Package grpcconn defines the interfaces between a gRPC transport, which moves messages, and
-// a [Handler], which handles them. Tests run the same handler on different transports.
+// a [Handler], which handles them. Each side is tested with a fake of the other.
 //
 // The protocol has two methods. [Session.Answer] answers unary calls. The bidirectional
 // stream carries requests of the server and the client's answers to them. The handler calls

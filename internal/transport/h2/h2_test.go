@@ -23,3 +23,5 @@ func configOf(l grpcconntest.Limits) Config {
 }
 
 func TestTransport(t *testing.T) { grpcconntest.Run(t, start) }
+
+func TestFrameScripts(t *testing.T) { grpcconntest.RunScripts(t, start) }

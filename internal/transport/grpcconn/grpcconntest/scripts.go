@@ -20,38 +20,21 @@ type script struct {
 	// with a GOAWAY.
 	stream uint32
 	want   string
-	// theirs is the answer of grpc-go if it differs, and why says why ours is better.
-	theirs, why string
 }
 
-const (
-	// whole is the answer to a call that succeeds, and nothing the answer to a call that is
-	// not served.
-	whole, nothing = "HTTP 200, status 0, 1 messages", "nothing"
+// whole is the answer to a call that succeeds.
+const whole = "HTTP 200, status 0, 1 messages"
 
-	lax       = "HTTP/2 wants such a request reset, and grpc-go does not look"
-	closes    = "grpc-go closes the connection at a second HEADERS of a stream, which HTTP/2 allows"
-	refusable = "it is gRPC's name for what happened, and no fault of the framing"
-)
-
-// Compare sends the same frames to two transports and compares their answers.
-func Compare(t *testing.T, ours, theirs Start) {
-	limits := Limits{Conns: 1000, ConnsPerIP: 1000, Message: 64 << 10, Streams: 16}
-	a, b := ours(t, &handler{}, limits), theirs(t, &handler{}, limits)
+// RunScripts sends sequences of frames, valid and invalid, to a transport and checks its
+// answers.
+func RunScripts(t *testing.T, start Start) {
+	server := start(t, &handler{}, Limits{Conns: 1000, ConnsPerIP: 1000, Message: 64 << 10, Streams: 16})
 	for _, list := range [][]script{callScripts(), headerScripts(), streamScripts(), windowScripts(), connScripts()} {
 		for _, s := range list {
 			t.Run(s.name, func(t *testing.T) {
 				t.Parallel()
-				if got := s.play(t, a.Address); got != s.want {
-					t.Errorf("ours: got %s, want %s", got, s.want)
-				}
-				want := s.want
-				if s.why != "" {
-					want = s.theirs
-				}
-				// grpc-go usually closes a connection without a GOAWAY.
-				if got := s.play(t, b.Address); got != want && s.stream != 0 {
-					t.Errorf("theirs: got %s, want %s", got, want)
+				if got := s.play(t, server.Address); got != s.want {
+					t.Errorf("got %s, want %s", got, s.want)
 				}
 			})
 		}
@@ -126,7 +109,7 @@ func callScripts() []script {
 			r.Open(1, Request(UnaryPath))
 			_ = r.WriteData(1, false, Message("T", "{}"))
 			r.OpenAndEnd(1, nil)
-		}, theirs: nothing, why: closes},
+		}},
 		{name: "padding", stream: 1, want: whole, say: func(r *Raw) {
 			_ = r.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: r.Block(Request(UnaryPath)), EndHeaders: true, PadLength: 200})
 			_ = r.WriteDataPadded(1, true, Message("T", "{}"), make([]byte, 255))
@@ -199,10 +182,10 @@ func headerScripts() []script {
 		{name: "a pseudo-header that comes twice", stream: 1, want: "reset PROTOCOL_ERROR", say: func(r *Raw) {
 			r.OpenAndEnd(1, append(Request(UnaryPath)[:1], Request(UnaryPath)...))
 		}},
-		{name: "no path", stream: 1, say: requestWith(":path", ""), want: "reset PROTOCOL_ERROR", theirs: "HTTP 200, status 12", why: lax},
-		{name: "no scheme", stream: 1, say: requestWith(":scheme", ""), want: "reset PROTOCOL_ERROR", theirs: whole, why: lax},
-		{name: "te without trailers", stream: 1, say: requestWith("te", "gzip"), want: "reset PROTOCOL_ERROR", theirs: whole, why: lax},
-		{name: "a length that is not right", stream: 1, say: requestWith("content-length", "3"), want: "reset PROTOCOL_ERROR", theirs: whole, why: lax},
+		{name: "no path", stream: 1, say: requestWith(":path", ""), want: "reset PROTOCOL_ERROR"},
+		{name: "no scheme", stream: 1, say: requestWith(":scheme", ""), want: "reset PROTOCOL_ERROR"},
+		{name: "te without trailers", stream: 1, say: requestWith("te", "gzip"), want: "reset PROTOCOL_ERROR"},
+		{name: "a length that is not right", stream: 1, say: requestWith("content-length", "3"), want: "reset PROTOCOL_ERROR"},
 		{name: "a length that is right", stream: 1, want: whole, say: func(r *Raw) {
 			r.Open(1, Request(UnaryPath, "content-length", "5"))
 			_ = r.WriteData(1, true, make([]byte, 5))
@@ -216,13 +199,13 @@ func headerScripts() []script {
 				_ = r.WriteContinuation(1, false, block[:16<<10])
 			}
 			_ = r.WriteContinuation(1, true, block)
-		}, theirs: "reset FRAME_SIZE_ERROR", why: refusable},
+		}},
 		{name: "a bomb of references", stream: 1, want: "HTTP 431, status 8", say: func(r *Raw) {
 			block := r.Block(Request(UnaryPath, "name", strings.Repeat("x", 3000)))
 			const newest = 0x80 | 62
 			block = append(block, bytes.Repeat([]byte{newest}, 10_000)...)
 			_ = r.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block, EndHeaders: true, EndStream: true})
-		}, theirs: "reset FRAME_SIZE_ERROR", why: refusable},
+		}},
 	}
 }
 
@@ -251,18 +234,18 @@ func streamScripts() []script {
 			r.Open(1, Request(UnaryPath))
 			_ = r.WriteData(1, true, Message(blocking, "{}"))
 			r.OpenAndEnd(1, nil)
-		}, theirs: nothing, why: closes},
+		}},
 		{name: "trailers of a call that was answered early", stream: 3, want: whole, say: func(r *Raw) {
 			r.Open(1, Request("/nothing"))
 			r.Wait(1)
 			_ = r.WriteData(1, false, Message("T", "{}"))
 			r.OpenAndEnd(1, []hpack.HeaderField{{Name: "x-checksum", Value: "1"}})
 			r.Call(3, "{}")
-		}, theirs: nothing, why: closes},
+		}},
 		{name: "trailers that do not end", stream: 1, want: "reset PROTOCOL_ERROR", say: func(r *Raw) {
 			r.Open(1, Request(UnaryPath))
 			r.Open(1, nil)
-		}, theirs: nothing, why: closes},
+		}},
 		{name: "one stream too many", stream: 33, want: "reset REFUSED_STREAM", say: func(r *Raw) {
 			for id := uint32(1); id <= 33; id += 2 {
 				r.Open(id, Request(StreamPath))
@@ -280,7 +263,7 @@ func streamScripts() []script {
 				StreamID: 1, BlockFragment: r.Block(Request(UnaryPath)), EndHeaders: true, Priority: http2.PriorityParam{StreamDep: 1, Weight: 9},
 			})
 			_ = r.WriteData(1, true, Message("T", "{}"))
-		}, theirs: whole, why: lax},
+		}},
 		{name: "health", stream: 1, want: whole, say: func(r *Raw) {
 			r.Open(1, Request("/grpc.health.v1.Health/Check"))
 			_ = r.WriteData(1, true, make([]byte, 5))
@@ -331,7 +314,7 @@ func windowScripts() []script {
 			_ = r.WriteWindowUpdate(1, 1<<31-1)
 			r.Fence()
 			r.HalfClose()
-		}, theirs: nothing, why: "grpc-go lets it be, and HTTP/2 wants the stream reset"},
+		}},
 		{name: "a message larger than the window", stream: 1, want: whole, say: func(r *Raw) {
 			r.Open(1, Request(UnaryPath))
 			m := Message("T", strings.Repeat("x", 60<<10))

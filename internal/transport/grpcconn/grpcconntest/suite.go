@@ -1,5 +1,5 @@
-// Package grpcconntest tests that a transport fulfils the contract of package transport. Its
-// clients do not use the code of the transports.
+// Package grpcconntest tests that a transport fulfils the contract of package grpcconn. Its
+// clients do not use the code of the transport.
 package grpcconntest
 
 import (
