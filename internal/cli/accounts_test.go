@@ -52,7 +52,7 @@ func TestAccountCommands(t *testing.T) {
 		as("alice", alice, 1, "no permission", command)
 		as("alice", alice, 1, "no permission", command, "--namespace", "other")
 	}
-	grpc := Process{grpcPort: portOf(s)}
+	grpc := Process{GRPCPort: portOf(s)}
 	for _, tt := range []struct{ args, want string }{
 		{"register orders 10.0.0.7:80 --beat", `refuses to register: user "alice" has no permission "w" on public:DEFAULT_GROUP:naming/orders; an administrator`},
 		{"watch billing@@orders --namespace other", `refuses to watch: user "alice" has no permission "r" on other:billing:naming/orders; an administrator`},
@@ -74,7 +74,7 @@ func TestAccountCommands(t *testing.T) {
 		t.Errorf("the list shows the token:\n%s", listed)
 	}
 	for name, process := range map[string]Process{
-		"token":      {Environ: []string{tokenVariable + "=" + token}},
+		"token":      {Environ: []string{"ROLLCALL_TOKEN=" + token}},
 		"token file": {Environ: []string{"ROLLCALL_TOKEN_FILE=" + write("token", token+"\n")}},
 	} {
 		if out := run(t, process, "services", "--server", s.URL(), "--namespace", "dev"); out.code != 0 {

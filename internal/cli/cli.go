@@ -9,24 +9,30 @@
 //	   server could not be reached or refused the request; the object does not exist
 //	2  usage error: an unknown command, or an invalid flag or setting
 //
-// Each command has its own file with a function that returns a *cobra.Command. Each [Run]
+// This package only assembles the commands. They are in the packages below it, as functions
+// that return a *cobra.Command, and build on program, remote and table. Each [Run]
 // builds a new command tree, so that tests can run commands in parallel and without
 // starting a process.
 package cli
-
-//go:generate go test -run ^TestReferencePage$ . -update
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/access"
+	"github.com/rollcall-registry/rollcall/internal/cli/backup"
+	"github.com/rollcall-registry/rollcall/internal/cli/bench"
+	"github.com/rollcall-registry/rollcall/internal/cli/cluster"
+	"github.com/rollcall-registry/rollcall/internal/cli/migrate"
+	"github.com/rollcall-registry/rollcall/internal/cli/namespaces"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/serve"
+	"github.com/rollcall-registry/rollcall/internal/cli/services"
 )
 
 // The exit codes of the process.
@@ -36,26 +42,11 @@ const (
 	exitUsage  = 2
 )
 
-// Process holds the inputs and outputs of a process. Tests provide their own.
-type Process struct {
-	Args    []string // without the name of the program
-	Environ []string // NAME=value
-	Stdin   io.Reader
-	Stdout  io.Writer
-	Stderr  io.Writer
-	// Signals delivers SIGINT, SIGTERM and SIGHUP. It may be nil.
-	Signals <-chan os.Signal
-	// sdkTime replaces the constant of this name in tests, which run on busy machines.
-	sdkTime time.Duration
-	// grpcPort is the gRPC port of all servers in tests; 0 for the HTTP port plus 1000.
-	grpcPort uint16
-}
-
 // Run executes the command that p.Args name and returns the exit code. It
 // reports an error on p.Stderr itself. The process must exit
 // after Run has returned, because a server that did not stop in time is still running.
 func Run(ctx context.Context, p Process) int {
-	p.Stderr = &lockedWriter{w: p.Stderr}
+	p.Stderr = &program.LockedWriter{W: p.Stderr}
 	a := &app{process: p}
 	root, err := a.rootCommand()
 	if err == nil {
@@ -64,10 +55,10 @@ func Run(ctx context.Context, p Process) int {
 	if err == nil {
 		return exitOK
 	}
-	if errors.Is(err, errReported) {
+	if errors.Is(err, program.ErrReported) {
 		return exitFailed
 	}
-	var misuse *usageError
+	var misuse *program.UsageError
 	if a.started && !errors.As(err, &misuse) {
 		report(p.Stderr, err)
 		return exitFailed
@@ -93,16 +84,6 @@ func report(w io.Writer, err error) {
 
 // inOneLine joins the library's suggestions for an unknown command into one line.
 var inOneLine = strings.NewReplacer("\n\nDid you mean this?\n\t", "; did you mean one of these: ", "\n\t", ", ")
-
-// errReported makes the exit code 1 without another message: the command has already printed
-// why it failed.
-var errReported = errors.New("not found")
-
-// usageError marks an error that the user made in arguments or settings.
-type usageError struct{ err error }
-
-func (e *usageError) Error() string { return e.err.Error() }
-func (e *usageError) Unwrap() error { return e.err }
 
 // app is one run of the command.
 type app struct {
@@ -151,48 +132,52 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 		&cobra.Group{ID: serverGroup, Title: "Run a server:"},
 		&cobra.Group{ID: clientGroup, Title: "Query and manage a running server:"},
 	)
-	serve, err := a.serveCommand()
+	p := &a.process
+	server, err := serve.Command(p)
 	if err != nil {
 		return nil, err
 	}
-	root.AddCommand(
-		serve,
-		a.versionCommand(),
-		a.readyCommand(),
-		a.doctorCommand(),
-		a.listCommand(),
-		a.servicesCommand(),
-		a.serviceCommand(),
-		a.instancesCommand(),
-		a.watchCommand(),
-		a.clientsCommand(),
-		a.callsCommand(),
-		a.registerCommand(),
-		a.deregisterCommand(),
-		a.drainCommand(),
-		a.enableCommand(),
-		a.disableCommand(),
-		a.labelCommand(),
-		a.resetCommand(),
-		a.historyCommand(),
-		a.pastCommand(),
-		a.whyCommand(),
-		a.membersCommand(),
-		a.namespacesCommand(),
-		a.switchesCommand(),
-		a.usersCommand(),
-		a.rolesCommand(),
-		a.permissionsCommand(),
-		a.tokensCommand(),
-		a.keysCommand(),
-		a.certificatesCommand(),
-		a.mirrorCommand(),
-		a.importCommand(),
-		a.backupCommand(),
-		a.restoreCommand(),
-		a.exportCommand(),
-		a.benchCommand(),
-	)
+	server.GroupID = serverGroup
+	root.AddCommand(server, versionCommand())
+	for _, cmd := range []*cobra.Command{
+		cluster.ReadyCommand(p),
+		cluster.DoctorCommand(p),
+		services.ListCommand(p),
+		services.ServicesCommand(p),
+		services.ServiceCommand(p),
+		services.InstancesCommand(p),
+		services.WatchCommand(p),
+		services.ClientsCommand(p),
+		services.CallsCommand(p),
+		services.RegisterCommand(p),
+		services.DeregisterCommand(p),
+		services.DrainCommand(p),
+		services.EnableCommand(p),
+		services.DisableCommand(p),
+		services.LabelCommand(p),
+		services.ResetCommand(p),
+		services.HistoryCommand(p),
+		services.PastCommand(p),
+		services.WhyCommand(p),
+		cluster.MembersCommand(p),
+		namespaces.Command(p),
+		cluster.SwitchesCommand(p),
+		access.UsersCommand(p),
+		access.RolesCommand(p),
+		access.PermissionsCommand(p),
+		access.TokensCommand(p),
+		access.KeysCommand(p),
+		access.CertificatesCommand(p),
+		migrate.MirrorCommand(p),
+		migrate.ImportCommand(p),
+		backup.BackupCommand(p),
+		backup.RestoreCommand(p),
+		backup.ExportCommand(p),
+		bench.Command(p, versionText()),
+	} {
+		cmd.GroupID = clientGroup
+		root.AddCommand(cmd)
+	}
 	refuseUnknownTopics(root)
 	return root, nil
 }
@@ -215,24 +200,5 @@ func refuseUnknownTopics(root *cobra.Command) {
 	}
 }
 
-// lockedWriter serializes writes, so that log lines and other output do not mix.
-type lockedWriter struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (l *lockedWriter) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.w.Write(p)
-}
-
-// lookupEnv returns the value of an environment variable, or an empty text.
-func (a *app) lookupEnv(name string) string {
-	for _, entry := range a.process.Environ {
-		if value, ok := strings.CutPrefix(entry, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
+// Process holds the inputs and outputs of a process.
+type Process = program.Process

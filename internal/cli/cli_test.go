@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
 )
 
 // result is what a finished command left.
@@ -27,7 +29,7 @@ const patience = time.Minute
 func run(t *testing.T, p Process, args ...string) result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	p.Args, p.Stdout, p.Stderr, p.sdkTime = args, &stdout, &stderr, patience
+	p.Args, p.Stdout, p.Stderr, p.SDKTimeout = args, &stdout, &stderr, patience
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 	code := Run(ctx, p)
@@ -135,7 +137,7 @@ func TestSignalEndsClientCommand(t *testing.T) {
 func TestFaultsAreListed(t *testing.T) {
 	t.Parallel()
 	var b bytes.Buffer
-	report(&b, &usageError{errorText("a\nb")})
+	report(&b, &program.UsageError{Err: errorText("a\nb")})
 	if got, want := b.String(), "rollcall: 2 faults:\n  a\n  b\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 // TestCommandsAreDescribed: docs/cli.md has each command and each of the settings that
@@ -36,7 +38,7 @@ func TestCommandsAreDescribed(t *testing.T) {
 			t.Errorf("docs/cli.md has no --%s", f.Name)
 		}
 	})
-	for _, variable := range clientVariables() {
+	for _, variable := range remote.Variables() {
 		if !strings.Contains(text, variable) {
 			t.Errorf("docs/cli.md has no %s", variable)
 		}

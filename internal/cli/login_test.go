@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 // TestTokenEnds: a command that lasts longer than its token logs in again.
@@ -27,9 +29,9 @@ func TestTokenEnds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &client{servers: []*url.URL{u}, http: server.Client(), login: &login{user: "u", password: "p"}}
+	c := &remote.Client{Servers: []*url.URL{u}, HTTP: server.Client(), Login: &remote.Login{User: "u", Password: "p"}}
 	for n, want := range []bool{false, true, true} { // the first call finds out
-		body, err := c.do(t.Context(), http.MethodGet, operatorAPI+"/history", nil)
+		body, err := c.Do(t.Context(), http.MethodGet, remote.OperatorAPI+"/history", nil)
 		if (err == nil) != want {
 			t.Errorf("call %d: got %v", n+1, err)
 		}

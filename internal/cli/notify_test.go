@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"net"
 	"path/filepath"
 	"runtime"
@@ -42,22 +41,5 @@ func TestServeNotifiesSystemd(t *testing.T) {
 	startServe(t, Process{Environ: []string{"NOTIFY_SOCKET=" + path}}, "--data-dir", t.TempDir())
 	if got := receive(); got != "READY=1" {
 		t.Errorf("got %q, want READY=1", got)
-	}
-}
-
-func TestNotifyStart(t *testing.T) {
-	t.Parallel()
-	path, receive := notifySocket(t)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	never := make(chan struct{})
-	if err := notifyStart(ended, filepath.Join(path, "missing"), never, time.Hour); err != nil {
-		t.Errorf("a server that ended before it was ready: got the error %v, want no message", err)
-	}
-	if err := notifyStart(t.Context(), path, never, time.Nanosecond); err != nil {
-		t.Fatal(err)
-	}
-	if got := receive(); got != "READY=1" {
-		t.Errorf("after the limit: got %q, want READY=1", got)
 	}
 }

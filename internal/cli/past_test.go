@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -28,8 +29,8 @@ func TestPast(t *testing.T) {
 			"metadata": {"preserved.heart.beat.timeout=600000,preserved.ip.delete.timeout=600000"},
 		})
 	}
-	at := time.Now().UTC().Format(stampForm)
-	eventually(t, "the clock goes on", func() bool { return time.Now().UTC().Format(stampForm) != at })
+	at := time.Now().UTC().Format(table.StampFormat)
+	eventually(t, "the clock goes on", func() bool { return time.Now().UTC().Format(table.StampFormat) != at })
 	ask("deregister", "orders", "127.0.0.1:81")
 
 	same := func(text string) string {

@@ -11,7 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -26,7 +28,7 @@ func foreign(t *testing.T, server *servertest.Server, password string) string {
 	proxy := httputil.NewSingleHostReverseProxy(u)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case strings.HasPrefix(r.URL.Path, operatorAPI):
+		case strings.HasPrefix(r.URL.Path, remote.OperatorAPI):
 			http.NotFound(w, r)
 		case strings.HasSuffix(r.URL.Path, "/auth/login") || strings.HasSuffix(r.URL.Path, "/auth/users/login"):
 			if err := r.ParseForm(); err != nil || r.Form.Get("username") != "alice" || r.Form.Get("password") != password {
@@ -132,7 +134,7 @@ func TestLoginOfThree(t *testing.T) {
 		switch {
 		case r.URL.Path == "/nacos/v3/auth/user/login" && r.FormValue("username") == "alice" && r.FormValue("password") == "secret":
 			_, _ = io.WriteString(w, `{"accessToken":"t0ken","tokenTtl":18000}`)
-		case r.URL.Path == switchesV3 && r.Header.Get("Authorization") == "Bearer t0ken":
+		case r.URL.Path == "/nacos/v3/admin/ns/ops/switches" && r.Header.Get("Authorization") == "Bearer t0ken":
 			_, _ = io.WriteString(w, `{"code":0,"message":"success","data":{"pushEnabled":true}}`)
 		default:
 			http.NotFound(w, r)
@@ -211,7 +213,16 @@ func TestWatch(t *testing.T) {
 		}
 		got = asJSON.interrupt()
 		for line := range strings.Lines(got.stdout) {
-			var change instanceChange
+			var change struct {
+				Instances               int
+				Time                    int64
+				Added, Changed, Removed []struct {
+					IP       string
+					Port     int
+					Weight   float64
+					Metadata map[string]string
+				}
+			}
 			if err := json.Unmarshal([]byte(line), &change); err != nil || change.Time == 0 {
 				t.Errorf("%s: %q: %v", protocol, line, err)
 			}
@@ -235,7 +246,7 @@ func TestWatchFits(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	for line := range strings.Lines(got.stdout) {
-		if n := columnsOf(strings.TrimSuffix(line, "\n")); n > 80 {
+		if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 80 {
 			t.Errorf("%d columns: %s", n, line)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 )
 
-func (a *app) versionCommand() *cobra.Command {
+func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",

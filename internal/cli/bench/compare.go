@@ -1,0 +1,78 @@
+package bench
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	benchreport "github.com/rollcall-registry/rollcall/internal/tools/bench/report"
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
+)
+
+// benchCompareCommand compares saved runs.
+func benchCompareCommand(p *program.Process) *cobra.Command {
+	return &cobra.Command{
+		Use:   "compare FILE FILE...",
+		Short: "Compare saved runs with the first one, with confidence intervals",
+		Long: `Compare files written by "rollcall bench --json" or --save. Workloads with the same
+settings are compared. For each metric the table shows the ratio of the medians, its 95 %
+confidence interval and the p-value of a Mann-Whitney U test. ~ means no significant
+difference. A file may contain several servers.`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var sets []benchreport.Set
+			for _, name := range args {
+				run, err := readRun(name)
+				if err != nil {
+					return err
+				}
+				sets = append(sets, run.Sets(filepath.Base(name))...)
+			}
+			list, err := benchreport.Compare(sets)
+			if err != nil {
+				return err
+			}
+			return benchreport.WriteComparison(cmd.OutOrStdout(), sets, list)
+		},
+	}
+}
+
+func readRun(name string) (*benchreport.Run, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	run, err := benchreport.Read(settings.Text(f))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return run, nil
+}
+
+// benchWorkloadsCommand lists what a scenario may name.
+func benchWorkloadsCommand(p *program.Process) *cobra.Command {
+	return &cobra.Command{
+		Use:   "workloads",
+		Short: "List the workloads that profiles and scenarios can use",
+		Long: `List the workloads that profiles and scenarios can use, with the default values of
+their settings in the syntax of scenarios. A workload has no other settings. Each runs
+over http and grpc.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return new(table.Layout).Print(cmd.OutOrStdout(), func(w io.Writer) {
+				table.Row(w, "WORKLOAD", "DESCRIPTION", "PROTOCOLS", "DEFAULTS")
+				for _, k := range workload.Kinds() {
+					table.Row(w, k.Name, k.Summary, "http, grpc", strings.Join(k.Usual(), ", "))
+				}
+			})
+		},
+	}
+}

@@ -1,0 +1,366 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// Thresholds of the checks.
+const (
+	expiresSoon = 14 * 24 * time.Hour  // a certificate or a token
+	oldKey      = 365 * 24 * time.Hour // a signing key
+	clockOffset = 30 * time.Second     // sessions tolerate one minute, signatures 15 minutes
+	grpcOffset  = 1000                 // what SDKs add to the port of HTTP
+)
+
+// finding is what one check of the doctor found.
+type finding struct {
+	Check string `json:"check"`
+	// Result is "ok", "action" if something should be done, or "unknown".
+	Result string `json:"result"`
+	Text   string `json:"text"`
+	Advice string `json:"advice,omitempty"`
+}
+
+func fine(format string, args ...any) finding {
+	return finding{Result: "ok", Text: fmt.Sprintf(format, args...)}
+}
+
+func unknown(format string, args ...any) finding {
+	return finding{Result: "unknown", Text: fmt.Sprintf(format, args...)}
+}
+
+func action(advice, format string, args ...any) finding {
+	return finding{Result: "action", Text: fmt.Sprintf(format, args...), Advice: advice}
+}
+
+// doctor examines one server.
+type doctor struct {
+	*remote.Client
+	server  *url.URL
+	grpc    string // host:port
+	dataDir string
+	resp    *http.Response // the answer of the health check
+	offset  time.Duration  // of the server's clock
+	guarded bool           // clients have to log in
+}
+
+func DoctorCommand(p *program.Process) *cobra.Command {
+	var grpc, dataDir string
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Report what is open, weak, unreachable or about to expire",
+		Long: `Examine a server from where clients are, and say what to do about each problem:
+authentication, passwords, keys, tokens, members, certificates, ports, proxies and clocks.
+With --data-dir, next to the server, also the permissions of its files.
+
+Keys and tokens are shown to administrators only. The exit code is 1 if something
+needs action.`,
+		Example: `  rollcall doctor --server registry.example:8848 --user nacos --password-file ~/.password
+  rollcall doctor --data-dir /var/lib/rollcall --json`,
+		Args: cobra.NoArgs,
+	}
+	cmd.Flags().StringVar(&grpc, "grpc", "", "The `host:port` at which SDKs of 2.x and 3.x reach the server, or off.\nDefault: the port of --server plus 1000.")
+	cmd.Flags().StringVar(&dataDir, "data-dir", "", "The data `directory` of the server, on its machine.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		d := &doctor{Client: c, server: c.Server(), grpc: grpc, dataDir: dataDir}
+		findings := d.examine(ctx)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := c.Show(findings, func(w io.Writer) { printFindings(w, findings) }); err != nil {
+			return err
+		}
+		for _, f := range findings {
+			if f.Result == "action" {
+				return program.ErrReported
+			}
+		}
+		return nil
+	})
+}
+
+func printFindings(w io.Writer, findings []finding) {
+	for _, f := range findings {
+		fmt.Fprintf(w, "%-8s %s: %s\n", f.Result, f.Check, f.Text)
+		if f.Advice != "" {
+			fmt.Fprintf(w, "         %s\n", f.Advice)
+		}
+	}
+}
+
+// examine runs the checks. If the server does not answer or is not ready, it checks only its files.
+func (d *doctor) examine(ctx context.Context) []finding {
+	checks := []struct {
+		name string
+		run  func(context.Context) finding
+	}{
+		{"server", d.checkServer},
+		{"authentication", d.checkAuthentication},
+		{"password", d.checkPassword},
+		{"signing key", d.checkSigningKey},
+		{"tokens", d.checkTokens},
+		{"members", d.checkMembers},
+		{"certificate", d.checkCertificate},
+		{"gRPC port", d.checkGRPC},
+		{"HTTP/2", d.checkHTTP2},
+		{"clock", d.checkClock},
+		{"data directory", d.checkDataDir},
+	}
+	var findings []finding
+	for _, check := range checks {
+		down := d.resp == nil || d.resp.StatusCode == http.StatusServiceUnavailable
+		if down && check.name != "server" && check.name != "data directory" {
+			continue
+		}
+		f := check.run(ctx)
+		if f.Check = cmp.Or(f.Check, check.name); f.Result != "" {
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+func (d *doctor) checkServer(ctx context.Context) finding {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, d.server.JoinPath("/readyz").String(), http.NoBody)
+	if err != nil {
+		return action("Correct --server.", "%v", err)
+	}
+	sent := time.Now()
+	resp, err := d.HTTP.Do(req)
+	if err != nil {
+		return action("Look at the server, the address and the firewalls between.", "%v", d.ExplainNetError(ctx, d.server, err))
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, remote.MaxErrorText)) // a partial text will do
+	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
+		middle := sent.Add(time.Since(sent) / 2)
+		d.offset = date.Sub(middle)
+	}
+	d.resp = resp
+	if resp.StatusCode != http.StatusOK {
+		return action("See the server's log.", "%s answers %s: %s", d.server, resp.Status, strings.TrimSpace(string(text)))
+	}
+	if warning, ok := strings.CutPrefix(string(text), "ok; "); ok {
+		return action("Run `rollcall members`, start the members that are down, and check the network between them.", "%s is ready, but %s", d.server, warning)
+	}
+	return fine("%s is ready", d.server)
+}
+
+// checkAuthentication asks for a list without credentials.
+func (d *doctor) checkAuthentication(ctx context.Context) finding {
+	anybody := *d.Client
+	anybody.Login = nil
+	_, err := anybody.Read(ctx, http.MethodGet, remote.OperatorAPI+"/overview", nil)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		d.guarded = true
+		return fine("clients have to log in")
+	}
+	if err != nil {
+		return unknown("%v", err)
+	}
+	if address := d.outside(ctx); address != "" {
+		return action("Start the server with --auth=on, or let it listen on loopback only.",
+			"nobody has to log in, and other machines can reach the server at %s", address)
+	}
+	return fine("nobody has to log in; only this machine can reach the server")
+}
+
+// outside returns an address of the server that is not on loopback, or "".
+func (d *doctor) outside(ctx context.Context) string {
+	if !onLoopback(d.server.Hostname()) {
+		return d.server.Host
+	}
+	text, err := d.Read(ctx, http.MethodGet, "/nacos/serverlist", nil)
+	if err != nil {
+		return ""
+	}
+	for address := range strings.Lines(string(text)) {
+		if host, _, err := net.SplitHostPort(strings.TrimSpace(address)); err == nil && !onLoopback(host) {
+			return strings.TrimSpace(address)
+		}
+	}
+	return ""
+}
+
+// onLoopback reports whether a host without a port is this machine itself.
+func onLoopback(host string) bool { return remote.IsLoopback(net.JoinHostPort(host, "0")) }
+
+// checkToken reports a token that the server does not accept. The other checks could not
+// examine what only administrators see, and would say nothing.
+func (d *doctor) checkToken(ctx context.Context) finding {
+	var self opsv1.Self
+	err := d.Get(ctx, "/self", nil, &self)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		f := action("Take one that `rollcall tokens` lists, or log in with --"+remote.FlagUser+" and --"+remote.FlagPassword+".", "%v", err)
+		f.Check = "token"
+		return f
+	}
+	return finding{}
+}
+
+// checkPassword logs in with the given password, and reports it if the server finds it weak.
+func (d *doctor) checkPassword(ctx context.Context) finding {
+	if d.Login == nil && d.guarded {
+		return unknown("not examined, nor are keys and tokens; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
+	}
+	if d.Login == nil || !d.guarded {
+		return finding{}
+	}
+	if d.Login.User == "" {
+		return d.checkToken(ctx)
+	}
+	form := url.Values{"username": {d.Login.User}, "password": {d.Login.Password}}
+	var answer opsv1.Login
+	anybody := *d.Client
+	anybody.Login = nil
+	err := anybody.Submit(ctx, http.MethodPost, "/login", form, &answer)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		return action("Correct --"+remote.FlagUser+" or the file of --"+remote.FlagPassword+".", "log in as %s: %v", d.Login.User, err)
+	}
+	if err != nil {
+		return unknown("log in as %s: %v", d.Login.User, err)
+	}
+	if answer.Warning != "" {
+		return action("Choose another: rollcall users password "+d.Login.User, "that of %s is weak: %s", d.Login.User, answer.Warning)
+	}
+	return fine("that of %s is long enough", d.Login.User)
+}
+
+func (d *doctor) checkSigningKey(ctx context.Context) finding {
+	var answer opsv1.SigningKeys
+	if d.Login == nil || d.Get(ctx, "/signing-keys", nil, &answer) != nil || len(answer.SigningKeys) == 0 {
+		return finding{} // no authentication, or no administrator
+	}
+	created := time.UnixMilli(answer.SigningKeys[len(answer.SigningKeys)-1].Created)
+	if age := time.Since(created); age > oldKey {
+		return action("Renew it: rollcall keys rotate", "sessions are signed with a key of %s", created.Format(time.DateOnly))
+	}
+	return fine("of %s", created.Format(time.DateOnly))
+}
+
+func (d *doctor) checkTokens(ctx context.Context) finding {
+	var answer opsv1.Tokens
+	if d.Login == nil || d.Get(ctx, "/tokens", nil, &answer) != nil || len(answer.Tokens) == 0 {
+		return finding{}
+	}
+	var ending []string
+	for _, t := range answer.Tokens {
+		if t.Expires != 0 && time.Until(time.UnixMilli(t.Expires)) < expiresSoon {
+			ending = append(ending, fmt.Sprintf("%s on %s", t.Name, time.UnixMilli(t.Expires).Format(time.DateOnly)))
+		}
+	}
+	if len(ending) > 0 {
+		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these expire or have expired: %s", strings.Join(ending, ", "))
+	}
+	return fine("none of %d expires soon", len(answer.Tokens))
+}
+
+// checkMembers reports the members of a cluster that are down.
+func (d *doctor) checkMembers(ctx context.Context) finding {
+	var all opsv1.Members
+	if err := d.Get(ctx, "/members", nil, &all); err != nil {
+		return unknown("%v", err)
+	}
+	if all.Leader == "" || len(all.Members) < 2 {
+		return finding{} // no cluster; checkServer reports a missing leader
+	}
+	var down []string
+	for _, m := range all.Members {
+		if m.State == "down" {
+			down = append(down, fmt.Sprintf("%s at %s", m.ID, m.Address))
+		}
+	}
+	if len(down) > 0 {
+		return action("Start them, or remove those that will not return: rollcall members remove ID",
+			"%d of %d down: %s", len(down), len(all.Members), strings.Join(down, ", "))
+	}
+	return fine("all %d are up", len(all.Members))
+}
+
+func (d *doctor) checkCertificate(context.Context) finding {
+	if d.resp.TLS == nil || len(d.resp.TLS.PeerCertificates) == 0 {
+		if onLoopback(d.server.Hostname()) {
+			return finding{}
+		}
+		return action("Set tls.cert-file and tls.key-file, or use a network that nobody else can listen to.",
+			"passwords and tokens go to %s in clear text", d.server.Host)
+	}
+	end := d.resp.TLS.PeerCertificates[0].NotAfter
+	if time.Until(end) < expiresSoon {
+		return action("Renew it; the server reads the new files by itself.", "it ends on %s", end.Format(time.DateOnly))
+	}
+	return fine("it is good until %s", end.Format(time.DateOnly))
+}
+
+// checkGRPC looks for the port that SDKs of 2.x and 3.x compute.
+func (d *doctor) checkGRPC(ctx context.Context) finding {
+	if d.grpc == "off" {
+		return finding{}
+	}
+	address := d.grpc
+	if address == "" {
+		port, _ := strconv.Atoi(cmp.Or(d.server.Port(), map[string]string{"https": "443"}[d.server.Scheme], "80"))
+		address = net.JoinHostPort(d.server.Hostname(), strconv.Itoa(port+grpcOffset))
+	}
+	if d.SpeaksHTTP2(ctx, &url.URL{Scheme: d.server.Scheme, Host: address}) {
+		return fine("%s answers", address)
+	}
+	return action("Open the port in firewalls and container settings, or name another with --grpc.",
+		"SDKs of 2.x and 3.x connect to %s, where nothing speaks gRPC", address)
+}
+
+// checkHTTP2 finds proxies that pass HTTP/1.1 only.
+func (d *doctor) checkHTTP2(ctx context.Context) finding {
+	if d.SpeaksHTTP2(ctx, d.server) {
+		return fine("%s takes HTTP/1.1 and HTTP/2", d.server.Host)
+	}
+	return action("Have the proxy or load balancer pass TCP, or speak HTTP/2 to the server.",
+		"%s answers HTTP/1.1 and no HTTP/2: gRPC clients cannot use this address", d.server.Host)
+}
+
+func (d *doctor) checkClock(context.Context) finding {
+	if offset := d.offset.Abs(); offset > clockOffset {
+		return action("Set both clocks by NTP.", "the server's differs from this machine's by %s; signed requests and sessions fail", offset.Round(time.Second))
+	}
+	return fine("the server's and this machine's agree")
+}
+
+// checkDataDir looks for files that other users of the machine may read: they hold keys.
+func (d *doctor) checkDataDir(context.Context) finding {
+	if d.dataDir == "" {
+		return finding{}
+	}
+	for _, name := range []string{".", "raft", "history"} {
+		path := filepath.Join(d.dataDir, name)
+		info, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) && name != "." {
+			continue
+		}
+		if err != nil {
+			return action("Correct --data-dir.", "%v", err)
+		}
+		if mode := info.Mode().Perm(); mode&0o077 != 0 {
+			return action("Close it: chmod -R go-rwx "+d.dataDir, "other users of this machine may enter %s (%s); it has keys and hashes of passwords", path, mode)
+		}
+	}
+	return fine("only its owner may read %s", d.dataDir)
+}

@@ -1,0 +1,43 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+)
+
+// ExplainForbidden explains an SDK error that is [rollcall.ErrForbidden]. Over gRPC, servers only say
+// that the authorization failed, not which permission is missing.
+func (c *Client) ExplainForbidden(err error) error {
+	failed, ok := errors.AsType[*rollcall.OpError](err)
+	if !ok || c.Login == nil || failed.Service.Name+failed.Service.Group == "" {
+		return &AdvisedError{err.Error() + "; " + c.loginAdvice(), err}
+	}
+	action := "w"
+	switch failed.Op {
+	case "lookup", "services", "watch", "watch services":
+		action = "r"
+	}
+	resource := fmt.Sprintf("%s:%s:naming/%s", cmp.Or(failed.Service.Namespace, PublicNamespace),
+		cmp.Or(failed.Service.Group, DefaultGroup), cmp.Or(failed.Service.Name, "*"))
+	text := err.Error()
+	if !strings.Contains(text, "permission") { // Rollcall names the permission over HTTP
+		text = fmt.Sprintf("%s refuses to %s: %s has no permission %q on %s", cmp.Or(failed.Server, c.Server().Host), failed.Op, c.Login.name(), action, resource)
+	}
+	advice := fmt.Sprintf("an administrator can give it to a role of that user: rollcall permissions add ROLE %s '%s'", action, resource)
+	if c.Login.User == "" {
+		advice = fmt.Sprintf("an administrator can create a token that has it: rollcall tokens add NAME --allow '%s %s'", action, resource)
+	}
+	return &AdvisedError{text + "; " + advice, err}
+}
+
+// name returns what messages call the login.
+func (l *Login) name() string {
+	if l.User == "" {
+		return "the token"
+	}
+	return fmt.Sprintf("user %q", l.User)
+}

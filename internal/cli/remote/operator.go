@@ -1,0 +1,99 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// PublicNamespace is the default namespace.
+const PublicNamespace = "public"
+
+// DefaultGroup is the default group.
+const DefaultGroup = "DEFAULT_GROUP"
+
+// NamespaceID returns the namespace of the command.
+func (c *Client) NamespaceID() string { return cmp.Or(c.Namespace, PublicNamespace) }
+
+// Get requests a path of the operator API and decodes the JSON answer into v.
+func (c *Client) Get(ctx context.Context, path string, query url.Values, v any) error {
+	body, err := c.Do(ctx, http.MethodGet, OperatorAPI+path, query)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if err := json.NewDecoder(body).Decode(v); err != nil {
+		return c.ReadError(ctx, err)
+	}
+	return nil
+}
+
+// NoteUnanswered names the members of a cluster that are missing from an answer, each once
+// for a command.
+func (c *Client) NoteUnanswered(members []opsv1.Unanswered) {
+	for _, m := range members {
+		if slices.Contains(c.unanswered, m.ID) {
+			continue
+		}
+		c.unanswered = append(c.unanswered, m.ID)
+		fmt.Fprintln(c.Notes, table.Printable("member "+m.Server+" is missing from this answer: "+m.Problem))
+	}
+}
+
+// PageSize is the number of services or instances per request.
+const PageSize = 1000
+
+// Query returns a query with the given names and values, which alternate. Empty values
+// are left out.
+func Query(pairs ...string) url.Values {
+	q := url.Values{}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		if pairs[i+1] != "" {
+			q.Set(pairs[i], pairs[i+1])
+		}
+	}
+	return q
+}
+
+// Submit sends parameters in the body of a request, because proxies log URLs, and decodes
+// the answer into v.
+func (c *Client) Submit(ctx context.Context, method, path string, form url.Values, v any) error {
+	if err := c.Authenticate(ctx); err != nil {
+		return err
+	}
+	body, err := c.tryServers(ctx, func(server *url.URL) (io.ReadCloser, error) {
+		u := server.JoinPath(OperatorAPI + path)
+		req, err := http.NewRequestWithContext(ctx, method, u.String(), strings.NewReader(form.Encode()))
+		if err != nil {
+			return nil, err
+		}
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		return c.exchange(server, req, OperatorAPI+path)
+	})
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	if err := json.NewDecoder(body).Decode(v); err != nil {
+		return c.ReadError(ctx, err)
+	}
+	return nil
+}
+
+// IsRollcall reports whether the server has the operator API of Rollcall, even if the
+// user may not use it.
+func (c *Client) IsRollcall(ctx context.Context) bool {
+	err := c.Get(ctx, "/services", Query("limit", "1"), new(opsv1.Services))
+	refused, ok := errors.AsType[*StatusError](err)
+	return err == nil || ok && refused.why != ""
+}

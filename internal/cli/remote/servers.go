@@ -1,0 +1,94 @@
+package remote
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+const (
+	// DefaultServer is the default address of `rollcall serve`.
+	DefaultServer = "http://127.0.0.1:8848"
+	// defaultPort is the port for servers that are given without a scheme and a port.
+	defaultPort = "8848"
+)
+
+// ParseServers parses a comma-separated list of servers. They may differ only in host and
+// port.
+func ParseServers(text string) ([]*url.URL, error) {
+	var servers []*url.URL
+	for entry := range strings.SplitSeq(text, ",") {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
+			continue
+		}
+		u, err := ServerURL(entry)
+		if err != nil {
+			return nil, err
+		}
+		if first := servers; len(first) > 0 && (u.Scheme != first[0].Scheme || u.Path != first[0].Path) {
+			return nil, fmt.Errorf("server: %s and %s cannot be in one list: they may differ only in host and port", first[0], u)
+		}
+		servers = append(servers, u)
+	}
+	if len(servers) == 0 {
+		return nil, fmt.Errorf("server: %q is empty; write host:port, or several separated by commas", text)
+	}
+	return servers, nil
+}
+
+// nacosPath is the path prefix of the Nacos API.
+const nacosPath = "/nacos"
+
+// ServerURL parses host, host:port or a URL, and adds a missing port. A path is the prefix
+// of all requests; a trailing /nacos, which addresses of Nacos servers often have, is
+// removed.
+func ServerURL(text string) (*url.URL, error) {
+	whole, port := text, ""
+	if !strings.Contains(text, "://") {
+		if ip, err := netip.ParseAddr(text); err == nil && ip.Is6() {
+			whole = "[" + text + "]"
+		}
+		whole, port = "http://"+whole, defaultPort
+	}
+	u, err := url.Parse(escapeZone(whole))
+	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.RawQuery != "" {
+		return nil, fmt.Errorf("server: %q is not a server address; write host:port, or a URL with http:// or https://", text)
+	}
+	if u.Port() == "" {
+		u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(port, map[string]string{"http": "80", "https": "443"}[u.Scheme]))
+	}
+	if n, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || n == 0 {
+		return nil, fmt.Errorf("server: %q: %s is not a port; write a number from 1 to 65535", text, u.Port())
+	}
+	u.Path = strings.TrimSuffix(strings.TrimSuffix(u.Path, "/"), nacosPath)
+	return u, nil
+}
+
+// escapeZone escapes the % before the zone of an IPv6 address, as URLs require. Users write
+// [fe80::1%eth0].
+func escapeZone(address string) string {
+	before, zone, found := strings.Cut(address, "%")
+	if !found || !strings.Contains(before, "[") || strings.Contains(before, "]") || strings.HasPrefix(zone, "25") {
+		return address
+	}
+	return before + "%25" + zone
+}
+
+// IsLoopback reports whether host:port is reachable only from this machine. Host names
+// other than localhost count as reachable from elsewhere, whatever they resolve to.
+func IsLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	if host == "localhost" {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.Unmap().IsLoopback()
+}

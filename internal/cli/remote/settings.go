@@ -1,0 +1,154 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+)
+
+// Settings of the commands for running servers are looked up in this order: flag,
+// environment variable, settings file. These are the names of the flags, which are also the
+// keys in the file.
+const (
+	FlagServer     = "server"
+	FlagNamespace  = "namespace"
+	FlagVia        = "via"
+	FlagUser       = "user"
+	FlagPassword   = "password-file"
+	FlagToken      = "token-file"
+	FlagCA         = "ca-file"
+	FlagCert       = "cert-file"
+	FlagKey        = "key-file"
+	FlagServerName = "server-name"
+
+	// flagFile is the path of the settings file. It has no key in the file.
+	flagFile = "client-config"
+)
+
+// settingVariables maps settings to their environment variables.
+var settingVariables = map[string]string{
+	FlagServer:     "ROLLCALL_SERVER",
+	FlagNamespace:  "ROLLCALL_NAMESPACE",
+	FlagVia:        "ROLLCALL_VIA",
+	FlagUser:       "ROLLCALL_USER",
+	FlagPassword:   "ROLLCALL_PASSWORD_FILE",
+	FlagToken:      "ROLLCALL_TOKEN_FILE",
+	FlagCA:         "ROLLCALL_CA_FILE",
+	FlagCert:       "ROLLCALL_CERT_FILE",
+	FlagKey:        "ROLLCALL_KEY_FILE",
+	FlagServerName: "ROLLCALL_SERVER_NAME",
+	flagFile:       "ROLLCALL_CLIENT_CONFIG",
+}
+
+// tokenVariable can have the token of [flagToken] itself, as CI systems pass secrets.
+const tokenVariable = "ROLLCALL_TOKEN"
+
+// Variables returns the environment variables of the client commands.
+func Variables() []string {
+	names := []string{tokenVariable}
+	for _, name := range settingVariables {
+		names = append(names, name)
+	}
+	return names
+}
+
+// addSettingFlags adds the flags of the settings.
+func addSettingFlags(flags *pflag.FlagSet) {
+	flags.StringSliceP(FlagServer, "s", nil, DescribeSetting(FlagServer, "The server, as `host:port` or URL. Of several servers, separated by commas\nor given by repeated flags, the first one that answers is used.")+", default "+DefaultServer)
+	flags.String(FlagNamespace, "", DescribeSetting(FlagNamespace, "The namespace.")+", default public")
+	AddAccessFlags(flags)
+	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with these settings.")+", default rollcall/client.yaml in the user's configuration folder")
+}
+
+// DescribeSetting returns the help text of a flag that has an environment variable.
+func DescribeSetting(flag, usage string) string { return usage + "\nenv " + settingVariables[flag] }
+
+// AddAccessFlags adds the flags for login and TLS.
+func AddAccessFlags(flags *pflag.FlagSet) {
+	flags.String(FlagUser, "", DescribeSetting(FlagUser, "The `name` to log in with."))
+	flags.String(FlagPassword, "", DescribeSetting(FlagPassword, "The `file` with the password."))
+	flags.String(FlagToken, "", DescribeSetting(FlagToken, "The `file` with a token of `rollcall tokens add`, instead of a name and password. "+tokenVariable+" can have the token itself."))
+	flags.String(FlagCA, "", DescribeSetting(FlagCA, "PEM `file` with the certificate authorities to trust, instead of those of the system."))
+	flags.String(FlagCert, "", DescribeSetting(FlagCert, "PEM `file` with a client certificate, for servers that require one."))
+	flags.String(FlagKey, "", DescribeSetting(FlagKey, "PEM `file` with the private key of the client certificate."))
+	flags.String(FlagServerName, "", DescribeSetting(FlagServerName, "The `name` in the server's certificate, if it differs from the host name."))
+}
+
+// Settings are the settings of one command.
+type Settings struct {
+	flags *pflag.FlagSet
+	env   func(name string) string
+	file  map[string]string // list items are separated by commas
+}
+
+// loadSettings returns the settings of a command. It reads the settings file if there
+// is one.
+func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
+	s := &Settings{flags: flags, env: p.Getenv}
+	path := s.Get(flagFile)
+	if path == "" {
+		if path = settingsFile(p); path == "" {
+			return s, nil
+		}
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			return s, nil
+		}
+	}
+	entries, err := settings.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", flagFile, err)
+	}
+	s.file = make(map[string]string)
+	for _, e := range entries {
+		switch {
+		case settingVariables[e.Key] == "" || e.Key == flagFile:
+			return nil, fmt.Errorf("%s: %s:%d: there is no setting %s", flagFile, path, e.Line, e.Key)
+		case e.Problem != "":
+			return nil, fmt.Errorf("%s: %s:%d: %s %s", flagFile, path, e.Line, e.Key, e.Problem)
+		}
+		s.file[e.Key] = strings.TrimSpace(strings.Join(e.Texts, ","))
+	}
+	return s, nil
+}
+
+// settingsFile returns the default path of the settings file.
+func settingsFile(p *program.Process) string {
+	if dir := p.Getenv("XDG_CONFIG_HOME"); dir != "" {
+		return filepath.Join(dir, "rollcall", "client.yaml")
+	}
+	if home := p.Getenv("HOME"); home != "" {
+		return filepath.Join(home, ".config", "rollcall", "client.yaml")
+	}
+	return ""
+}
+
+// Get returns a setting, or the default of its flag, which may be empty.
+func (s *Settings) Get(name string) string {
+	var given, unset string
+	if f := s.flags.Lookup(name); f != nil {
+		if unset = f.DefValue; unset == "[]" {
+			unset = "" // of a list
+		}
+		if f.Changed {
+			given = f.Value.String()
+			if list, ok := f.Value.(pflag.SliceValue); ok {
+				given = strings.Join(list.GetSlice(), ",")
+			}
+		}
+	}
+	return cmp.Or(given, s.env(settingVariables[name]), s.file[name], unset)
+}
+
+// NewSettings returns the settings of flags and of the environment. It reads no file.
+func NewSettings(flags *pflag.FlagSet, env func(name string) string) *Settings {
+	return &Settings{flags: flags, env: env}
+}

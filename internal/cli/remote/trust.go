@@ -1,0 +1,61 @@
+package remote
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+)
+
+// TLS returns the TLS settings. By default the certificate authorities of the system are
+// trusted, and the certificate must match the host in the URL.
+func (s *Settings) TLS() (*tls.Config, error) {
+	caFile, certFile, keyFile, serverName := s.Get(FlagCA), s.Get(FlagCert), s.Get(FlagKey), s.Get(FlagServerName)
+	trust := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: serverName}
+	if caFile != "" {
+		pem, err := os.ReadFile(caFile)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", FlagCA, err)
+		}
+		trust.RootCAs = x509.NewCertPool()
+		if !trust.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s: %s holds no certificate in PEM", FlagCA, caFile)
+		}
+	}
+	if certFile == "" && keyFile == "" {
+		return trust, nil
+	}
+	if certFile == "" || keyFile == "" {
+		return nil, fmt.Errorf("%s and %s: give both or none", FlagCert, FlagKey)
+	}
+	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", FlagCert, err)
+	}
+	trust.Certificates = []tls.Certificate{pair}
+	return trust, nil
+}
+
+// explainTLSError explains a failed TLS handshake and says what to do. It returns "" for other
+// errors.
+func explainTLSError(err error) string {
+	var unknown x509.UnknownAuthorityError
+	var name x509.HostnameError
+	var alert *net.OpError
+	var notTLS tls.RecordHeaderError
+	switch {
+	case errors.As(err, &unknown):
+		return "its certificate is signed by an unknown authority; pass the certificate of that authority with --" + FlagCA
+	case errors.As(err, &name):
+		return "its certificate is for another name; use that name in the address, or set it with --" + FlagServerName
+	case errors.As(err, &notTLS), errors.Is(err, http.ErrSchemeMismatch):
+		return "it does not speak TLS; use http://"
+	case errors.As(err, &alert) && alert.Op == "remote error": // crypto/tls reports alerts of the peer this way
+		return "it refuses the handshake; it may ask for a certificate, see --" + FlagCert
+	default:
+		return ""
+	}
+}

@@ -1,0 +1,326 @@
+// Package serve implements `rollcall serve`. It reads the settings, runs a server as a process,
+// and handles signals, systemd and the tuning of the garbage collector.
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/logs"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/server"
+)
+
+const serveHelp = `Run a registry server until SIGTERM or SIGINT.
+
+Each setting has a flag, an environment variable and a key in the YAML file of
+--config. A flag overrides the variable, the variable overrides the file, and the file
+overrides the default. SIGHUP reloads the file and the certificate; docs/settings.md lists
+the settings that can change at runtime.
+
+When the server is ready, it writes a line with its addresses to standard error. The line
+begins with "ready" or, with --log-format json, has "ready" as its msg. After SIGTERM the
+server stops within 20 s and writes all data to disk. A second signal ends it at once.`
+
+// serve holds the state of one `rollcall serve`.
+type serve struct {
+	process *program.Process
+	schema  *settings.Schema[serveSettings]
+	flags   *pflag.FlagSet
+	file    *string // of the flag --config
+
+	running serveSettings // replaced by reload
+	level   slog.LevelVar
+	log     *slog.Logger
+}
+
+func Command(p *program.Process) (*cobra.Command, error) {
+	schema, err := settings.New(defaultSettings())
+	if err != nil {
+		return nil, err
+	}
+	cmd := &cobra.Command{
+		Use:   "serve",
+		Short: "Run a registry server",
+		Long:  serveHelp,
+		Args:  cobra.NoArgs,
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false // keep the order of declaration
+	s := &serve{process: p, schema: schema, flags: flags}
+	s.file = flags.String("config", "", "YAML `file` of settings.\nenv ROLLCALL_CONFIG, no key, default none")
+	schema.AddFlags(flags)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return s.run(cmd.Context()) }
+	return cmd, s.completions(cmd)
+}
+
+// completions registers shell completions for flags.
+func (s *serve) completions(cmd *cobra.Command) error {
+	for _, n := range s.schema.Settings() {
+		if len(n.Words) == 0 {
+			continue
+		}
+		if err := cmd.RegisterFlagCompletionFunc(n.Flag, cobra.FixedCompletions(n.Words, cobra.ShellCompDirectiveNoFileComp)); err != nil {
+			return err
+		}
+	}
+	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
+		return err
+	}
+	return cmd.MarkFlagFilename("config", "yaml", "yml")
+}
+
+// load reads the settings from all sources.
+func (s *serve) load() (settings.Loaded[serveSettings], error) {
+	loaded, err := s.schema.Load(settings.Sources{
+		Flags:   s.flags,
+		Environ: s.process.Environ,
+		File:    s.configFile(),
+	})
+	loaded.UnknownEnv = slices.DeleteFunc(loaded.UnknownEnv, func(name string) bool {
+		return name == "ROLLCALL_CONFIG" || name == adminPassword || slices.Contains(remote.Variables(), name)
+	})
+	return loaded, err
+}
+
+func (s *serve) run(ctx context.Context) error {
+	loaded, err := s.load()
+	if err != nil {
+		return &program.UsageError{Err: err}
+	}
+	s.running = loaded.Config
+	s.log = logs.New(s.process.Stderr, s.running.Log.Format, &s.level)
+	if err := s.setLevel(); err != nil {
+		return &program.UsageError{Err: err}
+	}
+	s.warn(&loaded)
+	if s.running.Debug.Check {
+		return s.check(&loaded)
+	}
+	s.limitMemory()
+	stopPprof, err := s.pprof()
+	if err != nil {
+		return err
+	}
+	defer stopPprof()
+	s.setAuth()
+	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword))
+	if err != nil {
+		return err
+	}
+	defer s.startGCTuning(ctx, srv.Ready())()
+	defer s.notifySystemd(ctx, srv.Ready())()
+	supervised := supervision{
+		run:     srv.Run,
+		ready:   srv.Ready(),
+		onReady: func() { s.announce(srv.Addrs()) },
+		reload:  func() { s.reload(srv) },
+		signals: s.process.Signals,
+	}
+	return supervised.wait(ctx)
+}
+
+// warn logs which environment variables and files were ignored.
+func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
+	if len(loaded.UnknownEnv) > 0 {
+		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
+	}
+	if len(loaded.KubernetesEnv) > 0 {
+		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod keeps them away",
+			"names", loaded.KubernetesEnv)
+	}
+	if loaded.EmptyFile {
+		s.log.Warn("the settings file has no settings", "file", s.configFile())
+	}
+}
+
+// configFile returns the path of the settings file, or "".
+func (s *serve) configFile() string {
+	return cmp.Or(*s.file, s.process.Getenv("ROLLCALL_CONFIG"))
+}
+
+// adminPassword is the environment variable with the password of the first
+// administrator. It has no flag, because other users of the machine see flags.
+const adminPassword = "ROLLCALL_ADMIN_PASSWORD"
+
+// setAuth decides whether clients must log in.
+func (s *serve) setAuth() {
+	addresses := s.running.Server.Addresses()
+	cfg := &s.running.Server.Auth
+	cfg.Enabled = authEnabled(s.running.Access.Auth, addresses)
+	cfg.AdminPassword = s.process.Getenv(adminPassword)
+	if !cfg.Enabled && !allLoopback(addresses) {
+		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "listen", addresses)
+	}
+}
+
+// showPassword prints the random password of the first administrator. It is not part
+// of the log, which may be collected elsewhere.
+func (s *serve) showPassword(user, password string) {
+	fmt.Fprintf(s.process.Stderr, "the administrator %s has the password %s\n"+
+		"It is not shown again. To change it, save it in FILE and run: rollcall users password %[1]s --user %[1]s --password-file FILE\n", user, password)
+}
+
+func (s *serve) setLevel() error {
+	level, err := logs.ParseLevel(s.running.Log.Level)
+	if err != nil {
+		return err
+	}
+	s.level.Set(level)
+	return nil
+}
+
+// check reports whether a server with these settings could start, and prints the value of
+// each setting. The settings have already been validated.
+func (s *serve) check(loaded *settings.Loaded[serveSettings]) error {
+	found, err := server.Check(s.running.Server)
+	if err != nil {
+		return err
+	}
+	out := s.process.Stdout
+	if _, err := fmt.Fprintf(out, "the settings are valid; %s\n\n", found); err != nil {
+		return err
+	}
+	return (&table.Layout{}).Print(out, func(w io.Writer) {
+		table.Row(w, "SETTING", "VALUE", "FROM")
+		for _, e := range s.schema.Effective(loaded) {
+			table.Row(w, e.Key, cmp.Or(e.Value, s.derived(e.Key), "-"), cmp.Or(e.Origin, "default"))
+		}
+	})
+}
+
+// derived returns the value of a setting that follows from others unless it is set; ""
+// for other settings.
+func (s *serve) derived(key string) string {
+	cfg := &s.running.Server
+	switch key {
+	case "auth":
+		if authEnabled(s.running.Access.Auth, cfg.Addresses()) {
+			return "on"
+		}
+		return "off"
+	case "grpc-listen":
+		return cfg.GRPCAddress()
+	}
+	return ""
+}
+
+// limitMemory sets the memory limit of the Go runtime to that of the container. GOMEMLIMIT
+// in the environment takes precedence.
+func (s *serve) limitMemory() {
+	switch limit, err := memlimit.Set(); {
+	case err != nil:
+		s.log.Debug("the container's memory limit is unknown", "err", err)
+	case limit != math.MaxInt64:
+		s.log.Info("memory limit set", "bytes", limit)
+	}
+}
+
+// startGCTuning tunes the garbage collector once the server is ready, unless GOGC is set.
+// The returned function stops the tuning.
+func (s *serve) startGCTuning(ctx context.Context, ready <-chan struct{}) (stop func()) {
+	if s.process.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var tuning sync.WaitGroup
+	tuning.Go(func() { tuneGC(ctx, ready) })
+	return func() { cancel(); tuning.Wait() }
+}
+
+// pprof starts the listener for profiles, if it is configured, and returns a function that
+// stops it.
+func (s *serve) pprof() (stop func(), err error) {
+	address := s.running.Debug.PprofListen
+	if address == "" {
+		return func() {}, nil
+	}
+	addr, end, err := startPprof(address)
+	if err != nil {
+		return nil, err
+	}
+	s.log.Info("profiles are served", "url", "http://"+addr.String()+"/debug/pprof/")
+	return func() {
+		if err := end(); err != nil {
+			s.log.Warn("the listener of profiles ended badly", "err", err)
+		}
+	}, nil
+}
+
+// announce writes the ready line, regardless of the log level.
+func (s *serve) announce(addrs server.Addrs) {
+	var clients []string
+	for _, addr := range addrs.HTTP {
+		clients = append(clients, addr.String())
+	}
+	grpc := "off"
+	if addrs.GRPC != nil {
+		grpc = addrs.GRPC.String()
+	}
+	auth := "off"
+	if s.running.Server.Auth.Enabled {
+		auth = "on"
+	}
+	dir := s.running.Server.DataDir
+	schemes := s.schemes()
+	if s.running.Log.Format == "json" {
+		var attrs []any
+		for _, scheme := range schemes {
+			attrs = append(attrs, scheme, clients)
+		}
+		attrs = append(attrs, "grpc", grpc, "udp", addrs.UDP.String(), "auth", auth, "data_dir", dir)
+		logs.Unlimited(s.process.Stderr, "json").Info("ready", attrs...)
+		return
+	}
+	line := "ready"
+	for _, scheme := range schemes {
+		line += " " + scheme + "=" + strings.Join(clients, ",")
+	}
+	fmt.Fprintf(s.process.Stderr, "%s grpc=%s udp=%s auth=%s data-dir=%q\n", line, grpc, addrs.UDP, auth, dir)
+}
+
+// schemes returns the URL schemes that the server accepts.
+func (s *serve) schemes() (schemes []string) {
+	if s.running.Server.TLS.ClearText() {
+		schemes = append(schemes, "http")
+	}
+	if s.running.Server.TLS.Enabled() {
+		schemes = append(schemes, "https")
+	}
+	return schemes
+}
+
+// reload reads the settings again and applies those that can change at runtime. If any
+// setting is invalid, nothing changes.
+func (s *serve) reload(srv *server.Server) {
+	loaded, err := s.load()
+	if err != nil {
+		s.log.Error("settings not reloaded", "err", strings.ReplaceAll(err.Error(), "\n", "; "))
+		return
+	}
+	next, changed, restart := s.schema.Adopt(s.running, loaded.Config)
+	s.running = next
+	if err := s.setLevel(); err != nil {
+		s.log.Error("settings not reloaded", "err", err)
+		return
+	}
+	srv.Reload(s.running.Server)
+	s.log.Info("settings reloaded", "changed", changed)
+	if len(restart) > 0 {
+		s.log.Warn("settings changed that need a restart", "keys", restart)
+	}
+}

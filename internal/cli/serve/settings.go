@@ -1,0 +1,51 @@
+package serve
+
+//go:generate go test -run ^TestReferencePage$ . -update
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/logs"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/server"
+)
+
+// serveSettings holds all settings of `rollcall serve`.
+type serveSettings struct {
+	Server server.Config
+	Access accessConfig
+	Log    logs.Config
+	Debug  debugConfig
+}
+
+// accessConfig configures the access to the server.
+type accessConfig struct {
+	// Auth is on, off, or empty if it was not set.
+	Auth string `config:"auth" enum:"on,off" help:"Whether clients must log in." unset:"off if the server listens on loopback only, otherwise on"`
+}
+
+// debugConfig configures diagnostics.
+type debugConfig struct {
+	PprofListen string `config:"pprof-listen" value:"host:port" help:"Loopback address that serves profiles of the process." unset:"off"`
+	Check       bool   `config:"check" bare:"true" help:"Check the settings and the data directory, print the value of each setting and where it comes from, and exit."`
+}
+
+func defaultSettings() serveSettings {
+	return serveSettings{Server: server.DefaultConfig(), Log: logs.DefaultConfig()}
+}
+
+// Validate reports the faults of all parts.
+func (s serveSettings) Validate() error {
+	return errors.Join(
+		s.Server.Validate(),
+		checkPprof(s.Debug.PprofListen),
+	)
+}
+
+func checkPprof(address string) error {
+	if address != "" && !remote.IsLoopback(address) {
+		return fmt.Errorf("pprof-listen: %q is not a loopback address; write one such as 127.0.0.1:6060", address)
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func CallsCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "calls [SERVICE]",
+		Short: "Show which applications subscribe to which services",
+		Long: `Show which applications subscribe to a service and to which services it subscribes
+itself. They probably call each other. Without a service, list those with the most
+subscribers.
+
+An application has the name of the service that it provides. If it provides none, it has
+the name that its clients send, or else their address.`,
+		Example: `  rollcall calls
+  rollcall calls orders`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: program.Completer(p, completeService),
+	}
+	limit := cmd.Flags().Int("limit", 50, "Maximum number of services, or of callers, to show.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if *limit <= 0 {
+			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		}
+		s, err := optionalService(args)
+		if err != nil {
+			return err
+		}
+		q := remote.Query("namespace", c.Namespace, "within", c.Namespace, "group", s.group, "service", s.name, "limit", strconv.Itoa(*limit))
+		var all opsv1.Calls
+		if err := c.Get(ctx, "/calls", q, &all); err != nil {
+			return err
+		}
+		c.NoteUnanswered(all.Unanswered)
+		return c.Show(all, func(w io.Writer) {
+			if len(args) == 1 {
+				callRows(w, args[0], &all)
+			} else {
+				callCounts(w, all.Services)
+			}
+		})
+	})
+}
+
+func callCounts(w io.Writer, list []opsv1.CallsSummary) {
+	if len(list) == 0 {
+		fmt.Fprintln(w, "no client subscribes to a service")
+		return
+	}
+	table.Row(w, "SERVICE", "NAMESPACE", "CALLED BY", "CALLS")
+	for i := range list {
+		table.Row(w, nameOf(list[i].Service), list[i].Namespace, strconv.Itoa(list[i].Callers), strconv.Itoa(list[i].Callees))
+	}
+}
+
+func callRows(w io.Writer, service string, all *opsv1.Calls) {
+	if len(all.Callers) == 0 {
+		fmt.Fprintf(w, "nobody subscribes to %s\n", table.Printable(service))
+	} else {
+		table.Row(w, "CALLED BY", "CLIENTS")
+		for _, c := range all.Callers {
+			table.Row(w, c.Name, strconv.Itoa(c.Clients))
+		}
+	}
+	fmt.Fprintln(w)
+	if len(all.Callees) == 0 {
+		fmt.Fprintf(w, "%s subscribes to nothing\n", table.Printable(service))
+		return
+	}
+	table.Row(w, "CALLS", "NAMESPACE", "CLIENTS", "INSTANCES", "HEALTHY")
+	for i := range all.Callees {
+		c := &all.Callees[i]
+		table.Row(w, nameOf(c.Service), c.Namespace, strconv.Itoa(c.Clients), strconv.Itoa(c.Instances), strconv.Itoa(c.Healthy))
+	}
+}

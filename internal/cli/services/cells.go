@@ -1,0 +1,62 @@
+package services
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func nameOf(s opsv1.Service) string { return serviceName{s.Group, s.Service}.String() }
+
+func weight(w float64) string { return strconv.FormatFloat(w, 'g', -1, 64) }
+
+func health(healthy bool) string {
+	if healthy {
+		return "healthy"
+	}
+	return "unhealthy"
+}
+
+func kind(ephemeral bool) string {
+	if ephemeral {
+		return "ephemeral"
+	}
+	return "persistent"
+}
+
+// owners lists the owners of an instance, which keep it registered.
+func owners(list []opsv1.Owner) string {
+	var names []string
+	for _, o := range list {
+		name := o.Kind
+		if o.Client != "" {
+			name += " " + o.Client
+		}
+		if o.Agent != "" {
+			name += " (" + agent(o.Agent) + ")"
+		}
+		names = append(names, name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// agentColumns limits the width of client names, which can be as long as the User-Agent of
+// a browser. The names of SDKs fit.
+const agentColumns = 32
+
+// agent shortens the name that a client reports.
+func agent(text string) string { return table.Cut(text, agentColumns) }
+
+// remarks returns the unusual properties of an instance.
+func remarks(i *opsv1.InstanceState) string {
+	var words []string
+	if !i.Enabled {
+		words = append(words, "disabled")
+	}
+	if i.Override != nil {
+		words = append(words, "overridden")
+	}
+	return strings.Join(words, ", ")
+}

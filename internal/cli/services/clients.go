@@ -1,0 +1,294 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// clientFlags holds the filters of `rollcall clients`.
+type clientFlags struct {
+	service, group, sdk, version, protocol string
+	limit                                  int
+}
+
+func ClientsCommand(p *program.Process) *cobra.Command {
+	var f clientFlags
+	cmd := &cobra.Command{
+		Use:   "clients [ID]",
+		Short: "List the clients, or show the instances and subscriptions of one",
+		Long: `List the clients of all protocols: gRPC connections, HTTP clients that send heartbeats,
+and receivers of UDP pushes. The list shows the client library, the number of registered
+instances and of subscribed services, when the client was last seen, and how long after
+the change it acknowledged the latest push.
+
+Without --namespace and --service, the clients of all namespaces are listed. With an ID,
+the instances and subscriptions of that client are shown; the exit code is 1 if there is
+no such client. Of a cluster, the clients of all members are listed.`,
+		Example: `  rollcall clients --sdk java --version 1.4
+  rollcall clients --service orders --protocol grpc
+  rollcall clients '10.0.0.7:8080#true'`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.service, "service", "", "Only clients with an instance of, or a subscription to, this service; also as group@@service.")
+	flags.StringVar(&f.group, "group", "", "Only clients of services in this group.")
+	flags.StringVar(&f.sdk, "sdk", "", "Only clients with this library: java, go, rollcall-go, python, node, rust, csharp, c, cpp or other.")
+	flags.StringVar(&f.version, "version", "", "Only clients with this version of the library; 2.5 matches every 2.5.x.")
+	flags.StringVar(&f.protocol, "protocol", "", "Only clients of this protocol: grpc, http or udp.")
+	flags.IntVar(&f.limit, "limit", remote.PageSize, "Maximum number of clients to list or, with an ID, of instances and of subscriptions.")
+	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if f.limit <= 0 {
+			return program.Usagef("limit: %d is too small; write 1 or more", f.limit)
+		}
+		if len(args) == 0 {
+			return listClients(ctx, c, &f)
+		}
+		if f.chooses() {
+			return program.Usagef("an ID selects one client; leave out the filters")
+		}
+		return showClient(ctx, c, args[0], f.limit)
+	})
+	completeClients(p, cmd)
+	return cmd
+}
+
+// completeClients registers shell completions for flags. RegisterFlagCompletionFunc fails
+// only for unknown flags.
+func completeClients(p *program.Process, cmd *cobra.Command) {
+	fixed := func(flag string, values ...cobra.Completion) {
+		_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+	}
+	fixed("protocol", "grpc", "http", "udp")
+	fixed("sdk", "java", "go", "rollcall-go", "python", "node", "rust", "csharp", "c", "cpp", "other")
+	_ = cmd.RegisterFlagCompletionFunc("service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return completeServiceNames(p, cmd, typed)
+	})
+}
+
+func (f *clientFlags) chooses() bool {
+	return f.service+f.group+f.sdk+f.version+f.protocol != ""
+}
+
+func listClients(ctx context.Context, c *remote.Client, f *clientFlags) error {
+	all, err := fetchClients(ctx, c, f)
+	if err != nil {
+		return err
+	}
+	hint := ""
+	if len(all.Clients) == 0 {
+		hint = namesakeHintOf(ctx, c, f.service, f.group)
+	}
+	return c.Show(all, func(w io.Writer) {
+		if len(all.Clients) == 0 {
+			fmt.Fprintln(w, noClients(c, f)+hint)
+			return
+		}
+		inCluster := slices.ContainsFunc(all.Clients, func(v opsv1.Client) bool { return v.Member != "" })
+		table.Row(w, slices.Concat([]string{"CLIENT", "VIA"}, table.Optional(inCluster, "MEMBER"), []string{"SDK", "INST", "SUBS", "SEEN", "LAG", "REMARKS"})...)
+		for i := range all.Clients {
+			v := &all.Clients[i]
+			table.Row(w, slices.Concat([]string{v.ID, v.Protocol}, table.Optional(inCluster, v.Member), []string{
+				agent(sdk(v)), strconv.Itoa(v.Registered), strconv.Itoa(v.Subscribed),
+				table.Age(v.SinceSeen), lag(v.Pushes.Lag), joined(appOf(v), clientRemarks(v)),
+			})...)
+		}
+		more(w, all.Total-len(all.Clients))
+	})
+}
+
+// appOf returns the application name that a client reports, or "".
+func appOf(v *opsv1.Client) string {
+	if v.App == "" {
+		return ""
+	}
+	return "app " + v.App
+}
+
+// noClients returns the message for an empty list.
+func noClients(c *remote.Client, f *clientFlags) string {
+	if f.chooses() || c.Namespace != "" {
+		return "no clients match"
+	}
+	return "no clients are connected"
+}
+
+// fetchClients returns the clients that match the flags, up to the limit.
+func fetchClients(ctx context.Context, c *remote.Client, f *clientFlags) (opsv1.Clients, error) {
+	all := opsv1.Clients{Clients: []opsv1.Client{}}
+	q := remote.Query("namespace", c.Namespace, "within", c.Namespace, "service", f.service, "group", f.group,
+		"sdk", f.sdk, "version", f.version, "protocol", f.protocol)
+	for offset := 0; offset == 0 || offset < min(all.Total, f.limit); offset += remote.PageSize {
+		q.Set("offset", strconv.Itoa(offset))
+		q.Set("limit", strconv.Itoa(min(remote.PageSize, f.limit-offset)))
+		var page opsv1.Clients
+		if err := c.Get(ctx, "/clients", q, &page); err != nil {
+			return all, err
+		}
+		c.NoteUnanswered(page.Unanswered)
+		all.Clients, all.Total, all.Unanswered = append(all.Clients, page.Clients...), page.Total, page.Unanswered
+	}
+	return all, nil
+}
+
+// sdk returns the client library: the known name and version, or else what the client
+// reports.
+func sdk(v *opsv1.Client) string {
+	switch {
+	case v.SDK != "":
+		return strings.TrimSpace(v.SDK + " " + v.Version)
+	case v.Agent != "":
+		return v.Agent
+	default:
+		return "-"
+	}
+}
+
+// lag formats a duration in milliseconds; 0 means unknown.
+func lag(ms float64) string {
+	if ms == 0 {
+		return "-"
+	}
+	return table.Took(ms)
+}
+
+// clientRemarks returns the unusual properties of a client.
+func clientRemarks(v *opsv1.Client) string {
+	var words []string
+	if v.Recalled {
+		words = append(words, "has not reconnected")
+	}
+	if v.Module != "" && v.Module != "naming" {
+		words = append(words, "module "+v.Module)
+	}
+	if p := &v.Pushes; p.Refused != "" {
+		words = append(words, "not pushed to: "+p.Refused)
+	}
+	if waiting := unacknowledged(&v.Pushes); waiting != "" {
+		words = append(words, waiting)
+	}
+	if n := v.Pushes.Failed; n > 0 {
+		words = append(words, fmt.Sprintf("%d not told the newest", n))
+	}
+	return strings.Join(words, ", ")
+}
+
+// unacknowledged describes the pushes that a client has not acknowledged; "" if there are
+// none.
+func unacknowledged(p *opsv1.ClientPushes) string {
+	if p.Unacknowledged == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d unacknowledged", p.Unacknowledged)
+	if p.WaitingFor > 0 {
+		text += " for " + table.Took(p.WaitingFor)
+	}
+	return text
+}
+
+func showClient(ctx context.Context, c *remote.Client, id string, limit int) error {
+	var v opsv1.Client
+	q := remote.Query("limit", strconv.Itoa(min(limit, maxParts)))
+	if err := c.Get(ctx, "/clients/"+url.PathEscape(id), q, &v); err != nil {
+		return err
+	}
+	c.NoteUnanswered(v.Unanswered)
+	return c.Show(v, func(w io.Writer) {
+		facts(w, &v)
+		registered(w, &v)
+		subscribed(w, &v)
+	})
+}
+
+// maxParts is the maximum number of instances and of subscriptions that are requested for
+// one client.
+const maxParts = 10_000
+
+// facts prints the properties of a client, without its instances and subscriptions.
+func facts(w io.Writer, v *opsv1.Client) {
+	fact := func(name, value string) {
+		if value != "" {
+			table.Row(w, name, value)
+		}
+	}
+	fact("client", v.ID)
+	fact("protocol", v.Protocol)
+	fact("member", v.Member)
+	fact("sdk", sdk(v))
+	if v.SDK != "" {
+		fact("agent", v.Agent)
+	}
+	fact("address", v.Address)
+	fact("own address", v.IP)
+	fact("app", v.App)
+	fact("module", v.Module)
+	fact("namespace", v.Namespace)
+	if v.Since > 0 {
+		fact("since", table.Stamp(v.Since))
+	}
+	fact("last seen", table.Age(v.SinceSeen))
+	fact("push lag", lag(v.Pushes.Lag))
+	fact("remarks", clientRemarks(v))
+}
+
+func registered(w io.Writer, v *opsv1.Client) {
+	if v.Registered == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	table.Row(w, "REGISTERED", "CLUSTER", "NAMESPACE", "SERVICE")
+	for _, i := range v.Instances {
+		table.Row(w, table.HostPort(i.IP, i.Port), i.Cluster, i.Namespace, nameOf(i.Service))
+	}
+	more(w, v.Registered-len(v.Instances))
+}
+
+func subscribed(w io.Writer, v *opsv1.Client) {
+	if v.Subscribed == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	table.Row(w, "SUBSCRIBED", "NAMESPACE", "CLUSTERS", "ACKNOWLEDGED", "PUSH LAG", "REMARKS")
+	for i := range v.Subscriptions {
+		s := &v.Subscriptions[i]
+		at := "-"
+		if s.At > 0 {
+			at = table.Stamp(s.At)
+		}
+		table.Row(w, nameOf(s.Service), s.Namespace, s.Clusters, at, lag(s.Lag), subscriptionRemarks(s))
+	}
+	more(w, v.Subscribed-len(v.Subscriptions))
+}
+
+func subscriptionRemarks(s *opsv1.ClientSubscription) string {
+	switch {
+	case s.Refused != "":
+		return "not pushed to: " + s.Refused
+	case s.Waiting && s.WaitingFor > 0:
+		return "unacknowledged for " + table.Took(s.WaitingFor)
+	case s.Waiting:
+		return "unacknowledged"
+	case s.Failed > s.Acknowledged:
+		return s.Problem
+	default:
+		return ""
+	}
+}
+
+func more(w io.Writer, n int) {
+	if n > 0 {
+		fmt.Fprintf(w, "and %d more\n", n)
+	}
+}

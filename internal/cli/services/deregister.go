@@ -1,0 +1,116 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+func DeregisterCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "deregister SERVICE IP:PORT",
+		Short: "Deregister an instance",
+		Long: `Deregister an ephemeral or persistent instance over the HTTP API of Nacos 1.x or 3.x.
+If an HTTP client still sends heartbeats, the next one registers the instance again.
+An instance of a gRPC client stays registered while the client is connected.`,
+		Args:              program.Args(2, 2),
+		ValidArgsFunction: program.Completer(p, completeInstance),
+	}
+	r := registration{}
+	cmd.Flags().StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
+	cmd.Flags().BoolVar(&r.persistent, "persistent", false, "Only deregister a persistent instance.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if err := r.read(c, args, nil); err != nil {
+			return err
+		}
+		return deregister(ctx, c, &r)
+	})
+}
+
+// deregister removes an instance and checks that it is gone, because servers report success
+// even if they removed nothing.
+func deregister(ctx context.Context, c *remote.Client, r *registration) error {
+	there, err := isRegistered(ctx, c, r)
+	if err != nil {
+		return err
+	}
+	if !there {
+		return notRegistered(ctx, c, r)
+	}
+	gone, err := removeInstance(ctx, c, r)
+	if err == nil && !gone && !r.persistent {
+		persistent := *r
+		persistent.persistent = true
+		var refused *remote.StatusError
+		if gone, err = removeInstance(ctx, c, &persistent); errors.As(err, &refused) {
+			err = nil // servers of 2.x and 3.x return an error if the instance is ephemeral
+		}
+		if gone {
+			r = &persistent
+		}
+	}
+	if err == nil && !gone {
+		gone, err = remote.Poll(ctx, func() (bool, error) {
+			there, err := isRegistered(ctx, c, r)
+			return !there, err
+		})
+	}
+	switch {
+	case err != nil:
+		return err
+	case !gone:
+		return &keptError{r}
+	}
+	return printDone(c, "deregistered", r)
+}
+
+// keptError reports that an instance is still registered after its deregistration.
+type keptError struct{ r *registration }
+
+func (e *keptError) Error() string {
+	return fmt.Sprintf("%s is still in %s: a client keeps it alive; see `rollcall list %s`", e.r.instance, e.r.service, e.r.service)
+}
+
+// removeInstance deregisters an instance of one kind, and reports whether it is gone.
+func removeInstance(ctx context.Context, c *remote.Client, r *registration) (gone bool, err error) {
+	_, err = c.CallNacos(ctx, "instances",
+		remote.Call{Method: http.MethodDelete, Path: instanceV1, Query: r.target()},
+		remote.Call{Method: http.MethodDelete, Path: instanceV3, Query: r.plainTarget()})
+	if err != nil {
+		return false, err
+	}
+	there, err := isRegistered(ctx, c, r)
+	return !there, err
+}
+
+// The calls for one instance.
+const (
+	instanceV1      = "/nacos/v1/ns/instance"
+	instanceV3      = "/nacos/v3/client/ns/instance"
+	instanceAdminV3 = "/nacos/v3/admin/ns/instance"
+)
+
+// isRegistered reports whether an instance is registered. Servers of 1.x answer 500 for one
+// that is not, and tell it from other failures by their text alone; later ones answer
+// 404. Where the text says nothing, or 3.x wants a login for this call alone, what clients
+// see decides.
+func isRegistered(ctx context.Context, c *remote.Client, r *registration) (bool, error) {
+	_, err := c.CallNacos(ctx, "instances",
+		remote.Call{Method: http.MethodGet, Path: instanceV1, Query: r.target()},
+		remote.Call{Method: http.MethodGet, Path: instanceAdminV3, Query: r.plainTarget()})
+	refused, ok := errors.AsType[*remote.StatusError](err)
+	switch {
+	case ok && refused.NotFound():
+		return false, nil
+	case ok && (refused.Status == http.StatusInternalServerError || refused.Anonymous && refused.Denied()):
+		in, err := lookUpInstance(ctx, c, r)
+		return in != nil, err
+	}
+	return err == nil, err
+}

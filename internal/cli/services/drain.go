@@ -1,0 +1,221 @@
+package services
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// defaultDrain is long enough for clients that poll every 10 s.
+const defaultDrain = 10 * time.Second
+
+// drain holds the arguments of `rollcall drain`.
+type drain struct {
+	registration
+	wait       time.Duration
+	deregister bool
+}
+
+func DrainCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "drain SERVICE IP:PORT",
+		Short: "Set the weight of an instance to 0, so that it gets no new requests",
+		Long: `Set the weight of an instance to 0, so that clients send it no new requests, and wait
+until clients have received the change. The instance stays registered; --weight 1
+restores it. With --deregister it is deregistered after the wait.
+
+On Rollcall, the weight is an operator's override: it stays in force if the client
+registers the instance again, until the instance is deregistered. On Nacos, the instance
+itself is changed. An instance of a connected gRPC client cannot be deregistered: it stays
+drained, and the exit code is 1. If an HTTP client still sends heartbeats, the next one
+registers the instance again, with the weight that the client sets.`,
+		Example: `  rollcall drain orders 10.0.0.7:8080 --wait 30s --deregister
+  rollcall drain orders 10.0.0.7:8080 --weight 1`,
+		Args:              program.Args(2, 2),
+		ValidArgsFunction: program.Completer(p, completeInstance),
+	}
+	d := drain{}
+	flags := cmd.Flags()
+	flags.StringVar(&d.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
+	flags.Float64Var(&d.weight, "weight", 0, "The weight to set.")
+	flags.DurationVar(&d.wait, "wait", defaultDrain, "How long to wait after the weight has changed.")
+	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")
+	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
+		if d.deregister && d.weight != 0 {
+			return program.Usagef("deregister: it requires weight 0")
+		}
+		if d.wait < 0 {
+			return program.Usagef("wait: %v is negative; write 0s or more", d.wait)
+		}
+		if err := checkWeight(d.weight); err != nil {
+			return err
+		}
+		if err := d.read(c, args, nil); err != nil {
+			return err
+		}
+		return drainInstance(ctx, c, &d)
+	})
+}
+
+func drainInstance(ctx context.Context, c *remote.Client, d *drain) error {
+	in, err := findInstance(ctx, c, &d.registration)
+	if err != nil {
+		return err
+	}
+	d.metadata, d.disabled, d.persistent = in.Metadata, !in.Enabled, !in.Ephemeral
+	if err := putInstance(ctx, c, &d.registration); err != nil {
+		return err
+	}
+	_, err = remote.Poll(ctx, func() (bool, error) { // the next look-up then shows the change
+		in, err := lookUpInstance(ctx, c, &d.registration)
+		return in == nil || in.Weight == d.weight, err
+	})
+	if err != nil {
+		return err
+	}
+	if d.weight > 0 {
+		return printDone(c, "reweighed", &d.registration)
+	}
+	if !d.deregister {
+		warnOfLastingWeight(ctx, c, d)
+	}
+	if !c.JSON {
+		fmt.Fprintf(c.Notes, "%s of %s now has weight 0; waiting %v\n", d.instance, d.service, d.wait)
+	}
+	timer := time.NewTimer(d.wait)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+		return fmt.Errorf("%w; it stays drained", context.Cause(ctx))
+	}
+	if d.deregister {
+		return deregisterDrained(ctx, c, &d.registration)
+	}
+	return printDone(c, "drained", &d.registration)
+}
+
+// warnOfLastingWeight warns that the server may keep weight 0 for the address, so that a
+// restarted program would get no requests. Rollcall keeps it for a while, Nacos without end.
+func warnOfLastingWeight(ctx context.Context, c *remote.Client, d *drain) {
+	if c.JSON {
+		return
+	}
+	product := "Rollcall"
+	if !c.IsRollcall(ctx) {
+		product = c.Product(ctx)
+	}
+	back := fmt.Sprintf("rollcall drain %s %s --weight 1", d.service, d.instance)
+	if c.NamespaceID() != remote.PublicNamespace {
+		back += " --namespace " + c.NamespaceID()
+	}
+	fmt.Fprintf(c.Notes, "%s may keep the weight 0 when the program is started again; then give it back: %s\n", product, back)
+}
+
+// deregisterDrained deregisters an instance with weight 0. If a client keeps the instance
+// registered, the deregistration has removed the override, so the weight is set to 0 again.
+func deregisterDrained(ctx context.Context, c *remote.Client, r *registration) error {
+	err := deregister(ctx, c, r)
+	if _, kept := errors.AsType[*keptError](err); !kept {
+		return err
+	}
+	if again := putInstance(ctx, c, r); again != nil {
+		return fmt.Errorf("%w; it has its own weight again (%w)", err, again)
+	}
+	return fmt.Errorf("%w; it stays drained", err)
+}
+
+// findInstance returns a registered instance, or an error. Nacos lists new instances with a delay,
+// so find retries.
+func findInstance(ctx context.Context, c *remote.Client, r *registration) (*rollcall.Instance, error) {
+	in, err := lookUpInstance(ctx, c, r)
+	if err == nil && in == nil && !c.IsRollcall(ctx) {
+		_, err = remote.Poll(ctx, func() (bool, error) {
+			in, err = lookUpInstance(ctx, c, r)
+			return in != nil, err
+		})
+	}
+	if err == nil && in == nil {
+		err = notRegistered(ctx, c, r)
+	}
+	return in, err
+}
+
+// lookUpInstance returns an instance as clients see it; nil if it is not listed.
+func lookUpInstance(ctx context.Context, c *remote.Client, r *registration) (in *rollcall.Instance, err error) {
+	err = c.WithSDK(ctx, func(sdk *rollcall.Client) error {
+		ctx, cancel := c.RequestContext(ctx)
+		defer cancel()
+		found, err := sdk.Lookup(ctx, r.service.sdk(c.Namespace), rollcall.WithClusters(r.cluster))
+		if err != nil {
+			return err
+		}
+		in = r.in(found)
+		return nil
+	})
+	return in, err
+}
+
+// in returns the instance from a snapshot of its cluster; nil if it is not there.
+func (r *registration) in(s *rollcall.Snapshot) *rollcall.Instance {
+	for in := range s.All() {
+		if sameHost(in.IP, r.instance.host) && in.Port == r.instance.number {
+			return in
+		}
+	}
+	return nil
+}
+
+// notRegistered returns the error for an instance that is not registered.
+func notRegistered(ctx context.Context, c *remote.Client, r *registration) error {
+	hint := fmt.Sprintf("see `rollcall instances %s`", r.service)
+	if c.IsRollcall(ctx) {
+		hint = fmt.Sprintf("see `rollcall why %s %s`", r.service, r.instance)
+	}
+	return fmt.Errorf("%s is not in cluster %s of %s, namespace %s%s; %s",
+		r.instance, r.cluster, r.service, c.NamespaceID(), namesakeHint(ctx, c, r.service), hint)
+}
+
+// sameHost reports whether two texts are the same IP address or the same name.
+func sameHost(a, b string) bool {
+	x, errX := netip.ParseAddr(a)
+	y, errY := netip.ParseAddr(b)
+	if errX != nil || errY != nil {
+		return a == b
+	}
+	return x.Unmap() == y.Unmap()
+}
+
+// putInstance changes the weight of an instance. The API replaces all changeable fields, so it
+// sends them all.
+func putInstance(ctx context.Context, c *remote.Client, r *registration) error {
+	metadata, err := json.Marshal(r.metadata)
+	if err != nil {
+		return err
+	}
+	if r.metadata == nil {
+		metadata = []byte("{}")
+	}
+	with := func(q url.Values) url.Values {
+		q.Set("weight", weight(r.weight))
+		q.Set("enabled", strconv.FormatBool(!r.disabled))
+		q.Set("metadata", string(metadata))
+		return q
+	}
+	_, err = c.CallNacos(ctx, "changes of instances",
+		remote.Call{Method: http.MethodPut, Path: instanceV1, Query: with(r.target())},
+		remote.Call{Method: http.MethodPut, Path: instanceAdminV3, Query: with(r.plainTarget())})
+	return err
+}

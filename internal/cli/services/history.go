@@ -1,0 +1,150 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// historyFlags holds the filters of `rollcall history`.
+type historyFlags struct {
+	service, group, cluster, ip, port string
+	actor                             string
+	kinds                             []string
+	since, until                      string
+	limit                             int
+	pushes, follow                    bool
+}
+
+func HistoryCommand(p *program.Process) *cobra.Command {
+	var f historyFlags
+	cmd := &cobra.Command{
+		Use:   "history",
+		Short: "Show what changed, when and why",
+		Long: `Show the latest changes of the registry with their time and cause, in order of time.
+Without --service and --namespace, the changes in all namespaces are shown. Of a cluster,
+the histories of all members are shown, with the member that recorded each change.
+
+--since and --until take an age such as 15m, a time such as
+2006-01-02T15:04:05Z, or milliseconds since 1970.`,
+		Example: `  rollcall history --service orders --since 1h
+  rollcall history --ip 10.0.0.7 --port 8080 --kind registered,removed
+  rollcall history --service orders --pushes --follow`,
+		Args: cobra.NoArgs,
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.service, "service", "", "Only events of this service; also as group@@service.")
+	flags.StringVar(&f.group, "group", "", "Only events of this group.")
+	flags.StringVar(&f.cluster, "cluster", "", "Only events of instances in this cluster.")
+	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address.")
+	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
+	flags.StringVar(&f.actor, "actor", "", "Only what this `user` did or was refused, or token:NAME.")
+	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
+	flags.StringVar(&f.since, "since", "", "Only events since this time.")
+	flags.StringVar(&f.until, "until", "", "Only events until this time.")
+	flags.IntVar(&f.limit, "limit", 50, "Maximum number of events to show.")
+	flags.BoolVar(&f.pushes, "pushes", false, "Also show when each subscriber acknowledged each change.")
+	flags.BoolVarP(&f.follow, "follow", "f", false, "Continue with new events until interrupted.")
+	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		if err := f.check(); err != nil {
+			return &program.UsageError{Err: err}
+		}
+		if f.follow {
+			return followHistory(ctx, c, &f)
+		}
+		return showHistory(ctx, c, &f)
+	})
+	completeHistory(p, cmd)
+	return cmd
+}
+
+// completeHistory registers completions for flags. RegisterFlagCompletionFunc fails only
+// for unknown flags.
+func completeHistory(p *program.Process, cmd *cobra.Command) {
+	_ = cmd.RegisterFlagCompletionFunc("service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return completeServiceNames(p, cmd, typed)
+	})
+	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions([]cobra.Completion{
+		"registered", "updated", "removed", "healthy", "unhealthy", "service-created", "service-updated", "service-removed",
+		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
+	}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func (f *historyFlags) check() error {
+	switch {
+	case f.limit <= 0:
+		return fmt.Errorf("limit: %d is too small; write 1 or more", f.limit)
+	case f.follow && f.until != "":
+		return errors.New("until: it cannot be combined with --follow; leave one of them out")
+	case f.pushes && (f.ip != "" || f.port != "" || f.cluster != "" || f.actor != "" || len(f.kinds) > 0):
+		return errors.New("pushes: they have no instance and no event kind; leave out --ip, --port, --cluster, --actor and --kind")
+	}
+	return nil
+}
+
+// query returns the parameters that the histories of events and of pushes have in common.
+func (f *historyFlags) query(c *remote.Client) url.Values {
+	return remote.Query("namespace", c.Namespace, "service", f.service, "group", f.group, "since", f.since, "until", f.until)
+}
+
+// feeds returns the histories to read.
+func (f *historyFlags) feeds(c *remote.Client) []*feed {
+	q := f.query(c)
+	for name, value := range remote.Query("cluster", f.cluster, "ip", f.ip, "port", f.port, "actor", f.actor, "kind", strings.Join(f.kinds, ",")) {
+		q[name] = value
+	}
+	feeds := []*feed{{read: eventPage, client: c, query: q}}
+	if f.pushes {
+		feeds = append(feeds, &feed{read: pushPage, client: c, query: f.query(c)})
+	}
+	return feeds
+}
+
+// showHistory prints the latest entries, oldest first.
+func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
+	entries, err := latest(ctx, f.feeds(c), f.limit)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() && c.Login != nil && c.Namespace == "" && f.service == "" {
+		return fmt.Errorf("%w; --%s shows the history of one namespace", err, remote.FlagNamespace)
+	}
+	if err != nil {
+		return err
+	}
+	answer := struct {
+		Events []*opsv1.Event `json:"events"`
+		Pushes []*opsv1.Push  `json:"pushes,omitempty"`
+	}{Events: []*opsv1.Event{}}
+	for _, e := range entries {
+		if e.event != nil {
+			answer.Events = append(answer.Events, e.event)
+		} else {
+			answer.Pushes = append(answer.Pushes, e.push)
+		}
+	}
+	hint := ""
+	if len(entries) == 0 {
+		hint = namesakeHintOf(ctx, c, f.service, f.group)
+	}
+	return c.Show(answer, func(w io.Writer) {
+		if len(entries) == 0 {
+			fmt.Fprintf(w, "no events match%s\n", hint)
+			return
+		}
+		shown := entryColumns{namespace: f.service == "" && c.Namespace == ""}
+		for i := range entries {
+			shown.member = shown.member || entries[i].member() != ""
+		}
+		entryHeading(w, shown)
+		for i := range entries {
+			entries[i].row(w, shown)
+		}
+	})
+}

@@ -1,0 +1,84 @@
+package services
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// maxNamesakes is the maximum number of services with the same name that are requested.
+const maxNamesakes = "20"
+
+// namesakeHint returns a hint to append to an error about a missing or empty service: the
+// other groups and namespaces that have a service of this name. It returns "" if there are
+// none.
+func namesakeHint(ctx context.Context, c *remote.Client, s serviceName) string {
+	names := namesakes(ctx, c, s)
+	if len(names) == 0 {
+		return ""
+	}
+	return "; there is " + strings.Join(names, " and ")
+}
+
+// namesakeHintOf is orNamesakes for the flags --service and --group; "" without a service.
+func namesakeHintOf(ctx context.Context, c *remote.Client, service, group string) string {
+	s, err := parseService(service)
+	if service == "" || err != nil {
+		return ""
+	}
+	if group != "" {
+		s.group = group
+	}
+	return namesakeHint(ctx, c, s)
+}
+
+func namesakes(ctx context.Context, c *remote.Client, s serviceName) (names []string) {
+	var e opsv1.Explanation
+	err := c.Get(ctx, "/explain", remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name), &e)
+	if remote.NotRollcall(err) {
+		return otherGroups(ctx, c, s)
+	}
+	for _, other := range e.Elsewhere {
+		name := nameOf(other)
+		if other.Namespace != c.NamespaceID() {
+			name += " in namespace " + other.Namespace
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// otherGroups is the equivalent of namesakes for a Nacos server, which lists only the
+// groups of one namespace.
+func otherGroups(ctx context.Context, c *remote.Client, s serviceName) (names []string) {
+	q := remote.Query("namespaceId", c.Namespace, "serviceNameParam", s.name, "pageNo", "1", "pageSize", maxNamesakes)
+	q.Set("groupNameParam", "")
+	answer, err := c.CallNacos(ctx, "list of services",
+		remote.Call{Method: http.MethodGet, Path: "/nacos/v1/ns/catalog/services", Query: q},
+		remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/ns/service/list", Query: q})
+	if err != nil {
+		return nil
+	}
+	type service struct {
+		Name  string `json:"name"`
+		Group string `json:"groupName"`
+	}
+	var page struct {
+		V1 []service `json:"serviceList"`
+		V3 []service `json:"pageItems"`
+	}
+	if json.Unmarshal(answer, &page) != nil {
+		return nil
+	}
+	for _, found := range slices.Concat(page.V1, page.V3) {
+		if found.Name == s.name && found.Group != s.group { // the call also finds names that contain s.name
+			names = append(names, serviceName{found.Group, found.Name}.String())
+		}
+	}
+	return names
+}

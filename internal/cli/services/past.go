@@ -1,0 +1,122 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func PastCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "past [SERVICE]",
+		Short: "Compare the registry at a past time with the current one",
+		Long: `Compare the registry at a past time with the current one. With a service, compare its
+instances: which ones were added, removed or changed since, and by whom.
+
+--at takes an age such as 15m, a time such as 2006-01-02T15:04:05Z, or milliseconds since
+1970. The history reaches back a week by default. The error for an earlier time names the
+earliest possible one.`,
+		Example: `  rollcall past --at 1h --different
+  rollcall past orders --at 2026-01-02T15:04:05Z`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: program.Completer(p, completeService),
+	}
+	flags := cmd.Flags()
+	at := flags.String("at", "1h", "The time, or how long ago.")
+	different := flags.Bool("different", false, "Leave out what has not changed.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		s, err := optionalService(args)
+		if err != nil {
+			return err
+		}
+		q := remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name, "at", *at)
+		if *different {
+			q.Set("different", "true")
+		}
+		return showPast(ctx, c, q)
+	})
+}
+
+// showPast shows all pages of an answer. Later pages ask for the same time as the first one.
+func showPast(ctx context.Context, c *remote.Client, q map[string][]string) error {
+	all := opsv1.Past{Services: []opsv1.PastService{}}
+	for offset := 0; offset == 0 || offset < max(all.Total, all.TotalInstances); offset += remote.PageSize {
+		q["offset"], q["limit"] = []string{strconv.Itoa(offset)}, []string{strconv.Itoa(remote.PageSize)}
+		var page opsv1.Past
+		if err := c.Get(ctx, "/past", q, &page); err != nil {
+			return err
+		}
+		c.NoteUnanswered(page.Unanswered)
+		if offset > 0 && q["service"] != nil {
+			page.Services = nil // each page has the service
+		}
+		page.Services, page.Instances = append(all.Services, page.Services...), append(all.Instances, page.Instances...)
+		all = page
+		q["at"] = []string{strconv.FormatInt(all.At, 10)}
+	}
+	return c.Show(all, func(w io.Writer) {
+		fmt.Fprintf(w, "at %s; the history begins at %s\n", table.Stamp(all.At), table.Stamp(all.From))
+		if all.Lost > 0 {
+			fmt.Fprintf(w, "%d changes since then are not in the history, so that this may be incomplete\n", all.Lost)
+		}
+		fmt.Fprintln(w)
+		switch {
+		case q["service"] != nil && len(all.Instances) > 0:
+			pastInstances(w, all.Instances)
+		case q["service"] == nil && len(all.Services) > 0:
+			pastServices(w, all.Services)
+		case q["different"] != nil:
+			fmt.Fprintln(w, "nothing is different now")
+		default:
+			fmt.Fprintln(w, "there was nothing then, and there is nothing now")
+		}
+	})
+}
+
+func pastServices(w io.Writer, list []opsv1.PastService) {
+	table.Row(w, "SERVICE", "NAMESPACE", "THEN", "NOW", "ADDED", "REMOVED", "CHANGED", "REMARKS")
+	for i := range list {
+		s := &list[i]
+		remark := ""
+		if s.Difference == opsv1.Added || s.Difference == opsv1.Removed {
+			remark = "service " + string(s.Difference)
+		}
+		table.Row(w, nameOf(s.Service), s.Namespace, strconv.Itoa(s.Then), strconv.Itoa(s.Now),
+			strconv.Itoa(s.Added), strconv.Itoa(s.Removed), strconv.Itoa(s.Changed), remark)
+	}
+}
+
+func pastInstances(w io.Writer, list []opsv1.PastInstance) {
+	table.Row(w, "INSTANCE", "CLUSTER", "THEN", "NOW", "SINCE THEN", "AT", "WHY")
+	for i := range list {
+		at, why := "", ""
+		if e := list[i].Event; e != nil {
+			at, why = table.Stamp(e.Time), e.Cause.Text
+		}
+		table.Row(w, table.HostPort(list[i].IP, list[i].Port), list[i].Cluster, pastState(list[i].Then), pastState(list[i].Now),
+			string(list[i].Difference), at, why)
+	}
+}
+
+// pastState describes an instance at a time; nil if it was not there.
+func pastState(i *opsv1.ChangedInstance) string {
+	if i == nil {
+		return "-"
+	}
+	text := health(i.Healthy)
+	if i.Enabled != nil && !*i.Enabled {
+		text += ", disabled"
+	}
+	if i.Weight != nil && *i.Weight != 1 {
+		text += ", weight " + weight(*i.Weight)
+	}
+	return text
+}

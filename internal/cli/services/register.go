@@ -1,0 +1,233 @@
+package services
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// registration describes the instance that a command works on.
+type registration struct {
+	service    serviceName
+	instance   endpoint
+	namespace  string
+	cluster    string
+	weight     float64
+	metadata   map[string]string
+	persistent bool
+	disabled   bool
+}
+
+func RegisterCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "register SERVICE IP:PORT",
+		Short: "Register an instance",
+		Long: `Register an instance.
+
+By default the instance is ephemeral: it needs heartbeats or a gRPC connection. With
+--beat this command keeps the instance alive until it is interrupted, and then
+deregisters it. It uses gRPC if the server supports it, and HTTP heartbeats otherwise. If
+the server fails, it registers the instance at the next one of --server.
+
+Without --beat the command registers the instance once, over HTTP, and ends. Without
+heartbeats from another program the instance is unhealthy after 15 s and removed after
+30 s by default. A persistent instance stays until it is deregistered.`,
+		Example: `  rollcall register orders 10.0.0.7:8080 --metadata zone=a --beat
+  rollcall register billing@@orders '[2001:db8::7]:8080' --persistent`,
+		Args:              program.Args(2, 2),
+		ValidArgsFunction: program.Completer(p, completeService),
+	}
+	r := registration{}
+	flags := cmd.Flags()
+	flags.StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
+	flags.Float64Var(&r.weight, "weight", 1, "The relative share of requests, from 0 to 10000.")
+	pairs := flags.StringArray("metadata", nil, "Metadata as `key=value`. May be given more than once.")
+	flags.BoolVar(&r.persistent, "persistent", false, "Register a persistent instance: it needs no heartbeats, and the server probes its health.")
+	flags.BoolVar(&r.disabled, "disabled", false, "Register the instance disabled: callers do not receive it.")
+	beat := flags.Bool("beat", false, "Keep the instance alive until interrupted, then deregister it.")
+	remote.SDKCommand(p, cmd, "", func(ctx context.Context, c *remote.Client, args []string) error {
+		if err := r.read(c, args, *pairs); err != nil {
+			return err
+		}
+		if err := r.check(); err != nil {
+			return err
+		}
+		if !*beat && !cmd.Flags().Changed(remote.FlagVia) {
+			c.Via = rollcall.HTTP // a --via from the environment or the settings file does not apply here
+		}
+		return register(ctx, c, &r, *beat)
+	})
+	cmd.Flags().Lookup(remote.FlagVia).Usage += ", default auto with --beat and http without"
+	return cmd
+}
+
+// read sets r from the arguments and the key=value pairs of the metadata.
+func (r *registration) read(c *remote.Client, args, pairs []string) (err error) {
+	if r.service, err = parseService(args[0]); err != nil {
+		return err
+	}
+	if r.instance, err = parseEndpoint(args[1]); err != nil {
+		return err
+	}
+	r.namespace = c.Namespace
+	r.metadata = map[string]string{}
+	for _, pair := range pairs {
+		key, value, found := strings.Cut(pair, "=")
+		if !found || key == "" {
+			return program.Usagef("metadata: %q is not of the form key=value", pair)
+		}
+		r.metadata[key] = value
+	}
+	return nil
+}
+
+// sdk returns the instance in the type of the SDK.
+func (r *registration) sdk() rollcall.Instance {
+	return rollcall.Instance{
+		IP: r.instance.host, Port: r.instance.number, Cluster: r.cluster, Weight: r.weight, Metadata: r.metadata,
+		Healthy: true, Enabled: !r.disabled, Ephemeral: !r.persistent,
+	}
+}
+
+// maxWeight is the maximum weight, as in the SDK.
+const maxWeight = 10_000
+
+func checkWeight(w float64) error {
+	if !(w >= 0 && w <= maxWeight) { // also true for NaN
+		return program.Usagef("weight: %v is not valid; write 0 to %d", w, maxWeight)
+	}
+	return nil
+}
+
+// check returns an error for values that the SDK would not accept.
+func (r *registration) check() error {
+	switch {
+	case strings.Contains(r.service.name, groupSeparator):
+		return program.Usagef("service: %s parts group and name, and can be in neither; leave it out of %q", groupSeparator, r.service.name)
+	case r.instance.number == 0:
+		return program.Usagef("instance: port 0 is not valid; write 1 to 65535")
+	}
+	return checkWeight(r.weight)
+}
+
+// register registers an instance, once or while the command runs.
+func register(ctx context.Context, c *remote.Client, r *registration, keep bool) error {
+	switch {
+	case keep && r.persistent:
+		return program.Usagef("beat: a persistent instance needs no heartbeats; leave out --beat or --persistent")
+	case keep:
+		return c.WithFailoverSDK(ctx, func(sdk *rollcall.Client) error { return keepAlive(ctx, c, sdk, r) })
+	case c.Via == rollcall.GRPC && !r.persistent:
+		return program.Usagef("%s: over gRPC the instance would go with this command; use http, or --beat to stay", remote.FlagVia)
+	}
+	if err := registerOnce(ctx, c, r); err != nil {
+		return err
+	}
+	if err := printDone(c, "registered", r); err != nil || c.JSON {
+		return err
+	}
+	if r.persistent {
+		if isUnhealthy(ctx, c, r) {
+			fmt.Fprintln(c.Notes, "it was registered before and stays unhealthy until a probe of the server succeeds")
+		}
+		return nil
+	}
+	fmt.Fprintln(c.Notes, "without heartbeats it expires (by default it is unhealthy after 15 s and removed after 30 s); --beat keeps it alive")
+	return nil
+}
+
+// isUnhealthy reports whether the server says that an instance is unhealthy. Look-ups do
+// not tell: they show unhealthy instances as healthy when the protect threshold of the
+// service is reached.
+func isUnhealthy(ctx context.Context, c *remote.Client, r *registration) bool {
+	answer, err := c.CallNacos(ctx, "instances",
+		remote.Call{Method: http.MethodGet, Path: instanceV1, Query: r.target()},
+		remote.Call{Method: http.MethodGet, Path: instanceAdminV3, Query: r.plainTarget()})
+	var in struct {
+		Healthy *bool `json:"healthy"`
+	}
+	if err == nil && json.Unmarshal(answer, &in) == nil && in.Healthy != nil {
+		return !*in.Healthy
+	}
+	found, err := lookUpInstance(ctx, c, r)
+	return err == nil && found != nil && !found.Healthy
+}
+
+// registerOnce registers an instance without keeping it alive. Over HTTP it does not use
+// the SDK, which would send heartbeats and appear as the client library.
+func registerOnce(ctx context.Context, c *remote.Client, r *registration) error {
+	if c.Via == rollcall.GRPC {
+		return c.WithSDK(ctx, func(sdk *rollcall.Client) error {
+			_, err := registerBy(ctx, c, sdk, r)
+			return err
+		})
+	}
+	metadata, err := json.Marshal(r.metadata)
+	if err != nil {
+		return err
+	}
+	with := func(q url.Values) url.Values {
+		q.Set("weight", weight(r.weight))
+		q.Set("enabled", strconv.FormatBool(!r.disabled))
+		q.Set("healthy", "true")
+		q.Set("metadata", string(metadata))
+		return q
+	}
+	_, err = c.CallNacos(ctx, "registration",
+		remote.Call{Method: http.MethodPost, Path: instanceV1, Query: with(r.target())},
+		remote.Call{Method: http.MethodPost, Path: instanceV3, Query: with(r.plainTarget())})
+	return err
+}
+
+// registerBy registers an instance through the SDK.
+func registerBy(ctx context.Context, c *remote.Client, sdk *rollcall.Client, r *registration) (*rollcall.Registration, error) {
+	ctx, cancel := c.RequestContext(ctx)
+	defer cancel()
+	return sdk.Register(ctx, r.service.sdk(r.namespace), r.sdk())
+}
+
+// target returns the parameters that identify the instance in HTTP requests.
+func (r *registration) target() url.Values {
+	q := remote.Query("namespaceId", r.namespace)
+	q.Set("serviceName", r.service.grouped())
+	q.Set("groupName", r.service.group)
+	q.Set("ip", r.instance.host)
+	q.Set("port", r.instance.port)
+	q.Set("clusterName", r.cluster)
+	q.Set("ephemeral", strconv.FormatBool(!r.persistent))
+	return q
+}
+
+// plainTarget is target for 3.x, where service names do not include the group.
+func (r *registration) plainTarget() url.Values {
+	q := r.target()
+	q.Set("serviceName", r.service.name)
+	return q
+}
+
+// printDone prints what was done with an instance.
+func printDone(c *remote.Client, done string, r *registration) error {
+	answer := struct {
+		Done      string `json:"done"`
+		Namespace string `json:"namespace"`
+		Group     string `json:"group"`
+		Service   string `json:"service"`
+		Instance  string `json:"instance"`
+		Cluster   string `json:"cluster"`
+		Ephemeral bool   `json:"ephemeral"`
+	}{done, c.NamespaceID(), r.service.group, r.service.name, r.instance.String(), r.cluster, !r.persistent}
+	return c.Show(answer, func(w io.Writer) {
+		fmt.Fprintf(w, "%s %s in %s\n", done, r.instance, r.service)
+	})
+}

@@ -1,0 +1,92 @@
+package services
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func WatchCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "watch [SERVICE]",
+		Short: "Show the instances of a service, or the list of services, and follow changes",
+		Long: `Show the instances of a service and then each change, as clients receive them, until
+interrupted. + marks an added instance, - a removed one, and ~ a changed one with its
+previous values. Without SERVICE, follow the list of services in a group. This works with
+Rollcall and Nacos.
+
+After a lost connection, the changes in the meantime are shown. With --json, each change
+is one object per line; the first contains the complete list.`,
+		Example: `  rollcall watch orders
+  rollcall watch --group billing --json`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: program.Completer(p, completeService),
+	}
+	group := cmd.Flags().String("group", remote.DefaultGroup, "The group of the services; * matches any text.")
+	shown := addInstanceFlags(cmd)
+	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, args []string) error {
+		if len(args) == 0 {
+			return watch(ctx, c, func(v *viewer) error { return v.services(ctx, *group) })
+		}
+		s, err := parseService(args[0])
+		if err != nil {
+			return err
+		}
+		return watch(ctx, c, func(v *viewer) error { return v.instances(ctx, s, shown()) })
+	})
+}
+
+// watch calls show with a connected viewer and reports connection changes meanwhile. The
+// end of ctx is not an error.
+func watch(ctx context.Context, c *remote.Client, show func(v *viewer) error) error {
+	err := c.WithFailoverSDK(ctx, func(sdk *rollcall.Client) error {
+		stop := reportStatus(ctx, c, sdk, nil)
+		defer stop()
+		return show(&viewer{client: c, sdk: sdk, table: table.Layout{Width: c.Width, Stream: true}, known: map[instanceKey]*rollcall.Instance{}})
+	})
+	if err != nil && ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+// viewer prints the changes of a service or of a list of services.
+type viewer struct {
+	client *remote.Client
+	sdk    *rollcall.Client
+	table  table.Layout // keeps the column widths of all parts
+	begun  bool         // the heading has been printed
+	known  map[instanceKey]*rollcall.Instance
+}
+
+// The marks of changes.
+const (
+	added   = "+"
+	removed = "-"
+	changed = "~"
+)
+
+// rows prints table rows. The first call also prints the heading.
+func (v *viewer) rows(heading []string, write func(w io.Writer)) error {
+	return v.table.Print(v.client.Out, func(w io.Writer) {
+		if !v.begun {
+			table.Row(w, heading...)
+			v.begun = true
+		}
+		write(w)
+	})
+}
+
+// line prints one JSON object.
+func (v *viewer) line(object any) error {
+	enc := json.NewEncoder(v.client.Out)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(object)
+}

@@ -1,0 +1,131 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func WhyCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "why SERVICE [IP[:PORT]]",
+		Short: "Explain why an instance is listed or missing",
+		Long: `Explain for each instance of a service whether a look-up returns it, and by which rule.
+For one instance, also explain why it is registered or who removed it and when, and which
+subscribers have received that change. The exit code is 1 if the service or the given
+instance does not exist.`,
+		Example: `  rollcall why orders
+  rollcall why orders 10.0.0.7:8080 --healthy-only
+  rollcall why billing@@orders '[2001:db8::7]:8080' --clusters east`,
+		Args:              program.Args(1, 2),
+		ValidArgsFunction: program.Completer(p, completeInstance),
+	}
+	flags := cmd.Flags()
+	clusters := flags.StringSlice("clusters", nil, "Explain a look-up of these clusters only.")
+	healthyOnly := flags.Bool("healthy-only", false, "Explain a look-up of healthy instances only.")
+	api := flags.String("api", "v1", "Explain a look-up over this API: v1, v2, v3 or grpc. Their rules differ.")
+	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		s, err := parseService(args[0])
+		if err != nil {
+			return err
+		}
+		q := remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name,
+			"clusters", strings.Join(*clusters, ","), "healthyOnly", strconv.FormatBool(*healthyOnly), "api", *api)
+		if len(args) == 2 {
+			e, err := parseAddress(args[1])
+			if err != nil {
+				return err
+			}
+			q.Set("ip", e.host)
+			q.Set("port", e.port)
+		}
+		return explain(ctx, c, q)
+	})
+	_ = cmd.RegisterFlagCompletionFunc("api", // the flag is there, so there is no error
+		cobra.FixedCompletions([]cobra.Completion{"v1", "v2", "v3", "grpc"}, cobra.ShellCompDirectiveNoFileComp))
+	return cmd
+}
+
+func explain(ctx context.Context, c *remote.Client, q map[string][]string) error {
+	var e opsv1.Explanation
+	if err := c.Get(ctx, "/explain", q, &e); err != nil {
+		return err
+	}
+	c.NoteUnanswered(e.Unanswered)
+	err := c.Show(e, func(w io.Writer) {
+		fmt.Fprintln(w, strings.ReplaceAll(table.Printable(e.Summary), ". ", ".\n"))
+		candidateRows(w, &e)
+		subscriberRows(w, &e)
+		historyRows(w, &e)
+	})
+	aboutOne := q["ip"] != nil
+	if err == nil && (!e.Exists || aboutOne && len(e.Candidates) == 0) {
+		return program.ErrReported
+	}
+	return err
+}
+
+func candidateRows(w io.Writer, e *opsv1.Explanation) {
+	if len(e.Candidates) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	table.Row(w, "INSTANCE", "CLUSTER", "HEALTH", "WEIGHT", "KIND", "LAST BEAT", "OWNER", "LOOK-UP", "REMARKS")
+	for i := range e.Candidates {
+		c := &e.Candidates[i]
+		instanceRow(w, &c.InstanceState, c.Verdict, remarks(&c.InstanceState))
+	}
+	if e.Omitted > 0 {
+		fmt.Fprintf(w, "and %d more\n", e.Omitted)
+	}
+}
+
+func subscriberRows(w io.Writer, e *opsv1.Explanation) {
+	if len(e.Subscribers) == 0 {
+		return
+	}
+	inCluster := slices.ContainsFunc(e.Subscribers, func(s opsv1.Subscriber) bool { return s.Member != "" })
+	fmt.Fprintln(w)
+	table.Row(w, slices.Concat([]string{"SUBSCRIBER"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "CLUSTERS", "THE CHANGE", "AT", "REMARKS"})...)
+	for i := range e.Subscribers {
+		s := &e.Subscribers[i]
+		at, remarks := "", s.Learned.Problem
+		if s.Learned.Time > 0 {
+			at = table.Stamp(s.Learned.Time)
+		}
+		if s.Learned.Took > 0 {
+			remarks = table.Took(s.Learned.Took) + " after it"
+		}
+		if s.Gone {
+			remarks = strings.TrimPrefix(remarks+", subscribes no longer", ", ")
+		}
+		table.Row(w, slices.Concat([]string{s.Protocol + " " + s.Address}, table.Optional(inCluster, s.Member),
+			[]string{agent(s.Agent), s.Clusters, string(s.Learned.State), at, remarks})...)
+	}
+}
+
+func historyRows(w io.Writer, e *opsv1.Explanation) {
+	if len(e.History) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	var shown entryColumns
+	for i := range e.History {
+		shown.member = shown.member || len(e.History[i].Members) > 0
+	}
+	entryHeading(w, shown)
+	for i := range e.History {
+		v := &e.History[len(e.History)-1-i]
+		(&entry{time: v.Time, event: v}).row(w, shown)
+	}
+}

@@ -1,0 +1,27 @@
+// Package table prints the results of commands as aligned tables or as JSON. Control characters
+// in cells are replaced, so that text from clients cannot control the terminal.
+package table
+
+import (
+	"encoding/json"
+	"io"
+)
+
+// Output is where a command prints, and in which form.
+type Output struct {
+	Out   io.Writer
+	Notes io.Writer // for messages to the user; not part of the output
+	JSON  bool      // whether results are printed as JSON
+	Width int       // of tables, in columns; 0 for no limit
+}
+
+// Show prints v as JSON, or else the text and the rows of write; see [Layout.Print].
+func (o *Output) Show(v any, write func(w io.Writer)) error {
+	if o.JSON {
+		enc := json.NewEncoder(o.Out)
+		enc.SetIndent("", "  ")
+		enc.SetEscapeHTML(false)
+		return enc.Encode(v)
+	}
+	return (&Layout{Width: o.Width}).Print(o.Out, write)
+}
