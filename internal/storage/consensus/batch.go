@@ -21,6 +21,17 @@ const (
 	maxBatchBytes    = 256 << 10
 )
 
+// batchLength returns how many of n commands fit into one batch; size returns the length of each.
+func batchLength(n int, size func(i int) int) int {
+	n, sum := min(n, maxBatchCommands), 0
+	for i := range n {
+		if sum += size(i); i > 0 && sum > maxBatchBytes {
+			return i
+		}
+	}
+	return n
+}
+
 // batchHead identifies a batch: a member numbers its batches from 1 after each
 // start.
 type batchHead struct {

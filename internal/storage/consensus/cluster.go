@@ -44,6 +44,7 @@ type cluster struct {
 	cfg     Config
 	log     *slog.Logger
 	fsm     *raftFSM
+	disk    *diskHealth
 	book    addressBook
 	peers   *peer.Node
 	address string
@@ -66,6 +67,8 @@ type cluster struct {
 	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
 	// waits for one. Capacity 1.
 	changing chan struct{}
+	// deciding holds a value while a batch of the leader waits for its commit. Capacity 1.
+	deciding chan struct{}
 
 	hearing sync.Mutex // guards the fields below
 	heard   map[string]memberReport
@@ -85,6 +88,7 @@ type memberReport struct {
 	at      time.Time
 	epoch   uint64
 	applied uint64
+	problem Problem
 }
 
 // The names of the calls between members.
@@ -97,12 +101,16 @@ const (
 
 // openCluster opens the listener for other members. Calls are answered only after
 // [peer.Node.Start].
-func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, log *slog.Logger) (*cluster, error) {
+func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth, log *slog.Logger) (*cluster, error) {
 	self, err := nextStart(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{cfg: cfg, log: log, fsm: fsm, self: self, fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1), changing: make(chan struct{}, 1), heard: map[string]memberReport{}}
+	c := &cluster{
+		cfg: cfg, log: log, fsm: fsm, disk: disk, self: self, heard: map[string]memberReport{},
+		fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1),
+		changing: make(chan struct{}, 1), deciding: make(chan struct{}, 1),
+	}
 	network := cfg.Cluster.Network
 	if network == nil {
 		network = peer.TCP{}

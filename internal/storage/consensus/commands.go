@@ -28,6 +28,15 @@ func (e *UnknownCommandError) Error() string {
 		e.Member.ID, e.Member.Address, e.Command)
 }
 
+// CheckCommand returns an [*UnknownCommandError] if a member of the cluster, running or not, does
+// not know the command with that name. It does not allocate otherwise, and takes no I/O.
+func (l *Log) CheckCommand(name string) error {
+	if m, found := l.fsm.members.without(name); found {
+		return &UnknownCommandError{Command: name, Member: m}
+	}
+	return nil
+}
+
 // checkKnown returns an [*UnknownCommandError] if a member cannot apply the command.
 func (c *cluster) checkKnown(command []byte) error {
 	nameOf := c.cfg.Cluster.Commands.NameOf

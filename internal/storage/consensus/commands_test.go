@@ -38,6 +38,9 @@ func TestRollingUpgrade(t *testing.T) {
 					t.Errorf("new command at %s: %v, want an error that names a member of the old version", id, err)
 				}
 			}
+			if m.CheckCommand("new") == nil || m.CheckCommand("old") != nil {
+				t.Errorf("CheckCommand at %s: new %v, old %v", id, m.CheckCommand("new"), m.CheckCommand("old"))
+			}
 			if err := mixed[1].Err; err != nil {
 				t.Errorf("old command at %s: %v", id, err)
 			}

@@ -81,6 +81,9 @@ type Config struct {
 	// The log is not synced, so it survives a crash of the process but not of the
 	// machine, and the journal is small.
 	Simulated bool
+	// DiskFault, if not nil, is called before each write to the log, for tests. If it returns an
+	// error, the write fails with it, and while it blocks, the disk hangs.
+	DiskFault func() error
 	// OnWrite, if not nil, is called after each write to the disk with the number of
 	// entries and the duration, including the sync. It must not block.
 	OnWrite func(entries int, took time.Duration)

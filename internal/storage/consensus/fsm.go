@@ -80,7 +80,7 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 		answer = m.fsm.Apply(entry.Data, entry.Index, 0)
 		err = mustStop(answer)
 	} else {
-		err = m.applyKind(entry)
+		answer, err = m.applyKind(entry)
 	}
 	if err != nil {
 		m.fail(fmt.Errorf("entry %d of the log cannot be applied: %w", entry.Index, err))
@@ -100,44 +100,46 @@ func mustStop(result any) error {
 	return nil
 }
 
-// applyKind applies an entry of a cluster.
-func (m *raftFSM) applyKind(entry *raft.Log) error {
+// applyKind applies an entry of a cluster. The answer to a batch of another sender is the list of
+// its results, if it takes effect.
+func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 	kind, millis := readExtensions(entry.Extensions)
 	switch kind {
 	case kindMember:
 		var member Member
 		if err := json.Unmarshal(entry.Data, &member); err != nil {
-			return err
+			return nil, err
 		}
 		m.members.set(member)
 		m.clock.advance(millis)
-		return nil
+		return nil, nil
 	case kindBatch:
 		return m.applyBatch(entry, millis)
 	}
-	return fmt.Errorf("it is of kind %q, which this version does not know: upgrade this member", kind)
+	return nil, fmt.Errorf("it is of kind %q, which this version does not know: upgrade this member", kind)
 }
 
-func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) error {
+func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err error) {
 	h, commands, err := readBatch(entry.Data)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !m.members.take(h) {
-		return nil // a duplicate or out of order, see [proposer]
+		return nil, nil // a duplicate or out of order, see [proposer]
 	}
 	m.clock.advance(millis)
 	results := make([]any, len(commands))
 	for i, command := range commands {
 		results[i] = m.fsm.Apply(command, entry.Index, millis)
 		if err := mustStop(results[i]); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if m.own != nil && h.member == m.own.member && h.epoch == m.own.epoch {
 		m.own.resolve(h.seq, results)
+		return nil, nil
 	}
-	return nil
+	return results, nil
 }
 
 // fail stops the member. If it skipped the entry instead, its state would differ from

@@ -22,6 +22,10 @@ import (
 // logName is the name of the log file, a bbolt database.
 const logName = "log.db"
 
+// entryOverhead is about what an entry takes in the log file besides its data, in bytes. It makes
+// the empty batches of [Log.Sync] count towards the next snapshot.
+const entryOverhead = 128
+
 // retryPersist is the pause between attempts to store a term or a vote.
 const retryPersist = 250 * time.Millisecond
 
@@ -39,7 +43,8 @@ type logStore struct {
 	path    string
 	disk    *diskHealth
 	onWrite func(int, time.Duration)
-	serving atomic.Bool // the library has started, so persist must retry
+	fault   func() error // see [Config].DiskFault; never nil
+	serving atomic.Bool  // the library has started, so persist must retry
 
 	recent atomic.Pointer[recentEntries] // entries that inspect has read; nil once the start is complete
 
@@ -82,7 +87,10 @@ func openLogStore(cfg Config, disk *diskHealth, applied *atomic.Uint64) (*logSto
 	if err := datadir.SyncDir(cfg.Dir); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	s := &logStore{bolt: bolt, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied}
+	s := &logStore{bolt: bolt, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied, fault: cfg.DiskFault}
+	if s.fault == nil {
+		s.fault = func() error { return nil }
+	}
 	if err := s.openTail(cfg); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
@@ -231,12 +239,16 @@ func (s *logStore) StoreLogs(entries []*raft.Log) error {
 }
 
 func (s *logStore) write(entries []*raft.Log) error {
+	if err := s.fault(); err != nil {
+		return err
+	}
 	size := 0
 	for _, entry := range entries {
 		size += len(entry.Data)
 	}
 	save, committed := s.store, uint64(0)
 	if s.applied != nil {
+		size += len(entries) * entryOverhead
 		committed = s.applied.Load()
 	}
 	if s.tail != nil {
@@ -348,8 +360,11 @@ func (s *logStore) GetUint64(key []byte) (uint64, error) { return s.bolt.GetUint
 func (s *logStore) persist(write func() error) error {
 	for {
 		s.disk.begin(writesValue)
-		err := datadir.Explain("write", s.path, write())
+		err := s.fault()
 		if err == nil {
+			err = write()
+		}
+		if err = datadir.Explain("write", s.path, err); err == nil {
 			// The error of the last write remains: larger entries may still not fit on
 			// the disk.
 			s.disk.end(writesValue)

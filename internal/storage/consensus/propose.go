@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 )
@@ -104,39 +105,66 @@ type Proposed struct {
 // order; commands of other callers may be applied between them. An [*UnknownCommandError] does not
 // affect the other commands.
 func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
-	results := make([]Proposed, len(commands))
-	fail := func(err error) []Proposed {
-		for i := range results {
-			results[i].Err = err
+	return l.proposeEach(commands, func(c *cluster, commands [][]byte) []Proposed {
+		results := make([]Proposed, len(commands))
+		for i, queued := range c.own.enqueue(commands...) {
+			results[i].Result, results[i].Err = c.own.wait(ctx, queued)
 		}
 		return results
-	}
+	})
+}
+
+// proposeEach checks the commands and passes those that all members know to propose.
+func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []Proposed) []Proposed {
 	for _, command := range commands {
 		if len(command) > MaxCommand {
-			return fail(ErrTooLarge)
+			return failAll(len(commands), ErrTooLarge)
 		}
 	}
 	_, leave, err := l.enter()
 	if err != nil {
-		return fail(err)
+		return failAll(len(commands), err)
 	}
 	defer leave()
 	c := l.clusterPart()
 	if c == nil {
-		return fail(errors.New("this server is not a member of a cluster"))
+		return failAll(len(commands), errors.New("this server is not a member of a cluster"))
 	}
-	known := make([][]byte, 0, len(commands))
+	if !slices.ContainsFunc(commands, func(command []byte) bool { return c.checkKnown(command) != nil }) {
+		return propose(c, commands)
+	}
+	results := make([]Proposed, len(commands))
+	var known [][]byte
 	for i, command := range commands {
 		if results[i].Err = c.checkKnown(command); results[i].Err == nil {
 			known = append(known, command)
 		}
 	}
-	queued := c.own.enqueue(known...)
+	outcomes := propose(c, known)
 	for i := range results {
 		if results[i].Err == nil {
-			results[i].Result, results[i].Err = c.own.wait(ctx, queued[0])
-			queued = queued[1:]
+			results[i], outcomes = outcomes[0], outcomes[1:]
 		}
 	}
 	return results
+}
+
+// failAll returns n outcomes with the same error.
+func failAll(n int, err error) []Proposed { return slices.Repeat([]Proposed{{Err: err}}, n) }
+
+// Sync blocks until this member has applied every change that was acknowledged, by any member,
+// before the call. It commits a batch, which may be empty. Concurrent callers share the next batch,
+// never one that is under way. On a standalone server it returns at once.
+//
+// It returns [ErrNoLeader] after 3 s without a leader, [ErrClosed], or the error of ctx.
+func (l *Log) Sync(ctx context.Context) error {
+	if l.cfg.Cluster == nil {
+		return nil
+	}
+	_, leave, err := l.enter()
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return l.clusterPart().own.sync(ctx)
 }

@@ -55,13 +55,15 @@ type proposer struct {
 	wake chan struct{} // capacity 1
 
 	mu      sync.Mutex
-	waiting []*proposal  // not in a batch yet, oldest first
-	open    []*openBatch // without a result, in order
-	seq     uint64       // number of the last batch
-	since   time.Time    // when the first open batch was sent, or its predecessor got its result
-	sending sending      // the message that is under way
-	filled  time.Time    // when the last batch was made; zero if it left commands waiting
-	peak    int          // the most commands that were pending at once since then
+	waiting []*proposal   // not in a batch yet, oldest first
+	syncs   int           // callers of sync that wait for the next batch
+	synced  chan struct{} // closed when that batch is applied; nil if syncs is 0
+	open    []*openBatch  // without a result, in order
+	seq     uint64        // number of the last batch
+	since   time.Time     // when the first open batch was sent, or its predecessor got its result
+	sending sending       // the message that is under way
+	filled  time.Time     // when the last batch was made; zero if it left commands waiting
+	peak    int           // the most commands that were pending at once since then
 }
 
 // sending is a message to a leader that has not answered yet.
@@ -87,6 +89,8 @@ type openBatch struct {
 	seq       uint64
 	sent      leadership // the leader that it was sent to; zero if it must be sent
 	proposals []*proposal
+	syncs     int           // callers of sync that wait for this batch
+	synced    chan struct{} // closed when it is applied; nil if syncs is 0
 	data      []byte
 	made      time.Time
 }
@@ -132,13 +136,54 @@ func (p *proposer) enqueue(commands ...[]byte) []*proposal {
 	}
 	p.mu.Lock()
 	p.waiting = append(p.waiting, list...)
-	p.peak = max(p.peak, p.countPending())
-	wake := len(p.waiting) == len(list) || p.isComplete() // otherwise the timer in run is set
+	p.added(len(list))
 	p.mu.Unlock()
-	if wake {
+	return list
+}
+
+// added is called when n commands or syncs have been queued. The caller holds mu.
+func (p *proposer) added(n int) {
+	p.peak = max(p.peak, p.countPending())
+	if p.queued() == n || p.isComplete() { // otherwise the timer in run is set
 		p.notify()
 	}
-	return list
+}
+
+// queued returns the number of commands and syncs that wait for a batch. The caller holds mu.
+func (p *proposer) queued() int { return len(p.waiting) + p.syncs }
+
+// sync blocks until this member has applied a batch that is made after the call.
+func (p *proposer) sync(ctx context.Context) error {
+	p.mu.Lock()
+	if p.syncs++; p.synced == nil {
+		p.synced = make(chan struct{})
+	}
+	synced := p.synced
+	p.added(1)
+	p.mu.Unlock()
+	patience := time.NewTicker(electionTime)
+	defer patience.Stop()
+	var err error
+	for err == nil {
+		select {
+		case <-synced:
+			return nil
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-patience.C:
+			if p.leader().id == "" {
+				err = ErrNoLeader
+			}
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.synced == synced {
+		if p.syncs--; p.syncs == 0 {
+			p.synced = nil
+		}
+	}
+	return err
 }
 
 // wait blocks until a proposal has a result, ctx ends, or there has been no leader for
@@ -212,10 +257,10 @@ func (p *proposer) run(ctx context.Context) {
 // one for each concurrent caller. A batch costs every member a sync and several messages, so under
 // load fewer and larger ones commit sooner. Commands that are proposed one after the other never
 // wait. The caller holds mu.
-func (p *proposer) isComplete() bool { return len(p.waiting) >= min(p.peak, maxBatchCommands) }
+func (p *proposer) isComplete() bool { return p.queued() >= min(p.peak, maxBatchCommands) }
 
 // canFill reports whether there are commands and room for another batch. The caller holds mu.
-func (p *proposer) canFill() bool { return len(p.waiting) > 0 && len(p.open) < maxOpenBatches }
+func (p *proposer) canFill() bool { return p.queued() > 0 && len(p.open) < maxOpenBatches }
 
 // idleTime returns the time until the next batch is due, or longest if none is being collected.
 func (p *proposer) idleTime(longest time.Duration) time.Duration {
@@ -269,7 +314,7 @@ func (p *proposer) sendOne(ctx context.Context, to leadership, b *openBatch) err
 func (p *proposer) busy() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.waiting)+len(p.open) > 0
+	return p.queued()+len(p.open) > 0
 }
 
 // next returns the first batch that the given leader has not been sent, or nil if
@@ -299,16 +344,10 @@ func (p *proposer) next(to leadership) *openBatch {
 
 // fill moves waiting commands into a new batch. The caller holds mu.
 func (p *proposer) fill() *openBatch {
-	size, n := 0, 0
-	for n < len(p.waiting) && n < maxBatchCommands {
-		size += len(p.waiting[n].command)
-		if n > 0 && size > maxBatchBytes {
-			break
-		}
-		n++
-	}
+	n := batchLength(len(p.waiting), func(i int) int { return len(p.waiting[i].command) })
 	p.seq++
-	b := &openBatch{seq: p.seq, proposals: slices.Clone(p.waiting[:n]), made: time.Now()}
+	b := &openBatch{seq: p.seq, proposals: slices.Clone(p.waiting[:n]), syncs: p.syncs, synced: p.synced, made: time.Now()}
+	p.syncs, p.synced = 0, nil
 	p.waiting = slices.Delete(p.waiting, 0, n)
 	commands := make([][]byte, n)
 	for i, w := range b.proposals {
@@ -370,6 +409,9 @@ func (p *proposer) end(seq uint64, tell func(*openBatch)) {
 	n := 0
 	for n < len(p.open) && p.open[n].seq <= seq {
 		tell(p.open[n])
+		if synced := p.open[n].synced; synced != nil {
+			close(synced)
+		}
 		n++
 	}
 	p.open = slices.Delete(p.open, 0, n)
@@ -377,7 +419,7 @@ func (p *proposer) end(seq uint64, tell func(*openBatch)) {
 	p.notify()
 }
 
-// pending returns the number of commands that wait for their result.
+// pending returns the number of commands and syncs that wait for their result.
 func (p *proposer) pending() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -386,9 +428,9 @@ func (p *proposer) pending() int {
 
 // countPending is pending for callers that hold mu.
 func (p *proposer) countPending() int {
-	n := len(p.waiting)
+	n := p.queued()
 	for _, b := range p.open {
-		n += len(b.proposals)
+		n += len(b.proposals) + b.syncs
 	}
 	return n
 }

@@ -29,9 +29,10 @@ const (
 // joins a cluster with it.
 type report struct {
 	Member
-	Applied uint64 `json:"applied"` // index of the last entry that it has applied
-	Relayed bool   `json:"relayed,omitempty"`
-	Time    int64  `json:"time,omitempty"` // on the member's [logClock]
+	Applied uint64  `json:"applied"` // index of the last entry that it has applied
+	Relayed bool    `json:"relayed,omitempty"`
+	Time    int64   `json:"time,omitempty"` // on the member's [logClock]
+	Problem Problem `json:"problem,omitzero"`
 }
 
 // reportAnswer is the leader's answer.
@@ -50,9 +51,10 @@ type reportAnswer struct {
 
 // heardAgo is the encoding of a [memberReport] for other members.
 type heardAgo struct {
-	Millis  int64  `json:"millis"` // milliseconds since the report
-	Epoch   uint64 `json:"epoch"`
-	Applied uint64 `json:"applied"`
+	Millis  int64   `json:"millis"` // milliseconds since the report
+	Epoch   uint64  `json:"epoch"`
+	Applied uint64  `json:"applied"`
+	Problem Problem `json:"problem,omitzero"`
 }
 
 // hearAll stores the reports that the leader has received, so that every member can
@@ -62,7 +64,7 @@ func (c *cluster) hearAll(reports map[string]heardAgo) {
 	defer c.hearing.Unlock()
 	now := time.Now()
 	for id, h := range reports {
-		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied}
+		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, problem: h.Problem}
 	}
 }
 
@@ -72,7 +74,7 @@ func (c *cluster) hearings() map[string]heardAgo {
 	defer c.hearing.Unlock()
 	all := make(map[string]heardAgo, len(c.heard))
 	for id, h := range c.heard {
-		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied}
+		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Problem: h.problem}
 	}
 	return all
 }
@@ -111,6 +113,7 @@ func (c *cluster) report() report {
 		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address, Commands: c.cfg.Cluster.Commands.Names},
 		Applied: c.fsm.applied.Load(),
 		Time:    c.fsm.clock.known(),
+		Problem: c.problem(),
 	}
 	if info := c.info.Load(); info != nil {
 		r.Info = *info
@@ -291,7 +294,7 @@ func (c *cluster) mayJoin(id string) error {
 func (c *cluster) hear(r report) {
 	c.hearing.Lock()
 	defer c.hearing.Unlock()
-	c.heard[r.ID] = memberReport{at: time.Now(), epoch: r.Epoch, applied: r.Applied}
+	c.heard[r.ID] = memberReport{at: time.Now(), epoch: r.Epoch, applied: r.Applied, problem: r.Problem}
 }
 
 // reachable returns the latest report of a member and whether it is recent.

@@ -20,7 +20,7 @@ const leaderlessStart = 30 * time.Second
 
 // runCluster implements Run for a member of a cluster.
 func (l *Log) runCluster(ctx context.Context) (err error) {
-	c, err := openCluster(ctx, l.cfg, l.fsm, l.log)
+	c, err := openCluster(ctx, l.cfg, l.fsm, l.disk, l.log)
 	if err != nil {
 		return err
 	}
@@ -197,6 +197,8 @@ type MemberStatus struct {
 	// knows; zero if never.
 	Seen    time.Time
 	Applied uint64 // index of the last entry that it had applied at that time
+	// Problem is what the member has reported, or what others have noticed about it.
+	Problem Problem
 }
 
 // Members returns the members of the cluster, sorted by ID; none on a standalone
@@ -225,9 +227,12 @@ func (l *Log) Members() []MemberStatus {
 		}
 		c.hearing.Lock()
 		if h, ok := c.heard[m.ID]; ok && h.epoch == m.Epoch {
-			s.Seen, s.Applied = h.at, h.applied
+			s.Seen, s.Applied, s.Problem = h.at, h.applied, h.problem
 		}
 		c.hearing.Unlock()
+		if s.Self {
+			s.Problem = c.problem()
+		}
 		list = append(list, s)
 	}
 	return list

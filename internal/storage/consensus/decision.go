@@ -1,0 +1,102 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+)
+
+// ErrDeposed is returned for a decision of a leader whose term has ended. Nothing was stored.
+var ErrDeposed = fmt.Errorf("%w: this member no longer leads in the term of its decision", ErrNoLeader)
+
+// senderLeader is the sender of the batches that hold decisions. No member has this ID.
+const senderLeader = "/leader"
+
+// LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0.
+// A leader reads it before it looks at the state on which it decides, see [Log.ProposeAsLeader].
+func (l *Log) LeaderTerm() uint64 {
+	if c := l.clusterPart(); c != nil {
+		return c.leaderTerm()
+	}
+	return 0
+}
+
+// leaderTerm implements [Log.LeaderTerm].
+func (c *cluster) leaderTerm() uint64 {
+	r := c.raft.Load()
+	if r == nil {
+		return 0
+	}
+	term := r.CurrentTerm()
+	if r.State() != raft.Leader || r.CurrentTerm() != term {
+		return 0
+	}
+	return term
+}
+
+// ProposeAsLeader is like [Log.ProposeAll], for decisions that this member has made as the leader
+// of the given term. They are appended to its own log in that term or not at all: they are never
+// sent again or forwarded to a successor. After the term has ended, the error is [ErrDeposed], or
+// [ErrUncertain] for commands that were already in the log.
+func (l *Log) ProposeAsLeader(ctx context.Context, term uint64, commands ...[]byte) []Proposed {
+	return l.proposeEach(commands, func(c *cluster, commands [][]byte) []Proposed {
+		outcomes := make([]Proposed, 0, len(commands))
+		for len(commands) > 0 {
+			n := batchLength(len(commands), func(i int) int { return len(commands[i]) })
+			results, err := c.appendInTerm(ctx, term, senderLeader, commands[:n])
+			if err != nil {
+				return append(outcomes, failAll(len(commands), err)...)
+			}
+			for _, result := range results {
+				outcomes = append(outcomes, Proposed{Result: result})
+			}
+			commands = commands[n:]
+		}
+		return outcomes
+	})
+}
+
+// appendInTerm appends one batch to the log if this member leads in term, and returns the results
+// of its commands.
+func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, commands [][]byte) ([]any, error) {
+	select {
+	case c.deciding <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if term == 0 || c.leaderTerm() != term {
+		<-c.deciding
+		return nil, ErrDeposed
+	}
+	// The state machine takes the first batch of each higher epoch. The next index of the log is
+	// higher than the epochs of all earlier decisions, whoever made them.
+	r := c.raft.Load()
+	data := appendBatch(nil, batchHead{member: sender, epoch: r.LastIndex() + 1, seq: 1}, commands)
+	done := make(chan proposed, 1)
+	go func() { // ends with the commit or with the term
+		defer func() { <-c.deciding }()
+		future := r.ApplyLog(raft.Log{Data: data, Extensions: extensionsOf(kindBatch, c.fsm.clock.now())}, heartbeat/2)
+		if err := future.Error(); err != nil {
+			done <- proposed{err: err}
+			return
+		}
+		done <- proposed{result: future.Response()}
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
+	case p := <-done:
+		results, applied := p.result.([]any)
+		switch {
+		case applied:
+			return results, nil
+		case errors.Is(p.err, raft.ErrEnqueueTimeout):
+			return nil, fmt.Errorf("%w: the leader is too busy", ErrNoLeader)
+		case p.err == nil, errors.Is(p.err, raft.ErrNotLeader), errors.Is(p.err, raft.ErrLeadershipTransferInProgress):
+			return nil, ErrDeposed
+		}
+		return nil, fmt.Errorf("%w: %w", ErrUncertain, p.err)
+	}
+}
