@@ -169,16 +169,21 @@ func (r *Replica) change(ctx context.Context, commands ...registry.Command) erro
 	return r.applyProvisionally(open, asked, true)
 }
 
+// registrationChange is a command that changes one registration.
+type registrationChange interface {
+	RegistrationKey() registry.RegistrationKey
+}
+
+var _, _ registrationChange = (*registry.Register)(nil), (*registry.Deregister)(nil)
+
 // markProposed records that the log may learn of the connections whose registrations the
 // commands change.
 func (r *Replica) markProposed(commands []registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range commands {
-		if p, ok := c.(interface {
-			Part() registry.RegistrationKey
-		}); ok {
-			r.markConnection(p.Part().Client)
+		if p, ok := c.(registrationChange); ok {
+			r.markConnection(p.RegistrationKey().Client)
 		}
 	}
 }
@@ -197,10 +202,8 @@ func (r *Replica) isPending(commands []registry.Command) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.pending) > 0 && slices.ContainsFunc(commands, func(c registry.Command) bool {
-		p, ok := c.(interface {
-			Part() registry.RegistrationKey
-		})
-		return ok && r.pending[p.Part()] != nil
+		p, ok := c.(registrationChange)
+		return ok && r.pending[p.RegistrationKey()] != nil
 	})
 }
 
