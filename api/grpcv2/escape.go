@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
+	"unsafe"
 )
 
 // escaped reads the rest of a quoted string that began at from and has its first escape
@@ -26,7 +27,9 @@ func (r *reader) escaped(from int) string {
 			r.fail(errSyntax)
 			return ""
 		default:
-			b = append(b, c)
+			plain := plainPrefix(r.data[r.at:])
+			b = append(append(b, c), r.data[r.at:r.at+plain]...)
+			r.at += plain
 		}
 	}
 	r.fail(errSyntax)
@@ -111,7 +114,7 @@ func appendString(b []byte, s string) []byte {
 			continue
 		}
 		if c >= ' ' && c != '"' && c != '\\' {
-			i++
+			i += 1 + plainPrefix(unsafe.Slice(unsafe.StringData(s), len(s))[i+1:])
 			continue
 		}
 		b = append(b, s[from:i]...)

@@ -88,6 +88,27 @@ func (p *Payload) readBody(body []byte) error {
 	}, typeURL, anyValue)
 }
 
+// PeekType returns the type of a Payload of which only the beginning has arrived. It is empty
+// unless the type is the first field, as protobuf libraries write it. [Payload.Unmarshal] may
+// find another type further on.
+func PeekType(beginning []byte) string {
+	number, wireType, n := protowire.ConsumeTag(beginning)
+	if n < 0 || number != payloadMetadata || wireType != protowire.BytesType {
+		return ""
+	}
+	_, size := protowire.ConsumeVarint(beginning[n:])
+	if size < 0 {
+		return ""
+	}
+	metadata := beginning[n+size:]
+	number, wireType, n = protowire.ConsumeTag(metadata)
+	if n < 0 || number != metadataType || wireType != protowire.BytesType {
+		return ""
+	}
+	name, _ := protowire.ConsumeBytes(metadata[n:])
+	return alias(name)
+}
+
 // Headers returns an iterator over the headers in the order of the message.
 func (p *Payload) Headers() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {

@@ -108,7 +108,7 @@ const (
 
 // FuzzyChange is a change that a client with a fuzzy watch is notified of.
 type FuzzyChange struct {
-	Service string // namespace@@group@@service
+	Service string // namespace@@group@@service, or dataId+group+namespace for a configuration
 	Change  string // AddService or DeleteService
 }
 

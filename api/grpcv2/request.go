@@ -248,7 +248,7 @@ const maxReceived = 1 << 14
 
 var errReceived = errors.New("more than 16384 received keys")
 
-// DecodeFuzzyWatch reads a NamingFuzzyWatchRequest.
+// DecodeFuzzyWatch reads a NamingFuzzyWatchRequest or a ConfigFuzzyWatchRequest.
 func DecodeFuzzyWatch(body []byte) (q FuzzyWatchRequest, err error) {
 	r := &reader{data: body}
 	err = r.decode(func(name string) bool {

@@ -63,18 +63,6 @@ func AppendServicesRefused(b []byte, f *Failure) []byte {
 	return append(appendFailure(b, f), `,"count":0}`...)
 }
 
-// AppendConfigMissing appends a failure of ConfigQueryRequest. The Rust SDK requires
-// the members after the message.
-func AppendConfigMissing(b []byte, f *Failure) []byte {
-	return append(appendFailure(b, f), `,"lastModified":0,"beta":false}`...)
-}
-
-// AppendNoChange appends the answer to ConfigBatchListenRequest when no configuration
-// has changed.
-func AppendNoChange(b []byte) []byte {
-	return append(append(b, succeeded...), `,"changedConfigs":[]}`...)
-}
-
 // AppendQueryHead appends the beginning of QueryServiceResponse. The output of
 // [AppendServiceTail] must follow.
 func AppendQueryHead(b []byte, s *ServiceHead) []byte {

@@ -24,6 +24,7 @@ const (
 	ConfigListen       = "ConfigBatchListenRequest"
 	ConfigPublish      = "ConfigPublishRequest"
 	ConfigRemove       = "ConfigRemoveRequest"
+	ConfigFuzzyWatch   = "ConfigFuzzyWatchRequest"
 )
 
 // The types of answers to them.
@@ -41,16 +42,20 @@ const (
 	ConfigListenResponse     = "ConfigChangeBatchListenResponse"
 	ConfigPublishResponse    = "ConfigPublishResponse"
 	ConfigRemoveResponse     = "ConfigRemoveResponse"
+	ConfigFuzzyWatchResponse = "ConfigFuzzyWatchResponse"
 )
 
 // The types of requests that the server sends on the stream.
 const (
-	SetupAck         = "SetupAckRequest"
-	NotifySubscriber = "NotifySubscriberRequest"
-	ClientDetection  = "ClientDetectionRequest"
-	ConnectReset     = "ConnectResetRequest"
-	FuzzyWatchSync   = "NamingFuzzyWatchSyncRequest"
-	FuzzyWatchChange = "NamingFuzzyWatchChangeNotifyRequest"
+	SetupAck          = "SetupAckRequest"
+	NotifySubscriber  = "NotifySubscriberRequest"
+	ClientDetection   = "ClientDetectionRequest"
+	ConnectReset      = "ConnectResetRequest"
+	FuzzyWatchSync    = "NamingFuzzyWatchSyncRequest"
+	FuzzyWatchChange  = "NamingFuzzyWatchChangeNotifyRequest"
+	ConfigNotify      = "ConfigChangeNotifyRequest"
+	ConfigFuzzySync   = "ConfigFuzzyWatchSyncRequest"
+	ConfigFuzzyChange = "ConfigFuzzyWatchChangeNotifyRequest"
 )
 
 // The types of the answers to these requests. FuzzyChangeResponse answers both requests of
@@ -60,6 +65,7 @@ const (
 	ClientDetectionResponse  = "ClientDetectionResponse"
 	ConnectResetResponse     = "ConnectResetResponse"
 	FuzzyChangeResponse      = "NamingFuzzyWatchChangeNotifyResponse"
+	ConfigNotifyResponse     = "ConfigChangeNotifyResponse"
 )
 
 // The codes of the member errorCode.
@@ -80,6 +86,9 @@ const (
 	CodeDisconnected = -401
 	// CodeConfigNotFound shares its number with CodeStarting.
 	CodeConfigNotFound = 300
+	// CodeConfigBusy: the server cannot say now whether a configuration exists. SDKs use their
+	// local copy.
+	CodeConfigBusy = 400
 	// CodePatternLimit and CodeMatchLimit: too many fuzzy watches, or too many
 	// services that match one.
 	CodePatternLimit = 50310

@@ -125,6 +125,9 @@ func New(cfg Config, p Deps) *API {
 // Accept implements grpcconn.Handler.
 func (a *API) Accept(conn grpcconn.Conn) grpcconn.Session { return a.newClient(conn) }
 
+// LargeCall implements grpcconn.Handler.
+func (*API) LargeCall() (requestType string, maxBytes int) { return "", 0 }
+
 // newClient adds a client that uses a connection.
 func (a *API) newClient(conn grpcconn.Conn) *client {
 	c := &client{api: a, conn: conn, peer: conn.Peer(), since: a.core.Now()}

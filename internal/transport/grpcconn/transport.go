@@ -20,6 +20,9 @@ import (
 type Handler interface {
 	// Accept is called first for each connection.
 	Accept(Conn) Session
+	// LargeCall returns the one type of unary requests that may exceed the transport's limit
+	// for messages, and its own limit in bytes. The type is empty if there is none.
+	LargeCall() (requestType string, maxBytes int)
 }
 
 // Session is the handler's end of one connection. Its methods are called

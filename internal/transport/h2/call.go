@@ -227,6 +227,10 @@ func (c *conn) answer(st *stream) {
 		c.fail(st, grpcconn.Status{Code: internal, Message: err.Error()})
 		return
 	}
+	if fault := c.server.checkSize(p.Type, len(st.request)); fault != nil {
+		c.fail(st, *fault)
+		return
+	}
 	if c.session.Blocks(p) {
 		c.answerInGoroutine(st)
 		return

@@ -67,6 +67,8 @@ type ledgerStream struct {
 	over    atomic.Bool
 }
 
+func (*ledger) LargeCall() (string, int) { return "T", 1 << 20 }
+
 func (l *ledger) Accept(c grpcconn.Conn) grpcconn.Session {
 	l.accepted.Add(1)
 	l.conn = c

@@ -3,6 +3,7 @@ package h2
 import (
 	"encoding/binary"
 
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
@@ -10,9 +11,8 @@ import (
 // complete, and the rest of p. The message is part of p or of st.part, and valid until that
 // is released. A fault ends the stream.
 func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) {
-	s := st.conn.server
 	if len(st.part) == 0 && len(p) >= prefixLen {
-		size, fault := s.messageSize(p)
+		size, fault := st.messageSize(p)
 		if fault != nil {
 			return nil, nil, fault
 		}
@@ -23,7 +23,7 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 	if p = st.add(p, prefixLen); len(st.part) < prefixLen {
 		return nil, p, nil
 	}
-	size, fault := s.messageSize(st.part)
+	size, fault := st.messageSize(st.part)
 	if fault != nil {
 		return nil, nil, fault
 	}
@@ -32,7 +32,8 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 		return nil, nil, &grpcconn.Status{Code: resourceExhausted, Message: "too many large messages at once"}
 	}
 	if p = st.add(p, whole); len(st.part) < whole {
-		return nil, p, nil
+		_, fault = st.messageSize(st.part) // its type may have arrived now
+		return nil, p, fault
 	}
 	return st.part[prefixLen:], p, nil
 }
@@ -145,19 +146,43 @@ func (s *Server) recycleBody(b []byte) {
 	}
 }
 
-// messageSize reads the prefix of a message.
-func (s *Server) messageSize(prefix []byte) (int, *grpcconn.Status) {
+// typeWithin is the length of the beginning of a message that has its type, in bytes.
+const typeWithin = 128
+
+// messageSize returns the size of a message from its beginning, which has at least the prefix.
+func (st *stream) messageSize(beginning []byte) (int, *grpcconn.Status) {
 	const notCompressed, compressed = 0, 1
-	switch prefix[0] {
+	switch beginning[0] {
 	case notCompressed:
 	case compressed:
 		return 0, &grpcconn.Status{Code: internal, Message: "a compressed message without an encoding"}
 	default:
 		return 0, &grpcconn.Status{Code: internal, Message: "a message with an unknown flag"}
 	}
-	size := binary.BigEndian.Uint32(prefix[1:])
-	if uint64(size) > uint64(s.cfg.MaxMessageBytes) {
-		return 0, &grpcconn.Status{Code: resourceExhausted, Message: tooLarge(size, s.cfg.MaxMessageBytes)}
+	size := binary.BigEndian.Uint32(beginning[1:])
+	s := st.conn.server
+	limit := s.cfg.MaxMessageBytes
+	if uint64(size) > uint64(limit) && st.method == unaryCall {
+		// Until the type has arrived, the message may be a large call.
+		largeType, largeLimit := s.handler.LargeCall()
+		if len(beginning) < typeWithin || grpcv2.PeekType(beginning[prefixLen:]) == largeType {
+			limit = max(limit, largeLimit)
+		}
+	}
+	if uint64(size) > uint64(limit) {
+		return 0, &grpcconn.Status{Code: resourceExhausted, Message: tooLarge(size, limit)}
 	}
 	return int(size), nil
+}
+
+// checkSize refuses a complete request that exceeds the limit for its type. A message may repeat
+// its type, and the last one counts.
+func (s *Server) checkSize(requestType string, size int) *grpcconn.Status {
+	if size <= s.cfg.MaxMessageBytes {
+		return nil
+	}
+	if largeType, _ := s.handler.LargeCall(); requestType == largeType {
+		return nil
+	}
+	return &grpcconn.Status{Code: resourceExhausted, Message: tooLarge(uint32(size), s.cfg.MaxMessageBytes)}
 }

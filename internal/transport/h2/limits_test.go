@@ -3,8 +3,10 @@ package h2
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 )
 
 // echo is a handler that answers calls with their bodies, and sends a given number of
@@ -39,8 +42,10 @@ type echoStream struct {
 	got  []string
 }
 
-// Accept and the methods below implement the interfaces of package transport.
+// Accept and the methods below implement the interfaces of package grpcconn.
 func (e *echo) Accept(grpcconn.Conn) grpcconn.Session { e.accepted.Add(1); return e }
+
+func (*echo) LargeCall() (string, int) { return "Large", 256 << 10 }
 
 func (e *echo) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
 
@@ -209,6 +214,42 @@ func TestBusyClientsAreNotLimited(t *testing.T) {
 		_ = r.WriteWindowUpdate(0, 100)
 		_ = r.WritePing(false, [8]byte{})
 		_ = r.WriteSettings()
+	}
+}
+
+// One type of calls has a higher limit. Other messages are refused as soon as their type is known.
+func TestLargeCall(t *testing.T) {
+	_, _, address := serve(t, func(c *Config) { c.MaxMessageBytes = 4 << 10 })
+	c := grpctest.Dial(t, address)
+	for _, tt := range []struct {
+		kind string
+		size int
+		want string
+	}{{"Large", 200 << 10, "OK"}, {"Large", 257 << 10, "ResourceExhausted"}, {"T", 5 << 10, "ResourceExhausted"}, {"T", 3 << 10, "OK"}} {
+		_, err := c.Try(grpctest.Message{Head: grpcv2.Head{Type: tt.kind}, Body: strings.Repeat("x", tt.size)})
+		if got := grpctest.StatusOf(err); got != tt.want {
+			t.Errorf("%s of %d bytes: got %v, want %s", tt.kind, tt.size, err, tt.want)
+		}
+	}
+	retyped := append(grpcconntest.Message("Large", strings.Repeat("x", 8<<10)), grpcconntest.Message("T", "{}")[prefixLen:]...)
+	binary.BigEndian.PutUint32(retyped[1:], uint32(len(retyped)-prefixLen))
+	for name, tt := range map[string]struct {
+		path   string
+		pieces [][]byte
+		end    bool
+	}{
+		"the beginning of another type": {grpcconntest.UnaryPath, slices.Collect(slices.Chunk(grpcconntest.Message("T", strings.Repeat("x", 8<<10))[:200], 20)), false},
+		"a second type":                 {grpcconntest.UnaryPath, [][]byte{retyped}, true},
+		"on a stream":                   {grpcconntest.StreamPath, [][]byte{grpcconntest.Message("Large", strings.Repeat("x", 8<<10))}, false},
+	} {
+		r := grpcconntest.DialRaw(t, address)
+		r.Open(1, grpcconntest.Request(tt.path))
+		for _, piece := range tt.pieces {
+			_ = r.WriteData(1, tt.end, piece)
+		}
+		if got := r.Wait(1).Status; got != "8" {
+			t.Errorf("%s: status %s, want 8", name, got)
+		}
 	}
 }
 

@@ -567,3 +567,6 @@ func junk(t *testing.T, start Start) {
 	}
 	grpctest.Dial(t, server.Address).Call(t, "T", "{}")
 }
+
+// LargeCall implements grpcconn.Handler.
+func (*handler) LargeCall() (string, int) { return "", 0 }
