@@ -1,12 +1,9 @@
 package server
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -18,9 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -74,8 +69,7 @@ type accounts struct {
 
 // newAccounts returns the components. In a cluster, offset corrects the clock of this machine:
 // a token would be refused by members whose clocks are behind that of the one that issued it.
-func newAccounts(cfg AuthConfig, log auth.Log, offset func() time.Duration) *accounts {
-	dir := auth.NewDirectory()
+func newAccounts(cfg AuthConfig, dir *auth.Directory, log auth.Log, offset func() time.Duration) *accounts {
 	now := func() time.Time { return time.Now().Add(offset()) }
 	return &accounts{directory: dir, guard: auth.NewGuard(cfg.Guard, dir, now), service: auth.NewAccounts(dir, log, now)}
 }
@@ -182,108 +176,4 @@ func (r *refusals) first(cause command.Cause, why string, now command.Instant) b
 	}
 	r.seen[key] = true
 	return true
-}
-
-// stateMachine applies the durable log, which contains the commands of the registry and the
-// changes of accounts.
-type stateMachine struct {
-	naming   consensus.FSM
-	durable  func() func(io.Writer) error // writes the durable part of the registry
-	accounts *auth.Directory
-	emit     func(*registry.Event)
-	clock    naming.Clock
-}
-
-// Apply implements consensus.FSM.
-func (m *stateMachine) Apply(data []byte, index uint64, at int64) any {
-	if !auth.IsChange(data) {
-		return m.naming.Apply(data, index, at)
-	}
-	change, err := auth.DecodeChange(data)
-	if err == nil {
-		err = m.accounts.Apply(change.Command)
-	}
-	if err == nil {
-		at := command.Instant{Wall: change.At.Wall, Lease: m.clock.Now().Lease}
-		m.emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: change.Cause, Detail: auth.Describe(change.Command)})
-	}
-	return naming.Applied{Err: err}
-}
-
-// accountsPrefix is the start of the snapshot line with the accounts. Snapshots without
-// accounts do not have this line.
-const accountsPrefix = `{"accounts":`
-
-// Snapshot implements consensus.FSM.
-func (m *stateMachine) Snapshot() (func(io.Writer) error, error) {
-	registry, err := m.naming.Snapshot()
-	if err != nil {
-		return nil, err
-	}
-	return m.withAccounts(registry), nil
-}
-
-// Backup implements consensus.BackupFSM. It leaves out the ephemeral instances that the log
-// of a cluster also contains, because their clients register them again.
-func (m *stateMachine) Backup() (func(io.Writer) error, error) {
-	return m.withAccounts(m.durable()), nil
-}
-
-// withAccounts returns a function that writes the accounts and then the registry.
-func (m *stateMachine) withAccounts(registry func(io.Writer) error) func(io.Writer) error {
-	if m.accounts.Empty() {
-		return registry
-	}
-	accounts := m.accounts.Snapshot()
-	return func(w io.Writer) error {
-		var line bytes.Buffer
-		line.WriteString(accountsPrefix)
-		if err := accounts(&line); err != nil {
-			return err
-		}
-		line.Truncate(line.Len() - 1) // the line break of the encoder
-		line.WriteString("}\n")
-		if _, err := w.Write(line.Bytes()); err != nil {
-			return err
-		}
-		return registry(w)
-	}
-}
-
-// Restore implements consensus.FSM. If the snapshot has no accounts, the existing ones are
-// kept: it may be a backup of a server without authentication.
-func (m *stateMachine) Restore(r io.Reader) (install func(), err error) {
-	lines := bufio.NewReaderSize(r, 64<<10)
-	installAccounts := func() {}
-	if begin, err := lines.Peek(len(accountsPrefix)); err == nil && string(begin) == accountsPrefix {
-		line, err := lines.ReadBytes('\n')
-		if err != nil {
-			return nil, fmt.Errorf("read accounts: %w", err)
-		}
-		line = bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(accountsPrefix)), []byte("}\n"))
-		if installAccounts, err = m.accounts.Restore(bytes.NewReader(line)); err != nil {
-			return nil, err
-		}
-	}
-	installRegistry, err := m.naming.Restore(lines)
-	if err != nil {
-		return nil, err
-	}
-	return func() { installRegistry(); installAccounts() }, nil
-}
-
-// ProposeAuth implements auth.Log. The server's own changes at the start are accepted also if
-// the data directory is read-only: it could not start without an administrator.
-func (d *durableLog) ProposeAuth(ctx context.Context, c auth.Change) error {
-	if c.Cause.Kind != command.CauseStart {
-		if err := d.writable(); err != nil {
-			return err
-		}
-	}
-	data, err := auth.EncodeChange(c)
-	if err != nil {
-		return err
-	}
-	_, err = d.propose(ctx, data)
-	return err
 }

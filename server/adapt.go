@@ -1,6 +1,10 @@
 package server
 
 import (
+	"context"
+
+	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
@@ -38,14 +42,22 @@ func (t probeTimer) ProbeTime(key registry.ServiceKey, cluster string) v1.ProbeT
 	return v1.ProbeTime{Best: rt.BestMillis, Worst: rt.WorstMillis, Normalized: rt.NormalizedMillis}
 }
 
+// grpcClients implements cluster.Clients.
+type grpcClients struct{ *grpcapi.API }
+
+// HandOver implements cluster.Clients.
+func (c grpcClients) HandOver(ctx context.Context, h cluster.Handover) int {
+	return c.API.HandOver(ctx, grpcapi.Handover(h))
+}
+
 // hostLoad provides the load of the machine.
 type hostLoad struct{ reader *metrics.HostLoad }
 
-// Load implements v1.Machine.
+// Load implements v1.Host.
 func (m hostLoad) Load() v1.HostLoad { return v1.HostLoad(m.reader.Load()) }
 
 // load returns the load as plain numbers.
 func (p *parts) load() (cpu, average, memory float64) {
-	l := p.host.Load()
+	l := p.hostLoad.Load()
 	return l.CPU, l.Average, l.Memory
 }

@@ -36,7 +36,7 @@ func Check(cfg Config) (string, error) {
 			cfg.DataDir, report.ReadOnly)
 		return found, nil //nolint:nilerr // the reason is part of what was found
 	}
-	if err := consensus.Check(filepath.Join(cfg.DataDir, "raft")); err != nil {
+	if err := consensus.Check(filepath.Join(cfg.DataDir, raftDir)); err != nil {
 		return "", err
 	}
 	space, err := datadir.SpaceOf(cfg.DataDir)

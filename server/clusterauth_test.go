@@ -26,7 +26,7 @@ func TestTokensUseClusterTime(t *testing.T) {
 				}
 			}
 			for _, s := range m.members {
-				s.parts.Load().timeSync.Follow(t.Context())
+				s.parts.Load().link.Time.Follow(t.Context())
 			}
 			token := m.login(i)
 			var claims jwt.RegisteredClaims

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 )
 
 // TestClientsLeaveAMemberWithoutALeader cuts one member off from the others. The member must ask
 // its client to reconnect to another member, and the client's instance must stay listed.
 func TestClientsLeaveAMemberWithoutALeader(t *testing.T) {
 	if testing.Short() {
-		t.Skipf("a member waits %v before it asks", offerAfter)
+		t.Skipf("a member waits %v before it asks", cluster.RedirectAfter)
 	}
 	t.Parallel()
 	for _, protocol := range []rollcall.Protocol{rollcall.GRPC, rollcall.HTTP} {

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"math"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -56,4 +58,28 @@ func (h *pushHistory) reader() inspect.History {
 		return nil
 	}
 	return h
+}
+
+// saveEphemeral returns the function that saves ephemeral instances for the next start.
+func (p *parts) saveEphemeral() func(context.Context) error {
+	if p.node != nil {
+		return p.releaseHistory
+	}
+	return p.snapshotter.Run
+}
+
+// releaseHistory allows the history to delete old files. A standalone server needs them
+// to restore ephemeral instances; a member has these in the cluster's log.
+func (p *parts) releaseHistory(ctx context.Context) error {
+	ticker := time.NewTicker(time.Minute)
+	defer ticker.Stop()
+	for {
+		p.history.SetRecoveryFloor(p.history.LastSeq())
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		case <-p.history.SnapshotWanted():
+		}
+	}
 }

@@ -148,7 +148,7 @@ func TestAdvertise(t *testing.T) {
 	m := newTeam(t, 2, func(cfg *Config) { cfg.Advertise = filepath.Base(cfg.DataDir) + ".registry.example:80" })
 	want := []string{"0.registry.example:80", "1.registry.example:80"}
 	for i, s := range m.members {
-		if got := s.parts.Load().servers()(); !slices.Equal(got, want) {
+		if got := s.parts.Load().members.Addresses(); !slices.Equal(got, want) {
 			t.Errorf("member %d lists %q for clients, want %q", i, got, want)
 		}
 	}

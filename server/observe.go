@@ -40,8 +40,8 @@ func httpLabels(route *httpd.Route) (protocol, method, path string) {
 
 // udpObserver counts the results of UDP pushes.
 type udpObserver struct {
-	metrics *metrics.Metrics
-	hour    *inspect.Activity
+	metrics  *metrics.Metrics
+	activity *inspect.Activity
 }
 
 const protocolUDP = string(registry.ProtocolUDP)
@@ -54,7 +54,7 @@ func (o udpObserver) PushEnded(outcome string, sinceChange time.Duration) {
 	o.metrics.Push(protocolUDP, outcome)
 	if outcome == "acked" {
 		o.metrics.PushAcked(protocolUDP, sinceChange)
-		o.hour.PushAcked(sinceChange)
+		o.activity.PushAcked(sinceChange)
 	}
 }
 
@@ -63,9 +63,9 @@ func (o udpObserver) Ignored(reason string) { o.metrics.Ignored(reason) }
 
 // grpcObserver counts gRPC calls and the results of gRPC pushes.
 type grpcObserver struct {
-	metrics *metrics.Metrics
-	hour    *inspect.Activity
-	answer  func(requestType string, code int, took time.Duration)
+	metrics  *metrics.Metrics
+	activity *inspect.Activity
+	answer   func(requestType string, code int, took time.Duration)
 }
 
 func newGRPCObserver(p *parts) grpcObserver {
@@ -89,7 +89,7 @@ func (o grpcObserver) PushEnded(outcome string, sinceChange time.Duration) {
 	o.metrics.Push(protocolGRPC, outcome)
 	if outcome == grpcapi.Acked {
 		o.metrics.PushAcked(protocolGRPC, sinceChange)
-		o.hour.PushAcked(sinceChange)
+		o.activity.PushAcked(sinceChange)
 	}
 }
 
@@ -197,7 +197,7 @@ func (p *parts) exposeStorage(dir *datadir.Dir) {
 func (p *parts) exposeLegacy() {
 	m := p.metrics
 	counts := p.store.Counts
-	m.System(p.host.reader.Load)
+	m.System(p.hostLoad.reader.Load)
 	services := func() float64 { return float64(counts().Services) }
 	naming := func(name string, read func() float64) { m.Legacy("naming", name, read) }
 	naming("serviceCount", services)

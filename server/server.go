@@ -110,7 +110,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if p.replica != nil {
+	if p.node != nil {
 		if err := s.checkPorts(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}
@@ -118,26 +118,26 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	group := newPartGroup()
 	defer func() {
 		s.setState(grpcapi.ErrStopping)
-		if p.replica != nil {
-			p.leave()
+		if p.node != nil {
+			p.node.Leave()
 			p.replica.Stop()
 		}
 		err = errors.Join(err, group.stop())
 	}()
 	stopJoinStatus := s.startJoinStatus(ctx, p)
 	defer stopJoinStatus()
-	if err := s.load(ctx, group, p, dir); err != nil || ctx.Err() != nil {
+	if err := s.load(ctx, group, p); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if err := p.pushes.open(); err != nil {
 		return err
 	}
-	p.events.Open()
+	p.events.Open(p.sinks()...)
 	if err := s.createAdmin(ctx, p); err != nil {
 		return err
 	}
 	stopJoinStatus()
-	if err := s.serve(ctx, group, p, dir); err != nil {
+	if err := s.serve(ctx, group, p); err != nil {
 		return err
 	}
 	return group.wait(ctx)
@@ -145,7 +145,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
-func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *datadir.Dir) error {
+func (s *Server) load(ctx context.Context, group *partGroup, p *parts) error {
 	saved, err := p.snapshotter.Open()
 	if err != nil {
 		return err
@@ -160,14 +160,17 @@ func (s *Server) load(ctx context.Context, group *partGroup, p *parts, dir *data
 	}
 	group.start(part{"lease clock", p.clock.Run})
 	restore := func() error { return saved.Restore(ctx) }
-	if p.replica != nil {
-		return p.joinCluster(ctx, group, dir.ID(), restore)
+	if p.node == nil {
+		return restore()
 	}
-	return restore()
+	p.node.Join(ctx)
+	group.start(part{"cluster time", p.link.Time.Run})
+	group.start(part{"provisional changes", p.replica.Run})
+	return p.node.Open(ctx, restore)
 }
 
 // serve opens the listeners and starts all parts that need the complete state.
-func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *datadir.Dir) error {
+func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 	ports, err := s.listen(ctx)
 	if err != nil {
 		return err
@@ -186,10 +189,10 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *dat
 		group.start(part{"history of pushes", p.pushes.Run})
 	}
 	for _, part := range []part{
-		{"disk watch", func(ctx context.Context) error { watchDisk(ctx, dir); return nil }},
+		{"disk watch", func(ctx context.Context) error { watchDisk(ctx, p.dir); return nil }},
 		{"certificate", p.watchCertificate},
 		{"history", p.history.Run},
-		{"memory of ephemeral instances", p.remember()},
+		{"snapshots of ephemeral instances", p.saveEphemeral()},
 		{"expiry", p.expirer.Run},
 		{"probes", p.checker.Run},
 		{"UDP push", p.udp.Run},
@@ -202,10 +205,8 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts, dir *dat
 	} {
 		group.start(part)
 	}
-	if p.replica != nil {
-		group.start(part{"clients without a leader", p.offerClients})
-		group.start(part{"heartbeats without a leader", p.refuseBeats})
-		group.start(part{"shares of probes", p.assignProbes})
+	if p.node != nil {
+		group.start(part{"cluster", p.node.Run})
 	}
 	addrs := ports.addrs()
 	if names != nil {

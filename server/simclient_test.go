@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -147,17 +148,17 @@ func (c *simClient) connect() {
 	}
 }
 
-// askedToMove simulates [parts.offerClients], which needs real connections: a member
+// askedToMove simulates [cluster.Node.Run], which needs real connections: a member
 // without a leader asks a few of its clients per second to move to a member with a leader.
 func (c *simClient) askedToMove() bool {
-	if c.alone++; c.run.parts.durable.HasLeader() {
+	if c.alone++; c.run.parts.log.HasLeader() {
 		c.alone = 0
 	}
 	led := func(site int) bool {
 		run := c.world.sites[site].run.Load()
-		return run != nil && run.parts.durable.HasLeader()
+		return run != nil && run.parts.log.HasLeader()
 	}
-	return c.alone > int(offerAfter.Seconds()) && c.random.Float64() < .2 && slices.ContainsFunc(c.near(), led)
+	return c.alone > int(cluster.RedirectAfter.Seconds()) && c.random.Float64() < .2 && slices.ContainsFunc(c.near(), led)
 }
 
 // leave ends the connection. The member notices a clean end at once, and any other after

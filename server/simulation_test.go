@@ -231,7 +231,7 @@ func (s *site) serve(ctx context.Context, server *Server, run *simRun) error {
 	p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 	group := newPartGroup()
 	defer func() { _ = group.stop() }() // may fail, because a crash cuts the network
-	if err := server.load(ctx, group, p, dir); err != nil || ctx.Err() != nil {
+	if err := server.load(ctx, group, p); err != nil || ctx.Err() != nil {
 		return ignoreCancel(err)
 	}
 	group.start(part{"expiry", p.expirer.Run})
@@ -417,7 +417,7 @@ func (w *world) observe() {
 	for _, s := range w.sites {
 		run := s.run.Load()
 		since(&s.connected, !partial && w.nearMajority(s.number))
-		since(&s.led, !partial && run != nil && run.parts.durable.HasLeader())
+		since(&s.led, !partial && run != nil && run.parts.log.HasLeader())
 	}
 	for _, s := range w.sites {
 		run := s.run.Load()

@@ -8,11 +8,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// Log stores changes durably and applies them.
+// Log stores commands durably and applies them in order.
 type Log interface {
-	// ProposeAuth returns after the change was stored and applied. It returns the error of
-	// [Directory.Apply], or the reason why the change could not be stored.
-	ProposeAuth(ctx context.Context, c Change) error
+	// Propose returns Value and Err of the [command.Result] when the command is stored and
+	// applied, or why it cannot be stored. If ctx ends first, the command may still take effect.
+	Propose(ctx context.Context, data []byte) (any, error)
 }
 
 // Accounts has the operations of administrators on users, roles, permissions, keys and tokens,
@@ -30,7 +30,12 @@ func NewAccounts(dir *Directory, log Log, now func() time.Time) *Accounts {
 }
 
 func (a *Accounts) propose(ctx context.Context, cause command.Cause, c Command) error {
-	return a.log.ProposeAuth(ctx, Change{At: command.Instant{Wall: a.now().UnixMilli()}, Cause: cause, Command: c})
+	data, err := EncodeChange(Change{At: command.Instant{Wall: a.now().UnixMilli()}, Cause: cause, Command: c})
+	if err != nil {
+		return err
+	}
+	_, err = a.log.Propose(ctx, data)
+	return err
 }
 
 // Initialize creates the first administrator and a signing key if they are missing. It reports

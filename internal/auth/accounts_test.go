@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // slowLog calls other, if set, before it applies the creation of a user.
@@ -12,13 +14,13 @@ type slowLog struct {
 	other func()
 }
 
-func (l *slowLog) ProposeAuth(_ context.Context, c Change) error {
-	if _, ok := c.Command.(*CreateUser); ok && l.other != nil {
+func (l *slowLog) Propose(ctx context.Context, data []byte) (any, error) {
+	if command.Name(data) == "auth/create-user" && l.other != nil {
 		other := l.other
 		l.other = nil
 		other()
 	}
-	return l.dir.Apply(c.Command)
+	return directLog{l.dir}.Propose(ctx, data)
 }
 
 // TestMembersCreateOneAdministrator checks that only one of two members that start at the same

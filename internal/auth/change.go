@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 
@@ -38,12 +37,8 @@ type Change struct {
 	Command Command       `json:"body"`
 }
 
-// changePrefix begins every encoded change: {"op":"auth/NAME",…}. The commands of the registry,
-// which are in the same log, never begin with it.
-const changePrefix = `{"op":"auth/`
-
-// IsChange reports whether data is an encoded [Change].
-func IsChange(data []byte) bool { return bytes.HasPrefix(data, []byte(changePrefix)) }
+// CommandPrefix begins the names of all commands.
+const CommandPrefix = "auth/"
 
 // encoded is the form of a change in the durable log.
 type encoded struct {

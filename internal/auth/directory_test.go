@@ -156,7 +156,7 @@ func TestReplayGivesTheSameDirectory(t *testing.T) {
 	for _, c := range everything() {
 		change := Change{command.Instant{Wall: 7}, command.Cause{Kind: command.CauseRequest, Actor: "root"}, c}
 		data, err := EncodeChange(change)
-		if err != nil || !IsChange(data) {
+		if err != nil || !strings.HasPrefix(command.Name(data), CommandPrefix) {
 			t.Fatalf("EncodeChange(%T) = %s, %v", c, data, err)
 		}
 		decoded, err := DecodeChange(data)

@@ -475,7 +475,9 @@ func TestSessionsEndWithTheirUser(t *testing.T) {
 // directLog applies changes without storing them.
 type directLog struct{ dir *Directory }
 
-func (l directLog) ProposeAuth(_ context.Context, c Change) error { return l.dir.Apply(c.Command) }
+func (l directLog) Propose(_ context.Context, data []byte) (any, error) {
+	return nil, StateMachine{l.dir, func(Change) {}}.Apply(data, 0, 0).Err
+}
 
 // Concurrent failed logins are limited like consecutive ones.
 func TestConcurrentGuessesAreLimited(t *testing.T) {

@@ -1,8 +1,10 @@
-// Package cluster implements the tasks of the leader for the clients of all members.
-// The leader decides which HTTP clients have expired, after asking the other members
-// for the heartbeats that they received. It also decides what happens to the instances
-// of clients that were connected to a member that no longer reports.
-// [TimeSync] gives all members one wall time.
+// Package cluster makes several servers work as one registry.
 //
-// The package reaches the log and the other members through [Peers].
+// [Membership] lists the servers and sends calls to them. [Link] connects the registry to the
+// log, and [TimeSync] gives all members one wall time. [Node] does the work of one member: it
+// joins, divides the probes, and hands its clients over when it stops or has no leader.
+//
+// [LeaderTasks] runs on the leader. It decides which HTTP clients have expired, after asking the
+// other members for the heartbeats that they received, and what happens to the instances of
+// clients whose member no longer reports.
 package cluster

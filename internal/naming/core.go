@@ -30,12 +30,23 @@ type Clock interface {
 	Now() command.Instant
 }
 
-// Log stores commands durably.
+// Log stores commands durably and applies them in order.
 type Log interface {
-	// Propose returns the result of a command when it is on stable storage and applied.
-	// It fails when the disk fails, the log is closed, or ctx ends; in the last case the
-	// command may still take effect.
-	Propose(ctx context.Context, c registry.Command) (registry.Result, error)
+	// Propose returns Value and Err of the [command.Result] when the command is stored and
+	// applied, or why it cannot be stored. If ctx ends first, the command may still take effect.
+	Propose(ctx context.Context, data []byte) (any, error)
+}
+
+// Cluster connects a [Core] to the other members.
+type Cluster struct {
+	// Replica makes ephemeral changes through the log.
+	Replica *Replica
+	// Time returns the wall time of the cluster in milliseconds, or an error for the client if
+	// this member does not know it yet.
+	Time func(context.Context) (int64, error)
+	// AskSubscribers sends a question to the other members, and returns what their
+	// [Core.AnswerSubscribers] returned.
+	AskSubscribers func(ctx context.Context, question []byte) (answers [][]byte)
 }
 
 // Core is the naming API of one server.
@@ -45,11 +56,10 @@ type Core struct {
 	log   Log
 	clock Clock
 	slog  *slog.Logger
-	// replica makes ephemeral changes on a member of a cluster; nil on a standalone
-	// server, where they are applied at once.
-	replica *Replica
-	// askMembers is nil on a standalone server; see [Core.SetAskMembers].
-	askMembers func(ctx context.Context, question []byte) (answers [][]byte)
+	// The fields of [Cluster]; nil on a standalone server.
+	replica     *Replica
+	clusterTime func(context.Context) (int64, error)
+	askMembers  func(ctx context.Context, question []byte) (answers [][]byte)
 
 	warned atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
 }
@@ -60,9 +70,12 @@ func New(cfg Config, store *registry.Store, log Log, clock Clock, logger *slog.L
 	return &Core{cfg: cfg, store: store, log: log, clock: clock, slog: logger.With("component", "naming")}
 }
 
-// SetReplica makes ephemeral changes apply to all members of a cluster. Call it before the core
-// is used.
-func (c *Core) SetReplica(r *Replica) { c.replica = r }
+// NewClustered is [New] for a member of a cluster.
+func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, cluster Cluster, logger *slog.Logger) *Core {
+	c := New(cfg, store, log, clock, logger)
+	c.replica, c.clusterTime, c.askMembers = cluster.Replica, cluster.Time, cluster.AskSubscribers
+	return c
+}
 
 // IsClustered reports whether ephemeral changes go through the log of a cluster.
 func (c *Core) IsClustered() bool { return c.replica != nil }
@@ -117,7 +130,19 @@ func (c *Core) propose(ctx context.Context, cmd registry.Command) error {
 	if err := c.store.Check(cmd); err != nil {
 		return err
 	}
-	_, err := c.log.Propose(ctx, cmd)
+	if c.clusterTime != nil {
+		// A fast clock of this machine must not raise revisions beyond the time of the cluster.
+		now, err := c.clusterTime(ctx)
+		if err != nil {
+			return err
+		}
+		registry.LimitTime(cmd, now)
+	}
+	data, err := registry.EncodeCommand(cmd)
+	if err != nil {
+		return err
+	}
+	_, err = c.log.Propose(ctx, data)
 	return err
 }
 

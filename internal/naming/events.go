@@ -19,16 +19,15 @@ func (s Sinks) Emit(e *registry.Event) {
 // EventRelay drops all events until it is opened. A starting server replays its durable log,
 // whose changes happened long ago.
 type EventRelay struct {
-	Sink registry.Sink
-	open atomic.Bool
+	sink atomic.Pointer[Sinks]
 }
 
-// Open passes events on from now on.
-func (g *EventRelay) Open() { g.open.Store(true) }
+// Open passes events to sinks from now on.
+func (g *EventRelay) Open(sinks ...registry.Sink) { g.sink.Store((*Sinks)(&sinks)) }
 
 // Emit implements [registry.Sink].
 func (g *EventRelay) Emit(e *registry.Event) {
-	if g.open.Load() {
-		g.Sink.Emit(e)
+	if sinks := g.sink.Load(); sinks != nil {
+		sinks.Emit(e)
 	}
 }

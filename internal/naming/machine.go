@@ -7,8 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// StateMachine applies the durable log to a store. It is the state machine for package
-// consensus.
+// StateMachine applies the log of a standalone server to a store.
 type StateMachine struct {
 	store *registry.Store
 	clock Clock
@@ -19,38 +18,23 @@ func NewStateMachine(store *registry.Store, clock Clock) *StateMachine {
 	return &StateMachine{store: store, clock: clock}
 }
 
-// Applied is the result of one command.
-type Applied struct {
-	Result registry.Result
-	Err    error
-	// unreadable: Err says that this version cannot read the command.
-	unreadable bool
-}
-
-// MustStop returns why the server must stop: it cannot read a command of the log, and
-// skipping it would leave it with another state than other servers have. It is nil for
-// all other results. Package consensus calls it.
-func (a Applied) MustStop() error {
-	if a.unreadable {
-		return a.Err
-	}
-	return nil
-}
-
-// Apply applies one encoded command and returns an [Applied]. It replaces the lease-clock
-// time of the command, because the lease clock starts at 0 with each start of the server.
-func (m *StateMachine) Apply(data []byte, _ uint64, _ int64) any {
+// Apply applies one encoded command. It replaces the lease-clock time of the command, because
+// the lease clock starts at 0 with each start of the server.
+func (m *StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 	cmd, err := registry.DecodeCommand(data)
 	if err != nil {
-		return Applied{Err: err, unreadable: true}
+		return command.Result{Err: err, Unreadable: true}
 	}
 	registry.Restamp(cmd, m.clock.Now())
 	res, err := m.store.Apply(cmd)
-	return Applied{Result: res, Err: err}
+	return command.Result{Value: res, Err: err}
 }
 
 // Snapshot returns a function that writes the durable state as it is now.
-func (m *StateMachine) Snapshot() (func(io.Writer) error, error) { return m.store.Durable(), nil }
+func (m *StateMachine) Snapshot() func(io.Writer) error { return m.store.Durable() }
+
+// Backup is Snapshot, because the log of a standalone server has only durable changes.
+func (m *StateMachine) Backup() func(io.Writer) error { return m.Snapshot() }
 
 // Restore reads a snapshot and returns a function that replaces the durable state by it.
 // Ephemeral instances stay.

@@ -16,17 +16,9 @@ import (
 type ClusterLog interface {
 	// ProposeAll proposes the commands, which are applied in order. It returns when
 	// they are committed and applied on this member, or when ctx ends.
-	ProposeAll(ctx context.Context, commands []registry.Command) []Outcome
+	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader.
 	HasLeader() bool
-}
-
-// Outcome is the outcome of a proposed command.
-type Outcome struct {
-	Result registry.Result
-	Err    error // why a committed command was refused; nil if it was not
-	// Committed is true if the outcome is final. Otherwise the command may still be applied later.
-	Committed bool
 }
 
 const (
@@ -157,7 +149,7 @@ func (r *Replica) change(ctx context.Context, commands ...registry.Command) erro
 	var open []registry.Command
 	for i, o := range r.log.ProposeAll(ctx, commands) {
 		switch {
-		case !o.Committed:
+		case o.Pending:
 			open = append(open, commands[i])
 		case o.Err != nil && refusal == nil:
 			refusal = o.Err
@@ -425,16 +417,16 @@ func (r *Replica) commandOf(part registry.RegistrationKey, p *pending, age int64
 // finishProposal ends the provisional changes whose proposals are committed. From then on this
 // member shows the state of the log, which differs from the change if the log has a newer one.
 // It queues the duties that were not committed again.
-func (r *Replica) finishProposal(done proposal, outcomes []Outcome) {
+func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, c := range done.commands[:done.duties] {
-		if !outcomes[i].Committed {
+		if outcomes[i].Pending {
 			r.duties = append(r.duties, c)
 		}
 	}
 	for i, part := range done.parts {
-		if p := done.changes[i]; outcomes[done.duties+i].Committed && r.pending[part] == p {
+		if p := done.changes[i]; !outcomes[done.duties+i].Pending && r.pending[part] == p {
 			delete(r.pending, part)
 			r.revert(part, p)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"unsafe"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -61,8 +63,8 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		clock := bubbleClock{c.start}
 		m := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
 		m.replica.Join(m, registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1})
-		m.Core = New(DefaultConfig(), store, quickLog{NewStateMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
-		m.SetReplica(m.replica)
+		m.Core = New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, slog.New(slog.DiscardHandler))
+		m.Core.replica = m.replica
 		c.members = append(c.members, m)
 	}
 	return c
@@ -72,8 +74,8 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 func (m *testMember) HasLeader() bool { return m.linked }
 
 // ProposeAll implements [ClusterLog].
-func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) []Outcome {
-	outcomes := make([]Outcome, len(commands))
+func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) []command.Result {
+	outcomes := slices.Repeat([]command.Result{{Pending: true}}, len(commands))
 	if !m.linked {
 		return outcomes
 	}
@@ -92,7 +94,7 @@ func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) 
 		}
 	}
 	for i, applied := range m.catchUp()[first : first+len(commands)] {
-		outcomes[i] = Outcome{Result: applied.Result, Err: applied.Err, Committed: true}
+		outcomes[i] = applied
 	}
 	return outcomes
 }
@@ -109,11 +111,11 @@ func (m *testMember) encode(c registry.Command) []byte {
 func (c *testCluster) now() int64 { return 1_000_000 + time.Since(c.start).Milliseconds() }
 
 // catchUp applies the rest of the log. It returns the results by index in the log.
-func (m *testMember) catchUp() []Applied {
-	results := make([]Applied, len(m.cluster.log))
+func (m *testMember) catchUp() []command.Result {
+	results := make([]command.Result, len(m.cluster.log))
 	for ; m.applied < len(results); m.applied++ {
 		e := m.cluster.log[m.applied]
-		results[m.applied] = m.replica.Apply(e.command, uint64(m.applied+1), e.at).(Applied)
+		results[m.applied] = m.replica.Apply(e.command, uint64(m.applied+1), e.at)
 	}
 	return results
 }
@@ -154,10 +156,7 @@ func (m *testMember) disturb(random *rand.Rand) string {
 // installFrom replaces the committed state by that of another member, as for a member that
 // was away for so long that the log no longer has the entries that it lacks.
 func (m *testMember) installFrom(source *testMember) {
-	write, err := source.replica.Snapshot()
-	if err != nil {
-		m.cluster.t.Fatal(err)
-	}
+	write := source.replica.Snapshot()
 	var snapshot bytes.Buffer
 	if err := write(&snapshot); err != nil {
 		m.cluster.t.Fatal(err)

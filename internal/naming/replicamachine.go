@@ -9,19 +9,17 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Apply applies one committed command and returns an [Applied]. It implements the
-// state machine of package consensus; at is the time on the log's clock, in
-// milliseconds.
-func (r *Replica) Apply(data []byte, _ uint64, at int64) any {
+// Apply applies one committed command. at is the time on the log's clock, in milliseconds.
+func (r *Replica) Apply(data []byte, _ uint64, at int64) command.Result {
 	cmd, err := registry.DecodeCommand(data)
 	if err != nil {
-		return Applied{Err: err, unreadable: true}
+		return command.Result{Err: err, Unreadable: true}
 	}
 	registry.Restamp(cmd, r.clock.Now())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	res, err := r.apply(cmd, at)
-	return Applied{Result: res, Err: err}
+	return command.Result{Value: res, Err: err}
 }
 
 func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error) {
@@ -304,7 +302,7 @@ func (r *Replica) keepOwnInstance(part registry.RegistrationKey, c *registry.Mem
 
 // Snapshot returns a function that writes the committed state, without provisional
 // changes.
-func (r *Replica) Snapshot() (func(io.Writer) error, error) {
+func (r *Replica) Snapshot() func(io.Writer) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	committed := make(map[registry.RegistrationKey]*registry.Registration, len(r.pending))
@@ -315,8 +313,12 @@ func (r *Replica) Snapshot() (func(io.Writer) error, error) {
 	for part, at := range r.left {
 		left = append(left, registry.Left{Service: part.service, Instance: part.instance, At: at})
 	}
-	return r.store.Replicated(committed, left), nil
+	return r.store.Replicated(committed, left)
 }
+
+// Backup returns a function that writes the durable state. It leaves out ephemeral instances,
+// because their clients register them again.
+func (r *Replica) Backup() func(io.Writer) error { return r.store.Durable() }
 
 // Restore decodes a snapshot and returns a function that installs it. Provisional
 // changes of this member are kept.

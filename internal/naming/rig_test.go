@@ -1,7 +1,6 @@
 package naming
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -9,21 +8,9 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
-
-// quickLog is a durable log that applies commands at once, after encoding and decoding
-// them.
-type quickLog struct{ machine *StateMachine }
-
-func (l quickLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
-	data, err := registry.EncodeCommand(c)
-	if err != nil {
-		return registry.Result{}, err
-	}
-	done := l.machine.Apply(data, 0, 0).(Applied)
-	return done.Result, done.Err
-}
 
 type noEvents struct{}
 
@@ -45,7 +32,7 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	clock := &handClock{command.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
 	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
-	core := New(DefaultConfig(), store, quickLog{NewStateMachine(store, clock)}, clock, slog.New(slog.DiscardHandler))
+	core := New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, slog.New(slog.DiscardHandler))
 	return &rig{Core: core, t: t, store: store, clock: clock}
 }
 

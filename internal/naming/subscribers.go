@@ -24,13 +24,6 @@ func (q *SubscriberQuery) matches(key registry.ServiceKey) bool {
 		strings.Contains(key.Group, q.Service.Group) && strings.Contains(key.Name, q.Service.Name)
 }
 
-// SetAskMembers sets the function that sends a question to the other members of a cluster.
-// It returns the answers of those that gave one with [Core.AnswerSubscribers]. Call
-// SetAskMembers before the core is used.
-func (c *Core) SetAskMembers(ask func(ctx context.Context, question []byte) (answers [][]byte)) {
-	c.askMembers = ask
-}
-
 // Subscribers returns subscribers of this server or, with aggregate, of all members of the
 // cluster that answer within a few seconds. Those that a list would show alike are returned
 // once, as in Nacos: gRPC clients of one version and application at one address, and the

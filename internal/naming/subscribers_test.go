@@ -40,13 +40,13 @@ func TestSubscribers(t *testing.T) {
 	subscribe(t, second, "orders", "c4", "10.0.0.1:4", "a", "")   // another client than c1
 	subscribe(t, second, "orders", "", "10.0.0.1:1", "a", "")     // the UDP client asks both
 	subscribe(t, second, "orders", "", "[::1]:4444", "a", "east") // only the second one
-	first.SetAskMembers(func(_ context.Context, question []byte) [][]byte {
+	first.askMembers = func(_ context.Context, question []byte) [][]byte {
 		answer, err := second.AnswerSubscribers(question)
 		if err != nil {
 			t.Error(err)
 		}
 		return [][]byte{[]byte("no answer"), answer}
-	})
+	}
 	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 	for _, tt := range []struct {
 		what      string

@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
 var update = flag.Bool("update", false, "create the directory of the current format")
@@ -50,8 +51,8 @@ func open(t *testing.T, path string) *durable {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state := registry.NewStore(registry.DefaultConfig(), noSink{})
-	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), naming.NewStateMachine(state, fixedClock{}), logger)
+	store := registry.NewStore(registry.DefaultConfig(), noSink{})
+	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), state.Table{{Machine: naming.NewStateMachine(store, fixedClock{})}}, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,7 @@ func open(t *testing.T, path string) *durable {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	d := &durable{Log: log, store: state, stop: sync.OnceFunc(func() {
+	d := &durable{Log: log, store: store, stop: sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)
@@ -96,7 +97,7 @@ func (d *durable) apply(t *testing.T, cmds ...registry.Command) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := answer.(naming.Applied).Err; err != nil {
+		if err := answer.(command.Result).Err; err != nil {
 			t.Fatalf("%s: %v", data, err)
 		}
 	}

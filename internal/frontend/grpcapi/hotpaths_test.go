@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -57,7 +58,7 @@ func newCounted(t testing.TB) *counted {
 	log := slog.New(slog.DiscardHandler)
 	c := &counted{t: t, store: store, message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, 64<<10)}}
 	c.api = New(DefaultConfig(), Deps{
-		Core:    naming.New(naming.DefaultConfig(), store, quickLog{naming.NewStateMachine(store, clock)}, clock, log),
+		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, log),
 		Encoder: naming.NewEncoder(1 << 20), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
 		Observer: unobserved{}, Log: log,
 	})

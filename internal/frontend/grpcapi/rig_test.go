@@ -15,23 +15,12 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
-
-// quickLog encodes, decodes and applies durable commands at once.
-type quickLog struct{ machine *naming.StateMachine }
-
-func (l quickLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
-	data, err := registry.EncodeCommand(c)
-	if err != nil {
-		return registry.Result{}, err
-	}
-	done := l.machine.Apply(data, 0, 0).(naming.Applied)
-	return done.Result, done.Err
-}
 
 // bubbleClock returns the time of a synctest bubble.
 type bubbleClock struct{ start time.Time }
@@ -133,7 +122,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	gate := &naming.EventRelay{}
 	r.store = registry.NewStore(registry.DefaultConfig(), gate)
 	log := slog.New(slog.DiscardHandler)
-	core := naming.New(naming.DefaultConfig(), r.store, quickLog{naming.NewStateMachine(r.store, clock)}, clock, log)
+	core := naming.New(naming.DefaultConfig(), r.store, commandtest.Log(naming.NewStateMachine(r.store, clock).Apply), clock, log)
 	pusher := push.New(push.DefaultConfig(), r.store, clock, noPushes{}, log)
 	parts := Deps{
 		Core: core, Encoder: naming.NewEncoder(1 << 20), Later: pusher.Schedule, Observer: r.observed, History: r.history,
@@ -144,8 +133,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	}
 	r.API = New(DefaultConfig(), parts)
 	pusher.Deliver(registry.ProtocolGRPC, r.API)
-	gate.Sink = naming.Sinks{pusher, r.API, r.history}
-	gate.Open()
+	gate.Open(pusher, r.API, r.history)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.Run(ctx) })

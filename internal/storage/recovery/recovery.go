@@ -74,17 +74,14 @@ type Snapshotter struct {
 }
 
 // New returns a keeper whose snapshot is the file at path.
-func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, log *slog.Logger) *Snapshotter {
-	return &Snapshotter{cfg: cfg, path: path, store: st, ledger: l, clock: clock, log: log.With("component", "recovery")}
-}
-
-// SetAway sets a function that selects the restored gRPC clients that have not
-// reconnected. Their instances become unhealthy before they are removed. Without the function,
-// all clients count as away. Call it before [Snapshotter.Run].
 //
-// SDKs for Python connect within seconds after a restart, but register again only up to 30 s
-// later. Their instances stay healthy meanwhile.
-func (k *Snapshotter) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
+// away selects the restored gRPC clients that have not reconnected. Their instances become
+// unhealthy before they are removed. SDKs for Python connect within seconds after a restart, but
+// register again only up to 30 s later; their instances stay healthy meanwhile. If away is nil,
+// all clients count as away.
+func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, away func([]registry.ClientID) []registry.ClientID, log *slog.Logger) *Snapshotter {
+	return &Snapshotter{cfg: cfg, path: path, store: st, ledger: l, clock: clock, away: away, log: log.With("component", "recovery")}
+}
 
 // Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
 // before the damage. It returns an error if a newer version wrote the snapshot, or if the disk

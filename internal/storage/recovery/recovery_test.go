@@ -249,9 +249,9 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 		h.register(connected("c2"), 2)
 
 		after := open(t, h.killed(), startTime.Wall)
-		after.SetAway(func(clients []registry.ClientID) []registry.ClientID {
+		after.away = func(clients []registry.ClientID) []registry.ClientID {
 			return slices.DeleteFunc(slices.Clone(clients), func(id registry.ClientID) bool { return id == "c1" })
-		})
+		}
 		after.run()
 		time.Sleep(after.cfg.ReconnectTime - time.Millisecond)
 		synctest.Wait()

@@ -70,8 +70,8 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := &naming.EventRelay{Sink: history}
-	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), gate), history, h.clock, log)
+	gate := &naming.EventRelay{}
+	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), gate), history, h.clock, nil, log)
 	saved, err := h.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 	if err := saved.Restore(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	gate.Open()
+	gate.Open(history)
 	return h
 }
 

@@ -1,12 +1,12 @@
 package httpapitest
 
 import (
-	"context"
 	"log/slog"
 	"net/netip"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -16,21 +16,8 @@ import (
 // stores nothing.
 func Core(clock naming.Clock) (*naming.Core, *registry.Store) {
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
-	log := instantLog{naming.NewStateMachine(store, clock)}
+	log := commandtest.Log(naming.NewStateMachine(store, clock).Apply)
 	return naming.New(naming.DefaultConfig(), store, log, clock, slog.New(slog.DiscardHandler)), store
-}
-
-// instantLog encodes each command like a real log, and applies it at once.
-type instantLog struct{ machine *naming.StateMachine }
-
-// Propose implements [naming.Log].
-func (l instantLog) Propose(_ context.Context, c registry.Command) (registry.Result, error) {
-	data, err := registry.EncodeCommand(c)
-	if err != nil {
-		return registry.Result{}, err
-	}
-	applied := l.machine.Apply(data, 0, 0).(naming.Applied)
-	return applied.Result, applied.Err
 }
 
 // Running is the real clock. The value is the time at which its lease clock began.

@@ -49,7 +49,7 @@ func newTestServer(t testing.TB) *testServer {
 // noLog is the durable log. The tests in this package make no durable changes.
 type noLog struct{}
 
-func (noLog) Propose(context.Context, registry.Command) (registry.Result, error) {
+func (noLog) Propose(context.Context, []byte) (any, error) {
 	panic("a durable change")
 }
 

@@ -1,4 +1,4 @@
-package server
+package cluster
 
 import (
 	"context"
@@ -54,31 +54,31 @@ func (s *probeAssignment) update(members []string) (changed bool) {
 }
 
 // assignProbes divides the probes again when a member starts, stops or is drained. Without a
-// leader this member does not know which others run, so it keeps its share. shareProbes also
+// leader this member does not know which others run, so it keeps its share. assignProbes also
 // ends the draining of this member after [drainedFor].
-func (p *parts) assignProbes(ctx context.Context) error {
+func (n *Node) assignProbes(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
-		if p.durable.HasLeader() && p.probes.update(p.probingMembers()) {
-			p.checker.Reassign()
+		if n.log.HasLeader() && n.probing.update(n.probingMembers()) {
+			n.reassignProbes()
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
 		}
-		if at := p.drainedAt.Load(); at != nil && time.Since(*at) > drainedFor {
-			p.markDrained(false)
+		if at := n.drainedAt.Load(); at != nil && time.Since(*at) > drainedFor {
+			n.markDrained(false)
 		}
 	}
 }
 
 // probingMembers returns the IDs of the members that run and are not drained, sorted; all that
 // run if all are drained.
-func (p *parts) probingMembers() []string {
+func (n *Node) probingMembers() []string {
 	var running, drained []string
-	for _, m := range p.log.Members() {
+	for _, m := range n.log.Members() {
 		switch {
 		case !m.Self && time.Since(m.Seen) > memberSilent:
 		case isDrained(&m):
@@ -91,15 +91,4 @@ func (p *parts) probingMembers() []string {
 		return drained
 	}
 	return running
-}
-
-// markDrained tells the other members whether this one is drained.
-func (p *parts) markDrained(drained bool) {
-	if drained {
-		p.drainedAt.Store(new(time.Now()))
-	} else {
-		p.drainedAt.Store(nil)
-	}
-	self := p.members.Self()
-	publishInfo(p.log, memberInfo{Host: self.Host, Port: self.Port, Drained: drained})
 }

@@ -1,4 +1,4 @@
-package server
+package cluster
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
-	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 const (
@@ -33,14 +32,14 @@ type udpSubscriber struct {
 // handOverSubscribers lets other members push to the UDP subscribers of this one, which stops.
 // Clients of 1.x subscribe with each look-up, every 10 s at a random server of their list, and
 // would learn of changes only then.
-func (p *parts) handOverSubscribers(ctx context.Context) {
+func (n *Node) handOverSubscribers(ctx context.Context) {
 	var list []udpSubscriber
-	for _, s := range p.store.FindSubscribers(func(registry.ServiceKey) bool { return true }) {
+	for _, s := range n.core.Store().FindSubscribers(func(registry.ServiceKey) bool { return true }) {
 		if s.Protocol == registry.ProtocolUDP && s.Refused == "" {
 			list = append(list, udpSubscriber{s.Service, s.Addr, s.Agent, s.Clusters, s.App, s.Form})
 		}
 	}
-	members := slices.DeleteFunc(p.log.Members(), func(m consensus.MemberStatus) bool {
+	members := slices.DeleteFunc(n.log.Members(), func(m consensus.MemberStatus) bool {
 		return m.Self || isDrained(&m)
 	})
 	slices.SortFunc(members, func(a, b consensus.MemberStatus) int { return b.Seen.Compare(a.Seen) })
@@ -51,26 +50,26 @@ func (p *parts) handOverSubscribers(ctx context.Context) {
 		}
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, leaveTime/2)
-			_, err := p.log.Call(limited, m.ID, callSubscribe, body)
+			_, err := n.log.Call(limited, m.ID, callSubscribe, body)
 			cancel()
 			if err == nil {
 				break
 			}
-			p.durable.slog.Debug("a member did not take over UDP subscribers", "member", m.ID, "err", err)
+			n.logger.Debug("a member did not take over UDP subscribers", "member", m.ID, "err", err)
 		}
 	}
 }
 
 // takeOverSubscribers handles [callSubscribe]. The other member has checked that packets may be
 // sent to the addresses.
-func (p *parts) takeOverSubscribers(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) {
+func (n *Node) takeOverSubscribers(ctx context.Context, body []byte) ([]byte, error) {
 	var list []udpSubscriber
 	if err := json.Unmarshal(body, &list); err != nil {
 		return nil, err
 	}
 	for _, s := range list {
 		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the member that it subscribed to stops"}
-		err := p.core.Subscribe(ctx, cause, &registry.Subscriber{
+		err := n.core.Subscribe(ctx, cause, &registry.Subscriber{
 			SubscriberKey: registry.SubscriberKey{Addr: s.Address, Agent: s.Agent, Clusters: s.Clusters},
 			Service:       s.Service, Protocol: registry.ProtocolUDP, App: s.App, Form: s.Form,
 		})

@@ -1,0 +1,41 @@
+package auth
+
+import (
+	"io"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// StateMachine applies the log to a [Directory].
+type StateMachine struct {
+	Directory *Directory
+	// Changed is called after each change that took effect. It must not block.
+	Changed func(Change)
+}
+
+// Apply applies one encoded [Change].
+func (m StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
+	change, err := DecodeChange(data)
+	if err != nil {
+		return command.Result{Err: err, Unreadable: true}
+	}
+	if err := m.Directory.Apply(change.Command); err != nil {
+		return command.Result{Err: err}
+	}
+	m.Changed(change)
+	return command.Result{}
+}
+
+// Snapshot returns a function that writes the accounts as they are now, or nil if there are none.
+func (m StateMachine) Snapshot() func(io.Writer) error {
+	if m.Directory.Empty() {
+		return nil
+	}
+	return m.Directory.Snapshot()
+}
+
+// Backup is Snapshot, because all accounts are durable.
+func (m StateMachine) Backup() func(io.Writer) error { return m.Snapshot() }
+
+// Restore is [Directory.Restore].
+func (m StateMachine) Restore(r io.Reader) (install func(), err error) { return m.Directory.Restore(r) }

@@ -1,0 +1,143 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// Clients are the gRPC clients of this member.
+type Clients interface {
+	// Connections returns the open connections.
+	Connections() []naming.Connection
+	// Away returns those of the clients that have not reconnected to this member.
+	Away([]registry.ClientID) []registry.ClientID
+	// HandOver asks the clients to connect to other members, and returns how many it asked.
+	HandOver(context.Context, Handover) (asked int)
+}
+
+// Handover says where clients should go, and how fast.
+type Handover struct {
+	Servers   []string // host:port
+	PerSecond int      // clients that are asked in a second
+	Evict     bool     // close the connections of clients that stay
+}
+
+// Deps are the dependencies of a [Node]. All are required.
+type Deps struct {
+	ID         string // of this member
+	Membership *Membership
+	Link       *Link
+	Store      *registry.Store
+	Core       *naming.Core
+	Replica    *naming.Replica
+	Clock      Clock
+	Clients    Clients
+	// ReassignProbes is called when the results of [Node.Probes] have changed.
+	ReassignProbes func()
+	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
+	ReconnectTime time.Duration
+}
+
+// Node does the work of one member of a cluster: it joins, answers the other members, divides the
+// probes, sends its clients elsewhere, and does the leader's tasks while it is the leader.
+type Node struct {
+	*Membership
+	// Tasks are the tasks of the leader.
+	Tasks *LeaderTasks
+
+	id             string
+	link           *Link
+	core           *naming.Core
+	replica        *naming.Replica
+	clients        Clients
+	reassignProbes func()
+	probing        probeAssignment
+	logger         *slog.Logger
+}
+
+// NewNode returns the node of this member, and registers its answers to the others. Call it before
+// the log runs.
+func NewNode(d Deps, logger *slog.Logger) *Node {
+	n := &Node{
+		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, logger),
+		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
+		probing: probeAssignment{self: d.ID}, logger: logger.With("component", "cluster"),
+	}
+	n.Tasks.SetAway(d.Clients.Away)
+	n.Handle(CallHeard, n.Tasks.Answer)
+	n.Handle(CallAway, n.Tasks.AnswerAway)
+	n.Handle(CallTime, d.Link.Time.AnswerTime)
+	n.Handle(CallSync, d.Link.Time.AnswerSync)
+	n.Handle(callDrain, n.answerDrain)
+	n.Handle(callHasLeader, n.answerHasLeader)
+	n.Handle(callSubscribe, n.takeOverSubscribers)
+	n.Handle(callSubscribers, func(_ context.Context, body []byte) ([]byte, error) { return d.Core.AnswerSubscribers(body) })
+	return n
+}
+
+// Join takes the time of the cluster and connects the replica to the log. Call it when the log is
+// ready, and before [TimeSync.Run] and [naming.Replica.Run].
+func (n *Node) Join(ctx context.Context) {
+	n.replica.Join(n.link, registry.MemberRun{Member: n.id, Epoch: n.log.Epoch()})
+	n.link.Time.Start(ctx)
+}
+
+// adoptTime is the maximum time to store the ephemeral instances of a former
+// standalone server in the log.
+const adoptTime = time.Minute
+
+// Open lets other servers join. At the first start in a cluster, it first calls restore, which
+// loads the ephemeral instances that the server saved while it was standalone, and stores them in
+// the log. At later starts it does nothing.
+func (n *Node) Open(ctx context.Context, restore func() error) error {
+	if n.log.IsOpen() {
+		return nil
+	}
+	if err := n.replica.Adopt(restore); err != nil {
+		return err
+	}
+	limit := time.Now().Add(adoptTime)
+	for n.replica.Pending() > 0 {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(10 * time.Millisecond):
+		}
+		if time.Now().After(limit) {
+			return errors.New("the saved ephemeral instances could not be stored in the cluster's log within a minute; restart the server")
+		}
+	}
+	return n.log.OpenCluster()
+}
+
+// Run does the work of a member that serves clients, until ctx ends.
+func (n *Node) Run(ctx context.Context) error {
+	var tasks errgroup.Group
+	tasks.Go(func() error { return n.redirectClients(ctx) })
+	tasks.Go(func() error { return n.refuseBeats(ctx) })
+	tasks.Go(func() error { return n.assignProbes(ctx) })
+	return tasks.Wait()
+}
+
+// Expire is [LeaderTasks.Expire] for a [health.Expirer].
+func (n *Node) Expire(ctx context.Context) error {
+	err := n.Tasks.Expire(ctx)
+	if errors.Is(err, consensus.ErrNoLeader) {
+		return health.ErrNoLeader
+	}
+	return err
+}
+
+// Probes reports whether this member probes a persistent instance.
+func (n *Node) Probes(service registry.ServiceKey, instance registry.InstanceKey) bool {
+	return n.probing.isOwn(service, instance)
+}

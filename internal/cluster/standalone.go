@@ -1,0 +1,30 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// Standalone answers operators in place of a [Node] on a server without a cluster.
+type Standalone struct{ *Membership }
+
+var errStandalone = errors.New("this is a standalone server; it has no other members")
+
+// List returns this server.
+func (s Standalone) List() opsv1.Members {
+	self := s.Self()
+	return opsv1.Members{Members: []opsv1.Member{{Server: self.Address(), Role: "standalone", State: "up", Self: true, Seen: self.Seen}}}
+}
+
+// Leaderless returns false.
+func (Standalone) Leaderless() bool { return false }
+
+// Remove returns an error.
+func (Standalone) Remove(context.Context, string) error { return errStandalone }
+
+// Drain returns an error.
+func (Standalone) Drain(context.Context, string) (opsv1.MemberDrained, error) {
+	return opsv1.MemberDrained{}, errStandalone
+}

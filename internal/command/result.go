@@ -1,0 +1,40 @@
+package command
+
+import (
+	"bytes"
+)
+
+// Result is the outcome of one command.
+type Result struct {
+	// Value is what the domain returns to the proposer.
+	Value any
+	// Err is why the command was refused; nil if it was not.
+	Err error
+	// Unreadable is true if Err says that this version cannot decode the command.
+	Unreadable bool
+	// Pending is true if the command was not committed in time. It may still be applied.
+	Pending bool
+}
+
+// MustStop returns why the server must stop, or nil. A server that skipped an unreadable command
+// would have another state than the other members.
+func (r Result) MustStop() error {
+	if r.Unreadable {
+		return r.Err
+	}
+	return nil
+}
+
+// NamePrefix begins a command that is encoded as JSON. The name follows, so that it can be
+// read without decoding the rest.
+const NamePrefix = `{"op":"`
+
+// Name returns the name of a command that begins with [NamePrefix], or "".
+func Name(data []byte) string {
+	rest, ok := bytes.CutPrefix(data, []byte(NamePrefix))
+	if !ok {
+		return ""
+	}
+	name, _, _ := bytes.Cut(rest, []byte(`"`))
+	return string(name)
+}

@@ -1,0 +1,76 @@
+package state
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// A restore saves the state that it replaces as a backup, in a file of the data directory
+// named before-restore-TIME. The newest keptReplaced files are kept.
+const (
+	replacedPrefix = "before-restore-"
+	keptReplaced   = 3
+)
+
+// ErrClustered is returned by [Log.Restore] on a member of a cluster.
+var ErrClustered = errors.New("a member of a cluster cannot restore a backup")
+
+// Restore replaces the durable state with a backup. replaced is the path of a backup of the
+// former state. If the backup is damaged, the error wraps [consensus.ErrBadBackup].
+func (l *Log) Restore(r io.Reader) (info consensus.BackupInfo, replaced string, err error) {
+	if err := l.checkWritable(); err != nil {
+		return info, "", err
+	}
+	if l.IsClustered() {
+		return info, "", ErrClustered
+	}
+	l.restoring.Lock()
+	defer l.restoring.Unlock()
+	l.replaced = ""
+	if info, err = l.Log.Restore(r); err != nil {
+		if l.replaced != "" {
+			_ = os.Remove(l.replaced) // nothing was replaced, so the file is not needed
+		}
+		return consensus.BackupInfo{}, "", err
+	}
+	l.removeOldReplaced()
+	return info, l.replaced, nil
+}
+
+// saveReplaced writes the current state to a file. The Raft log calls it during Restore,
+// before it replaces that state.
+func (l *Log) saveReplaced() error {
+	path := l.cfg.Dir.Path(replacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"))
+	err := datadir.WriteFile(path, func(w io.Writer) error {
+		_, err := l.Backup(w)
+		return err
+	})
+	if err == nil {
+		l.replaced = path
+	}
+	return err
+}
+
+func (l *Log) removeOldReplaced() {
+	files, _ := filepath.Glob(l.cfg.Dir.Path(replacedPrefix + "*")) // sorted by name, and thus by time
+	for _, path := range files[:max(len(files)-keptReplaced, 0)] {
+		if err := os.Remove(path); err != nil {
+			l.logger.Warn("a backup from before an earlier restore cannot be removed", "err", err)
+		}
+	}
+}
+
+// Export writes the durable state of the domains that are not secret, one JSON object on each
+// line. Commands are applied meanwhile, so the Backup method of these domains must be safe for
+// concurrent use.
+func (l *Log) Export(w io.Writer) error {
+	public := slices.DeleteFunc(slices.Clone(l.cfg.Domains), func(d Domain) bool { return d.Secret })
+	return public.capture(Machine.Backup)(w)
+}

@@ -1,0 +1,143 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// ProposeTimeout limits the wait for a commit, which usually takes milliseconds.
+const ProposeTimeout = 10 * time.Second
+
+// Config configures a [Log].
+type Config struct {
+	// Consensus configures the Raft log. [New] sets its BeforeRestore and its commands.
+	Consensus consensus.Config
+	Domains   Table
+	// Dir gets a backup of the state that a restore replaces.
+	Dir *datadir.Dir
+	// ReadOnly reports whether durable changes must be refused.
+	ReadOnly func() bool
+}
+
+// Log is the log of all domains. It is safe for concurrent use.
+type Log struct {
+	*consensus.Log
+	cfg    Config
+	logger *slog.Logger
+
+	restoring sync.Mutex // held during a restore
+	replaced  string     // file with the state that the restore replaces; guarded by restoring
+}
+
+// New returns a log that applies its commands to cfg.Domains. It does no I/O.
+func New(cfg Config, logger *slog.Logger) (*Log, error) {
+	l := &Log{cfg: cfg, logger: logger.With("component", "state")}
+	cfg.Consensus.BeforeRestore = l.saveReplaced
+	if cfg.Consensus.Cluster != nil {
+		cluster := *cfg.Consensus.Cluster
+		cluster.Commands = cfg.Domains.commands()
+		cfg.Consensus.Cluster = &cluster
+	}
+	var err error
+	l.Log, err = consensus.New(cfg.Consensus, cfg.Domains, logger)
+	return l, err
+}
+
+// IsClustered reports whether the server is a member of a cluster.
+func (l *Log) IsClustered() bool { return l.cfg.Consensus.Cluster != nil }
+
+// IsLeader reports whether this server decides for all: it is standalone, or the leader of its
+// cluster.
+func (l *Log) IsLeader() bool { return !l.IsClustered() || l.Log.IsLeader() }
+
+// HasLeader reports whether this server is standalone or has contact with a leader.
+func (l *Log) HasLeader() bool { return !l.IsClustered() || l.Leader() != "" }
+
+// Propose stores an encoded command, waits until it is applied, and returns Value and Err of its
+// [command.Result]. If the command cannot be stored, the error has the code
+// [command.Unavailable]. If ctx ends first, the command may still take effect. Propose takes
+// ownership of data.
+func (l *Log) Propose(ctx context.Context, data []byte) (any, error) {
+	if err := l.checkWritable(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ProposeTimeout)
+	defer cancel()
+	answer, err := l.Log.Propose(ctx, data)
+	if err != nil {
+		return nil, l.Unavailable(err)
+	}
+	result := answer.(command.Result) // Table.Apply returns no other type
+	return result.Value, result.Err
+}
+
+// ProposeAll proposes commands of a member of a cluster, which are applied in order. It is for
+// callers that propose a command again while its result is pending.
+func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []command.Result {
+	return l.results(l.Log.ProposeAll(ctx, commands...))
+}
+
+// ProposeAsLeader is [Log.ProposeAll] for decisions that this member made as the leader of a
+// term. They are never forwarded to a successor.
+func (l *Log) ProposeAsLeader(ctx context.Context, term uint64, commands ...[]byte) []command.Result {
+	return l.results(l.Log.ProposeAsLeader(ctx, term, commands...))
+}
+
+func (l *Log) results(proposed []consensus.Proposed) []command.Result {
+	results := make([]command.Result, len(proposed))
+	for i, p := range proposed {
+		if result, ok := p.Result.(command.Result); ok && p.Err == nil {
+			results[i] = result
+		} else if unknown, ok := errors.AsType[*consensus.UnknownCommandError](p.Err); ok {
+			l.logger.Warn("a change was not proposed", "err", unknown)
+			results[i].Err = command.Refuse(command.Unavailable, "", "", "%v", unknown)
+		} else {
+			results[i].Pending = true
+		}
+	}
+	return results
+}
+
+// Unavailable converts an error of package consensus to an error for the client, and logs
+// the original. It returns other errors unchanged.
+func (l *Log) Unavailable(err error) error {
+	var disk *datadir.DiskError
+	var unknown *consensus.UnknownCommandError
+	var why string
+	switch {
+	case errors.As(err, &unknown):
+		why = unknown.Error()
+	case errors.As(err, &disk):
+		why = "the server's disk cannot be written"
+	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():
+		why = "the cluster has no leader, because most of its voters do not answer"
+	case errors.Is(err, consensus.ErrNoLeader):
+		why = "the server is not ready to store it, try again"
+	case errors.Is(err, consensus.ErrClosed):
+		why = "the server is stopping"
+	case errors.Is(err, consensus.ErrUncertain), errors.Is(err, context.DeadlineExceeded):
+		why = "storing it took too long; it may still take effect"
+	default:
+		return err
+	}
+	l.logger.Error("a durable change was not stored", "err", err)
+	return refuse(why)
+}
+
+func (l *Log) checkWritable() error {
+	if l.cfg.ReadOnly() {
+		return refuse("the server's data directory is read-only")
+	}
+	return nil
+}
+
+func refuse(why string) error {
+	return command.Refuse(command.Unavailable, "", "", "persistent data cannot be changed now: %s", why)
+}

@@ -1,0 +1,130 @@
+package state
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// Machine is the state machine of a domain. The contracts of its methods are those of
+// [consensus.FSM].
+type Machine interface {
+	// Apply executes one committed command.
+	Apply(data []byte, index uint64, at int64) command.Result
+	// Snapshot captures the state, and returns a function that writes it as lines of JSON.
+	// It returns nil if the domain is empty.
+	Snapshot() func(io.Writer) error
+	// Backup is like Snapshot, without data that clients send again by themselves.
+	Backup() func(io.Writer) error
+	// Restore decodes what Snapshot or Backup wrote, and returns a function that installs
+	// it. It is not called if a snapshot has no section of the domain, which then keeps its state.
+	Restore(r io.Reader) (install func(), err error)
+}
+
+// Domain is one row of a [Table].
+type Domain struct {
+	// Section names the domain in snapshots. It is empty for the last domain.
+	Section string
+	// Prefix begins the names of its commands, such as "auth/". It is empty for the last
+	// domain, which gets all other commands.
+	Prefix string
+	// Commands are the names of the commands that Machine can apply.
+	Commands []string
+	// NameOf returns the name of an encoded command. If it is nil, [command.Name] is used.
+	NameOf func(data []byte) string
+	// Secret leaves the domain out of [Log.Export].
+	Secret  bool
+	Machine Machine
+}
+
+// Table routes commands and snapshot sections to domains. It is the state machine of the log.
+// Sections, prefixes and the order of the rows are part of the data format.
+type Table []Domain
+
+var _ consensus.BackupFSM = Table(nil)
+
+// domainOf returns the domain of an encoded command.
+func (t Table) domainOf(data []byte) *Domain {
+	if name, ok := bytes.CutPrefix(data, []byte(command.NamePrefix)); ok {
+		for i := range t {
+			if prefix := t[i].Prefix; len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix {
+				return &t[i]
+			}
+		}
+	}
+	return &t[len(t)-1]
+}
+
+// commands describes the commands of all domains for the other members.
+func (t Table) commands() consensus.Commands {
+	c := consensus.Commands{NameOf: func(data []byte) string {
+		if nameOf := t.domainOf(data).NameOf; nameOf != nil {
+			return nameOf(data)
+		}
+		return command.Name(data)
+	}}
+	for _, d := range t {
+		c.Names = append(c.Names, d.Commands...)
+	}
+	return c
+}
+
+// Apply implements [consensus.FSM]. It returns a [command.Result].
+func (t Table) Apply(data []byte, index uint64, at int64) any {
+	return t.domainOf(data).Machine.Apply(data, index, at)
+}
+
+// Snapshot implements [consensus.FSM].
+func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(Machine.Snapshot), nil }
+
+// Backup implements [consensus.BackupFSM].
+func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(Machine.Backup), nil }
+
+// capture captures the state of each domain, and returns a function that writes all sections.
+func (t Table) capture(of func(Machine) func(io.Writer) error) func(io.Writer) error {
+	writers := make([]func(io.Writer) error, len(t))
+	for i, d := range t {
+		writers[i] = of(d.Machine)
+	}
+	return func(w io.Writer) error {
+		for i, write := range writers {
+			if write == nil {
+				continue
+			}
+			if err := writeSection(w, t[i].Section, write); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// Restore implements [consensus.FSM]. A domain without a section keeps its state, because the
+// snapshot may be a backup of a server that did not use it.
+func (t Table) Restore(r io.Reader) (install func(), err error) {
+	lines := bufio.NewReaderSize(r, bufferSize)
+	var installs []func()
+	for _, d := range t {
+		section, found := readSection(lines, d.Section)
+		if !found {
+			continue
+		}
+		install, err := d.Machine.Restore(section)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := io.Copy(io.Discard, section); err != nil { // a decoder may stop before the last line break
+			return nil, fmt.Errorf("read snapshot: %w", err)
+		}
+		installs = append(installs, install)
+	}
+	return func() {
+		for _, install := range installs {
+			install()
+		}
+	}, nil
+}

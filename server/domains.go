@@ -1,0 +1,44 @@
+package server
+
+import (
+	"log/slog"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
+)
+
+// domains holds the state of each domain, and the table that connects them to the log.
+type domains struct {
+	table state.Table
+	// events gets the changes of all domains. It drops them until the log has been replayed.
+	events    *naming.EventRelay
+	store     *registry.Store
+	replica   *naming.Replica // nil on a standalone server
+	directory *auth.Directory
+}
+
+// newDomains returns the empty state of a standalone server or a member of a cluster. A new domain
+// needs one row in the table.
+func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Logger) domains {
+	events := &naming.EventRelay{}
+	d := domains{events: events, store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
+	var services state.Machine = naming.NewStateMachine(d.store, clock)
+	if clustered {
+		d.replica = naming.NewReplica(d.store, clock, logger)
+		d.replica.Paused = clock.Held
+		services = d.replica
+	}
+	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
+		at := command.Instant{Wall: c.At.Wall, Lease: clock.Now().Lease}
+		events.Emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: c.Cause, Detail: auth.Describe(c.Command)})
+	}}
+	d.table = state.Table{
+		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
+		{Commands: registry.CommandNames(), NameOf: registry.CommandName, Machine: services},
+	}
+	return d
+}
