@@ -135,12 +135,12 @@ func (c AuthConfig) password() (password string, chosen bool, err error) {
 
 // authRoutes returns the routes for users and, if authentication is on, the authorizer for
 // all routes.
-func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Route, httpd.Authorizer) {
+func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Route, httpd.AuthorizeFunc) {
 	if !s.cfg.Auth.Enabled {
 		return slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes(), account.OpenRoutes()), nil
 	}
 	api := account.New(p.users.service, p.users.guard, p.auditRefusal, s.log)
-	return api.Routes(), account.NewAuthorizer(p.users.guard, p.auditRefusal, s.log).Authorize
+	return api.Routes(), account.Authorize(s.authorizeGRPC(p))
 }
 
 // auditRefusal records a rejected request in the history.

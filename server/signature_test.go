@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -65,5 +66,24 @@ func TestSignedRequests(t *testing.T) {
 				t.Errorf("got status %d, want %d", resp.StatusCode, c.want)
 			}
 		})
+	}
+}
+
+// TestConfigSignature checks the headers with which clients of configurations sign.
+func TestConfigSignature(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withAuth)
+	status, body := as(t, s, loginAs(t, s, "nacos", adminPassword), "POST", "/rollcall/v1/access-keys", url.Values{"user": {"nacos"}})
+	var key opsv1.AccessKey
+	if err := json.Unmarshal([]byte(body), &key); status != 200 || err != nil {
+		t.Fatalf("make an access key: %d %s", status, body)
+	}
+	for signed, wanted := range map[string]int{"dev+g+": 200, "prod+g+": 403} {
+		var headers []string
+		for name, value := range authtest.ConfigHeaders(key.ID, key.Secret, signed) {
+			headers = append(headers, name+": "+value)
+		}
+		status, body := request(t, s, "GET", "/rollcall/v1/self?tenant=dev&group=g", headers...)
+		want(t, "signed "+signed, status, body, wanted)
 	}
 }

@@ -6,6 +6,8 @@ package grpcv2
 type Target struct {
 	Service
 	Pattern string // of a NamingFuzzyWatchRequest
+	// Tenant, ConfigGroup and DataID name the configuration of a request.
+	Tenant, ConfigGroup, DataID string
 	// Headers are those that SDKs repeat in the body; nil if there are none.
 	Headers map[string]string
 }
@@ -17,6 +19,12 @@ func DecodeTarget(body []byte) (t Target, err error) {
 		switch name {
 		case "groupKeyPattern":
 			t.Pattern, _ = r.text()
+		case "tenant":
+			t.Tenant, _ = r.text()
+		case "group":
+			t.ConfigGroup, _ = r.text()
+		case "dataId":
+			t.DataID, _ = r.text()
 		case "headers":
 			t.Headers = r.labels()
 		default:

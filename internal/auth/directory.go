@@ -89,7 +89,7 @@ type Directory struct {
 	tokenHashes map[string]*machine // by the hash of the token
 	subjects    map[string]string   // subject of a client certificate to a user
 	signing     []SigningKey        // the newest last
-	rights      map[string]*rights
+	rights      map[string]*Rights
 }
 
 // NewDirectory returns an empty directory.
@@ -99,17 +99,11 @@ func NewDirectory() *Directory {
 	return d
 }
 
-// rights are the parsed permissions of a user or machine token. They are immutable.
-type rights struct {
-	admin  bool
-	grants []compiled
-}
-
 // machine is a machine token with its rights. It is immutable.
 type machine struct {
 	MachineToken
 	identity string // the name of callers with the token; see [Identity]
-	rights   rights
+	rights   Rights
 }
 
 func newMachine(t MachineToken) (*machine, error) {
@@ -129,46 +123,35 @@ func (d *Directory) addToken(m *machine) {
 	d.tokens[m.Name], d.tokenHashes[string(m.Hash)] = m, m
 }
 
-// compiled is a parsed permission.
-type compiled struct {
-	pattern pattern
-	action  Action
-}
-
-func compile(resource, action string) (compiled, error) {
-	a, err := ParseAction(action)
-	if err != nil {
-		return compiled{}, err
-	}
-	p, err := parsePattern(resource)
-	return compiled{p, a}, err
-}
-
-// allow reports whether the rights include an action on a resource.
-func (r *rights) allow(res Resource, action Action) bool {
-	if r == nil {
-		return false
-	}
-	if r.admin {
-		return true
-	}
-	// Read and write may come from different permissions.
-	for _, g := range r.grants {
-		if action&g.action != 0 && g.pattern.covers(res) {
-			action &^= g.action
-		}
-		if action == 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // rightsOf returns the rights of a user, or nil if there is no such user.
-func (d *Directory) rightsOf(user string) *rights {
+func (d *Directory) rightsOf(user string) *Rights {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.rights[user]
+}
+
+// currentRights returns the rights of an identity, or nil if its credential has been revoked.
+func (d *Directory) currentRights(id Identity) *Rights {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	var valid bool
+	switch id.method {
+	case byToken:
+		if m := d.tokenHashes[string(id.machine.Hash)]; m != nil {
+			return &m.rights
+		}
+	case byAccessKey:
+		valid = d.accessKeys[id.credential].User == id.Name
+	case byCertificate:
+		valid = d.subjects[id.credential] == id.Name
+	case byPassword, bySession:
+		user := d.users[id.Name]
+		valid = user != nil && user.Generation == id.generation
+	}
+	if !valid {
+		return nil
+	}
+	return d.rights[id.Name]
 }
 
 // recompute updates the rights of users after a change. The caller holds mu.
@@ -178,7 +161,7 @@ func (d *Directory) recompute(users ...string) {
 			delete(d.rights, name)
 			continue
 		}
-		r := &rights{admin: d.roles[AdminRole][name]}
+		r := &Rights{admin: d.roles[AdminRole][name]}
 		for role, members := range d.roles {
 			if !members[name] {
 				continue
@@ -415,7 +398,7 @@ func (d *Directory) replace(doc document) {
 	d.tokenHashes = make(map[string]*machine, len(doc.Tokens))
 	d.subjects = make(map[string]string, len(doc.Certificates))
 	d.signing = doc.Signing
-	d.rights = make(map[string]*rights, len(doc.Users))
+	d.rights = make(map[string]*Rights, len(doc.Users))
 	for _, u := range doc.Users {
 		d.users[u.Name] = &u
 	}

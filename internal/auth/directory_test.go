@@ -38,20 +38,20 @@ func staff(t testing.TB) *Directory {
 
 func TestRightsFollowChanges(t *testing.T) {
 	d := staff(t)
-	orders := Resource{Namespace: "dev", Group: "g", Service: "orders"}
+	orders := Resource{Namespace: "dev", Group: "g", Name: "orders"}
 	check := func(user string, r Resource, action Action, want bool) {
 		t.Helper()
-		if got := d.rightsOf(user).allow(r, action); got != want {
+		if got := d.rightsOf(user).Allow(action, r); got != want {
 			t.Errorf("%s %s on %s: allowed = %v, want %v", user, action, r, got, want)
 		}
 	}
 	check("root", orders, Read|Write, true)
-	check("root", Resource{Admin: true}, Write, true)
+	check("root", Resource{Kind: KindAdmin}, Write, true)
 	check("reader", orders, Read, true)
 	check("reader", orders, Write, false)
 	check("writer", orders, Read|Write, true)
-	check("writer", Resource{Namespace: "prod", Group: "g", Service: "orders"}, Read, false)
-	check("writer", Resource{Admin: true}, Read, false)
+	check("writer", Resource{Namespace: "prod", Group: "g", Name: "orders"}, Read, false)
+	check("writer", Resource{Kind: KindAdmin}, Read, false)
 	check("nobody", orders, Read, false)
 
 	// Reading and writing may come from different permissions.

@@ -30,6 +30,8 @@ const (
 	NotFound
 	// Exists: a change would create something that exists already.
 	Exists
+	// Unavailable: the credentials cannot be checked now. The client should try again.
+	Unavailable
 )
 
 // String returns the name of the reason in metrics.
@@ -53,6 +55,8 @@ func (r Reason) String() string {
 		return "not_found"
 	case Exists:
 		return "exists"
+	case Unavailable:
+		return "unavailable"
 	}
 	return "unknown"
 }

@@ -71,12 +71,22 @@ type Identity struct {
 	// Name is the user, or "token:NAME" for a machine token.
 	Name string
 
-	// One of these is set if the caller used a credential that can be revoked, other than a
-	// password or a session.
-	machine   *machine
-	accessKey string // the ID
-	subject   string // of a certificate
+	method     method
+	machine    *machine // for byToken
+	credential string   // the ID of the access key, or the subject of the certificate
+	generation uint64   // of the user, for byPassword and bySession
 }
+
+// method is the kind of credential that a caller has used.
+type method uint8
+
+const (
+	bySession method = iota
+	byPassword
+	byToken // a machine token
+	byAccessKey
+	byCertificate
+)
 
 // Guard verifies credentials and checks permissions. It starts no goroutine.
 type Guard struct {
@@ -150,53 +160,40 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		return g.identifyToken(c.Token)
 	case c.Signature != nil:
 		key, err := g.verifySignature(*c.Signature, c.Service, g.now())
-		return Identity{Name: key.User, accessKey: key.ID}, err
+		return Identity{Name: key.User, method: byAccessKey, credential: key.ID}, err
 	case c.User != "":
 		user, err := g.checkPassword(c)
-		return Identity{Name: user.Name}, err
+		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, err
 	case c.Certificate != nil:
 		subject := c.Certificate.Subject.String()
 		if user, ok := g.dir.userOfCertificate(subject); ok {
-			return Identity{Name: user, subject: subject}, nil
+			return Identity{Name: user, method: byCertificate, credential: subject}, nil
 		}
 		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign one", subject)
 	}
 	return Identity{}, refuse(NoCredentials, `the request has no credentials: log in with a user and password, or send a token as "Authorization: Bearer TOKEN"`)
 }
 
-// Holds reports whether an identity that was verified earlier may still access a resource, for
-// checks of long-lived connections. It returns false if the machine token, access key or
-// certificate was removed. It ignores the end of a session, because the client logs in again.
-func (g *Guard) Holds(id Identity, r Resource, action Action) bool {
-	switch {
-	case id.machine != nil:
-		m := g.dir.machineToken(id.machine.Hash)
-		return m != nil && !m.expired(g.now()) && m.rights.allow(r, action)
-	case id.accessKey != "":
-		if _, ok := g.dir.accessKey(id.accessKey); !ok {
-			return false
-		}
-	case id.subject != "":
-		if user, _ := g.dir.userOfCertificate(id.subject); user != id.Name {
-			return false
-		}
-	}
-	return g.dir.rightsOf(id.Name).allow(r, action)
-}
-
-// Allow returns nil if an identity that was just verified may access a resource.
-func (g *Guard) Allow(id Identity, r Resource, action Action) error {
-	var held *rights
-	if id.machine != nil {
-		held = &id.machine.rights
-	} else {
-		held = g.dir.rightsOf(id.Name)
-	}
-	if held.allow(r, action) {
+// rightsOf returns the current rights of an identity, or nil if its credential has been revoked.
+func (g *Guard) rightsOf(id Identity) *Rights {
+	if id.method == byToken && id.machine.expired(g.now()) {
 		return nil
 	}
+	return g.dir.currentRights(id)
+}
+
+// Allow returns nil if an identity may access a resource.
+func (g *Guard) Allow(id Identity, r Resource, action Action) error {
+	if g.rightsOf(id).Allow(action, r) {
+		return nil
+	}
+	return g.forbid(id, r, action)
+}
+
+// forbid counts and returns the refusal for a missing permission.
+func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 	g.refused[Forbidden].Add(1)
-	if r.Admin {
+	if r.Kind == KindAdmin {
 		return refuse(Forbidden, "user %q is not an administrator", id.Name)
 	}
 	return refuse(Forbidden, "user %q has no permission %q on %s", id.Name, action, r)
@@ -224,7 +221,7 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 	if user, ok := g.dir.user(s.user); !ok || user.Generation != s.generation {
 		return Identity{}, refuse(BadToken, "the token was revoked: log in again")
 	}
-	return Identity{Name: s.user}, nil
+	return Identity{Name: s.user, method: bySession, generation: s.generation}, nil
 }
 
 // machineLength is the length of every machine token, in bytes.
@@ -244,7 +241,7 @@ func (g *Guard) identifyMachine(token string) (Identity, error) {
 	if m.expired(g.now()) {
 		return Identity{}, refuse(TokenExpired, "the token %q expired on %s", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly))
 	}
-	return Identity{Name: m.identity, machine: m}, nil
+	return Identity{Name: m.identity, method: byToken, machine: m}, nil
 }
 
 func (m *machine) expired(now time.Time) bool { return m.Expires != 0 && now.UnixMilli() >= m.Expires }

@@ -84,11 +84,11 @@ func TestLoginIssuesATokenThatWorksUntilItExpires(t *testing.T) {
 		if err != nil || id.Name != "eve" {
 			t.Fatalf("Identify = %+v, %v", id, err)
 		}
-		if err := r.Allow(id, Resource{Namespace: "dev", Service: "a", Group: "g"}, Read); err != nil {
+		if err := r.Allow(id, Resource{Namespace: "dev", Name: "a", Group: "g"}, Read); err != nil {
 			t.Errorf("read: %v", err)
 		}
-		wantReason(t, "write", r.Allow(id, Resource{Namespace: "dev", Service: "a", Group: "g"}, Write), Forbidden)
-		wantReason(t, "administration", r.Allow(id, Resource{Admin: true}, Read), Forbidden)
+		wantReason(t, "write", r.Allow(id, Resource{Namespace: "dev", Name: "a", Group: "g"}, Write), Forbidden)
+		wantReason(t, "administration", r.Allow(id, Resource{Kind: KindAdmin}, Read), Forbidden)
 	}
 	r.time = r.time.Add(5*time.Hour + 2*time.Minute)
 	_, err := r.Identify(Credentials{Token: login.Token})
@@ -123,11 +123,11 @@ func TestRevocationAppliesAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !r.Holds(id, Resource{Namespace: "dev"}, Read) {
+	if !r.rightsOf(id).Allow(Read, Resource{Namespace: "dev"}) {
 		t.Error("eve does not hold her right")
 	}
 	apply(t, r.dir, &DropRole{Role: "dev"})
-	if r.Holds(id, Resource{Namespace: "dev"}, Read) {
+	if r.rightsOf(id).Allow(Read, Resource{Namespace: "dev"}) {
 		t.Error("eve holds a right that was taken away")
 	}
 	wantReason(t, "role taken away", r.Allow(id, Resource{Namespace: "dev"}, Read), Forbidden)
@@ -299,16 +299,16 @@ func TestAccessKeys(t *testing.T) {
 		signature Signature
 		want      Reason // 0: accepted
 	}{
-		{"time alone", Signature{"ak", now, sign("secret", now), ""}, 0},
-		{"with the service", Signature{"ak", now + "@@orders", sign("secret", now+"@@orders"), ""}, 0},
-		{"with group and service", Signature{"ak", now + "@@g@@orders", sign("secret", now+"@@g@@orders"), ""}, 0},
-		{"another service", Signature{"ak", now + "@@stock", sign("secret", now+"@@stock"), ""}, BadCredentials},
-		{"another secret", Signature{"ak", now, sign("guess", now), ""}, BadCredentials},
-		{"unknown key", Signature{"zz", now, sign("secret", now), ""}, BadCredentials},
-		{"not Base64", Signature{"ak", now, "?", ""}, BadCredentials},
-		{"no time", Signature{"ak", "x", sign("secret", "x"), ""}, BadCredentials},
-		{"an hour old", Signature{"ak", old, sign("secret", old), ""}, TokenExpired},
-		{"for a region", Signature{"regional", now, sign(regionSecrets(regional, r.time)[0], now), "v4"}, 0},
+		{"time alone", Signature{AccessKey: "ak", Data: now, Value: sign("secret", now)}, 0},
+		{"with the service", Signature{AccessKey: "ak", Data: now + "@@orders", Value: sign("secret", now+"@@orders")}, 0},
+		{"with group and service", Signature{AccessKey: "ak", Data: now + "@@g@@orders", Value: sign("secret", now+"@@g@@orders")}, 0},
+		{"another service", Signature{AccessKey: "ak", Data: now + "@@stock", Value: sign("secret", now+"@@stock")}, BadCredentials},
+		{"another secret", Signature{AccessKey: "ak", Data: now, Value: sign("guess", now)}, BadCredentials},
+		{"unknown key", Signature{AccessKey: "zz", Data: now, Value: sign("secret", now)}, BadCredentials},
+		{"not Base64", Signature{AccessKey: "ak", Data: now, Value: "?"}, BadCredentials},
+		{"no time", Signature{AccessKey: "ak", Data: "x", Value: sign("secret", "x")}, BadCredentials},
+		{"an hour old", Signature{AccessKey: "ak", Data: old, Value: sign("secret", old)}, TokenExpired},
+		{"for a region", Signature{AccessKey: "regional", Data: now, Value: sign(regionSecrets(regional, r.time)[0], now), Version: "v4"}, 0},
 	}
 	for _, test := range tests {
 		id, err := r.Identify(Credentials{Signature: &test.signature, Service: "orders"})
@@ -320,11 +320,11 @@ func TestAccessKeys(t *testing.T) {
 	}
 	dev := Resource{Namespace: "dev"}
 	id, err := r.Identify(Credentials{Signature: &tests[0].signature})
-	if err != nil || !r.Holds(id, dev, Read) {
+	if err != nil || !r.rightsOf(id).Allow(Read, dev) {
 		t.Fatalf("the key does not hold the right of its user: %+v, %v", id, err)
 	}
 	apply(t, r.dir, &DropAccessKey{ID: "ak"})
-	if r.Holds(id, dev, Read) {
+	if r.rightsOf(id).Allow(Read, dev) {
 		t.Error("a deleted key still holds the right")
 	}
 }
@@ -339,16 +339,16 @@ func TestMachineTokens(t *testing.T) {
 	if err != nil || id.Name != "token:ci" {
 		t.Fatalf("Identify = %+v, %v", id, err)
 	}
-	if err := r.Allow(id, Resource{Namespace: "dev", Group: "g", Service: "s"}, Write); err != nil {
+	if err := r.Allow(id, Resource{Namespace: "dev", Group: "g", Name: "s"}, Write); err != nil {
 		t.Error(err)
 	}
-	wantReason(t, "another namespace", r.Allow(id, Resource{Namespace: "prod", Group: "g", Service: "s"}, Read), Forbidden)
-	wantReason(t, "administration", r.Allow(id, Resource{Admin: true}, Read), Forbidden)
+	wantReason(t, "another namespace", r.Allow(id, Resource{Namespace: "prod", Group: "g", Name: "s"}, Read), Forbidden)
+	wantReason(t, "administration", r.Allow(id, Resource{Kind: KindAdmin}, Read), Forbidden)
 	r.time = r.time.Add(time.Hour)
 	_, err = r.Identify(Credentials{Token: token})
 	wantReason(t, "expired", err, TokenExpired)
 	apply(t, r.dir, &DropToken{Name: "ci"})
-	if r.Holds(id, Resource{Namespace: "dev", Group: "g", Service: "s"}, Read) {
+	if r.rightsOf(id).Allow(Read, Resource{Namespace: "dev", Group: "g", Name: "s"}) {
 		t.Error("a removed token still holds its rights")
 	}
 	_, err = r.Identify(Credentials{Token: token})
@@ -368,11 +368,11 @@ func TestCertificates(t *testing.T) {
 	if id, err := r.Identify(Credentials{Certificate: billing, User: "root", Password: "root-password"}); err != nil || id.Name != "root" {
 		t.Errorf("a login beside the certificate = %+v, %v, want root", id, err)
 	}
-	if !r.Holds(id, Resource{Namespace: "dev"}, Read) {
+	if !r.rightsOf(id).Allow(Read, Resource{Namespace: "dev"}) {
 		t.Error("the certificate does not hold the right of its user")
 	}
 	apply(t, r.dir, &MapCertificate{Subject: "CN=billing"})
-	if r.Holds(id, Resource{Namespace: "dev"}, Read) {
+	if r.rightsOf(id).Allow(Read, Resource{Namespace: "dev"}) {
 		t.Error("a certificate without a user holds a right")
 	}
 }
@@ -438,7 +438,7 @@ func FuzzIdentifyToken(f *testing.F) {
 func BenchmarkIdentify(b *testing.B) {
 	r := newRig(b)
 	token := r.login(b, "eve", "eve-password").Token
-	resource := Resource{Namespace: "dev", Group: "g", Service: "s"}
+	resource := Resource{Namespace: "dev", Group: "g", Name: "s"}
 	b.ReportAllocs()
 	for b.Loop() {
 		id, err := r.Identify(Credentials{Token: token})
@@ -505,7 +505,7 @@ func TestRefusalsAreShort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = r.Allow(id, Resource{Namespace: "prod", Group: "g", Service: strings.Repeat("é", 1<<15)}, Read)
+	err = r.Allow(id, Resource{Namespace: "prod", Group: "g", Name: strings.Repeat("é", 1<<15)}, Read)
 	wantReason(t, "a long name", err, Forbidden)
 	if n := len(err.Error()); n > maxText+3 || !utf8.ValidString(err.Error()) {
 		t.Errorf("the refusal has %d bytes", n)
@@ -517,7 +517,7 @@ func TestChecksDoNotAllocate(t *testing.T) {
 	r := newRig(t)
 	machine := MachinePrefix + NewSecret()
 	apply(t, r.dir, &AddToken{MachineToken{Name: "ci", Hash: HashToken(machine), Grants: []Grant{{"dev:*:*", "r"}}}})
-	resource := Resource{Namespace: "dev", Group: "g", Service: "s"}
+	resource := Resource{Namespace: "dev", Group: "g", Name: "s"}
 	for _, token := range []string{r.login(t, "eve", "eve-password").Token, machine} {
 		if n := testing.AllocsPerRun(100, func() {
 			id, err := r.Identify(Credentials{Token: token})
@@ -529,6 +529,34 @@ func TestChecksDoNotAllocate(t *testing.T) {
 			}
 		}); n != 0 {
 			t.Errorf("%.12s…: %v allocations", token, n)
+		}
+	}
+}
+
+func TestConfigSignatures(t *testing.T) {
+	r := newRig(t)
+	apply(t, r.dir, &AddAccessKey{AccessKey{ID: "ak", Secret: "secret", User: "eve"}})
+	now := strconv.FormatInt(r.time.UnixMilli(), 10)
+	for _, tt := range []struct {
+		tenant, group, signed, timeHeader string
+		ok                                bool
+	}{
+		{"dev", "g", "dev+g+", "Timestamp", true},
+		{"", "g", "g+", "Timestamp", true},
+		{"dev", "", "dev+", "timeStamp", true},
+		{"dev", "", "dev++", "Timestamp", true},
+		{"", "", "", "Timestamp", true},
+		{"", "", "undefined+", "timeStamp", true},
+		{"prod", "g", "dev+g+", "Timestamp", false},
+		{"dev", "g", "g+", "Timestamp", false},
+		{"dev", "g", "dev+g+", "Date", false},
+	} {
+		mac := hmac.New(sha1.New, []byte("secret"))
+		mac.Write([]byte(tt.signed + now))
+		headers := map[string]string{"Spas-AccessKey": "ak", tt.timeHeader: now, "Spas-Signature": base64.StdEncoding.EncodeToString(mac.Sum(nil))}
+		id, err := r.Identify(Credentials{Signature: ConfigSignature(func(name string) string { return headers[name] }, tt.tenant, tt.group)})
+		if (err == nil && id.Name == "eve") != tt.ok {
+			t.Errorf("%+v: %+v, %v", tt, id, err)
 		}
 	}
 }

@@ -39,39 +39,57 @@ func (a Action) String() string {
 	return text
 }
 
-// Resource is what a request accesses. The zero value is everything in all namespaces; only a
-// permission on "*:*:*" covers it.
+// Kind is the type of a [Resource].
+type Kind uint8
+
+// The kinds of resources.
+const (
+	// KindNaming is a service.
+	KindNaming Kind = iota
+	// KindConfig is a configuration.
+	KindConfig
+	// KindAdmin is what only administrators may access: users, switches, members. Such a resource
+	// has no other fields.
+	KindAdmin
+)
+
+// Resource is what a request accesses: a service, a configuration, or a set of them. An empty
+// field stands for all values, and "*" in a field for any characters. So the zero value is all
+// services of all namespaces.
 type Resource struct {
-	// Namespace is a namespace ID; "public" for the public one, empty for all.
+	Kind Kind
+	// Namespace is a namespace ID; "public" for the public one.
 	Namespace string
-	// Group and Service name one service. An empty field stands for all groups or
-	// all services, as in a list.
-	Group, Service string
-	// Admin is set for what only administrators may access: users, switches, members.
-	Admin bool
+	Group     string
+	// Name is the name of a service, or the data ID of a configuration.
+	Name string
 }
 
 // Clone returns a copy that shares no memory with r.
 func (r Resource) Clone() Resource {
-	r.Namespace, r.Group, r.Service = strings.Clone(r.Namespace), strings.Clone(r.Group), strings.Clone(r.Service)
+	r.Namespace, r.Group, r.Name = strings.Clone(r.Namespace), strings.Clone(r.Group), strings.Clone(r.Name)
 	return r
 }
 
 // String returns r in the format of Nacos, for messages and the history.
 func (r Resource) String() string {
-	if r.Admin {
+	kind := namingPrefix
+	switch r.Kind {
+	case KindAdmin:
 		return "administration"
+	case KindConfig:
+		kind = configPrefix
+	case KindNaming:
 	}
-	return orAll(r.Namespace) + ":" + orAll(r.Group) + ":" + kindNaming + orAll(r.Service)
+	return orAll(r.Namespace) + ":" + orAll(r.Group) + ":" + kind + orAll(r.Name)
 }
 
 const (
 	all             = "*"
 	publicNamespace = "public"
-	// Nacos writes the kind of a resource before its name. Permissions on configurations are
-	// accepted, because users import them from Nacos, but grant nothing.
-	kindNaming = "naming/"
-	kindConfig = "config/"
+	// Nacos writes the kind of a resource before its name.
+	namingPrefix = "naming/"
+	configPrefix = "config/"
 )
 
 func orAll(name string) string {
@@ -81,12 +99,17 @@ func orAll(name string) string {
 	return name
 }
 
-// pattern is the parsed resource of a permission, NAMESPACE:GROUP:naming/SERVICE.
+// pattern is the parsed resource of a permission, such as NAMESPACE:GROUP:naming/SERVICE.
 // In each part "*" matches any characters.
 type pattern struct {
-	namespace, group, service string
-	config                    bool // the permission is for configurations and covers no service
+	namespace, group, name string
+	kinds                  kinds
 }
+
+// kinds is a set with a bit for each [Kind]. No permission has that of [KindAdmin].
+type kinds uint8
+
+const bothKinds kinds = 1<<KindNaming | 1<<KindConfig
 
 // maxPattern is the maximum length of the resource of a permission, in bytes. It is enough for the
 // longest namespace, group and service.
@@ -100,35 +123,41 @@ func parsePattern(text string) (pattern, error) {
 		return pattern{}, invalid("resource", text[:32]+"…", fmt.Sprintf("it is longer than %d bytes", maxPattern))
 	}
 	if text == all {
-		return pattern{all, all, all, false}, nil
+		return pattern{all, all, all, bothKinds}, nil
 	}
 	namespace, rest, found := strings.Cut(text, ":")
 	if !found {
-		return pattern{}, invalid("resource", text, "it must look like NAMESPACE:GROUP:naming/SERVICE, with * for all")
+		return pattern{}, invalid("resource", text, "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all")
 	}
 	if namespace == "" {
 		namespace = publicNamespace
 	}
 	if rest == all {
-		return pattern{namespace, all, all, false}, nil
+		return pattern{namespace, all, all, bothKinds}, nil
 	}
-	if group, service, ok := strings.Cut(rest, ":"+kindNaming); ok && group != "" && service != "" {
-		return pattern{namespace, group, service, false}, nil
+	if group, service, ok := strings.Cut(rest, ":"+namingPrefix); ok && group != "" && service != "" {
+		return pattern{namespace, group, service, 1 << KindNaming}, nil
 	}
-	if group, name, ok := strings.Cut(rest, ":"+kindConfig); ok && group != "" && name != "" {
-		return pattern{namespace, group, name, true}, nil
+	if group, name, ok := strings.Cut(rest, ":"+configPrefix); ok && group != "" && name != "" {
+		return pattern{namespace, group, name, 1 << KindConfig}, nil
 	}
 	if group, ok := strings.CutSuffix(rest, ":"+all); ok && group != "" {
-		return pattern{namespace, group, all, false}, nil
+		return pattern{namespace, group, all, bothKinds}, nil
 	}
-	return pattern{}, invalid("resource", text, "it must look like NAMESPACE:GROUP:naming/SERVICE, with * for all")
+	return pattern{}, invalid("resource", text, "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all")
 }
 
-// covers reports whether the pattern includes r. Only "*" covers an empty field of r, so a
-// permission for one service does not allow lists of services.
+// covers reports whether the pattern includes all of r. Only a "*" of the pattern matches a "*" or
+// an empty field of r, so a permission for one service does not allow lists of services.
 func (p pattern) covers(r Resource) bool {
-	return !p.config && !r.Admin &&
-		match(p.namespace, orAll(r.Namespace)) && match(p.group, orAll(r.Group)) && match(p.service, orAll(r.Service))
+	return p.kinds&(1<<r.Kind) != 0 &&
+		match(p.namespace, orAll(r.Namespace)) && match(p.group, orAll(r.Group)) && match(p.name, orAll(r.Name))
+}
+
+// overlaps reports whether the pattern includes a part of r.
+func (p pattern) overlaps(r Resource) bool {
+	some := func(glob, text string) bool { return text == "" || match(glob, text) }
+	return p.kinds&(1<<r.Kind) != 0 && some(p.namespace, r.Namespace) && some(p.group, r.Group) && some(p.name, r.Name)
 }
 
 // match reports whether text matches glob, in which "*" matches any characters. Its time is at most

@@ -7,7 +7,8 @@ import (
 )
 
 func TestPermissionCoversResource(t *testing.T) {
-	orders := Resource{Namespace: "public", Group: "DEFAULT_GROUP", Service: "orders"}
+	orders := Resource{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
+	config := Resource{Kind: KindConfig, Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 	tests := []struct {
 		permission string
 		resource   Resource
@@ -29,10 +30,23 @@ func TestPermissionCoversResource(t *testing.T) {
 		{"public2:*:*", orders, false},
 		{"public:DEFAULT_GROUP:config/orders", orders, false},
 		{"public:*:config/*", orders, false},
+		{"public:DEFAULT_GROUP:config/orders", config, true},
+		{":*:config/ord*", config, true},
+		{"public:*:*", config, true},
+		{"public:DEFAULT_GROUP:*", config, true},
+		{"*", config, true},
+		{"public:*:naming/*", config, false},
+		{"public:DEFAULT_GROUP:naming/orders", config, false},
+		// A pattern is covered if all names that it matches are.
+		{"dev:g:naming/billing-*", Resource{Namespace: "dev", Group: "g", Name: "billing-*"}, true},
+		{"dev:g:naming/billing-*", Resource{Namespace: "dev", Group: "g", Name: "billing-eu*"}, true},
+		{"dev:g:naming/billing-*", Resource{Namespace: "dev", Group: "g", Name: "billing*"}, false},
+		{"dev:g:naming/billing-*", Resource{Namespace: "dev", Group: "g", Name: "*billing-*"}, false},
+		{"dev:g:naming/*-eu", Resource{Namespace: "dev", Group: "g", Name: "*-eu*"}, false},
 		// A name with colons, as Dubbo has them.
-		{"dev:g:naming/providers:com.example.A:1.0:", Resource{Namespace: "dev", Group: "g", Service: "providers:com.example.A:1.0:"}, true},
-		{"dev:a:b:naming/x", Resource{Namespace: "dev", Group: "a:b", Service: "x"}, true},
-		{"dev:a:*", Resource{Namespace: "dev", Group: "a:b", Service: "x"}, false},
+		{"dev:g:naming/providers:com.example.A:1.0:", Resource{Namespace: "dev", Group: "g", Name: "providers:com.example.A:1.0:"}, true},
+		{"dev:a:b:naming/x", Resource{Namespace: "dev", Group: "a:b", Name: "x"}, true},
+		{"dev:a:*", Resource{Namespace: "dev", Group: "a:b", Name: "x"}, false},
 		// Lists need a permission for everything that they show.
 		{"public:*:*", Resource{Namespace: "public"}, true},
 		{"public:DEFAULT_GROUP:naming/*", Resource{Namespace: "public", Group: "DEFAULT_GROUP"}, true},
@@ -40,7 +54,7 @@ func TestPermissionCoversResource(t *testing.T) {
 		{"public:DEFAULT_GROUP:naming/*", Resource{Namespace: "public"}, false},
 		{"public:*:*", Resource{}, false},
 		{"*:*:*", Resource{}, true},
-		{"*:*:*", Resource{Admin: true}, false},
+		{"*:*:*", Resource{Kind: KindAdmin}, false},
 	}
 	for _, test := range tests {
 		p, err := parsePattern(test.permission)
@@ -96,11 +110,11 @@ func FuzzParsePattern(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if p.namespace == "" || p.group == "" || p.service == "" {
+		if p.namespace == "" || p.group == "" || p.name == "" {
 			t.Fatalf("parsePattern(%q) = %+v, with an empty part", text, p)
 		}
-		named := Resource{Namespace: p.namespace, Group: p.group, Service: p.service}
-		if !p.config && !strings.Contains(text, all) && !p.covers(named) {
+		named := Resource{Namespace: p.namespace, Group: p.group, Name: p.name}
+		if p.kinds&(1<<KindNaming) != 0 && !strings.Contains(text, all) && !p.covers(named) {
 			t.Errorf("%q does not cover %+v", text, named)
 		}
 	})
@@ -116,12 +130,12 @@ func FuzzPermission(f *testing.F) {
 		if err != nil {
 			return
 		}
-		r := &rights{grants: []compiled{c}}
+		r := &Rights{grants: []compiled{c}}
 		namespace, _, _ := strings.Cut(text, ":")
-		if !strings.Contains(namespace, "*") && r.allow(Resource{Namespace: namespace + "x", Group: group, Service: service}, Read) {
+		if !strings.Contains(namespace, "*") && r.Allow(Read, Resource{Namespace: namespace + "x", Group: group, Name: service}) {
 			t.Errorf("%q covers the namespace %q", text, namespace+"x")
 		}
-		if r.allow(Resource{Admin: true}, Read) {
+		if r.Allow(Read, Resource{Kind: KindAdmin}) {
 			t.Errorf("%q allows administration", text)
 		}
 	})

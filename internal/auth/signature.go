@@ -1,10 +1,12 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"crypto/sha256"
 	"encoding/base64"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,13 +14,48 @@ import (
 
 // Signature is the signature of a request with an access key.
 type Signature struct {
-	AccessKey string // parameter or header "ak"
-	// Data is the signed text: the time in milliseconds, and for requests about a service "@@"
-	// and its name.
+	AccessKey string
+	// Data is the time in milliseconds. Clients of naming may append "@@" and the name of a
+	// service.
 	Data  string
-	Value string // parameter or header "signature"
+	Value string
 	// Version is "v4" for clients that derive the key from a region ID.
 	Version string
+
+	// prefixes are the texts that the client may have signed before Data.
+	prefixes []string
+}
+
+// NamingSignature returns the signature that a client of naming has sent, or nil. get returns a
+// parameter or header of the request.
+func NamingSignature(get func(name string) string) *Signature {
+	key := get("ak")
+	if key == "" {
+		return nil
+	}
+	return &Signature{AccessKey: key, Data: get("data"), Value: get("signature"), Version: get("signatureVersion")}
+}
+
+// ConfigSignature returns the signature that a client of configurations has sent, or nil. tenant
+// and group are those of the request, as the client has spelled them.
+func ConfigSignature(header func(name string) string, tenant, group string) *Signature {
+	key, value := header("Spas-AccessKey"), header("Spas-Signature")
+	if key == "" || value == "" {
+		return nil
+	}
+	// SDKs sign tenant+group+time, and differ in what they leave out if a part is empty. The
+	// Node.js SDK writes an absent tenant as "undefined".
+	prefixes := []string{tenant + "+" + group + "+"}
+	switch {
+	case tenant == "" && group == "":
+		prefixes = []string{"+", "undefined+"}
+	case tenant == "" || group == "":
+		prefixes = append(prefixes, tenant+group+"+")
+	}
+	return &Signature{
+		AccessKey: key, Data: cmp.Or(header("Timestamp"), header("timeStamp")), Value: value,
+		Version: header("signatureVersion"), prefixes: prefixes,
+	}
 }
 
 // signatureAge is the maximum difference between the time in a signature and the server's clock.
@@ -41,7 +78,8 @@ func (g *Guard) verifySignature(s Signature, service string, now time.Time) (Acc
 	if s.Version == "v4" {
 		secrets = regionSecrets(key, time.UnixMilli(sent))
 	}
-	if !signedWithAny(secrets, s.Data, s.Value) {
+	signedAfter := func(prefix string) bool { return signedWithAny(secrets, prefix+s.Data, s.Value) }
+	if !slices.ContainsFunc(s.prefixes, signedAfter) && !signedAfter("") {
 		return AccessKey{}, bad
 	}
 	if age := now.Sub(time.UnixMilli(sent)); age > signatureAge || age < -signatureAge {

@@ -1,55 +1,14 @@
 package grpcapi
 
 import (
-	"context"
-	"crypto/x509"
-	"net/netip"
+	"cmp"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
-
-// Action is what a request does to its target.
-type Action string
-
-// The two actions, spelt as in the permissions that Nacos stores.
-const (
-	Read  Action = "r"
-	Write Action = "w"
-)
-
-// Target is the part of the registry that a request accesses. An empty field means all:
-// without Service, it is every service of the group.
-type Target struct{ Namespace, Group, Service string }
-
-// Access is a request that needs a permission, and what is known of its sender.
-type Access struct {
-	Action Action
-	Target Target
-	// Lasts is true for a subscription. For other requests, [Permit.Holds] is not called.
-	Lasts bool
-	// Peer is where the connection comes from.
-	Peer netip.AddrPort
-	// Certificate is the verified certificate of the client; nil if it showed none.
-	Certificate *x509.Certificate
-
-	payload *grpcv2.Payload
-	body    map[string]string
-}
-
-// Header returns a header of the request, such as accessToken, username, password, ak,
-// data or signature; empty if it is absent. Names are case sensitive. Headers of the
-// message come before those that SDKs repeat in its body. The value is memory of the
-// request.
-func (a *Access) Header(name string) string {
-	if value, ok := a.payload.Header(name); ok {
-		return value
-	}
-	return a.body[name]
-}
 
 // RequestTypes returns the types of requests that clients may make, sorted.
 func RequestTypes() []string {
@@ -61,38 +20,8 @@ func RequestTypes() []string {
 	return types
 }
 
-// Authorizer decides whether a request may be served. It may block until ctx ends; the
-// client's next calls wait meanwhile. It must not keep a.
-type Authorizer func(ctx context.Context, a *Access) (Permit, *Denial)
-
-// Permit allows a request.
-type Permit struct {
-	// User is the name of the caller, for the history.
-	User string
-	// Holds reports whether the caller still has the permission. It is called every few
-	// seconds while a subscription of this caller is open, and must not block. An
-	// expired token does not end the permission. nil means that the permission does not
-	// end.
-	Holds func() bool
-}
-
-// Denial is the refusal of a request. SDKs that get one log in again.
-type Denial struct {
-	// Reason is the text for clients of 2.x, such as "user not found!".
-	Reason string
-	// Reason3 is the text for clients of 3.x; empty means Reason.
-	Reason3 string
-	// Busy is true if the client makes too many requests or failed logins. It must wait, and not
-	// log in again.
-	Busy bool
-}
-
-// recheckInterval is how often the permissions behind open subscriptions are checked
-// again.
-const recheckInterval = 10 * time.Second
-
-// authorize checks the request limit of the client and asks the server's [Authorizer] about a
-// call. It returns false if the call has been refused.
+// authorize checks the request limit of the client, and the credentials and the permission of
+// a call. It returns false if the call has been refused.
 func (x *call) authorize() (allowed bool, err error) {
 	a := x.client.api
 	if x.route.target == nil {
@@ -105,6 +34,7 @@ func (x *call) authorize() (allowed bool, err error) {
 		}
 	}
 	if a.authorizer == nil {
+		x.caller = auth.Unrestricted("")
 		return true, nil
 	}
 	t, err := grpcv2.DecodeTarget(x.Body)
@@ -115,82 +45,79 @@ func (x *call) authorize() (allowed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	x.access = Access{
-		Action: x.route.action, Target: target, Lasts: x.route.lasts,
-		Peer: x.client.peer, Certificate: x.client.conn.Certificate(), payload: x.Payload, body: t.Headers,
+	var refusal *auth.Error
+	x.caller, refusal = a.authorizer.Authorize(x.credentials(&t, target.Name), auth.Access{Action: x.route.action, Resource: target})
+	x.client.noteCaller(x.caller)
+	if refusal != nil {
+		x.deny(refusal)
 	}
-	permit, denied := a.authorizer(x.ctx, &x.access)
-	if denied != nil {
-		reason := denied.Reason
-		if x.who.newer && denied.Reason3 != "" {
-			reason = denied.Reason3
-		}
-		code := int32(grpcv2.CodeForbidden)
-		if denied.Busy {
-			code = grpcv2.CodeOverThreshold
-		}
-		x.refuse(code, reason)
-		return false, nil
+	return refusal == nil, nil
+}
+
+// loggedIn is the target of a request that needs only valid credentials. Its route has no
+// action.
+func loggedIn(*grpcv2.Target) (auth.Resource, error) { return auth.Resource{}, nil }
+
+// require reports whether the caller has a further permission. If not, it answers and records
+// the refusal as for the permission of a route.
+func (x *call) require(action auth.Action, r auth.Resource) bool {
+	refusal := x.caller.Check(action, r)
+	if refusal != nil {
+		x.deny(refusal)
 	}
-	x.permit = permit
-	return true, nil
+	return refusal == nil
+}
+
+// credentials reads the headers of a call. SDKs send a token, a signature, or user and password.
+// Names are case sensitive. Headers of the message come before those that SDKs repeat in its body.
+func (x *call) credentials(t *grpcv2.Target, service string) auth.Credentials {
+	header := func(name string) string {
+		if value, ok := x.Header(name); ok {
+			return value
+		}
+		return t.Headers[name]
+	}
+	c := auth.Credentials{Token: header("accessToken"), Certificate: x.client.conn.Certificate(), Service: service, Address: x.client.peer.Addr()}
+	if c.Token != "" {
+		return c // the other headers have no effect then, and each costs a search
+	}
+	if scheme, token, _ := strings.Cut(header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		c.Token = token
+	}
+	c.Signature = cmp.Or(auth.NamingSignature(header), auth.ConfigSignature(header, t.Tenant, t.ConfigGroup))
+	c.User, c.Password = header("username"), header("password")
+	return c
+}
+
+// deny records a refusal, and answers it with the text that SDKs of 2.x or 3.x recognize. They
+// log in again after CodeForbidden, and wait after CodeOverThreshold.
+func (x *call) deny(refusal *auth.Error) {
+	x.client.api.authorizer.Record(command.Cause{
+		Kind: command.CauseRequest, API: "grpc", Op: "request", From: x.client.peer.Addr(), Actor: x.caller.Name(),
+	}, refusal)
+	var text, text3 string
+	switch refusal.Reason {
+	case auth.NoCredentials, auth.BadCredentials:
+		text, text3 = "user not found!", "Code: 401, Message: User not found! Please check user exist or password is right!."
+	case auth.BadToken:
+		text, text3 = "token invalid!", "Code: 401, Message: token invalid!."
+	case auth.TokenExpired:
+		text, text3 = "token expired!", "Code: 401, Message: token expired!."
+	case auth.Forbidden:
+		text, text3 = "authorization failed!", "Code: 403, Message: authorization failed!."
+	case auth.Throttled, auth.Unavailable, auth.Invalid, auth.NotFound, auth.Exists:
+		x.refuse(grpcv2.CodeOverThreshold, refusal.Text)
+		return
+	}
+	if x.who.newer {
+		text = text3
+	}
+	x.refuse(grpcv2.CodeForbidden, text)
 }
 
 // cause returns the cause of a change that the call makes.
 func (x *call) cause(op string) command.Cause {
 	c := x.client.cause(op)
-	c.Actor = x.permit.User
+	c.Actor = x.caller.Name()
 	return c
-}
-
-// endRevoked ends the subscriptions whose users have lost the permission.
-func (a *API) endRevoked(ctx context.Context) {
-	for _, c := range a.snapshot() {
-		for _, key := range c.revoked() {
-			c.endSubscription(ctx, key)
-		}
-	}
-	for _, f := range a.fuzzies.all(func(*pattern) bool { return true }) {
-		if f.holds != nil && !f.holds() {
-			a.fuzzies.drop(f.pattern.text, f.client)
-			a.log.Info("fuzzy watch ended: its user has lost the permission", "client_id", f.client.id)
-		}
-	}
-}
-
-// revoked returns the services whose subscriptions must end.
-func (c *client) revoked() (keys []registry.ServiceKey) {
-	c.mu.Lock()
-	var permits map[registry.ServiceKey]func() bool
-	for key, w := range c.services.watches {
-		if w.holds != nil {
-			if permits == nil {
-				permits = make(map[registry.ServiceKey]func() bool, len(c.services.watches))
-			}
-			permits[key] = w.holds
-		}
-	}
-	c.mu.Unlock()
-	for key, holds := range permits {
-		if !holds() {
-			keys = append(keys, key)
-		}
-	}
-	return keys
-}
-
-func (c *client) endSubscription(ctx context.Context, key registry.ServiceKey) {
-	c.services.changing.Lock()
-	defer c.services.changing.Unlock()
-	sub := c.dropSubscription(key)
-	if sub == nil {
-		return
-	}
-	c.api.log.Info("subscription ended: its user has lost the permission", "client_id", c.id,
-		"namespace", key.Namespace, "group", key.Group, "service", key.Name)
-	cause := c.cause("unsubscribe")
-	cause.Detail = "the permission was revoked"
-	if err := c.api.core.Unsubscribe(ctx, cause, key, sub.SubscriberKey); err != nil {
-		c.api.log.Error("cannot end a subscription", "client_id", c.id, "err", err)
-	}
 }

@@ -1,69 +1,57 @@
 package grpcapi
 
 import (
-	"context"
-	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Each route names the resource of its requests, and an action if it needs a permission.
 func TestRoutesStateAccess(t *testing.T) {
 	for _, r := range routes {
-		switch {
-		case r.target == nil && r.action != "":
-			t.Errorf("%s is open and has the action %q", r.request, r.action)
-		case r.target == nil:
-		case r.action != Read && r.action != Write:
-			t.Errorf("%s has a target and the action %q; set Read or Write in the table", r.request, r.action)
+		if r.target == nil && r.action != 0 {
+			t.Errorf("%s has the action %q, but no target", r.request, r.action)
 		}
 	}
 }
 
-// guard is an Authorizer that knows one token and records what it is asked.
+// guard is a set of accounts in which alice has no permissions yet. It records refusals.
 type guard struct {
-	asked   []string
-	revoked atomic.Bool
-}
-
-func (g *guard) authorize(_ context.Context, a *Access) (Permit, *Denial) {
-	g.asked = append(g.asked, strings.Clone(fmt.Sprintf("%s %s:%s:%s", a.Action, a.Target.Namespace, a.Target.Group, a.Target.Service)))
-	if a.Header("accessToken") != "good" {
-		// source: golden/grpc-auth-2.5.1 and grpc-auth-3.0.3, auth-none
-		return Permit{}, &Denial{
-			Reason:  "user not found!",
-			Reason3: "Code: 401, Message: User not found! Please check user exist or password is right!.",
-		}
-	}
-	return Permit{User: "alice", Holds: func() bool { return !g.revoked.Load() }}, nil
+	*authtest.Accounts
+	token string // of alice
 }
 
 // guarded runs a test with a rig that has a guard.
 func guarded(t *testing.T, test func(*testing.T, *rig, *guard)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		g := &guard{}
-		test(t, newRig(t, func(p *Deps) { p.Authorize = g.authorize }), g)
+		g := &guard{Accounts: authtest.New(t)}
+		g.token = g.AddUser("alice")
+		test(t, newRig(t, func(p *Deps) { p.Authorize = g.Authorizer }), g)
 	})
+}
+
+func withToken(token string) grpcv2.Head {
+	return grpcv2.Head{Headers: map[string]string{"accessToken": token}}
 }
 
 // requestsWithRights returns a request of each type that needs a permission, and the access
 // that it must ask for.
 var requestsWithRights = []struct{ kind, body, asked, response string }{
-	{grpcv2.InstanceType, inOrders(`,"type":"registerInstance","instance":{"ip":"10.1.1.1","port":1}`), "w public:g:orders", grpcv2.InstanceResponse},
-	{grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"10.1.1.1","port":1}]`), "w public:g:orders", grpcv2.BatchInstanceResponse},
-	{grpcv2.PersistentInstance, `{"namespace":"n","serviceName":"g@@kept","type":"registerInstance","instance":{"ip":"10.1.1.1","port":1}}`, "w n:g:kept", grpcv2.InstanceResponse},
-	{grpcv2.ServiceQuery, inOrders(""), "r public:g:orders", grpcv2.QueryServiceResponse},
-	{grpcv2.SubscribeService, inOrders(`,"subscribe":true`), "r public:g:orders", grpcv2.SubscribeServiceResponse},
-	{grpcv2.ServiceList, `{"namespace":"","groupName":"g","serviceName":"x","pageNo":1,"pageSize":10}`, "r public:g:", grpcv2.ServiceListResponse},
-	{grpcv2.FuzzyWatch, `{"groupKeyPattern":"n>>g>>x*","watchType":"WATCH"}`, "r n:g:", grpcv2.FuzzyWatchResponse},
-	{grpcv2.FuzzyWatch, `{"groupKeyPattern":">>*>>x","watchType":"WATCH"}`, "r public::x", grpcv2.FuzzyWatchResponse},
+	{grpcv2.InstanceType, inOrders(`,"type":"registerInstance","instance":{"ip":"10.1.1.1","port":1}`), `"w" on public:g:naming/orders`, grpcv2.InstanceResponse},
+	{grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"10.1.1.1","port":1}]`), `"w" on public:g:naming/orders`, grpcv2.BatchInstanceResponse},
+	{grpcv2.PersistentInstance, `{"namespace":"n","serviceName":"g@@kept","type":"registerInstance","instance":{"ip":"10.1.1.1","port":1}}`, `"w" on n:g:naming/kept`, grpcv2.InstanceResponse},
+	{grpcv2.ServiceQuery, inOrders(""), `"r" on public:g:naming/orders`, grpcv2.QueryServiceResponse},
+	{grpcv2.SubscribeService, inOrders(`,"subscribe":true`), `"r" on public:g:naming/orders`, grpcv2.SubscribeServiceResponse},
+	{grpcv2.ServiceList, `{"namespace":"","groupName":"g","serviceName":"x","pageNo":1,"pageSize":10}`, `"r" on public:g:naming/*`, grpcv2.ServiceListResponse},
+	{grpcv2.FuzzyWatch, `{"groupKeyPattern":"n>>g>>x*","watchType":"WATCH"}`, `"r" on n:g:naming/x*`, grpcv2.FuzzyWatchResponse},
+	{grpcv2.FuzzyWatch, `{"groupKeyPattern":">>*>>x","watchType":"WATCH"}`, `"r" on public:*:naming/x`, grpcv2.FuzzyWatchResponse},
 }
 
 func TestAuthorization(t *testing.T) {
@@ -71,7 +59,6 @@ func TestAuthorization(t *testing.T) {
 		c, _ := r.newer()
 		old, _ := r.join()
 		for _, tt := range requestsWithRights {
-			g.asked = nil
 			denied := c.call(tt.kind, tt.body)
 			if denied.kind != tt.response || denied.code() != grpcv2.CodeForbidden || !strings.Contains(denied.text, "Code: 401, Message: User not found!") || r.listed() != "" {
 				t.Errorf("%s without a token: %v, listed %q", tt.kind, denied, r.listed())
@@ -81,14 +68,16 @@ func TestAuthorization(t *testing.T) {
 					t.Errorf("%s of an older client: %v", tt.kind, denied)
 				}
 			}
-			if g.asked[0] != tt.asked {
-				t.Errorf("%s asks for %q, want %q", tt.kind, g.asked[0], tt.asked)
+			denied = c.callAs(t.Context(), withToken(g.token), tt.kind, tt.body)
+			if denied.code() != grpcv2.CodeForbidden || !strings.HasSuffix(g.LastRefusal(), tt.asked) {
+				t.Errorf("%s without a permission: %v, recorded as %q, want %s", tt.kind, denied, g.LastRefusal(), tt.asked)
 			}
 		}
+		g.Grant("alice", "rw *")
 		for _, tt := range requestsWithRights {
-			inMessage := c.callAs(t.Context(), grpcv2.Head{Headers: map[string]string{"accessToken": "good"}}, tt.kind, tt.body)
-			inBody := c.call(tt.kind, `{"headers":{"accessToken":"good"},`+tt.body[1:])
-			otherCase := c.callAs(t.Context(), grpcv2.Head{Headers: map[string]string{"ACCESSTOKEN": "good"}}, tt.kind, tt.body)
+			inMessage := c.callAs(t.Context(), withToken(g.token), tt.kind, tt.body)
+			inBody := c.call(tt.kind, `{"headers":{"accessToken":"`+g.token+`"},`+tt.body[1:])
+			otherCase := c.callAs(t.Context(), grpcv2.Head{Headers: map[string]string{"ACCESSTOKEN": g.token}}, tt.kind, tt.body)
 			if inMessage.code() != 0 || inBody.code() != 0 || otherCase.code() != grpcv2.CodeForbidden {
 				t.Errorf("%s with a token in the message: %v, in the body: %v, in other case: %v", tt.kind, inMessage, inBody, otherCase)
 			}
@@ -96,41 +85,83 @@ func TestAuthorization(t *testing.T) {
 		if _, last := r.history.count(registry.InstanceRegistered); last.Cause.Actor != "alice" {
 			t.Errorf("the history has %+v, want alice", last.Cause)
 		}
-		g.asked = nil
 		for _, kind := range []string{grpcv2.HealthCheck, grpcv2.ConfigListen, grpcv2.ServerCheck} {
-			if got := c.call(kind, "{}"); got.code() != 0 || len(g.asked) > 0 {
-				t.Errorf("%s needs no permission: %v, asked %v", kind, got, g.asked)
+			if got := c.call(kind, "{}"); got.code() != 0 {
+				t.Errorf("%s needs no permission: %v", kind, got)
 			}
 		}
 	})
 }
 
-// A subscription ends within 15 seconds after its user has lost the permission.
-func TestRevokedPermissionEndsSubscriptions(t *testing.T) {
+// A subscription is suspended within 15 seconds after its user has lost access, and gets what
+// it has missed when access is back.
+func TestSubscriptionsFollowAccess(t *testing.T) {
+	permission := auth.Permission{Role: "alice", Resource: "public:g:naming/ord*", Action: "r"}
+	logIn := func(g *guard, c *connection) {
+		c.callAs(t.Context(), withToken(g.Login("alice")), grpcv2.ServiceQuery, inOrders(""))
+	}
+	for name, tt := range map[string]struct {
+		revoke  auth.Command
+		restore func(*guard, *connection)
+	}{
+		"permission": {&auth.DropPermission{Permission: permission}, func(g *guard, _ *connection) { g.Apply(&auth.AddPermission{Permission: permission}) }},
+		"logout":     {&auth.RevokeTokens{Name: "alice"}, logIn},
+		"password":   {&auth.SetPassword{Name: "alice", Hash: authtest.Hash(t)}, logIn},
+	} {
+		t.Run(name, func(t *testing.T) {
+			guarded(t, func(t *testing.T, r *rig, g *guard) {
+				g.Apply(&auth.AddPermission{Permission: permission})
+				writer := withToken(g.AddUser("bob", "rw *"))
+				c, s := r.newer()
+				for kind, body := range map[string]string{
+					grpcv2.SubscribeService: inOrders(`,"subscribe":true`), grpcv2.FuzzyWatch: `{"groupKeyPattern":">>g>>ord*","watchType":"WATCH"}`,
+				} {
+					if got := c.callAs(t.Context(), withToken(g.token), kind, body); got.code() != 0 {
+						t.Fatal(got)
+					}
+				}
+				// pushes acknowledges and returns the messages of the next 15 seconds.
+				pushes := func() (text string) {
+					for range 15 {
+						time.Sleep(time.Second)
+						c.call(grpcv2.HealthCheck, "{}")
+						for _, m := range s.take() {
+							s.ack(m)
+							text += m.String() + "\n"
+						}
+					}
+					return text
+				}
+				pushes()
+				g.Apply(tt.revoke)
+				pushes()
+				// The request of another user on this connection does not help alice.
+				if got := c.callAs(t.Context(), writer, grpcv2.InstanceType, requestsWithRights[0].body); got.code() != 0 {
+					t.Fatal(got)
+				}
+				if got := pushes(); got != "" {
+					t.Errorf("pushed without access: %s", got)
+				}
+				tt.restore(g, c)
+				if got := pushes(); !strings.Contains(got, "10.1.1.1") || !strings.Contains(got, "public@@g@@orders") {
+					t.Errorf("after access was restored, the client got %q, want the instance and the new service", got)
+				}
+			})
+		})
+	}
+}
+
+// Clients of configurations sign tenant, group and time.
+func TestConfigSignature(t *testing.T) {
 	guarded(t, func(t *testing.T, r *rig, g *guard) {
-		c, s := r.newer()
-		for _, body := range []string{inOrders(`,"subscribe":true`), `{"groupKeyPattern":">>g>>*","watchType":"WATCH"}`} {
-			kind := grpcv2.SubscribeService
-			if strings.Contains(body, "watchType") {
-				kind = grpcv2.FuzzyWatch
+		g.Grant("alice", "r *")
+		g.Apply(&auth.AddAccessKey{AccessKey: auth.AccessKey{ID: "key", Secret: "secret", User: "alice"}})
+		c, _ := r.newer()
+		for signed, want := range map[string]int{"dev+g+": 0, "prod+g+": grpcv2.CodeForbidden} {
+			head := grpcv2.Head{Headers: authtest.ConfigHeaders("key", "secret", signed)}
+			if got := c.callAs(t.Context(), head, grpcv2.ServiceQuery, inOrders(`,"tenant":"dev","group":"g"`)); got.code() != want {
+				t.Errorf("signed %q: %v, want code %d", signed, got, want)
 			}
-			if got := c.callAs(t.Context(), grpcv2.Head{Headers: map[string]string{"accessToken": "good"}}, kind, body); got.code() != 0 {
-				t.Fatal(got)
-			}
-		}
-		time.Sleep(15 * time.Second)
-		if n := len(r.store.Subscribers(orders)); n != 1 || r.fuzzies.active.Load() != 1 {
-			t.Fatalf("%d subscribers and %d fuzzy watches, want 1 of each", n, r.fuzzies.active.Load())
-		}
-		c.call(grpcv2.HealthCheck, "{}")
-		g.revoked.Store(true)
-		time.Sleep(15 * time.Second)
-		if n := len(r.store.Subscribers(orders)); n != 0 || r.fuzzies.active.Load() != 0 {
-			t.Errorf("%d subscribers and %d fuzzy watches after the permission was revoked, want none", n, r.fuzzies.active.Load())
-		}
-		s.take()
-		if got := c.call(grpcv2.HealthCheck, "{}"); got.code() != 0 {
-			t.Errorf("the client was disconnected, too: %v", got)
 		}
 	})
 }

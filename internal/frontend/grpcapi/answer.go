@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -16,9 +17,8 @@ import (
 type call struct {
 	ctx    context.Context
 	client *client
-	who    *identity // nil before the client is registered
-	access Access    // what is asked of the Authorizer
-	permit Permit
+	who    *identity   // nil before the client is registered
+	caller auth.Caller // zero if the route needs no credentials
 	*grpcv2.Payload
 	answer *grpcconn.Message
 	route  *route

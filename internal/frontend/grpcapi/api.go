@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -42,8 +43,8 @@ type Deps struct {
 	// Limit returns why a client address must wait before its next request, or "" if it need
 	// not. It is called for requests that need a permission, even without Authorize.
 	Limit func(netip.Addr) string
-	// Authorize is called for every request that needs a permission; nil allows all.
-	Authorize Authorizer
+	// Authorize checks every request that needs credentials; nil allows all.
+	Authorize *auth.Authorizer
 	Log       *slog.Logger
 }
 
@@ -83,7 +84,7 @@ type API struct {
 	log      *slog.Logger
 
 	limit      func(netip.Addr) string // nil allows everything
-	authorizer Authorizer              // nil allows everything
+	authorizer *auth.Authorizer        // nil allows everything
 
 	requests atomic.Uint64 // the last ID of a request to a client
 	fuzzies  fuzzies
@@ -193,7 +194,7 @@ func (a *API) Run(ctx context.Context) error {
 			return nil
 		case <-recheck.C:
 			if a.authorizer != nil {
-				a.endRevoked(ctx)
+				a.recheckAccess()
 			}
 		case <-ticker.C:
 			now := a.core.Now()

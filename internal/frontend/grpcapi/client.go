@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -27,6 +28,8 @@ type client struct {
 	// identity is how the client describes itself in its setup; nil while it is not
 	// registered.
 	identity atomic.Pointer[identity]
+	// caller is the sender of the last request with valid credentials; nil if there is none.
+	caller atomic.Pointer[auth.Caller]
 	// shared is set when several clients use the connection.
 	shared atomic.Pointer[sharedConn]
 	warned atomic.Bool // whether clients that cannot be distinguished were logged

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -15,10 +16,12 @@ import (
 type fuzzy struct {
 	client  *client
 	pattern pattern
-	holds   func() bool // see [Permit]
+	caller  auth.Caller
 
 	mu    sync.Mutex // taken before the client's
 	state fuzzyState
+	// suspended is true while the caller may not read the pattern. Changes wait in state.
+	suspended bool
 }
 
 func newFuzzy(c *client, text string) *fuzzy {
@@ -32,6 +35,9 @@ func (f *fuzzy) update(change func(*fuzzyState)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change(&f.state)
+	if f.suspended {
+		return
+	}
 	if m, ok := f.state.next(); ok && !f.client.send(f.request(m)) {
 		f.state.unsent()
 	}
@@ -95,7 +101,7 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 			"Param 'groupKeyPattern' is illegal, the param length should not exceed %d.", maxPattern)
 	}
 	f := newFuzzy(x.client, q.Pattern)
-	f.holds = x.permit.Holds
+	f.caller = x.caller
 	if !watches.add(f) {
 		x.refuse(grpcv2.CodePatternLimit, "fuzzy watch pattern over limit")
 		return nil

@@ -31,7 +31,7 @@ func (c *client) notify(view *registry.View, key registry.ServiceKey, changed co
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.services.watches[key]
-	if w == nil || w.sub == nil {
+	if w == nil || w.sub == nil || w.suspended {
 		return
 	}
 	w.view = view

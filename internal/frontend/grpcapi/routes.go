@@ -2,9 +2,9 @@ package grpcapi
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 )
 
 // route defines how requests of one type are answered, and which permission they need.
@@ -15,12 +15,11 @@ type route struct {
 	// refuse appends a failure as JSON, in the form of the response type.
 	refuse func([]byte, *grpcv2.Failure) []byte
 
-	// target returns what a request accesses, by the rules that serve uses. It is nil, and
-	// action is empty, if the request needs no permission.
-	target func(*grpcv2.Target) (Target, error)
-	action Action
-	// lasts is true if the request begins a subscription, which ends with the permission.
-	lasts bool
+	// target returns what a request accesses, by the rules that serve uses. It is nil if the
+	// request needs no credentials. Without an action, valid credentials are enough, and serve
+	// checks permissions itself, with call.caller or call.require.
+	target func(*grpcv2.Target) (auth.Resource, error)
+	action auth.Action
 
 	// blocks reports whether serve may wait for the disk or for other members; nil means
 	// never. A call that does not block is answered by the goroutine that reads the connection.
@@ -33,31 +32,31 @@ var routes = []*route{
 	{request: grpcv2.HealthCheck, response: grpcv2.HealthCheckResponse, serve: (*call).health, refuse: grpcv2.AppendFailure},
 	{
 		request: grpcv2.InstanceType, response: grpcv2.InstanceResponse, serve: (*call).instance, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: Write, blocks: instanceBlocks,
+		target: serviceTarget, action: auth.Write, blocks: instanceBlocks,
 	},
 	{
 		request: grpcv2.BatchInstance, response: grpcv2.BatchInstanceResponse, serve: (*call).batch, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: Write, blocks: inCluster,
+		target: serviceTarget, action: auth.Write, blocks: inCluster,
 	},
 	{
 		request: grpcv2.PersistentInstance, response: grpcv2.InstanceResponse, serve: (*call).persistent, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: Write, blocks: always,
+		target: serviceTarget, action: auth.Write, blocks: always,
 	},
 	{
 		request: grpcv2.ServiceQuery, response: grpcv2.QueryServiceResponse, serve: (*call).query, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: Read,
+		target: serviceTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.SubscribeService, response: grpcv2.SubscribeServiceResponse, serve: (*call).subscribe, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: Read, lasts: true,
+		target: serviceTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.ServiceList, response: grpcv2.ServiceListResponse, serve: (*call).list, refuse: grpcv2.AppendServicesRefused,
-		target: groupTarget, action: Read,
+		target: groupTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.FuzzyWatch, response: grpcv2.FuzzyWatchResponse, serve: (*call).fuzzyWatch, refuse: grpcv2.AppendFailure,
-		target: patternTarget, action: Read, lasts: true,
+		target: patternTarget, action: auth.Read,
 	},
 	{request: grpcv2.ConfigQuery, response: grpcv2.ConfigQueryResponse, serve: (*call).configQuery, refuse: grpcv2.AppendConfigMissing},
 	{request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendFailure},
@@ -102,27 +101,22 @@ func instanceBlocks(a *API, request *grpcv2.Payload) bool {
 }
 
 // serviceTarget is the target of a request that names one service.
-func serviceTarget(t *grpcv2.Target) (Target, error) {
+func serviceTarget(t *grpcv2.Target) (auth.Resource, error) {
 	if err := checkService(&t.Service); err != nil {
-		return Target{}, err
+		return auth.Resource{}, err
 	}
-	key := keyOf(&t.Service)
-	return Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}, nil
+	return serviceResource(keyOf(&t.Service)), nil
 }
 
 // groupTarget is the target of a request about all services of a group.
-func groupTarget(t *grpcv2.Target) (Target, error) {
+func groupTarget(t *grpcv2.Target) (auth.Resource, error) {
 	target, err := serviceTarget(t)
-	target.Service = ""
+	target.Name = ""
 	return target, err
 }
 
 // patternTarget is the target of a request that has a pattern for services.
-func patternTarget(t *grpcv2.Target) (Target, error) {
+func patternTarget(t *grpcv2.Target) (auth.Resource, error) {
 	p := parsePattern(t.Pattern)
-	target := Target{Namespace: p.namespace, Group: p.exactGroup(), Service: p.service}
-	if strings.Contains(p.service, "*") {
-		target.Service = ""
-	}
-	return target, nil
+	return p.resource(), nil
 }

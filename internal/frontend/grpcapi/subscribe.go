@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -42,8 +43,10 @@ type watch struct {
 	sentChange command.Instant
 	// failures counts the pushes that have failed in a row.
 	failures int
-	// holds reports whether the subscription is still allowed; see [Permit].
-	holds func() bool
+	// caller has made or renewed the subscription. While it may not read the service, the
+	// subscription is suspended and gets no pushes.
+	caller    auth.Caller
+	suspended bool
 }
 
 // maxWatches bounds the subscriptions of one connection. A gateway that subscribes
@@ -104,7 +107,7 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	before := w.sub // changed only with c.services.changing held
 	wanted := c.subscriberKey(x.who, clusters)
 	if before != nil && before.SubscriberKey == wanted {
-		c.setPermit(w, x.permit)
+		c.setSubscription(w, before, x.caller)
 		return nil
 	}
 	err = core.Subscribe(x.ctx, x.cause("subscribe"), &registry.Subscriber{
@@ -114,10 +117,9 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 		return err
 	}
 	sub := core.Store().Subscriber(key, wanted)
-	if sub == nil || !c.setSubscription(w, sub) {
+	if sub == nil || !c.setSubscription(w, sub, x.caller) {
 		return c.closed()
 	}
-	c.setPermit(w, x.permit)
 	if before != nil {
 		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
 	}
@@ -202,18 +204,19 @@ func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key regist
 }
 
 // setSubscription sets the subscription of a watch. It returns false if the client has left.
-func (c *client) setSubscription(w *watch, sub *registry.Subscriber) bool {
+func (c *client) setSubscription(w *watch, sub *registry.Subscriber, caller auth.Caller) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.sub = sub
+	w.sub, w.caller, w.suspended = sub, caller, false
 	return !c.gone
 }
 
-// setPermit stores the permission with which a subscription was made or renewed.
-func (c *client) setPermit(w *watch, p Permit) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	w.holds = p.Holds
+// dropQueuedPush removes the push of a watch from the queue. The caller holds c.mu.
+func (c *client) dropQueuedPush(w *watch) {
+	if w.queued {
+		c.services.pushes = slices.DeleteFunc(c.services.pushes, func(r *watch) bool { return r == w })
+		w.queued, w.view, w.changed = false, nil, command.Instant{}
+	}
 }
 
 // dropSubscription removes the subscription to a service and its pending push. It returns the
@@ -236,9 +239,7 @@ func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber
 		return nil, nil
 	}
 	sub, unanswered := w.sub, c.pending[w.sent].request
-	if w.queued {
-		c.services.pushes = slices.DeleteFunc(c.services.pushes, func(r *watch) bool { return r == w })
-	}
+	c.dropQueuedPush(w)
 	delete(c.pending, w.sent)
 	*w = watch{held: w.held}
 	if w.held == 0 {

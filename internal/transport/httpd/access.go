@@ -1,54 +1,40 @@
 package httpd
 
-// Resource names what a route touches. Resources other than Open and Naming are
+import "github.com/rollcall-registry/rollcall/internal/auth"
+
+// Resource names what a route touches. Resources other than those below are
 // administrative, such as "naming/switches"; each API package declares its own.
 type Resource string
 
 const (
-	// Open needs no permission.
+	// Open needs no credentials.
 	Open Resource = "open"
-	// Naming is the part of the registry that Route.Target returns.
+	// LoggedIn needs valid credentials. The handler checks permissions itself, with
+	// [Exchange.Caller] or [Exchange.Require].
+	LoggedIn Resource = "logged in"
+	// Naming is the services that Route.Target returns.
 	Naming Resource = "naming"
+	// Configs is the configurations that Route.Target returns.
+	Configs Resource = "config"
 )
 
-// Action is how a route touches its resource.
-type Action string
-
-// The two actions, spelt as in the permissions that Nacos stores.
+// The actions of routes.
 const (
-	Read  Action = "r"
-	Write Action = "w"
+	Read  = auth.Read
+	Write = auth.Write
 )
 
-// Target is the part of the registry that a request touches. An empty field matches
-// everything: a Target without a Service covers every service of the group, and the
-// zero value covers the whole registry. The default namespace is "public".
-type Target struct {
-	Namespace, Group, Service string
-	// Admin: the request also touches what only administrators may, such as the record
-	// of refused logins.
-	Admin bool
-}
+// TargetFunc returns the services or configurations that a request touches. On a route
+// for Configs it need not set the kind. It must read the same parameters, by the same
+// rules, as the handler: if the two disagree, a caller can name a permitted service to the
+// check and another one to the handler. Parameters that the handler refuses may give any
+// result.
+type TargetFunc func(x *Exchange) auth.Resource
 
-// TargetFunc returns the Target of a request. It must read the same parameters, by
-// the same rules, as the handler: if the two disagree, a caller can name a permitted
-// service to the check and another one to the handler. Parameters that the handler
-// refuses may give any Target.
-type TargetFunc func(x *Exchange) Target
-
-// Access is what a request needs a permission for.
-type Access struct {
-	Resource Resource // never Open
-	Action   Action
-	Target   Target // set if Resource is Naming
-}
-
-// Authorizer decides whether the caller of x may do what a describes. It finds the
-// caller's credentials in the headers and parameters of x. It returns the caller's
-// user name, which the history shows as the origin of a change, or why the request
-// is refused. It runs on the goroutine of the connection and may block until
-// x.Context ends. The user name must not be memory of the request.
-type Authorizer func(x *Exchange, a Access) (user string, denied *Denial)
+// AuthorizeFunc finds the credentials in the headers and parameters of x. It returns the
+// caller, or why the request is refused. It runs on the goroutine of the connection and
+// may block until x.Context ends.
+type AuthorizeFunc func(x *Exchange, need auth.Access) (auth.Caller, *Denial)
 
 // Denial refuses a request.
 type Denial struct {
@@ -60,45 +46,69 @@ type Denial struct {
 	Reason string
 }
 
-// WithTarget sets target on each of the routes whose Resource is Naming and that have
-// no Target yet, and returns them.
+// WithTarget sets target on each of the routes for Naming or Configs that have no Target
+// yet, and returns them.
 func WithTarget(target TargetFunc, routes ...Route) []Route {
 	for i := range routes {
-		if r := &routes[i]; r.Resource == Naming && r.Target == nil {
+		if r := &routes[i]; r.needsTarget() && r.Target == nil {
 			r.Target = target
 		}
 	}
 	return routes
 }
 
-// authorize asks the server's Authorizer about x and reports whether the handler
-// may run. If it may not, authorize answers x with the JSON error page, which clients
-// of every Nacos generation can read.
+func (r *Route) needsTarget() bool { return r.Resource == Naming || r.Resource == Configs }
+
+// access returns what the route of x needs a permission for.
+func (x *Exchange) access() auth.Access {
+	r := x.route
+	switch {
+	case r.Resource == LoggedIn:
+		return auth.Access{}
+	case !r.needsTarget():
+		return auth.Access{Action: r.Action, Resource: auth.Resource{Kind: auth.KindAdmin}}
+	}
+	target := r.Target(x)
+	if r.Resource == Configs && target.Kind == auth.KindNaming {
+		target.Kind = auth.KindConfig
+	}
+	return auth.Access{Action: r.Action, Resource: target}
+}
+
+// authorize reports whether the handler of x may run. If not, it answers x.
 func (r *Router) authorize(x *Exchange) bool {
-	if r.hooks.Authorize == nil || x.route.Resource == Open {
+	switch {
+	case x.route.Resource == Open:
+		return true
+	case r.hooks.Authorize == nil:
+		x.caller = auth.Unrestricted("")
 		return true
 	}
-	user, denied := r.hooks.Authorize(x, x.access())
+	return x.ask(x.access())
+}
+
+// ask calls Hooks.Authorize. It answers a refusal with the JSON error page, which clients
+// of every Nacos generation can read.
+func (x *Exchange) ask(need auth.Access) bool {
+	caller, denied := x.conn.server.router.hooks.Authorize(x, need)
 	if denied != nil {
 		x.ErrorPage(denied.Status, denied.Reason)
 		return false
 	}
-	x.user = user
+	x.caller = caller
 	return true
 }
 
-// access returns what the request needs a permission for.
-func (x *Exchange) access() Access {
-	a := Access{Resource: x.route.Resource, Action: x.route.Action}
-	if x.route.Target != nil {
-		a.Target = x.route.Target(x)
-	}
-	return a
+// Require reports whether the caller has a further permission. If not, it answers and
+// records the refusal as for the permission of a route, and the handler must return.
+func (x *Exchange) Require(action auth.Action, r auth.Resource) bool {
+	return x.conn.server.router.hooks.Authorize == nil || x.caller.May(action, r) || x.ask(auth.Access{Action: action, Resource: r})
 }
 
-// StillAllowed asks the Authorizer again. Handlers whose answers go on for long call it
-// every few seconds, so that a revoked permission or session ends them. A request limit, or
-// permissions that cannot be read now, do not end them.
+// StillAllowed checks the credentials and the permission of the route again. Handlers whose
+// answers go on for long call it every few seconds, so that a revoked permission or an
+// expired session ends them. A request limit, or permissions that cannot be read now, do
+// not end them.
 func (x *Exchange) StillAllowed() bool {
 	authorize := x.conn.server.router.hooks.Authorize
 	if authorize == nil || x.route.Resource == Open {
@@ -108,5 +118,9 @@ func (x *Exchange) StillAllowed() bool {
 	return denied == nil || denied.Status != 403
 }
 
-// User returns the name of the authenticated user, or "" if no Authorizer ran.
-func (x *Exchange) User() string { return x.user }
+// Caller returns the sender of the request. It may be kept after the handler returns. On an
+// Open route it is the zero Caller, which may do nothing.
+func (x *Exchange) Caller() auth.Caller { return x.caller }
+
+// User returns the name of the caller, or "" if nobody had to log in.
+func (x *Exchange) User() string { return x.caller.Name() }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -11,21 +12,23 @@ import (
 // TestAuthorize checks what an Authorizer is asked, and what the handler and the
 // caller learn from its answer.
 func TestAuthorize(t *testing.T) {
-	var asked []httpd.Access
-	hooks := httpd.Hooks{Authorize: func(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
-		a.Target.Service = strings.Clone(a.Target.Service) // it is memory of the request
+	var asked []auth.Access
+	hooks := httpd.Hooks{Authorize: func(x *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
+		a.Resource = a.Resource.Clone() // it is memory of the request
 		asked = append(asked, a)
 		if x.Header("Authorization") == "" {
-			return "", &httpd.Denial{Status: 403, Reason: "log in first"}
+			return auth.Caller{}, &httpd.Denial{Status: 403, Reason: "log in first"}
 		}
-		return "alice", nil
+		return auth.Unrestricted("alice"), nil
 	}}
 	greet := func(x *httpd.Exchange) { x.Text(200, "hello "+x.User()) }
-	routes := httpd.WithTarget(func(x *httpd.Exchange) httpd.Target {
-		return httpd.Target{Namespace: "public", Service: x.Params().Optional("name", "")}
+	routes := httpd.WithTarget(func(x *httpd.Exchange) auth.Resource {
+		return auth.Resource{Namespace: "public", Name: x.Params().Optional("name", "")}
 	},
 		httpd.Get("/service", httpd.Naming, greet),
 		httpd.Change("PUT", "/switches", "naming/switches", greet),
+		httpd.Get("/config", httpd.Configs, greet),
+		httpd.Get("/self", httpd.LoggedIn, greet),
 		httpd.Get("/open", httpd.Open, greet),
 	)
 	server := httpapitest.Server(t, httpd.DefaultConfig(), hooks, routes...)
@@ -35,32 +38,39 @@ func TestAuthorize(t *testing.T) {
 		request httpapitest.WireRequest
 		status  int
 		body    string // part of the answer
-		asked   []httpd.Access
+		asked   []auth.Access
 	}{
 		{
 			"a service",
 			httpapitest.WireRequest{Method: "GET", Target: "/service?name=a", Headers: []string{login, "x"}},
 			200, "hello alice",
-			[]httpd.Access{{Resource: httpd.Naming, Action: httpd.Read, Target: httpd.Target{Namespace: "public", Service: "a"}}},
+			[]auth.Access{{Action: httpd.Read, Resource: auth.Resource{Namespace: "public", Name: "a"}}},
 		},
 		{
 			"a service, refused",
 			httpapitest.WireRequest{Method: "GET", Target: "/service?name=a"},
 			403, `"message":"log in first"`,
-			[]httpd.Access{{Resource: httpd.Naming, Action: httpd.Read, Target: httpd.Target{Namespace: "public", Service: "a"}}},
+			[]auth.Access{{Action: httpd.Read, Resource: auth.Resource{Namespace: "public", Name: "a"}}},
 		},
 		{
 			"no service named",
 			httpapitest.WireRequest{Method: "GET", Target: "/service/", Headers: []string{login, "x"}},
 			200, "hello alice",
-			[]httpd.Access{{Resource: httpd.Naming, Action: httpd.Read, Target: httpd.Target{Namespace: "public"}}},
+			[]auth.Access{{Action: httpd.Read, Resource: auth.Resource{Namespace: "public"}}},
 		},
 		{
 			"an administrative resource",
 			httpapitest.WireRequest{Method: "PUT", Target: "/switches"},
 			403, "log in first",
-			[]httpd.Access{{Resource: "naming/switches", Action: httpd.Write}},
+			[]auth.Access{{Action: httpd.Write, Resource: auth.Resource{Kind: auth.KindAdmin}}},
 		},
+		{
+			"a configuration",
+			httpapitest.WireRequest{Method: "GET", Target: "/config?name=a", Headers: []string{login, "x"}},
+			200, "hello alice",
+			[]auth.Access{{Action: httpd.Read, Resource: auth.Resource{Kind: auth.KindConfig, Namespace: "public", Name: "a"}}},
+		},
+		{"only a login", httpapitest.WireRequest{Method: "GET", Target: "/self"}, 403, "log in first", []auth.Access{{}}},
 		{"an open route", httpapitest.WireRequest{Method: "GET", Target: "/open"}, 200, "hello ", nil},
 		{"an unknown route", httpapitest.WireRequest{Method: "GET", Target: "/unknown"}, 404, "", nil},
 	} {

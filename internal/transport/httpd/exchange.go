@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
@@ -44,7 +45,7 @@ type Exchange struct {
 	params       Params
 	paramsParsed bool
 	client       netip.Addr
-	user         string // see User
+	caller       auth.Caller
 
 	answer answer
 	out    []byte // rendered answers not yet written
@@ -79,7 +80,7 @@ func (x *Exchange) reset() {
 	x.vars = x.vars[:0]
 	x.params.reset()
 	x.paramsParsed = false
-	x.client, x.user = netip.Addr{}, ""
+	x.client, x.caller = netip.Addr{}, auth.Caller{}
 	x.answer.reset()
 	x.body = shrink(x.body)
 	x.Scratch = shrink(x.Scratch)

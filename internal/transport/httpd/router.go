@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
 )
 
 // Handler answers one request. It may block. It must not keep x, or a string that x
@@ -24,9 +26,9 @@ type Route struct {
 	Path string
 	// Resource and Action state which permission the caller needs. Both are required.
 	Resource Resource
-	Action   Action
-	// Target returns the part of the registry that a request touches. It is required
-	// if Resource is Naming; see WithTarget.
+	Action   auth.Action
+	// Target returns the services or configurations that a request touches. It is required
+	// if Resource is Naming or Configs; see WithTarget.
 	Target  TargetFunc
 	Handler Handler
 	// MaxBodyBytes, if not 0, replaces the server's limit for the request body. The
@@ -75,7 +77,7 @@ type Group struct {
 type Hooks struct {
 	// Authorize runs before the handler of each route whose Resource is not Open. If it
 	// is nil, every request is allowed.
-	Authorize Authorizer
+	Authorize AuthorizeFunc
 	// Observe runs when the answer is complete. took is the time since the request had
 	// arrived completely. Observe must not block. The Path of the route is suited as a
 	// metric label: unknown paths are reported as their group, such as /v1/ns/*, and
@@ -153,8 +155,8 @@ func (r *Router) add(route *Route) error {
 		return errors.New("no handler")
 	case route.Resource == "" || route.Action != Read && route.Action != Write:
 		return errors.New("no resource or action")
-	case route.Resource == Naming && route.Target == nil:
-		return errors.New("Resource Naming needs a Target")
+	case route.needsTarget() && route.Target == nil:
+		return errors.New("no target")
 	case route.Path != "/" && !validPath(route.Path):
 		return errors.New("the path must be absolute, without empty segments, dots or a trailing slash")
 	case len(route.Methods) == 0:

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -146,11 +147,11 @@ func TestHooks(t *testing.T) {
 	seen := make(chan observed, 16)
 	var down, refuse atomic.Bool
 	hooks := httpd.Hooks{
-		Authorize: func(_ *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
+		Authorize: func(_ *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
 			if refuse.Load() && a.Action == httpd.Write {
-				return "", &httpd.Denial{Status: 403, Reason: "unknown user!"}
+				return auth.Caller{}, &httpd.Denial{Status: 403, Reason: "unknown user!"}
 			}
-			return "alice", nil
+			return auth.Unrestricted("alice"), nil
 		},
 		Observe: func(route *httpd.Route, status int, took time.Duration) {
 			if took < 0 {

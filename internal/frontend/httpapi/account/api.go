@@ -18,12 +18,12 @@ import (
 type API struct {
 	accounts *auth.Accounts
 	guard    *auth.Guard
-	audit    Audit
+	audit    auth.Audit
 	log      *slog.Logger
 }
 
 // New returns an API.
-func New(accounts *auth.Accounts, guard *auth.Guard, audit Audit, logger *slog.Logger) *API {
+func New(accounts *auth.Accounts, guard *auth.Guard, audit auth.Audit, logger *slog.Logger) *API {
 	return &API{accounts, guard, audit, logger.With("component", "auth")}
 }
 

@@ -2,8 +2,6 @@ package account
 
 import (
 	"cmp"
-	"errors"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,61 +12,34 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Audit records a refused request or login in the history. It must not block.
-type Audit func(cause command.Cause, why string)
-
-// Authorizer checks requests against the permissions of their callers.
-type Authorizer struct {
-	guard *auth.Guard
-	audit Audit
-	log   *slog.Logger
-}
-
-// NewAuthorizer returns a Authorizer that checks credentials and permissions with guard.
-func NewAuthorizer(guard *auth.Guard, audit Audit, logger *slog.Logger) *Authorizer {
-	return &Authorizer{guard, audit, logger.With("component", "auth")}
-}
-
 // resourcePassword is the password of a user. Users may change their own.
 const resourcePassword httpd.Resource = "console/user/password"
 
-// Authorize implements [httpd.Authorizer].
-func (g *Authorizer) Authorize(x *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
-	id, err := g.guard.Identify(credentials(x, a))
-	if err == nil && a.Resource != resourceSelf && !(a.Resource == resourcePassword && owns(x, id)) {
-		err = g.guard.Allow(id, resourceOf(a), actionOf(a.Action))
+// Authorize returns the check of HTTP requests.
+func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
+	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
+		caller, refusal := authorizer.Authorize(credentials(x, need), need)
+		if refusal == nil || refusal.Reason == auth.Forbidden && x.Route().Resource == resourcePassword && owns(x, caller) {
+			return caller, nil
+		}
+		// The console requests the caller's identity to find out whether it has to show the login
+		// page. The history does not need these requests.
+		if loggedOut := refusal.Reason == auth.NoCredentials || refusal.Reason == auth.TokenExpired; x.Route().Path != selfPath || !loggedOut {
+			authorizer.Record(command.Cause{
+				Kind: command.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: caller.Name(),
+			}, refusal)
+		}
+		explain(x, refusal)
+		return auth.Caller{}, &httpd.Denial{Status: refusalStatus(refusal), Reason: reasonText(x.Route().Path, refusal)}
 	}
-	if err == nil {
-		return id.Name, nil
-	}
-	return "", g.deny(x, a, id, err)
 }
 
 // owns reports whether a request changes the caller's own account. It must read the account's
 // name as the handlers do: Optional would convert it by the parameter "encoding".
-func owns(x *httpd.Exchange, id auth.Identity) bool {
+func owns(x *httpd.Exchange, caller auth.Caller) bool {
 	username, _ := x.Params().Raw("username")
 	name, err := auth.UserName(cmp.Or(x.PathValue("name"), username))
-	return err == nil && name == id.Name
-}
-
-// deny converts an error to an answer in the format of the requested API, and records it in the
-// history.
-func (g *Authorizer) deny(x *httpd.Exchange, a httpd.Access, id auth.Identity, err error) *httpd.Denial {
-	refusal, ok := errors.AsType[*auth.Error](err)
-	if !ok {
-		g.log.Error("cannot check credentials", "path", x.Path(), "err", err)
-		return &httpd.Denial{Status: 503, Reason: "credentials cannot be checked now, see the server's log"}
-	}
-	// The console requests the caller's identity to find out whether it has to show the login
-	// page. The history does not need these requests.
-	if loggedOut := refusal.Reason == auth.NoCredentials || refusal.Reason == auth.TokenExpired; a.Resource != resourceSelf || !loggedOut {
-		g.audit(command.Cause{
-			Kind: command.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: id.Name,
-		}, refusal.Text)
-	}
-	explain(x, refusal)
-	return &httpd.Denial{Status: refusalStatus(refusal), Reason: reasonText(x.Route().Path, refusal)}
+	return err == nil && name == caller.Name()
 }
 
 // reasonHeader is the response header with the full reason of a refusal.
@@ -88,26 +59,11 @@ func setRetryAfter(x *httpd.Exchange, refusal *auth.Error) {
 	}
 }
 
-// resourceOf returns the resource for which the caller needs a permission.
-func resourceOf(a httpd.Access) auth.Resource {
-	if a.Resource != httpd.Naming || a.Target.Admin {
-		return auth.Resource{Admin: true}
-	}
-	return auth.Resource{Namespace: a.Target.Namespace, Group: a.Target.Group, Service: a.Target.Service}
-}
-
-func actionOf(a httpd.Action) auth.Action {
-	if a == httpd.Write {
-		return auth.Write
-	}
-	return auth.Read
-}
-
 // credentials returns the credentials of a request. Nacos clients send a token in the query,
 // the form or a header, or a user and password, or a signature. Browsers send a cookie or a
 // certificate.
-func credentials(x *httpd.Exchange, a httpd.Access) auth.Credentials {
-	c := auth.Credentials{Service: a.Target.Service, Address: x.Client()}
+func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
+	c := auth.Credentials{Service: need.Resource.Name, Address: x.Client()}
 	if scheme, token, _ := strings.Cut(x.Header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		c.Token = strings.TrimSpace(token)
 	}
@@ -139,7 +95,7 @@ func credentials(x *httpd.Exchange, a httpd.Access) auth.Credentials {
 	// act for the user.
 	if certificate := x.Certificate(); certificate != nil && !x.FromOtherSite() {
 		c.Certificate = certificate
-		if aboutAccounts(a.Resource) {
+		if aboutAccounts(x.Route().Resource) {
 			c.User = "" // the parameter names the account that the request changes
 			return c
 		}
@@ -148,19 +104,18 @@ func credentials(x *httpd.Exchange, a httpd.Access) auth.Credentials {
 	return c
 }
 
-// signature reads the signature of a request, or returns nil. Most SDKs send it in
+// signature reads the signature of a request, or returns nil. Most SDKs send that of naming in
 // parameters, nacos-sdk-go 1.x in headers.
 func signature(x *httpd.Exchange) *auth.Signature {
 	p := x.Params()
-	read := func(name string) string { return p.Optional(name, "") }
-	if read("ak") == "" {
-		read = x.Header
+	param := func(name string) string { return p.Optional(name, "") }
+	if s := cmp.Or(auth.NamingSignature(param), auth.NamingSignature(x.Header)); s != nil {
+		return s
 	}
-	key := read("ak")
-	if key == "" {
-		return nil
+	if param("username") != "" {
+		return nil // some SDKs send the headers of a signature also if they have no access key
 	}
-	return &auth.Signature{AccessKey: key, Data: read("data"), Value: read("signature"), Version: read("signatureVersion")}
+	return auth.ConfigSignature(x.Header, cmp.Or(param("tenant"), param("namespaceId")), cmp.Or(param("group"), param("groupName")))
 }
 
 // aboutAccounts reports whether the parameters of requests for r name accounts other than the
@@ -197,7 +152,7 @@ func nacosReason(e *auth.Error, unknown, badToken string) string {
 		return "token expired!"
 	case auth.Forbidden:
 		return "authorization failed!"
-	case auth.Throttled, auth.Invalid, auth.NotFound, auth.Exists:
+	case auth.Throttled, auth.Invalid, auth.NotFound, auth.Exists, auth.Unavailable:
 	}
 	return e.Text
 }

@@ -76,7 +76,7 @@ func OpenRoutes() []httpd.Route {
 		routes[i].Handler = func(x *httpd.Exchange) {
 			answerJSON(x, 409, opsv1.Error{Error: "authentication is off: start the server with --auth=on to manage users, permissions, tokens and keys"})
 		}
-		if routes[i].Path == operatorAPI+"self" {
+		if routes[i].Path == selfPath {
 			routes[i].Handler = func(x *httpd.Exchange) { answerJSON(x, 200, opsv1.Self{Admin: true, HidesCopies: true}) }
 		}
 	}

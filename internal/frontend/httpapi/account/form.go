@@ -46,6 +46,9 @@ func refusalStatus(e *auth.Error) int {
 	if e.Reason == auth.Throttled {
 		return 429
 	}
+	if e.Reason == auth.Unavailable {
+		return 503
+	}
 	return 403
 }
 

@@ -13,8 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// resourceSelf is the resource of routes that every caller with valid credentials may use.
-const resourceSelf httpd.Resource = "rollcall/self"
+const selfPath = operatorAPI + "self"
 
 // resourceAccounts is the resource of routes for administrators.
 const resourceAccounts httpd.Resource = "rollcall/accounts"
@@ -33,7 +32,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 	return []httpd.Route{
 		login,
 		httpd.Change("POST", base+"/logout", httpd.Open, a.answer(a.logout)),
-		httpd.Get(base+"/self", resourceSelf, a.self),
+		httpd.Get(selfPath, httpd.LoggedIn, a.self),
 
 		get("/users", a.listUsers),
 		change("POST", "/users", a.newUser),
@@ -104,6 +103,8 @@ func statusOf(r auth.Reason) int {
 		return 404
 	case auth.Exists:
 		return 409
+	case auth.Unavailable:
+		return 503
 	case auth.Invalid:
 	}
 	return 400

@@ -2,22 +2,20 @@ package httpapitest
 
 import (
 	"log/slog"
-	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // AccessOf returns the permission that a request needs. The request is refused, so its
 // handler does not run.
-func AccessOf(t *testing.T, groups []httpd.Group, routes []httpd.Route, method, target string, headers ...string) (asked httpd.Access) {
+func AccessOf(t *testing.T, groups []httpd.Group, routes []httpd.Route, method, target string, headers ...string) (asked auth.Access) {
 	t.Helper()
-	hooks := httpd.Hooks{Authorize: func(_ *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
-		// The strings are memory of the request.
-		a.Target.Namespace, a.Target.Group = strings.Clone(a.Target.Namespace), strings.Clone(a.Target.Group)
-		a.Target.Service = strings.Clone(a.Target.Service)
+	hooks := httpd.Hooks{Authorize: func(_ *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
+		a.Resource = a.Resource.Clone() // it is memory of the request
 		asked = a
-		return "", &httpd.Denial{Status: 403, Reason: "refused by the test"}
+		return auth.Caller{}, &httpd.Denial{Status: 403, Reason: "refused by the test"}
 	}}
 	router, err := httpd.NewRouter("/nacos", hooks, groups, routes)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -22,13 +23,13 @@ func discoveryRoutes(a *API) []httpd.Route {
 
 // discoveredTarget returns what the path names: a service, a namespace or everything. A
 // service without a group is looked for in all groups.
-func discoveredTarget(x *httpd.Exchange) httpd.Target {
+func discoveredTarget(x *httpd.Exchange) auth.Resource {
 	namespace := x.PathValue("namespace")
 	if namespace == "" {
-		return httpd.Target{}
+		return auth.Resource{}
 	}
 	group, name, _ := registry.ParseGrouped(x.PathValue("service"))
-	return httpd.Target{Namespace: registry.NamespaceID(namespace), Group: group, Service: name}
+	return auth.Resource{Namespace: registry.NamespaceID(namespace), Group: group, Name: name}
 }
 
 // allTargets answers GET /prometheus: every instance of every namespace.

@@ -3,6 +3,7 @@ package legacy
 import (
 	"log/slog"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -125,7 +126,7 @@ func (a *API) Routes() []httpd.Route {
 }
 
 // call returns the route of a call. As in 0.9 it accepts every method.
-func call(name string, resource httpd.Resource, action httpd.Action, h httpd.Handler) httpd.Route {
+func call(name string, resource httpd.Resource, action auth.Action, h httpd.Handler) httpd.Route {
 	return httpd.Route{
 		Methods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}, Path: "/v1/ns/api/" + name,
 		Resource: resource, Action: action, Handler: h,
@@ -133,7 +134,7 @@ func call(name string, resource httpd.Resource, action httpd.Action, h httpd.Han
 }
 
 // serviceCall returns the route of a call that touches the services in target.
-func serviceCall(name string, action httpd.Action, target httpd.TargetFunc, h httpd.Handler) httpd.Route {
+func serviceCall(name string, action auth.Action, target httpd.TargetFunc, h httpd.Handler) httpd.Route {
 	route := call(name, httpd.Naming, action, h)
 	route.Target = target
 	return route

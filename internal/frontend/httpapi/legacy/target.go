@@ -1,21 +1,22 @@
 package legacy
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // domTarget returns the TargetFunc of calls that name their service in param.
 func domTarget(param string) httpd.TargetFunc {
-	return func(x *httpd.Exchange) httpd.Target {
+	return func(x *httpd.Exchange) auth.Resource {
 		key, _ := domOf(x.Params(), param)
-		return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+		return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 	}
 }
 
 // beatTarget returns the service of a clientBeat, as the handler for the client's
 // version reads it.
-func (a *API) beatTarget(x *httpd.Exchange) httpd.Target {
+func (a *API) beatTarget(x *httpd.Exchange) auth.Resource {
 	if isLater(x.Agent()) {
 		return a.shared.Target(x)
 	}
@@ -24,7 +25,7 @@ func (a *API) beatTarget(x *httpd.Exchange) httpd.Target {
 
 // lookupTarget returns the service of srvIPXT, as the handler for the client's version
 // reads it.
-func (a *API) lookupTarget(x *httpd.Exchange) httpd.Target {
+func (a *API) lookupTarget(x *httpd.Exchange) auth.Resource {
 	if isLater(x.Agent()) {
 		return a.shared.Target(x)
 	}
@@ -32,15 +33,15 @@ func (a *API) lookupTarget(x *httpd.Exchange) httpd.Target {
 }
 
 // ip4Dom2Target returns the service of ip4Dom2, whose name may carry a namespace.
-func ip4Dom2Target(x *httpd.Exchange) httpd.Target {
+func ip4Dom2Target(x *httpd.Exchange) auth.Resource {
 	key := qualifiedDom(x.Params().Optional("dom", ""))
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // namespaceTarget returns the whole namespace in namespaceId.
-func namespaceTarget(x *httpd.Exchange) httpd.Target {
-	return httpd.Target{Namespace: registry.NamespaceID(x.Params().Optional("namespaceId", ""))}
+func namespaceTarget(x *httpd.Exchange) auth.Resource {
+	return auth.Resource{Namespace: registry.NamespaceID(x.Params().Optional("namespaceId", ""))}
 }
 
 // registryTarget returns the whole registry.
-func registryTarget(*httpd.Exchange) httpd.Target { return httpd.Target{} }
+func registryTarget(*httpd.Exchange) auth.Resource { return auth.Resource{} }

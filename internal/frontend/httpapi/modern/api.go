@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
@@ -120,12 +121,12 @@ func serviceOf(p *httpd.Params) (registry.ServiceKey, error) {
 }
 
 // ServiceTarget is the [httpd.TargetFunc] of calls that read [ParseService].
-func ServiceTarget(x *httpd.Exchange) httpd.Target {
+func ServiceTarget(x *httpd.Exchange) auth.Resource {
 	key, err := serviceOf(x.Params())
 	if err != nil { // the handler refuses the request
-		return httpd.Target{}
+		return auth.Resource{}
 	}
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // ParseGroupedService is [ParseService] for calls that accept group@@service only, as

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -15,31 +16,31 @@ func on(target httpd.TargetFunc, r httpd.Route) httpd.Route {
 }
 
 // serviceTarget returns the service in the parameters of a request.
-func serviceTarget(x *httpd.Exchange) httpd.Target {
+func serviceTarget(x *httpd.Exchange) auth.Resource {
 	key := service(x.Params())
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // groupTarget returns the group whose services a request lists, or the namespace, or the whole
 // registry.
-func groupTarget(x *httpd.Exchange) httpd.Target {
+func groupTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
-	return httpd.Target{Namespace: listedNamespace(p), Group: p.Optional("group", "")}
+	return auth.Resource{Namespace: listedNamespace(p), Group: p.Optional("group", "")}
 }
 
 // historyTarget returns the service, group or namespace whose history a request reads, by the
 // rules of [API.commonFilter]. The history of all namespaces is for administrators, because it
 // contains refused logins and changes of users.
-func historyTarget(x *httpd.Exchange) httpd.Target {
+func historyTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
 	key := service(p)
 	if key.Name == "" {
 		key.Namespace = p.Optional("namespace", "")
 	}
 	if key.Namespace == "" {
-		return httpd.Target{Admin: true}
+		return auth.Resource{Kind: auth.KindAdmin}
 	}
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // within returns the only namespace that an answer may tell of; empty for all.
@@ -47,12 +48,12 @@ func within(p *httpd.Params) string { return p.Optional("within", "") }
 
 // withinTarget returns the namespace to which a request limits the answer, or the whole registry.
 // Clients can have instances and subscriptions in all namespaces.
-func withinTarget(x *httpd.Exchange) httpd.Target {
-	return httpd.Target{Namespace: within(x.Params())}
+func withinTarget(x *httpd.Exchange) auth.Resource {
+	return auth.Resource{Namespace: within(x.Params())}
 }
 
 // everything returns the whole registry.
-func everything(*httpd.Exchange) httpd.Target { return httpd.Target{} }
+func everything(*httpd.Exchange) auth.Resource { return auth.Resource{} }
 
 // cause returns the cause of a change that a request to this API makes.
 func cause(x *httpd.Exchange, op string) command.Cause {

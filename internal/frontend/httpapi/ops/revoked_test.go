@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
@@ -42,7 +43,9 @@ func followed(t *testing.T, authorize func() *httpd.Denial) (lines *bufio.Scanne
 	history, feed := &growing{}, &inspect.Feed{}
 	history.Store(1)
 	api := ops.New(ops.Config{Inspector: inspect.New(inspect.Config{Changes: history, Feed: feed}), Log: slog.New(slog.DiscardHandler)})
-	hooks := httpd.Hooks{Authorize: func(*httpd.Exchange, httpd.Access) (string, *httpd.Denial) { return "eve", authorize() }}
+	hooks := httpd.Hooks{Authorize: func(*httpd.Exchange, auth.Access) (auth.Caller, *httpd.Denial) {
+		return auth.Unrestricted("eve"), authorize()
+	}}
 	server := httpapitest.Server(t, httpd.DefaultConfig(), hooks, api.Routes()...)
 	client, conn := net.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -18,42 +19,42 @@ const (
 
 // ServiceTarget returns the service that a request names in the parameters
 // namespaceId, groupName and serviceName (or dom).
-func ServiceTarget(x *httpd.Exchange) httpd.Target {
+func ServiceTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
 	group, name, _ := groupedName(p)
-	return httpd.Target{Namespace: namespace(p), Group: group, Service: name}
+	return auth.Resource{Namespace: namespace(p), Group: group, Name: name}
 }
 
 // statusesTarget returns the service in key, which GET /instance/statuses reads.
-func statusesTarget(x *httpd.Exchange) httpd.Target {
+func statusesTarget(x *httpd.Exchange) auth.Resource {
 	key, err := statusesKey(x.Params())
 	if err != nil { // the handler refuses the request
-		return httpd.Target{}
+		return auth.Resource{}
 	}
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // The functions below are for calls that return several services. These ignore
 // serviceName, so a permission for one service must not be enough.
 
 // namespaceTarget returns the whole namespace in namespaceId.
-func namespaceTarget(x *httpd.Exchange) httpd.Target {
-	return httpd.Target{Namespace: namespace(x.Params())}
+func namespaceTarget(x *httpd.Exchange) auth.Resource {
+	return auth.Resource{Namespace: namespace(x.Params())}
 }
 
 // groupTarget returns the group that GET /service/list lists.
-func groupTarget(x *httpd.Exchange) httpd.Target {
+func groupTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
 	group := p.Optional("groupName", registry.DefaultGroup)
 	if group == allGroups {
 		group = ""
 	}
-	return httpd.Target{Namespace: namespace(p), Group: group}
+	return auth.Resource{Namespace: namespace(p), Group: group}
 }
 
 // namesTarget returns the namespace that GET /service/names lists, or all.
-func namesTarget(x *httpd.Exchange) httpd.Target {
-	return httpd.Target{Namespace: x.Params().BoundOptional("namespaceId", "")}
+func namesTarget(x *httpd.Exchange) auth.Resource {
+	return auth.Resource{Namespace: x.Params().BoundOptional("namespaceId", "")}
 }
 
 // withTarget returns route with another Target than ServiceTarget.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
@@ -107,12 +108,12 @@ func statusesKey(x *httpd.Exchange) (key registry.ServiceKey, ok bool) {
 }
 
 // statusesTarget returns the service that statuses is asked about.
-func statusesTarget(x *httpd.Exchange) httpd.Target {
+func statusesTarget(x *httpd.Exchange) auth.Resource {
 	key, ok := statusesKey(x)
 	if !ok { // the handler refuses the request
-		return httpd.Target{}
+		return auth.Resource{}
 	}
-	return httpd.Target{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 
 // list answers GET /instance/list. With an address and the User-Agent of a client that

@@ -3,6 +3,7 @@ package v2
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
@@ -54,9 +55,9 @@ func appendCluster(b []byte, c *registry.Cluster) []byte {
 const defaultPageSize = 20
 
 // listedGroup is the [httpd.TargetFunc] of serviceList.
-func listedGroup(x *httpd.Exchange) httpd.Target {
+func listedGroup(x *httpd.Exchange) auth.Resource {
 	f := result.NewParams(x)
-	return httpd.Target{Namespace: registry.NamespaceID(f.Text("namespaceId", "")), Group: f.Text("groupName", registry.DefaultGroup)}
+	return auth.Resource{Namespace: registry.NamespaceID(f.Text("namespaceId", "")), Group: f.Text("groupName", registry.DefaultGroup)}
 }
 
 // serviceList answers GET /service/list with the names of a group.

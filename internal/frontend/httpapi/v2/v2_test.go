@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
-	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 func TestNotReady(t *testing.T) {
@@ -51,7 +51,7 @@ func TestGroupedNames(t *testing.T) {
 }
 
 func TestTargets(t *testing.T) {
-	moderntest.Targets(t, newAPI, map[string]httpd.Target{
+	moderntest.Targets(t, newAPI, map[string]auth.Resource{
 		"/v2/ns/service/list":            {Namespace: "dev", Group: "g"},
 		"/v2/ns/instance/statuses/{key}": {}, // the service is in the path, and {key} names none
 	})

@@ -3,6 +3,7 @@ package v3
 import (
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
@@ -56,8 +57,8 @@ func searchTerms(f *result.Form) (group, name string) {
 // a permission for all groups of the namespace.
 func (a *API) serviceListRoute(path string) httpd.Route {
 	r := httpd.Get(path, httpd.Naming, a.Named(a.serviceList))
-	r.Target = func(x *httpd.Exchange) httpd.Target {
-		return httpd.Target{Namespace: registry.NamespaceID(result.NewParams(x).Text("namespaceId", ""))}
+	r.Target = func(x *httpd.Exchange) auth.Resource {
+		return auth.Resource{Namespace: registry.NamespaceID(result.NewParams(x).Text("namespaceId", ""))}
 	}
 	return r
 }

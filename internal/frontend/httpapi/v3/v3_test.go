@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
-	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 func TestNotReady(t *testing.T) {
@@ -99,7 +99,7 @@ func TestSearchGroupedName(t *testing.T) {
 }
 
 func TestTargets(t *testing.T) {
-	moderntest.Targets(t, newAPI, map[string]httpd.Target{
+	moderntest.Targets(t, newAPI, map[string]auth.Resource{
 		"/v3/admin/ns/service/list":   {Namespace: "dev"},
 		"/v3/console/ns/service/list": {Namespace: "dev"},
 	})

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -33,8 +34,8 @@ type Server struct {
 	HTTP *httpd.Server
 
 	routes []httpd.Route
-	asked  []httpd.Access // the permissions that requests needed
-	url    string         // set by Start
+	asked  []auth.Access // the permissions that requests needed
+	url    string        // set by Start
 }
 
 // New returns a server without a listener.
@@ -67,12 +68,10 @@ func New(t testing.TB, make func(modern.Deps) API) *Server {
 }
 
 // authorize allows every request and records what it needed a permission for.
-func (s *Server) authorize(_ *httpd.Exchange, a httpd.Access) (string, *httpd.Denial) {
-	a.Target = httpd.Target{
-		Namespace: strings.Clone(a.Target.Namespace), Group: strings.Clone(a.Target.Group), Service: strings.Clone(a.Target.Service),
-	}
+func (s *Server) authorize(_ *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
+	a.Resource = a.Resource.Clone()
 	s.asked = append(s.asked, a)
-	return "", nil
+	return auth.Unrestricted(""), nil
 }
 
 // Start serves s until the test ends.

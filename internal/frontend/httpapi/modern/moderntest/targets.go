@@ -3,13 +3,14 @@ package moderntest
 import (
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // Targets checks for which part of the registry each call needs a permission. That is the
 // service in the request, except for the paths in lists.
-func Targets(t *testing.T, newAPI func(modern.Deps) API, lists map[string]httpd.Target) {
+func Targets(t *testing.T, newAPI func(modern.Deps) API, lists map[string]auth.Resource) {
 	s := New(t, newAPI).Start(t)
 	for _, r := range s.routes {
 		if r.Resource != httpd.Naming {
@@ -17,14 +18,14 @@ func Targets(t *testing.T, newAPI func(modern.Deps) API, lists map[string]httpd.
 		}
 		want, ok := lists[r.Path]
 		if !ok {
-			want = httpd.Target{Namespace: "dev", Group: "g", Service: "orders"}
+			want = auth.Resource{Namespace: "dev", Group: "g", Name: "orders"}
 		}
 		for _, query := range []string{
 			"namespaceId=dev&serviceName=orders&groupName=g", "namespaceId=dev&serviceName=g@@orders&groupName=g",
 		} {
 			s.asked = nil
 			s.Call(t, r.Methods[0], r.Path, query)
-			if len(s.asked) != 1 || s.asked[0].Target != want {
+			if len(s.asked) != 1 || s.asked[0].Resource != want {
 				t.Errorf("%s %s?%s: asked for %+v, want %+v", r.Methods[0], r.Path, query, s.asked, want)
 			}
 		}

@@ -1,0 +1,119 @@
+package auth
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// Access is what a request needs a permission for. With the Action 0 it needs only valid
+// credentials.
+type Access struct {
+	Action   Action
+	Resource Resource
+}
+
+// Audit records a refused request or login in the history. It must not block.
+type Audit func(cause command.Cause, why string)
+
+// Authorizer decides about the requests of all protocols, and records those that it refuses. A nil
+// Authorizer allows everything: authentication is off.
+type Authorizer struct {
+	guard *Guard
+	audit Audit
+	log   *slog.Logger
+}
+
+// NewAuthorizer returns an Authorizer that checks credentials and permissions with guard.
+func NewAuthorizer(guard *Guard, audit Audit, logger *slog.Logger) *Authorizer {
+	return &Authorizer{guard, audit, logger.With("component", "auth")}
+}
+
+// Authorize verifies the credentials of a request and checks its permission. If it refuses, it
+// returns the caller as far as it is known, and the front-end passes the refusal to
+// [Authorizer.Record].
+func (a *Authorizer) Authorize(c Credentials, need Access) (Caller, *Error) {
+	if a == nil {
+		return Unrestricted(""), nil
+	}
+	id, err := a.guard.Identify(c)
+	var caller Caller
+	if err == nil {
+		caller = Caller{id: id, by: a}
+		if need.Action != 0 {
+			err = a.guard.Allow(id, need.Resource, need.Action)
+		}
+	}
+	if err == nil {
+		return caller, nil
+	}
+	refusal, ok := errors.AsType[*Error](err)
+	if !ok {
+		a.log.Error("cannot check credentials", "err", err)
+		refusal = refuse(Unavailable, "credentials cannot be checked now, see the server's log")
+	}
+	return caller, refusal
+}
+
+// Record writes a refusal to the history.
+func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
+	if refusal.Reason != Unavailable {
+		a.audit(cause, refusal.Text)
+	}
+}
+
+// Caller is the sender of an authorized request. It answers further questions about permissions,
+// always by the current accounts. It shares no memory with the request, so a subscription or a held
+// poll may keep it. Callers are comparable. The zero Caller may do nothing.
+type Caller struct {
+	id           Identity
+	by           *Authorizer // nil for the zero Caller and for an unrestricted one
+	unrestricted bool
+}
+
+// Unrestricted returns a caller that may do everything, for a server without authentication. Its
+// name is empty, except in tests.
+func Unrestricted(name string) Caller { return Caller{id: Identity{Name: name}, unrestricted: true} }
+
+// Name returns the user, "token:NAME" for a machine token, or "" if authentication is off.
+func (c Caller) Name() string { return c.id.Name }
+
+// May reports whether the caller may access a resource now. It does not block or allocate. It is
+// false once the credential is revoked: by a new password, a logout, or the removal of the user,
+// token, key or certificate. The expiry of a session does not revoke it, because clients log in
+// again without renewing their subscriptions.
+func (c Caller) May(action Action, r Resource) bool { return c.Rights().Allow(action, r) }
+
+// Rights returns the current permissions of the caller. Use it instead of [Caller.May] to check
+// many resources: it takes a lock only once.
+func (c Caller) Rights() *Rights {
+	if c.by != nil {
+		return c.by.guard.rightsOf(c.id)
+	}
+	if c.unrestricted {
+		return allRights
+	}
+	return nil
+}
+
+// Check is like [Caller.May], but counts and returns the refusal.
+func (c Caller) Check(action Action, r Resource) *Error {
+	switch {
+	case c.May(action, r):
+		return nil
+	case c.by == nil:
+		return refuse(NoCredentials, "the request has no credentials")
+	}
+	return c.by.guard.forbid(c.id, r, action)
+}
+
+// Report counts and records that a request was served without a resource that the caller may not
+// access, such as an entry of a listen. The client gets no error, so only the history and the
+// server's warnings tell of it. Call it once for a request.
+func (c Caller) Report(cause command.Cause, action Action, r Resource) {
+	if refusal := c.Check(action, r); refusal != nil && c.by != nil {
+		cause.Actor = c.id.Name
+		c.by.Record(cause, refusal)
+	}
+}

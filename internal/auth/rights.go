@@ -1,0 +1,60 @@
+package auth
+
+// Rights are the parsed permissions of a user or machine token. They are immutable. Nil Rights
+// allow nothing.
+type Rights struct {
+	admin  bool
+	grants []compiled
+}
+
+// allRights is what callers may do while authentication is off.
+var allRights = &Rights{admin: true}
+
+// compiled is a parsed permission.
+type compiled struct {
+	pattern pattern
+	action  Action
+}
+
+func compile(resource, action string) (compiled, error) {
+	a, err := ParseAction(action)
+	if err != nil {
+		return compiled{}, err
+	}
+	p, err := parsePattern(resource)
+	return compiled{p, a}, err
+}
+
+// Allow reports whether the rights include an action on all of a resource.
+func (r *Rights) Allow(action Action, res Resource) bool {
+	if r == nil {
+		return false
+	}
+	if r.admin {
+		return true
+	}
+	// Read and write may come from different permissions.
+	for _, g := range r.grants {
+		if action&g.action != 0 && g.pattern.covers(res) {
+			action &^= g.action
+		}
+		if action == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// AllowSome reports whether the rights include [Read] or [Write] on a part of a resource, such as
+// one service of a namespace. The fields of res are names or empty, not patterns.
+func (r *Rights) AllowSome(action Action, res Resource) bool {
+	if r == nil {
+		return false
+	}
+	for _, g := range r.grants {
+		if action&g.action != 0 && g.pattern.overlaps(res) {
+			return true
+		}
+	}
+	return r.admin
+}

@@ -1,0 +1,82 @@
+package grpcapi
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A subscription whose caller has lost the permission is suspended, not ended: the protocol cannot
+// tell a client that a subscription has ended, and closing the connection would remove the client's
+// instances. It resumes when the permission is back, or when the user has logged in again.
+
+// recheckInterval is how often the permissions behind open subscriptions are checked again.
+const recheckInterval = 10 * time.Second
+
+// noteCaller remembers the sender of the client's last request with valid credentials.
+func (c *client) noteCaller(caller auth.Caller) {
+	if last := c.caller.Load(); caller != (auth.Caller{}) && (last == nil || *last != caller) {
+		c.caller.Store(new(caller))
+	}
+}
+
+// mayRead reports whether a subscription that caller has made may get pushes. Newer credentials
+// of the same user on this connection count, too.
+func (c *client) mayRead(caller auth.Caller, r auth.Resource) bool {
+	if caller.May(auth.Read, r) {
+		return true
+	}
+	last := c.caller.Load()
+	return last != nil && last.Name() == caller.Name() && last.May(auth.Read, r)
+}
+
+// recheckAccess suspends and resumes subscriptions by the current permissions.
+func (a *API) recheckAccess() {
+	for _, c := range a.snapshot() {
+		suspended, resumed := c.recheckWatches()
+		for _, sub := range resumed {
+			a.later(sub, 0, command.Instant{})
+		}
+		if len(suspended) > 0 {
+			a.log.Warn("subscriptions are suspended until the client has the permission again, or has logged in again",
+				"client_id", c.id, "count", len(suspended), "first", serviceResource(suspended[0].Service).String())
+		}
+		if len(resumed) > 0 {
+			a.log.Info("subscriptions resumed", "client_id", c.id, "count", len(resumed))
+		}
+	}
+	for _, f := range a.fuzzies.all(func(*pattern) bool { return true }) {
+		suspended := !f.client.mayRead(f.caller, f.pattern.resource())
+		f.update(func(*fuzzyState) { f.suspended = suspended })
+	}
+}
+
+// recheckWatches suspends and resumes the client's subscriptions to services, and returns those that
+// it has changed.
+func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, w := range c.services.watches {
+		if w.sub == nil || c.mayRead(w.caller, serviceResource(key)) != w.suspended {
+			continue
+		}
+		if w.suspended = !w.suspended; w.suspended {
+			c.dropQueuedPush(w)
+			suspended = append(suspended, w.sub)
+		} else {
+			resumed = append(resumed, w.sub)
+		}
+	}
+	return suspended, resumed
+}
+
+func serviceResource(key registry.ServiceKey) auth.Resource {
+	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
+}
+
+// resource returns the services that the pattern may match.
+func (p *pattern) resource() auth.Resource {
+	return auth.Resource{Namespace: p.namespace, Group: p.group, Name: p.service}
+}
