@@ -72,6 +72,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
 	}
 	p.cores = s.newCores(p.host, p.domains, p.log)
 	s.assembleGRPC(p)
+	p.dns = s.newDNS(p.core)
 	p.workers = s.newWorkers(p)
 	if err := errors.Join(s.assembleHTTP(p), s.assembleTLS(p)); err != nil {
 		return nil, err
@@ -84,7 +85,11 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
 
 // sinks returns the receivers of events.
 func (p *parts) sinks() []registry.Sink {
-	return []registry.Sink{p.history, p.pusher, p.grpc, p.expirer, p.checker, eventCounter{p.metrics}, p.activity, p.feed}
+	sinks := []registry.Sink{p.history, p.pusher, p.grpc, p.expirer, p.checker, eventCounter{p.metrics}, p.activity, p.feed}
+	if p.dns != nil {
+		sinks = append(sinks, p.dns)
+	}
+	return sinks
 }
 
 // Subdirectories of the data directory.

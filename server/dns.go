@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -17,11 +15,10 @@ func (r dnsRegistry) Services(namespace string) []registry.ServiceKey {
 	return keys
 }
 
-// listenDNS opens the sockets for DNS queries. It returns nil if DNS is off.
-func (s *Server) listenDNS(ctx context.Context, p *parts) (*dnsapi.Server, error) {
+// newDNS returns the server for DNS queries, or nil if DNS is off.
+func (s *Server) newDNS(core *naming.Core) *dnsapi.Server {
 	if !s.cfg.DNS.Enabled() {
-		return nil, nil //nolint:nilnil // DNS is off
+		return nil
 	}
-	names := dnsapi.New(s.cfg.DNS, dnsRegistry{p.core}, s.log)
-	return names, names.Listen(ctx)
+	return dnsapi.New(s.cfg.DNS, dnsRegistry{core}, s.log)
 }

@@ -28,4 +28,12 @@ func TestDNS(t *testing.T) {
 	if err != nil || len(records) != 1 || records[0].Port != 8080 {
 		t.Errorf("SRV = %v, %v", records, err)
 	}
+	// A new service has its names at once, in any case.
+	if err := newCaller(t, s).register("Fresh-Svc", 8081, true); err != nil {
+		t.Fatal(err)
+	}
+	_, records, err = resolver.LookupSRV(t.Context(), "fresh-svc", "tcp", "svc.rollcall.")
+	if err != nil || len(records) != 1 || records[0].Port != 8081 {
+		t.Errorf("SRV of a new service = %v, %v", records, err)
+	}
 }

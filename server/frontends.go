@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
+	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/legacy"
@@ -29,6 +30,7 @@ import (
 
 // frontends has the APIs for clients and operators, and their transports.
 type frontends struct {
+	dns      *dnsapi.Server // nil if DNS is off
 	rate     *admission.Rate
 	encoder  *naming.Encoder
 	feed     *inspect.Feed

@@ -179,11 +179,12 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		ports.close()
 		return err
 	}
-	names, err := s.listenDNS(ctx, p)
-	if err != nil {
-		ports.close()
-		group.start(part{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
-		return err
+	if p.dns != nil {
+		if err := p.dns.Listen(ctx); err != nil {
+			ports.close()
+			group.start(part{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
+			return err
+		}
 	}
 	if p.pushes != nil {
 		group.start(part{"history of pushes", p.pushes.Run})
@@ -209,9 +210,9 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		group.start(part{"cluster", p.node.Run})
 	}
 	addrs := ports.addrs()
-	if names != nil {
-		group.start(part{"DNS", names.Run})
-		addrs.DNS = names.Addr()
+	if p.dns != nil {
+		group.start(part{"DNS", p.dns.Run})
+		addrs.DNS = p.dns.Addr()
 	}
 	addrs.UDP = p.udp.Addr()
 	s.addrs.Store(&addrs)

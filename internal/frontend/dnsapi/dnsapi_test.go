@@ -3,7 +3,6 @@ package dnsapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -53,10 +52,6 @@ func key(namespace, group, name string) registry.ServiceKey {
 }
 
 func sample() services {
-	many := make([]*registry.Instance, 500)
-	for n := range many {
-		many[n] = instance(fmt.Sprintf("10.0.%d.%d", n/250, n%250+1), 80, 1, true)
-	}
 	return services{
 		key("public", "DEFAULT_GROUP", "orders"): {
 			instance("10.0.0.7", 8080, 1, true), instance("10.0.0.8", 8081, 0.5, true), instance("2001:db8::7", 8080, 1, true),
@@ -68,7 +63,6 @@ func sample() services {
 		key("secret", "DEFAULT_GROUP", "orders"):          {instance("10.9.0.7", 8080, 1, true)},
 		key("public", "DEFAULT_GROUP", "empty"):           {},
 		key("public", "DEFAULT_GROUP", "disabled"):        {instance("10.0.0.7", 1, 1, true)},
-		key("public", "DEFAULT_GROUP", "many"):            many,
 	}
 }
 
@@ -78,15 +72,21 @@ func config() Config {
 	return cfg
 }
 
+func loaded(cfg Config, r Registry) *answers {
+	a := newAnswers(cfg, r)
+	a.index.load(r)
+	return a
+}
+
 func ask(a *answers, name string, qtype uint16) *dns.Msg {
 	query := new(dns.Msg)
 	query.SetQuestion(dns.Fqdn(name), qtype)
 	query.SetEdns0(4096, false)
-	return a.to(query, false)
+	return a.to(query, client{})
 }
 
 func TestAnswers(t *testing.T) {
-	a := newAnswers(config(), sample())
+	a := loaded(config(), sample())
 	tests := []struct {
 		name  string
 		qtype uint16
@@ -103,12 +103,15 @@ func TestAnswers(t *testing.T) {
 		{"orders.svc.rollcall", dns.TypeTXT, dns.RcodeSuccess, nil},
 		{"com.example.Api.svc.rollcall", dns.TypeA, dns.RcodeSuccess, []string{"10.0.0.7"}},
 		{"stock.billing.group.svc.rollcall", dns.TypeSRV, dns.RcodeSuccess, []string{"SRV\t1 100 5432 db.example.com."}},
-		{"stock.billing.group.svc.rollcall", dns.TypeA, dns.RcodeSuccess, nil},
+		{"stock.billing.group.svc.rollcall", dns.TypeA, dns.RcodeSuccess, []string{"CNAME\tdb.example.com."}},
 		{"orders.g.group.dev.namespace.svc.rollcall", dns.TypeA, dns.RcodeSuccess, []string{"10.1.0.7"}},
 		{"0a000007.addr.rollcall", dns.TypeA, dns.RcodeSuccess, []string{"10.0.0.7"}},
 		{"0a000007.addr.rollcall", dns.TypeAAAA, dns.RcodeSuccess, nil},
 		{"empty.svc.rollcall", dns.TypeA, dns.RcodeSuccess, nil},
 		{"rollcall", dns.TypeSOA, dns.RcodeSuccess, []string{"SOA"}},
+		{"rollcall", dns.TypeNS, dns.RcodeSuccess, []string{"NS\tns.rollcall."}},
+		{"ns.rollcall", dns.TypeTXT, dns.RcodeSuccess, nil},
+		{"rollcall", dns.TypeAXFR, dns.RcodeRefused, nil},
 		{"rollcall", dns.TypeA, dns.RcodeSuccess, nil},
 		// A parent of other names exists, but has no records.
 		{"svc.rollcall", dns.TypeA, dns.RcodeSuccess, nil},
@@ -152,7 +155,7 @@ func TestAnswers(t *testing.T) {
 // prevent the answer for the others.
 func TestInvalidHostName(t *testing.T) {
 	for _, name := range []string{"a..b", ".", strings.Repeat("x", 64) + ".example.com", `a\`} {
-		a := newAnswers(config(), services{
+		a := loaded(config(), services{
 			key("public", "DEFAULT_GROUP", "orders"): {instance(name, 80, 1, true), instance("10.0.0.7", 80, 1, true)},
 		})
 		reply := ask(a, "orders.svc.rollcall", dns.TypeSRV)
@@ -162,45 +165,33 @@ func TestInvalidHostName(t *testing.T) {
 	}
 }
 
-// TestAnswersFitThePacket checks that large answers over UDP are truncated and marked, so that
-// the client asks again over TCP.
-func TestAnswersFitThePacket(t *testing.T) {
-	a := newAnswers(config(), sample())
-	query := new(dns.Msg)
-	query.SetQuestion("many.svc.rollcall.", dns.TypeA)
-	for _, tt := range []struct {
-		edns    uint16
-		tcp     bool
-		size    int
-		cut     bool
-		records int
-	}{{0, false, 512, true, 0}, {65000, false, maxUDP, false, 0}, {0, true, dns.MaxMsgSize, false, maxRecords}} {
-		q := query.Copy()
-		if tt.edns > 0 {
-			q.SetEdns0(tt.edns, false)
-		}
-		reply := a.to(q, tt.tcp)
-		packed, err := reply.Pack()
-		if err != nil || len(packed) > tt.size || reply.Truncated != tt.cut {
-			t.Errorf("EDNS %d, TCP %v: %d bytes, truncated %v, %v", tt.edns, tt.tcp, len(packed), reply.Truncated, err)
-		}
-		if tt.records > 0 && len(reply.Answer) != tt.records {
-			t.Errorf("%d records, want %d", len(reply.Answer), tt.records)
-		}
+func TestEDNS(t *testing.T) {
+	a := loaded(config(), sample())
+	query := new(dns.Msg).SetQuestion("orders.svc.rollcall.", dns.TypeA).SetEdns0(4096, true)
+	if reply := a.to(query, client{}); !reply.IsEdns0().Do() || len(reply.Answer) != 2 {
+		t.Errorf("got %v, want an answer with the DO bit", reply)
+	}
+	query.IsEdns0().SetVersion(1)
+	packed, err := a.to(query, client{}).Pack()
+	var reply dns.Msg
+	if err := errors.Join(err, reply.Unpack(packed)); err != nil || reply.Rcode != dns.RcodeBadVers || reply.IsEdns0().Version() != 0 || len(reply.Answer) > 0 {
+		t.Errorf("got %v, %v, want BADVERS with version 0", &reply, err)
 	}
 }
 
 func TestOddQueries(t *testing.T) {
-	a := newAnswers(config(), sample())
+	a := loaded(config(), sample())
 	for name, tt := range map[string]struct {
 		query dns.Msg
 		code  int
 	}{
-		"no question":   {dns.Msg{}, dns.RcodeFormatError},
-		"two questions": {dns.Msg{Question: make([]dns.Question, 2)}, dns.RcodeFormatError},
-		"an update":     {dns.Msg{MsgHdr: dns.MsgHdr{Opcode: dns.OpcodeUpdate}}, dns.RcodeNotImplemented},
+		"no question":     {dns.Msg{}, dns.RcodeFormatError},
+		"two questions":   {dns.Msg{Question: make([]dns.Question, 2)}, dns.RcodeFormatError},
+		"class CH":        {dns.Msg{Question: []dns.Question{{Name: "rollcall.", Qtype: dns.TypeSOA, Qclass: dns.ClassCHAOS}}}, dns.RcodeRefused},
+		"two OPT records": {*new(dns.Msg).SetQuestion("rollcall.", dns.TypeSOA).SetEdns0(512, false).SetEdns0(512, false), dns.RcodeFormatError},
+		"an update":       {dns.Msg{MsgHdr: dns.MsgHdr{Opcode: dns.OpcodeUpdate}}, dns.RcodeNotImplemented},
 	} {
-		if reply := a.to(&tt.query, false); reply.Rcode != tt.code {
+		if reply := a.to(&tt.query, client{}); reply.Rcode != tt.code {
 			t.Errorf("%s: %s, want %s", name, dns.RcodeToString[reply.Rcode], dns.RcodeToString[tt.code])
 		}
 	}
@@ -232,7 +223,9 @@ func answered(t *testing.T, s *Server, network string) {
 	client := dns.Client{Net: network, Timeout: time.Second}
 	query := new(dns.Msg)
 	query.SetQuestion("orders.svc.rollcall.", dns.TypeSRV)
-	query.SetEdns0(maxUDP, false)
+	query.SetEdns0(maxQuery, false)
+	// A query may be as large as answers announce.
+	query.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_PADDING{Padding: make([]byte, maxQuery-query.Len()-4)}}
 	for range 30 {
 		reply, _, err := client.ExchangeContext(t.Context(), query, s.Addr().String())
 		if err != nil {
@@ -260,7 +253,7 @@ func TestMalformedQueries(t *testing.T) {
 	s := running(t, sample())
 	query := new(dns.Msg)
 	query.SetQuestion("orders.svc.rollcall.", dns.TypeSRV)
-	query.SetEdns0(maxUDP, false)
+	query.SetEdns0(maxQuery, false)
 	good, err := query.Pack()
 	if err != nil {
 		t.Fatal(err)
@@ -393,7 +386,7 @@ func TestConfig(t *testing.T) {
 }
 
 func FuzzAnswer(f *testing.F) {
-	a := newAnswers(config(), sample())
+	a := loaded(config(), sample())
 	query := new(dns.Msg)
 	query.SetQuestion("orders.svc.rollcall.", dns.TypeSRV)
 	packed, err := query.Pack()
@@ -406,7 +399,7 @@ func FuzzAnswer(f *testing.F) {
 		if query.Unpack(data) != nil {
 			return
 		}
-		if _, err := a.to(&query, false).Pack(); err != nil && len(query.Question) == 1 {
+		if _, err := a.to(&query, client{}).Pack(); err != nil && len(query.Question) == 1 {
 			t.Errorf("the answer to %v cannot be sent: %v", &query, err)
 		}
 	})

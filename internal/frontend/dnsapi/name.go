@@ -6,61 +6,72 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
-
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // The labels that structure a name. A service name may contain dots, so group and
 // namespace are marked: SERVICE[.GROUP.group][.NAMESPACE.namespace].svc.DOMAIN.
 const (
-	labelService   = ".svc"
-	labelGroup     = ".group"
-	labelNamespace = ".namespace"
+	labelService   = "svc"
+	labelGroup     = "group"
+	labelNamespace = "namespace"
 	// labelAddress is for the targets of SRV records: HEX.addr.DOMAIN.
-	labelAddress = ".addr"
+	labelAddress = "addr"
+	// labelServer is for the target of the NS record: ns.DOMAIN.
+	labelServer = "ns"
 )
 
-// parseService reads the name of a service, without the domain and without a
-// trailing dot.
-func parseService(name string) (key registry.ServiceKey, ok bool) {
-	rest, ok := cutLabel(name, labelService)
-	if !ok {
-		return key, false
+// maxName is the length of the longest domain name in a message, in bytes.
+const maxName = 255
+
+// labels is a domain name, or its first part, without escapes and in lower case.
+type labels []string
+
+// splitName returns the labels of a name in presentation format, or nil if it is invalid.
+func splitName(name string) labels {
+	var wire [maxName + 1]byte
+	end, err := dns.PackDomainName(dns.Fqdn(name), wire[:], 0, nil, false)
+	if err != nil {
+		return nil
 	}
-	key = registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup}
-	if before, marked := cutLabel(rest, labelNamespace); marked {
-		if rest, key.Namespace, ok = cutLast(before); !ok {
-			return key, false
+	var l labels
+	for rest := string(wire[:end]); len(rest) > 1; {
+		size := int(rest[0])
+		l, rest = append(l, fold(rest[1:1+size])), rest[1+size:]
+	}
+	return l
+}
+
+// fold turns ASCII letters into lower case. DNS compares all other bytes as they are (RFC 4343).
+func fold(text string) string {
+	b := []byte(text)
+	for n, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[n] = c + 'a' - 'A'
 		}
 	}
-	if before, marked := cutLabel(rest, labelGroup); marked {
-		if rest, key.Group, ok = cutLast(before); !ok {
-			return key, false
+	return string(b)
+}
+
+func (l labels) String() string { return strings.Join(l, ".") }
+
+// cut removes the last labels if they spell suffix, which is in lower case.
+func (l labels) cut(suffix string) (rest labels, found bool) {
+	for at := len(l) - 1; at >= 0; at-- {
+		before, ok := strings.CutSuffix(suffix, l[at])
+		if ok && before == "" {
+			return l[:at], true
+		}
+		if suffix, found = strings.CutSuffix(before, "."); !ok || !found {
+			break
 		}
 	}
-	key.Name = rest
-	return key, rest != ""
+	return l, false
 }
 
-// cutLabel removes a marking label from the end of a name, in any case.
-func cutLabel(name, label string) (rest string, found bool) {
-	at := len(name) - len(label)
-	if at <= 0 || !strings.EqualFold(name[at:], label) {
-		return name, false
-	}
-	return name[:at], true
-}
+// isProtocol reports whether a label is the protocol in a name of RFC 2782.
+func isProtocol(label string) bool { return label == "_tcp" || label == "_udp" }
 
-// cutLast splits a name before its last label.
-func cutLast(name string) (rest, last string, ok bool) {
-	at := strings.LastIndexByte(name, '.')
-	if at <= 0 || at == len(name)-1 {
-		return "", "", false
-	}
-	return name[:at], name[at+1:], true
-}
-
-// isHostName reports whether the address of an instance can be the target of an SRV record.
+// isHostName reports whether the address of an instance can be the target of a record.
 // Clients may register any text without white space.
 func isHostName(text string) bool {
 	name := dns.Fqdn(text)
@@ -69,14 +80,10 @@ func isHostName(text string) bool {
 }
 
 // addressName returns the name of an address, without the domain.
-func addressName(ip netip.Addr) string { return hex.EncodeToString(ip.AsSlice()) + labelAddress }
+func addressName(ip netip.Addr) string { return hex.EncodeToString(ip.AsSlice()) + "." + labelAddress }
 
-// parseAddress parses a name that addressName returned.
-func parseAddress(name string) (netip.Addr, bool) {
-	digits, ok := cutLabel(name, labelAddress)
-	if !ok {
-		return netip.Addr{}, false
-	}
+// parseAddress parses the first label of a name that addressName returned.
+func parseAddress(digits string) (netip.Addr, bool) {
 	b, err := hex.DecodeString(digits)
 	if err != nil {
 		return netip.Addr{}, false

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 const (
@@ -34,13 +37,17 @@ type Server struct {
 	tcp net.Listener
 }
 
-// New returns a server that answers from registry. It does no I/O.
-func New(cfg Config, registry Registry, logger *slog.Logger) *Server {
+// New returns a server that answers from r. It does no I/O. Pass the events of the registry to
+// [Server.Emit], at the latest from the call of Run on.
+func New(cfg Config, r Registry, logger *slog.Logger) *Server {
 	return &Server{
-		cfg: cfg, answers: newAnswers(cfg, registry),
+		cfg: cfg, answers: newAnswers(cfg, r),
 		busy: make(chan struct{}, maxQueries), log: logger.With("component", "dns"),
 	}
 }
+
+// Emit implements [registry.Sink]. A new service has its names at once.
+func (s *Server) Emit(e *registry.Event) { s.answers.index.apply(e) }
 
 // Listen opens the sockets, UDP and TCP on one port.
 func (s *Server) Listen(ctx context.Context) error {
@@ -74,9 +81,13 @@ func (s *Server) Addr() net.Addr { return s.tcp.Addr() }
 
 // Run answers queries until ctx ends. Call Listen first.
 func (s *Server) Run(ctx context.Context) error {
+	s.answers.index.load(s.answers.registry)
+	if self := hostOf(s.Addr()); !self.IsUnspecified() {
+		s.answers.self = self
+	}
 	handler := dns.HandlerFunc(s.serve)
 	servers := []*dns.Server{
-		{PacketConn: s.udp, Handler: handler},
+		{PacketConn: s.udp, Handler: handler, UDPSize: maxQuery},
 		{Listener: s.tcp, Handler: handler, ReadTimeout: ioTimeout, WriteTimeout: ioTimeout, MaxTCPQueries: 100},
 	}
 	s.log.Info("answering DNS queries", "address", s.Addr().String(), "domain", s.cfg.Domain)
@@ -109,9 +120,17 @@ func (s *Server) serve(w dns.ResponseWriter, query *dns.Msg) {
 		return
 	}
 	_, overTCP := w.RemoteAddr().(*net.TCPAddr)
-	if err := w.WriteMsg(s.answers.to(query, overTCP)); err != nil {
+	if err := w.WriteMsg(s.answers.to(query, client{hostOf(w.RemoteAddr()), overTCP})); err != nil {
 		s.log.Debug("an answer was not sent", "client", w.RemoteAddr().String(), "err", err)
 	}
+}
+
+// hostOf returns the IP address of a TCP or UDP address.
+func hostOf(addr net.Addr) netip.Addr {
+	if a, ok := addr.(interface{ AddrPort() netip.AddrPort }); ok {
+		return a.AddrPort().Addr().Unmap()
+	}
+	return netip.Addr{}
 }
 
 // limitedListener closes new connections while cap(open) connections are open.
