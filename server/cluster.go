@@ -2,18 +2,17 @@ package server
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -65,27 +64,28 @@ func (c ClusterConfig) Validate() error {
 func (c ClusterConfig) security() (*peer.Security, error) {
 	s := &peer.Security{}
 	if c.Secret != "" {
-		text, err := os.ReadFile(c.Secret)
+		key, raw, err := textfile.ReadKey(c.Secret)
 		if err != nil {
 			return nil, fmt.Errorf("cluster-secret-file: %w", err)
 		}
-		s.Secret = bytes.TrimSpace(text)
+		// Members of earlier versions use the bytes of the file without converting them. These
+		// also stay the secret if only the encoding makes it long enough.
+		s.Secret = raw
+		if len(key) >= peer.MinSecret && !bytes.Equal(key, raw) {
+			s.Secret, s.Fallback = key, raw
+		}
 	}
 	if c.Cert != "" {
-		certificate, err := tls.LoadX509KeyPair(c.Cert, c.Key)
+		certificate, err := certs.ReadPair(c.Cert, c.Key)
 		if err != nil {
 			return nil, fmt.Errorf("cluster-cert, cluster-key: %w", err)
 		}
 		s.Certificate = &certificate
 	}
 	if c.CA != "" {
-		text, err := os.ReadFile(c.CA)
-		if err != nil {
+		var err error
+		if s.Roots, err = certs.ReadAuthorities(c.CA); err != nil {
 			return nil, fmt.Errorf("cluster-ca: %w", err)
-		}
-		s.Roots = x509.NewCertPool()
-		if !s.Roots.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("cluster-ca: %s contains no certificate in PEM format", c.CA)
 		}
 	}
 	if err := s.Validate(); err != nil {

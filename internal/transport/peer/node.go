@@ -218,7 +218,7 @@ func (n *Node) FailedHandshakes() (refused, interrupted uint64) {
 func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other Identity, stream string, err error) {
 	conn = raw
 	if n.guard != nil {
-		if conn, err = n.guard.secure(raw, false); err != nil {
+		if conn, err = n.guard.secure(raw, false, n.guard.secrets); err != nil {
 			return nil, other, "", err
 		}
 	}
@@ -230,12 +230,25 @@ func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other Identity, stream str
 func (n *Node) Dial(ctx context.Context, address, stream string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
+	var secrets [][]byte
+	if n.guard != nil {
+		secrets = n.guard.secrets
+	}
+	conn, err := n.dialWith(ctx, address, stream, secrets)
+	if errors.Is(err, ErrSecret) && len(secrets) > 1 {
+		return n.dialWith(ctx, address, stream, secrets[1:])
+	}
+	return conn, err
+}
+
+// dialWith opens a connection with the first of the secrets.
+func (n *Node) dialWith(ctx context.Context, address, stream string, secrets [][]byte) (*Conn, error) {
 	raw, err := n.cfg.Network.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, other, err := n.dialer(raw, address, stream)
+	conn, other, err := n.dialer(raw, address, stream, secrets)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -246,10 +259,10 @@ func (n *Node) Dial(ctx context.Context, address, stream string) (*Conn, error) 
 	return &Conn{Conn: conn, Peer: other}, nil
 }
 
-func (n *Node) dialer(raw net.Conn, address, stream string) (conn net.Conn, other Identity, err error) {
+func (n *Node) dialer(raw net.Conn, address, stream string, secrets [][]byte) (conn net.Conn, other Identity, err error) {
 	conn = raw
 	if n.guard != nil {
-		if conn, err = n.guard.secure(raw, true); err != nil {
+		if conn, err = n.guard.secure(raw, true, secrets); err != nil {
 			return nil, other, err
 		}
 	}

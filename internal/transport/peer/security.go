@@ -13,6 +13,7 @@ import (
 	"io"
 	"math/big"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -26,6 +27,9 @@ const MinSecret = 32
 type Security struct {
 	// Secret is shared by all members of the cluster and must be known to nobody else.
 	Secret []byte
+	// Fallback, if set, is a second secret. It is accepted like Secret, and tried when a member
+	// refuses Secret.
+	Fallback []byte
 	// Certificate is the certificate of this member. If nil, the member creates one
 	// for encryption only, and the secret authenticates it.
 	Certificate *tls.Certificate
@@ -52,8 +56,8 @@ func (s *Security) Validate() error {
 
 // guard encrypts and authenticates connections according to a [Security].
 type guard struct {
-	secret []byte
-	config *tls.Config
+	secrets [][]byte // Secret and Fallback, as far as they are set
+	config  *tls.Config
 }
 
 func newGuard(s *Security) (*guard, error) {
@@ -81,7 +85,8 @@ func newGuard(s *Security) (*guard, error) {
 		config.ClientAuth = tls.RequireAnyClientCert
 		config.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, s.Roots) }
 	}
-	return &guard{secret: s.Secret, config: config}, nil
+	secrets := slices.DeleteFunc([][]byte{s.Secret, s.Fallback}, func(secret []byte) bool { return len(secret) < MinSecret })
+	return &guard{secrets: secrets, config: config}, nil
 }
 
 // verify checks that the other side's certificate was signed by one of the roots.
@@ -118,8 +123,9 @@ func makeCertificate() (*tls.Certificate, error) {
 var ErrSecret = errors.New("the other side has another cluster secret")
 
 // secure encrypts a connection and authenticates both sides. It reads no other data
-// from the other side. The caller sets a deadline.
-func (g *guard) secure(raw net.Conn, dialed bool) (net.Conn, error) {
+// from the other side. The caller sets a deadline. A dialer uses the first of the
+// secrets; an acceptor takes any of them.
+func (g *guard) secure(raw net.Conn, dialed bool, secrets [][]byte) (net.Conn, error) {
 	conn := tls.Server(raw, g.config)
 	if dialed {
 		conn = tls.Client(raw, g.config)
@@ -127,10 +133,10 @@ func (g *guard) secure(raw net.Conn, dialed bool) (net.Conn, error) {
 	if err := conn.Handshake(); err != nil {
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
-	if len(g.secret) == 0 {
+	if len(secrets) == 0 {
 		return conn, nil
 	}
-	if err := g.prove(conn, dialed); err != nil {
+	if err := prove(conn, dialed, secrets); err != nil {
 		return nil, err
 	}
 	return conn, nil
@@ -146,14 +152,18 @@ const (
 // prove exchanges proofs of the secret. Each is an HMAC of key material that TLS
 // derives from the session (RFC 9266), so it is valid only for this session. The
 // dialer sends its proof first; the acceptor answers only if that is correct.
-func (g *guard) prove(conn *tls.Conn, dialed bool) error {
+func prove(conn *tls.Conn, dialed bool, secrets [][]byte) error {
 	state := conn.ConnectionState()
 	session, err := state.ExportKeyingMaterial("EXPORTER-rollcall-member", nil, sha256.Size)
 	if err != nil {
 		return fmt.Errorf("derive key material from the TLS session: %w", err)
 	}
+	secret := secrets[0]
+	if dialed {
+		secrets = secrets[:1]
+	}
 	send := func(role string) error {
-		_, err := conn.Write(g.proof(session, role))
+		_, err := conn.Write(proof(secret, session, role))
 		return err
 	}
 	receive := func(role string) error {
@@ -164,10 +174,12 @@ func (g *guard) prove(conn *tls.Conn, dialed bool) error {
 			}
 			return err
 		}
-		if !hmac.Equal(got[:], g.proof(session, role)) {
-			return ErrSecret
+		for _, secret = range secrets {
+			if hmac.Equal(got[:], proof(secret, session, role)) {
+				return nil
+			}
 		}
-		return nil
+		return ErrSecret
 	}
 	if dialed {
 		if err := send(roleDialer); err != nil {
@@ -181,8 +193,8 @@ func (g *guard) prove(conn *tls.Conn, dialed bool) error {
 	return send(roleAcceptor)
 }
 
-func (g *guard) proof(session []byte, role string) []byte {
-	mac := hmac.New(sha256.New, g.secret)
+func proof(secret, session []byte, role string) []byte {
+	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte(role))
 	mac.Write(session)
 	return mac.Sum(nil)

@@ -1,0 +1,30 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/textfile/textfiletest"
+)
+
+// All forms of a secret file give the same secret. Members of earlier versions use the bytes of
+// the file, so these stay valid.
+func TestFormsOfClusterSecret(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{strings.Repeat("s", 64) + "\nsecond-line", strings.Repeat("s", 30)} {
+		for name, content := range textfiletest.Forms(text + "\n") {
+			raw := strings.TrimSpace(content)
+			s, err := ClusterConfig{Secret: textfiletest.Save(t, content)}.security()
+			switch {
+			case len(raw) < 32:
+				if err == nil {
+					t.Errorf("%s: %q was accepted", name, content)
+				}
+			case err != nil:
+				t.Errorf("%s: %v", name, err)
+			case len(text) >= 32 && string(s.Secret) != text, string(s.Secret) != raw && string(s.Fallback) != raw:
+				t.Errorf("%s: the secrets of %q are %q and %q", name, content, s.Secret, s.Fallback)
+			}
+		}
+	}
+}
