@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/plan"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
@@ -202,7 +203,7 @@ func (b *benchCommand) plan() (*plan.Plan, error) {
 }
 
 func readScenario(file string) (*plan.Plan, error) {
-	text, err := settings.ReadText(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

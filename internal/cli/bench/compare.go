@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 	benchreport "github.com/rollcall-registry/rollcall/internal/tools/bench/report"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 )
@@ -50,7 +50,7 @@ func readRun(name string) (*benchreport.Run, error) {
 		return nil, err
 	}
 	defer f.Close()
-	run, err := benchreport.Read(settings.Text(f))
+	run, err := benchreport.Read(textfile.NewReader(f))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -18,8 +18,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
 // The paths for switches, of Nacos 1.x and 2.x and of 3.x.
@@ -127,7 +127,7 @@ func switchValue(was json.RawMessage, value string) (string, error) {
 	if text := string(was); text != "true" && text != "false" {
 		return value, nil
 	}
-	on, err := settings.ParseSwitch(value)
+	on, err := textvalue.ParseSwitch(value)
 	if err != nil {
 		return value, err
 	}

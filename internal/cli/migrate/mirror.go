@@ -20,8 +20,8 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
 )
 
@@ -193,11 +193,11 @@ func sourceRegistry(c *remote.Client, f *mirrorFlags) (*remote.Client, error) {
 	if f.user == "" {
 		return c.Source(servers, nil), nil
 	}
-	password, err := settings.ReadText(f.passwordFile)
+	password, err := textfile.ReadSecret(f.passwordFile)
 	if err != nil {
 		return nil, fmt.Errorf("from-password-file: %w", err)
 	}
-	return c.Source(servers, &remote.Login{User: f.user, Password: strings.TrimRight(string(password), "\r\n")}), nil
+	return c.Source(servers, &remote.Login{User: f.user, Password: password}), nil
 }
 
 func showDifferences(ctx context.Context, c *remote.Client, sides [2]mirror.Side, cfg mirror.Config) error {

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // TLS returns the TLS settings. By default the certificate authorities of the system are
@@ -16,13 +17,9 @@ func (s *Settings) TLS() (*tls.Config, error) {
 	caFile, certFile, keyFile, serverName := s.Get(FlagCA), s.Get(FlagCert), s.Get(FlagKey), s.Get(FlagServerName)
 	trust := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: serverName}
 	if caFile != "" {
-		pem, err := os.ReadFile(caFile)
-		if err != nil {
+		var err error
+		if trust.RootCAs, err = certs.ReadAuthorities(caFile); err != nil {
 			return nil, fmt.Errorf("%s: %w", FlagCA, err)
-		}
-		trust.RootCAs = x509.NewCertPool()
-		if !trust.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s: %s holds no certificate in PEM", FlagCA, caFile)
 		}
 	}
 	if certFile == "" && keyFile == "" {
@@ -31,7 +28,7 @@ func (s *Settings) TLS() (*tls.Config, error) {
 	if certFile == "" || keyFile == "" {
 		return nil, fmt.Errorf("%s and %s: give both or none", FlagCert, FlagKey)
 	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	pair, err := certs.ReadPair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", FlagCert, err)
 	}

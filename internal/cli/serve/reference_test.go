@@ -38,8 +38,12 @@ push:
 ~rollcall serve --check~ checks all settings without starting a server. It prints the value of each one, and where it
 comes from.
 
+- **Paths** may begin with a tilde for the home directory. A relative path starts at the current directory. A file that is
+  not there is also looked for beside the settings file.
+- **Files** of settings, passwords, secrets and certificates may be UTF-8 or UTF-16, with a byte-order mark and any line
+  ends. White space around a password or a secret is ignored.
 - **Lists** are YAML lists, values separated by commas, or repeated flags. A list replaces that of a weaker place.
-- **Durations** have a unit: ~500ms~, ~15s~, ~1h30m~. **Sizes** may have one: ~64KiB~, ~8MiB~; without it they are in
+- **Durations** have a unit: ~500ms~, ~1h30m~, ~7d~. **Sizes** may have one: ~64KiB~, ~8MiB~; without it they are in
   bytes.
 - **Mistakes:** an unknown key in the file is an error. An unknown variable that begins with ~ROLLCALL_~ is only logged.
   An empty variable counts as not set. All errors are reported together.

@@ -6,9 +6,12 @@ import (
 	"math"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
 // A codec reads and writes the values of one setting as text.
@@ -105,6 +108,9 @@ func scalarOf(t reflect.Type, tag reflect.StructTag) (scalar, error) {
 		if enum := tag.Get("enum"); enum != "" {
 			return words(strings.Split(enum, ",")), nil
 		}
+		if tag.Get("unset") == "off" {
+			return textsOrOff(), nil
+		}
 		return texts(), nil
 	default:
 		return scalar{}, fmt.Errorf("a setting cannot be a %s", t)
@@ -119,11 +125,27 @@ func texts() scalar {
 	}
 }
 
+// textsOrOff is for a setting that is off while it is empty.
+func textsOrOff() scalar {
+	s := texts()
+	s.parse = func(v reflect.Value, text string) error {
+		if on, err := textvalue.ParseSwitch(text); err == nil && !on {
+			text = ""
+		}
+		v.SetString(text)
+		return nil
+	}
+	return s
+}
+
 func words(allowed []string) scalar {
 	return scalar{
 		placeholder: strings.Join(allowed, "|"),
 		words:       allowed,
 		parse: func(v reflect.Value, text string) error {
+			if on, err := textvalue.ParseSwitch(text); err == nil && slices.Contains(allowed, formatSwitch(on)) {
+				text = formatSwitch(on)
+			}
 			for _, word := range allowed {
 				if strings.EqualFold(word, text) {
 					v.SetString(word)
@@ -141,31 +163,21 @@ func switches() scalar {
 		placeholder: "on|off",
 		words:       []string{"on", "off"},
 		parse: func(v reflect.Value, text string) error {
-			on, err := ParseSwitch(text)
+			on, err := textvalue.ParseSwitch(text)
 			if err == nil {
 				v.SetBool(on)
 			}
 			return err
 		},
-		format: func(v reflect.Value) string {
-			if v.Bool() {
-				return "on"
-			}
-			return "off"
-		},
+		format: func(v reflect.Value) string { return formatSwitch(v.Bool()) },
 	}
 }
 
-// ParseSwitch reads on or off, or another usual spelling of them.
-func ParseSwitch(text string) (on bool, err error) {
-	switch strings.ToLower(text) {
-	case "on", "true", "yes", "1":
-		return true, nil
-	case "off", "false", "no", "0":
-		return false, nil
-	default:
-		return false, errors.New("is neither on nor off; write on or off")
+func formatSwitch(on bool) string {
+	if on {
+		return "on"
 	}
+	return "off"
 }
 
 func integers() scalar {
@@ -211,12 +223,11 @@ func durations() scalar {
 	return scalar{
 		placeholder: "duration",
 		parse: func(v reflect.Value, text string) error {
-			d, err := time.ParseDuration(text)
-			if err != nil {
-				return errors.New("is not a duration; write a number with its unit, such as 500ms, 15s or 1h30m")
+			d, err := textvalue.ParseDuration(text)
+			if err == nil {
+				v.SetInt(int64(d))
 			}
-			v.SetInt(int64(d))
-			return nil
+			return err
 		},
 		format: func(v reflect.Value) string { return formatDuration(time.Duration(v.Int())) },
 	}

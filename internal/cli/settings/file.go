@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
+	"regexp"
 	"strings"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
-	textunicode "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
 // An Entry is one key of a settings file with its value.
@@ -28,14 +28,10 @@ type Entry struct {
 	list bool // whether it was written as a YAML list
 }
 
-// maxFileSize bounds a text file, in bytes. All settings with all their comments
-// fit in a tenth of it.
-const maxFileSize = 1 << 20
-
 // ReadFile reads a YAML file of settings, nested or with dotted keys. A file
 // without any setting has no entries. An error is a [*Fault] that names the file.
 func ReadFile(path string) ([]Entry, error) {
-	content, err := ReadText(path)
+	content, err := textfile.Read(path)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the fault names the file already
@@ -44,31 +40,16 @@ func ReadFile(path string) ([]Entry, error) {
 	}
 	entries, err := parse(content)
 	if err != nil {
+		if advice := explainProperties(string(content)); advice != nil {
+			return nil, &Fault{Source: path, Reason: advice.Error()}
+		}
 		return nil, &Fault{Source: path, Reason: oneLine(ExplainYAML(content, err))}
 	}
 	return entries, nil
 }
 
-// ReadText reads a small text file as UTF-8 without a byte-order mark. Windows
-// editors write that mark, and the > of PowerShell writes UTF-16.
-func ReadText(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(Text(f), maxFileSize+1))
-	if err == nil && len(content) > maxFileSize {
-		return nil, fmt.Errorf("%s is larger than %s, so it is the wrong file", path, formatSize(maxFileSize))
-	}
-	return content, err
-}
-
-// Text returns what r has as UTF-8. It converts UTF-16 that begins with a
-// byte-order mark, and leaves out the mark.
-func Text(r io.Reader) io.Reader {
-	return transform.NewReader(r, textunicode.BOMOverride(transform.Nop))
-}
+// ReadText is [textfile.Read].
+func ReadText(path string) ([]byte, error) { return textfile.Read(path) }
 
 // parse returns the entries of a YAML document.
 func parse(content []byte) ([]Entry, error) {
@@ -199,14 +180,17 @@ func resolve(node *yaml.Node) *yaml.Node {
 // ExplainYAML returns the error of reading a YAML text with its likely cause in
 // front, if that is one that the error of the library does not name.
 func ExplainYAML(content []byte, err error) error {
-	if bytes.IndexByte(content, 0) >= 0 {
-		return errors.New("the file is not UTF-8 text; save it as UTF-8")
-	}
 	if cause := likelyCause(string(content)); cause != "" {
 		return fmt.Errorf("%s (%w)", cause, err)
 	}
+	if m := quotedValue.FindStringSubmatch(err.Error()); m != nil {
+		return fmt.Errorf("line %s has quotes around %s, which make it a text; remove them (%w)", m[1], m[2], err)
+	}
 	return err
 }
+
+// quotedValue matches the error of the library for a number or a switch in quotes.
+var quotedValue = regexp.MustCompile("line ([0-9]+): cannot unmarshal !!str `(-?[0-9]+(?:\\.[0-9]+)?|true|false)` into (?:u?int|float|bool)")
 
 // likelyCause describes the first line with a tab or an unusual space that YAML does
 // not take for a space, or with a mark of Markdown; "" if there is none.

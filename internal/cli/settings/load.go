@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -20,6 +21,15 @@ type Sources struct {
 	File    string         // path of a YAML file
 }
 
+func (s Sources) getenv(name string) string {
+	for _, variable := range slices.Backward(s.Environ) {
+		if value, ok := strings.CutPrefix(variable, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
 // Loaded is what Load read.
 type Loaded[T any] struct {
 	Config T
@@ -31,6 +41,8 @@ type Loaded[T any] struct {
 	// KubernetesEnv lists the variables that have the name of a setting but were
 	// set by Kubernetes for a Service. They are ignored.
 	KubernetesEnv []string
+	// NacosEnv lists the variables that would configure Nacos. They are ignored.
+	NacosEnv []Hint
 	// EmptyFile tells that the file has no settings.
 	EmptyFile bool
 }
@@ -59,6 +71,7 @@ type given struct {
 	texts  []string
 	list   bool   // whether it was written as a list
 	source string // as in [Fault]
+	dir    string // of the file that has the value; empty for other sources
 }
 
 func (g *given) String() string {
@@ -76,7 +89,8 @@ func (s *Schema[T]) Load(src Sources) (Loaded[T], error) {
 	values, faults := s.fromFile(src.File, &out)
 	maps.Copy(values, s.fromEnv(src.Environ, &out))
 	maps.Copy(values, s.fromFlags(src.Flags))
-	faults = append(faults, s.decode(&out, values)...)
+	out.NacosEnv = nacosEnv(src.Environ, values)
+	faults = append(faults, s.decode(&out, values, src.getenv)...)
 	if v, ok := any(out.Config).(validator); ok {
 		if err := v.Validate(); err != nil {
 			faults = append(faults, err)
@@ -97,11 +111,12 @@ func (s *Schema[T]) fromFile(path string, out *Loaded[T]) (values map[string]giv
 	}
 	out.EmptyFile = len(entries) == 0
 	for _, e := range entries {
-		v := given{texts: e.Texts, list: e.list, source: fmt.Sprintf("%s:%d", path, e.Line)}
+		v := given{texts: e.Texts, list: e.list, source: fmt.Sprintf("%s:%d", path, e.Line), dir: filepath.Dir(path)}
 		if len(e.Texts) == 0 && e.Problem == "" && !e.list {
 			e.Problem = "is empty; give a value or remove the line"
 		}
 		switch {
+		case len(e.Texts) == 0 && s.isSection(e.Key): // all its keys are commented out
 		case s.byKey[e.Key] == nil:
 			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: "is not a setting; " + s.advice(e.Key)})
 		case e.Problem != "":
@@ -166,7 +181,7 @@ func (s *Schema[T]) fromFlags(flags *pflag.FlagSet) map[string]given {
 }
 
 // decode stores the values in out.
-func (s *Schema[T]) decode(out *Loaded[T], values map[string]given) (faults []error) {
+func (s *Schema[T]) decode(out *Loaded[T], values map[string]given, getenv func(string) string) (faults []error) {
 	root := reflect.ValueOf(&out.Config).Elem()
 	for _, n := range s.settings {
 		v, ok := values[n.Key]
@@ -174,7 +189,7 @@ func (s *Schema[T]) decode(out *Loaded[T], values map[string]given) (faults []er
 			continue
 		}
 		out.Origins[n.Key] = v.source
-		if err := n.set(root, v); err != nil {
+		if err := n.set(root, v, getenv); err != nil {
 			faults = append(faults, &Fault{Key: n.Key, Value: v.String(), Source: v.source, Reason: err.Error()})
 		}
 	}
@@ -183,7 +198,7 @@ func (s *Schema[T]) decode(out *Loaded[T], values map[string]given) (faults []er
 
 // set stores a value in the field of the setting. Each text of a list may hold
 // several values with commas between.
-func (n *Setting) set(root reflect.Value, v given) error {
+func (n *Setting) set(root reflect.Value, v given, getenv func(string) string) error {
 	if v.list && !n.List {
 		return errors.New("takes one value, not a list")
 	}
@@ -193,14 +208,28 @@ func (n *Setting) set(root reflect.Value, v given) error {
 			texts = append(texts, strings.TrimSpace(text))
 			continue
 		}
-		for part := range strings.SplitSeq(text, ",") {
+		for part := range strings.FieldsFuncSeq(text, isComma) {
 			if part = strings.TrimSpace(part); part != "" {
 				texts = append(texts, part)
 			}
 		}
 	}
+	if n.Value == "directory" {
+		v.dir = "" // it may be created, so what exists beside the file says nothing
+	}
+	if n.Value == "directory" || n.Value == "file" {
+		for i, text := range texts {
+			var err error
+			if texts[i], err = FindPath(text, v.dir, getenv); err != nil {
+				return err
+			}
+		}
+	}
 	return n.codec.set(root.FieldByIndex(n.index), texts)
 }
+
+// isComma reports whether r separates the items of a list. Chinese keyboards type the other two.
+func isComma(r rune) bool { return r == ',' || r == '，' || r == '、' }
 
 // An Effective is the value of a setting and where it comes from.
 type Effective struct {

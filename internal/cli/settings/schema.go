@@ -18,8 +18,10 @@
 //	        a struct type: the introduction of its section on the reference page.
 //	enum    the allowed words of a string, such as "text,json"
 //	unit    "bytes": the number is a size and is written 64KiB or 8MiB
-//	value   what stands for the value in help, such as host:port
-//	unset   what an empty default means, for help
+//	value   what stands for the value in help, such as host:port. The
+//	        values of "file" and "directory" go through [FindPath].
+//	unset   what an empty default means, for help. If it is "off", that word
+//	        makes the setting empty.
 //	bare    "true": the flag of a bool may stand alone, without a value
 //	reload  "true": the setting is taken over when the server reloads
 //

@@ -44,8 +44,12 @@ func sizes() scalar {
 	}
 }
 
-// parseSize reads a whole number of bytes such as 512, 64KiB or "8 mib".
+// parseSize reads a whole number of bytes such as 512, 64KiB or "8 mib". It also reads
+// the binary units of Kubernetes, such as 512Mi.
 func parseSize(text string) (int64, bool) {
+	if strings.HasSuffix(strings.ToLower(text), "i") {
+		text += "B"
+	}
 	unit := int64(1)
 	for _, u := range sizeUnits() {
 		if at := len(text) - len(u.name); at > 0 && strings.EqualFold(text[at:], u.name) {

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -9,6 +10,9 @@ import (
 func (s *Schema[T]) advice(key string) string {
 	if strings.ContainsFunc(key, isBlank) {
 		return "the key has a space in it, maybe one that looks like a plain space; type the line again"
+	}
+	if n := nacosSettingOf(key); n != nil {
+		return "it belongs to Nacos: " + n.advice
 	}
 	var within []string
 	best, distance := "", len(key)/3+1
@@ -28,6 +32,11 @@ func (s *Schema[T]) advice(key string) string {
 	default:
 		return "rollcall serve --help lists all keys"
 	}
+}
+
+// isSection reports whether a key is the first part of others.
+func (s *Schema[T]) isSection(key string) bool {
+	return slices.ContainsFunc(s.settings, func(n *Setting) bool { return strings.HasPrefix(n.Key, key+".") })
 }
 
 // editDistance is the number of bytes to insert, delete or replace to turn a into b.

@@ -198,16 +198,22 @@ func (s *Switches) with(entry, value string) (*Switches, error) {
 	return &n, nil
 }
 
-// setFlag sets a boolean switch. As in Nacos, only "true" in any case means true.
-func (s *Switches) setFlag(entry, value string) error {
-	flags := map[string]*bool{
+// IsFlag reports whether entry is the name of a boolean switch.
+func IsFlag(entry string) bool { return new(Switches).flags()[entry] != nil }
+
+func (s *Switches) flags() map[string]*bool {
+	return map[string]*bool{
 		"pushEnabled": &s.PushEnabled, "check": &s.HealthCheckEnabled, "distro": &s.DistroEnabled,
 		"lightBeatEnabled": &s.LightBeatEnabled, "defaultInstanceEphemeral": &s.DefaultInstanceEphemeral,
 		"sendBeatOnly": &s.SendBeatOnly, "disableAddIP": &s.DisableAddIP,
 		"autoChangeHealthCheckEnabled": &s.AutoChangeHealthCheckEnabled,
 		"enableAuthentication":         &s.EnableAuthentication,
 	}
-	flag := flags[entry]
+}
+
+// setFlag sets a boolean switch. As in Nacos, only "true" in any case means true.
+func (s *Switches) setFlag(entry, value string) error {
+	flag := s.flags()[entry]
 	if flag == nil {
 		return command.Refuse(command.UnknownSwitch, entry, value, "%q is no switch", entry)
 	}

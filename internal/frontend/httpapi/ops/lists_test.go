@@ -197,6 +197,9 @@ func TestHistory(t *testing.T) {
 		{"service=orders until=1h", ""},
 		{"service=orders since=2999-01-01T00:00:00Z", ""},
 		{"service=orders until=1000", ""},
+		{"service=orders since=7d kind=removed", "removed 10.0.0.1:80"},
+		{"service=orders since=1970-01-01 until=2999-01-01T10:30 kind=removed", "removed 10.0.0.1:80"},
+		{"service=orders since=2999-01-01", ""},
 		{"service=nothing", ""},
 	} {
 		got := ask[opsv1.History](r, "history", strings.Fields(tt.query)...)

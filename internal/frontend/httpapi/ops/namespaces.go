@@ -2,9 +2,12 @@ package ops
 
 import (
 	"cmp"
+	"fmt"
+	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -77,6 +80,14 @@ func (a *API) setSwitch(x *httpd.Exchange) {
 	name := x.PathValue("name")
 	value, _ := x.Params().Copy("value")
 	entry, value := switchEntry(name, value)
+	if registry.IsFlag(entry) { // the core follows Nacos, which takes almost any text for false
+		on, err := textvalue.ParseSwitch(value)
+		if err != nil {
+			refuse(x, 400, fmt.Sprintf("value: %q %v", value, err))
+			return
+		}
+		value = strconv.FormatBool(on)
+	}
 	if err := a.cfg.Naming.SetSwitch(x.Context(), cause(x, "set switch"), entry, value, false); err != nil {
 		a.refuseChange(x, "set the switch", err)
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -74,17 +75,19 @@ func instant(p *httpd.Params, name string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if age, err := time.ParseDuration(text); err == nil {
+	if age, err := textvalue.ParseDuration(text); err == nil {
 		return now.Add(-age.Abs()), nil
 	}
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.UnixMilli(ms), nil
 	}
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("%s: %q is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m", name, text)
+	// A time without a zone is in UTC, like those that the commands print.
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
+			return t, nil
+		}
 	}
-	return t, nil
+	return time.Time{}, fmt.Errorf("%s: %q is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m", name, text)
 }
 
 // endpoint reads a parameter with an address and a port. It returns the zero value if it is missing.

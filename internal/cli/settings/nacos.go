@@ -1,0 +1,120 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A nacosSetting is a setting of Nacos that people bring along when they move over.
+type nacosSetting struct {
+	// names are keys of application.properties and variables of the container image. A name
+	// that ends in * is a prefix.
+	names  []string
+	key    string // the setting of Rollcall that replaces it; empty if there is none
+	advice string
+}
+
+// nacosSettings lists them; the first match counts. Sources: application.properties of Nacos,
+// and the README of nacos-group/nacos-docker.
+var nacosSettings = []nacosSetting{
+	{[]string{"MODE=cluster"}, "cluster-listen", "without cluster-listen, cluster-secret-file and join this server is a registry of its own"},
+	{
+		[]string{"NACOS_SERVERS", "nacos.member.list", "nacos.core.member.lookup.type"},
+		"join", "list the cluster-listen addresses of the members in join, not their ports for clients",
+	},
+	{[]string{"NACOS_SERVER_IP", "nacos.inetutils.*"}, "cluster-advertise", "cluster-advertise is the address under which other members reach this one"},
+	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "put the port into listen"},
+	{
+		[]string{"SERVER_SERVLET_CONTEXTPATH", "server.servlet.contextPath", "server.servlet.context-path", "nacos.server.contextPath"},
+		"http.context-path", "use http.context-path",
+	},
+	{[]string{"NACOS_CONSOLE_PORT", "nacos.console.port"}, "", "the console is on the port of listen"},
+	{[]string{"NACOS_AUTH_ENABLE", "nacos.core.auth.enabled"}, "auth", "set auth to on or off; by default it is on if other machines can reach the server"},
+	{
+		[]string{"NACOS_AUTH_TOKEN_EXPIRE_SECONDS", "nacos.core.auth.plugin.nacos.token.expire.seconds", "nacos.core.auth.default.token.expire.seconds"},
+		"login.token-ttl", "use login.token-ttl",
+	},
+	{
+		[]string{"NACOS_AUTH_TOKEN", "nacos.core.auth.plugin.nacos.token.secret.key", "nacos.core.auth.default.token.secret.key"},
+		"", "the server creates its own key for tokens",
+	},
+	{
+		[]string{"NACOS_AUTH_IDENTITY_*", "nacos.core.auth.server.identity.*"},
+		"cluster-secret-file", "members of a cluster authenticate each other with cluster-secret-file",
+	},
+	{
+		[]string{"SPRING_DATASOURCE_PLATFORM", "MYSQL_SERVICE_DB_NAME", "EMBEDDED_STORAGE", "spring.datasource.platform", "spring.sql.init.platform", "db.*"},
+		"", "there is no database; the data is in data-dir",
+	},
+	{[]string{"JVM_XMS", "JVM_XMX", "JVM_XMN"}, "", "there is no JVM; GOMEMLIMIT limits the memory"},
+	{[]string{"nacos.remote.server.rpc.tls.*", "server.ssl.*"}, "tls.cert", "use tls.cert and tls.key"},
+	{[]string{"nacos.naming.empty-service.*", "nacos.naming.clean.empty-service.*"}, "expiry.empty-service-memory", "use expiry.empty-service-memory"},
+	{[]string{"management.endpoints.*", "nacos.prometheus.metrics.enabled"}, "", "metrics and service discovery for Prometheus are always on"},
+}
+
+// nacosSettingOf returns the entry for a key or a variable, or nil.
+func nacosSettingOf(name string) *nacosSetting {
+	for i := range nacosSettings {
+		if slices.ContainsFunc(nacosSettings[i].names, func(pattern string) bool {
+			prefix, isPrefix := strings.CutSuffix(pattern, "*")
+			return name == pattern || isPrefix && strings.HasPrefix(name, prefix)
+		}) {
+			return &nacosSettings[i]
+		}
+	}
+	return nil
+}
+
+// A Hint says what to use instead of a setting of Nacos.
+type Hint struct{ Name, Advice string }
+
+// nacosEnv returns hints for the variables of Nacos whose replacement is not among the values.
+// They leave out the values of the variables, which may be secrets.
+func nacosEnv(environ []string, values map[string]given) (hints []Hint) {
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		if name == "MODE" { // other programs use the name too
+			name += "=" + strings.ToLower(strings.TrimSpace(value))
+		}
+		if n := nacosSettingOf(name); n != nil && value != "" && values[n.key].source == "" {
+			hints = append(hints, Hint{name, n.advice})
+		}
+	}
+	slices.SortFunc(hints, func(a, b Hint) int { return strings.Compare(a.Name, b.Name) })
+	return hints
+}
+
+// property matches a line of a Java properties file.
+var property = regexp.MustCompile(`^\s*([\w.\[\]-]+)\s*=`)
+
+// explainProperties returns advice for a text that has lines of the form key=value, or nil.
+func explainProperties(text string) error {
+	var advice []string
+	var last *nacosSetting
+	number, first, ofNacos := 0, 0, false
+	for line := range strings.Lines(text) {
+		number++
+		m := property.FindStringSubmatch(line)
+		if m == nil {
+			continue
+		}
+		if first == 0 {
+			first = number
+		}
+		n := nacosSettingOf(m[1])
+		ofNacos = ofNacos || n != nil || strings.HasPrefix(m[1], "nacos.")
+		if n != nil && n != last {
+			advice, last = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, m[1], n.advice)), n
+		}
+	}
+	switch {
+	case ofNacos:
+		return errors.New("this file has settings of Nacos; Rollcall reads YAML with keys of its own, which rollcall serve --help lists" + strings.Join(advice, ""))
+	case first > 0:
+		return fmt.Errorf("line %d has the form key=value; write `key: value`", first)
+	}
+	return nil
+}

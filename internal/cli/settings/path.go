@@ -1,0 +1,37 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// FindPath returns the file or directory that a setting names. A path that exists is returned
+// as it is. Otherwise a leading ~ stands for the home directory, and a relative path is also
+// looked for in dir, the directory of the settings file, unless dir is empty.
+func FindPath(path, dir string, getenv func(string) string) (string, error) {
+	if path == "" || filepath.IsAbs(path) || exists(path) {
+		return path, nil
+	}
+	if rest, ok := strings.CutPrefix(path, "~"); ok {
+		home := cmp.Or(getenv("HOME"), getenv("USERPROFILE"))
+		switch {
+		case rest != "" && !os.IsPathSeparator(rest[0]):
+			return "", errors.New("begins with the home directory of another user; write the full path")
+		case home == "":
+			return "", errors.New("begins with ~, but HOME is not set; write the full path")
+		}
+		return filepath.Join(home, rest), nil
+	}
+	if beside := filepath.Join(dir, path); dir != "" && exists(beside) {
+		return beside, nil
+	}
+	return path, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
