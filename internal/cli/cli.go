@@ -24,15 +24,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/access"
-	"github.com/rollcall-registry/rollcall/internal/cli/backup"
-	"github.com/rollcall-registry/rollcall/internal/cli/bench"
-	"github.com/rollcall-registry/rollcall/internal/cli/cluster"
-	"github.com/rollcall-registry/rollcall/internal/cli/migrate"
-	"github.com/rollcall-registry/rollcall/internal/cli/namespaces"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/serve"
-	"github.com/rollcall-registry/rollcall/internal/cli/services"
 )
 
 // The exit codes of the process.
@@ -91,14 +83,6 @@ type app struct {
 	started bool // set when a command starts; earlier errors are usage errors
 }
 
-// helpWidth is where help wraps its lines, in columns.
-const helpWidth = 110
-
-const (
-	serverGroup = "server"
-	clientGroup = "client"
-)
-
 // Commands returns all commands with their flags, for manual pages, completions and checks.
 // It is not for running them: that is [Run].
 func Commands() (*cobra.Command, error) {
@@ -112,6 +96,10 @@ func (a *app) rootCommand() (*cobra.Command, error) {
 		Long: `Rollcall is a service registry that speaks every generation of the Nacos protocol.
 
 Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting).`,
+		Example: `  rollcall serve
+  rollcall register --beat orders 10.0.0.7:8080
+  rollcall instances orders
+  rollcall why orders 10.0.0.7:8080`,
 		Version:       versionText(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -119,7 +107,7 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 			a.started = true
 		},
 	}
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)))
+	root.SetUsageFunc(program.Usage)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetArgs(append([]string{}, a.process.Args...)) // cobra takes those of the process for nil
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
@@ -128,56 +116,19 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 	root.SetIn(a.process.Stdin)
 	root.SetOut(a.process.Stdout)
 	root.SetErr(a.process.Stderr)
-	root.AddGroup(
-		&cobra.Group{ID: serverGroup, Title: "Run a server:"},
-		&cobra.Group{ID: clientGroup, Title: "Query and manage a running server:"},
-	)
-	p := &a.process
-	server, err := serve.Command(p)
+	groups, err := commandGroups(&a.process)
 	if err != nil {
 		return nil, err
 	}
-	server.GroupID = serverGroup
-	root.AddCommand(server, versionCommand())
-	for _, cmd := range []*cobra.Command{
-		cluster.ReadyCommand(p),
-		cluster.DoctorCommand(p),
-		services.ListCommand(p),
-		services.ServicesCommand(p),
-		services.ServiceCommand(p),
-		services.InstancesCommand(p),
-		services.WatchCommand(p),
-		services.ClientsCommand(p),
-		services.CallsCommand(p),
-		services.RegisterCommand(p),
-		services.DeregisterCommand(p),
-		services.DrainCommand(p),
-		services.EnableCommand(p),
-		services.DisableCommand(p),
-		services.LabelCommand(p),
-		services.ResetCommand(p),
-		services.HistoryCommand(p),
-		services.PastCommand(p),
-		services.WhyCommand(p),
-		cluster.MembersCommand(p),
-		namespaces.Command(p),
-		cluster.SwitchesCommand(p),
-		access.UsersCommand(p),
-		access.RolesCommand(p),
-		access.PermissionsCommand(p),
-		access.TokensCommand(p),
-		access.KeysCommand(p),
-		access.CertificatesCommand(p),
-		migrate.MirrorCommand(p),
-		migrate.ImportCommand(p),
-		backup.BackupCommand(p),
-		backup.RestoreCommand(p),
-		backup.ExportCommand(p),
-		bench.Command(p, versionText()),
-	} {
-		cmd.GroupID = clientGroup
-		root.AddCommand(cmd)
+	for _, group := range groups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title + ":"})
+		for _, cmd := range group.commands {
+			cmd.GroupID = group.title
+			root.AddCommand(cmd)
+		}
 	}
+	root.SetHelpCommandGroupID(programGroup)
+	root.SetCompletionCommandGroupID(programGroup)
 	refuseUnknownTopics(root)
 	return root, nil
 }

@@ -28,7 +28,7 @@ func foreign(t *testing.T, server *servertest.Server, password string) string {
 	proxy := httputil.NewSingleHostReverseProxy(u)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case strings.HasPrefix(r.URL.Path, remote.OperatorAPI):
+		case strings.Contains(r.URL.Path, remote.OperatorAPI):
 			http.NotFound(w, r)
 		case strings.HasSuffix(r.URL.Path, "/auth/login") || strings.HasSuffix(r.URL.Path, "/auth/users/login"):
 			if err := r.ParseForm(); err != nil || r.Form.Get("username") != "alice" || r.Form.Get("password") != password {

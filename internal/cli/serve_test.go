@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the generated files anew")
 
 func TestServeHelpNamesEverything(t *testing.T) {
 	t.Parallel()
-	got := run(t, Process{}, "serve", "--help")
+	got := run(t, Process{}, "serve", "--help-all")
 	for flag, key := range map[string]string{
 		"--listen": "listen", "--grpc-listen": "grpc-listen", "--udp-port": "udp-port", "--data-dir": "data-dir",
 		"--auth": "auth", "--log-level": "log-level", "--log-format": "log-format", "--check": "check", "--pprof-listen": "pprof-listen",
@@ -185,7 +185,7 @@ func (w *watched) waitFor(t *testing.T, pattern string) []string {
 func TestServe(t *testing.T) {
 	t.Parallel()
 	s := startServe(t, Process{Environ: []string{"ROLLCALL_LISSTEN=x", "ROLLCALL_SERVER=y"}}, "--pprof-listen", "127.0.0.1:0", "--log-level", "info")
-	ready := s.stderr.waitFor(t, `(?m)^ready http=(127\.0\.0\.1:\d+) grpc=\S+ udp=\S+:\d+ auth=off data-dir=".+"$`)
+	ready := s.stderr.waitFor(t, `(?m)^ready http=(127\.0\.0\.1:\d+) grpc=\S+ udp=\S+:\d+ auth=off data-dir=".+" console=http://127\.0\.0\.1:\d+/nacos/$`)
 	if got := run(t, Process{}, "ready", "-s", ready[1]); got.code != exitOK {
 		t.Errorf("the server is not ready: %+v", got)
 	}

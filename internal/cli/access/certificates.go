@@ -15,37 +15,45 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
+// CertificatesCommand returns `rollcall certificates`.
 func CertificatesCommand(p *program.Process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "certificates [add CERTIFICATE USER|delete CERTIFICATE]",
-		Short: "List which client certificates stand for users, add or delete one",
-		Long: `List the client certificates that stand for a user, add or delete one. Clients that
-show such a certificate need no other login. CERTIFICATE is a PEM file, or the
-subject of the certificate, such as 'CN=billing,O=Example'. Certificates with the
-same subject stand for the same user, so a renewed one needs no change.`,
-		Example: `  rollcall certificates add billing.pem billing
-  rollcall certificates delete CN=billing`,
-	}
-	cmd.Args = verbs(cmd, map[string]int{"": 0, "add": 2, "delete": 1})
-	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		if len(args) == 0 {
-			return listCertificates(ctx, c)
-		}
-		subject, err := certificateSubject(args[1])
+	add := remote.Command(p, &cobra.Command{
+		Use:   "add CERTIFICATE USER",
+		Short: "Let a client certificate log in as a user",
+		Long: `Let clients with a certificate act as a user, without another login. CERTIFICATE is a PEM
+file, or a subject such as 'CN=billing,O=Example'. All certificates with that subject
+count, so a renewed one needs no change.`,
+		Example: `  rollcall certificates add billing.pem billing`,
+		Args:    program.Args(2, 2),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		subject, err := certificateSubject(args[0])
 		if err != nil {
 			return err
 		}
-		form := url.Values{"subject": {subject}}
-		if args[0] == "delete" {
-			return submitChange(ctx, c, http.MethodDelete, "/certificates", form, subject+" no longer stands for a user")
-		}
-		form.Set("user", args[2])
-		return submitChange(ctx, c, http.MethodPost, "/certificates", form, subject+" stands for "+args[2])
+		return submitChange(ctx, c, http.MethodPost, "/certificates", url.Values{"subject": {subject}, "user": {args[1]}}, subject+" stands for "+args[1])
 	})
+	remove := remote.Command(p, &cobra.Command{
+		Use:     "delete CERTIFICATE",
+		Short:   "End the login by a client certificate",
+		Example: `  rollcall certificates delete CN=billing`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		subject, err := certificateSubject(args[0])
+		if err != nil {
+			return err
+		}
+		return submitChange(ctx, c, http.MethodDelete, "/certificates", url.Values{"subject": {subject}}, subject+" no longer stands for a user")
+	})
+	return listing(p, &cobra.Command{
+		Use:   "certificates",
+		Short: "List, add and delete client certificates of users",
+		Example: `  rollcall certificates
+  rollcall certificates add billing.pem billing`,
+	}, "List the client certificates and their users", listCertificates, add, remove)
 }
 
 // certificateSubject returns the subject of the first certificate in a PEM file. A text with
@@ -54,7 +62,7 @@ func certificateSubject(text string) (string, error) {
 	if strings.Contains(text, "=") {
 		return text, nil
 	}
-	content, err := settings.ReadText(text)
+	content, err := textfile.ReadPEM(text)
 	if err != nil {
 		return "", fmt.Errorf("certificate: %w", err)
 	}

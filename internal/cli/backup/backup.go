@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -107,7 +106,7 @@ func download(ctx context.Context, c *remote.Client, path, target string) error 
 	if target == stdio {
 		_, err = io.Copy(c.Out, whole)
 	} else {
-		err = replaceFile(target, whole)
+		err = program.ReplaceFile(target, whole)
 	}
 	switch {
 	case whole.err != nil && ctx.Err() != nil:
@@ -139,34 +138,6 @@ func (f *countingBody) Read(p []byte) (int, error) {
 		f.err = err
 	}
 	return n, err
-}
-
-// replaceFile atomically replaces a file. Only its owner may read it, because it may
-// contain passwords for health probes.
-func replaceFile(path string, content io.Reader) (err error) {
-	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
-	if failed, ok := errors.AsType[*fs.PathError](err); ok { // the name of the temporary file would confuse users
-		return fmt.Errorf("write %s: %w", path, failed.Err)
-	}
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = temp.Close()
-			_ = os.Remove(temp.Name())
-		}
-	}()
-	if _, err := io.Copy(temp, content); err != nil {
-		return err
-	}
-	if err := temp.Sync(); err != nil {
-		return err
-	}
-	if err := temp.Close(); err != nil {
-		return err
-	}
-	return os.Rename(temp.Name(), path)
 }
 
 // restore sends a backup to the server, which must hold no durable data unless

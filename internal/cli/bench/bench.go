@@ -84,7 +84,7 @@ func Command(p *program.Process, version string) *cobra.Command {
 func (b *benchCommand) addFlags() {
 	f := b.flags
 	f.SortFlags = false // keep related flags together
-	f.StringVarP(&b.server, remote.FlagServer, "s", "", remote.DescribeSetting(remote.FlagServer, "The server to measure, as `host:port` or URL of its HTTP API; with https:// both APIs speak TLS.")+", default "+remote.DefaultServer)
+	f.StringVarP(&b.server, remote.FlagServer, "s", "", remote.DescribeSetting(remote.FlagServer, "The server to measure, as `host:port` or URL of its HTTP API; with https:// both APIs speak TLS (default "+remote.DefaultServer+")."))
 	f.StringVar(&b.grpc, optionGRPC, "", "Its gRPC address as `host:port`, by default the HTTP port plus 1000. Prefix it with http:// or https:// if it uses TLS differently from HTTP.")
 	f.StringVar(&b.name, "name", "rollcall", "Name of the server in reports.")
 	f.IntVar(&b.pid, optionPID, 0, "Process ID of the server, to measure memory and CPU time; by default the process that listens at the address.")

@@ -16,15 +16,14 @@ import (
 // shell can use it as their health check.
 func ReadyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "ready",
-		Short: "Check whether the server is ready for traffic (for container health checks)",
-		Args:  cobra.NoArgs,
+		Use:     "ready",
+		Short:   "Check whether the server is ready for traffic",
+		Long:    "Check whether the server is ready for traffic, for example as the health check of a container.\nIt needs no login.",
+		Example: "  rollcall ready --server 10.0.0.1:8848",
+		Args:    cobra.NoArgs,
 	}
-	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
-		_, err := c.CallNacos(ctx, "health checks",
-			remote.Call{Method: http.MethodGet, Path: "/readyz", Query: nil},
-			remote.Call{Method: http.MethodGet, Path: "/nacos/v1/console/health/readiness", Query: nil},
-			remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/core/state/readiness", Query: nil})
+	return remote.Command(p, remote.WithoutLogin(cmd), func(ctx context.Context, c *remote.Client, _ []string) error {
+		_, err := checkReady(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -34,4 +33,12 @@ func ReadyCommand(p *program.Process) *cobra.Command {
 		}{c.Server().String(), true}
 		return c.Show(answer, func(w io.Writer) { fmt.Fprintf(w, "%s is ready\n", c.Server()) })
 	})
+}
+
+// checkReady returns the answer of the readiness check, or an error if the server is not ready.
+func checkReady(ctx context.Context, c *remote.Client) ([]byte, error) {
+	return c.CallNacos(ctx, "health checks",
+		remote.Call{Method: http.MethodGet, Path: "/readyz"},
+		remote.Call{Method: http.MethodGet, Path: "/nacos/v1/console/health/readiness"},
+		remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/core/state/readiness"})
 }

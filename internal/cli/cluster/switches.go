@@ -28,24 +28,39 @@ const (
 	switchesV3 = "/nacos/v3/admin/ns/ops/switches"
 )
 
+// SwitchesCommand returns `rollcall switches`.
 func SwitchesCommand(p *program.Process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "switches [NAME [VALUE]]",
-		Short: "Show the switches of a server, or set one",
-		Long: `Show all switches of a server or one of them, or set one, over the HTTP API of Nacos
-1.x or 3.x. Boolean switches accept true, false, on and off. Changes take effect at once;
-Rollcall keeps them across restarts.`,
-		Example: `  rollcall switches
-  rollcall switches pushEnabled off`,
-		Args:              program.Args(0, 2),
-		ValidArgsFunction: program.Completer(p, completeSwitches),
-	}
-	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+	run := func(ctx context.Context, c *remote.Client, args []string) error {
 		if len(args) == 2 {
 			return setSwitch(ctx, c, args[0], args[1])
 		}
 		return showSwitches(ctx, c, args)
-	})
+	}
+	command := func(cmd *cobra.Command) *cobra.Command {
+		cmd.ValidArgsFunction = program.Completer(p, completeSwitches)
+		return remote.Command(p, cmd, run)
+	}
+	return program.Subcommands(command(&cobra.Command{
+		Use:   "switches [NAME [VALUE]]",
+		Short: "List and set the switches of a running server",
+		Long: `List and set the switches of a running server. This works with Rollcall and Nacos.
+The words list and set may be left out.`,
+		Example: `  rollcall switches
+  rollcall switches set pushEnabled off`,
+		Args: program.Args(0, 2),
+	}), command(&cobra.Command{
+		Use:     "list [NAME]",
+		Short:   "List all switches, or one",
+		Example: `  rollcall switches list pushEnabled`,
+		Args:    program.Args(0, 1),
+	}), command(&cobra.Command{
+		Use:   "set NAME VALUE",
+		Short: "Set a switch",
+		Long: `Set a switch. Boolean switches accept true, false, on and off. The change takes effect at
+once; Rollcall keeps it across restarts.`,
+		Example: `  rollcall switches set pushEnabled off`,
+		Args:    program.Args(2, 2),
+	}))
 }
 
 // switchEntries maps the names in the list of switches to those for setting them, where

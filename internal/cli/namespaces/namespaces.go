@@ -19,45 +19,48 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// Command returns `rollcall namespaces`.
 func Command(p *program.Process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "namespaces [create|rename|delete ID]",
-		Short: "List the namespaces, create, rename or delete one",
-		Long: `List the namespaces of a server, create, rename or delete one, over the HTTP API of
-Nacos 1.x or 3.x. Services can also be registered in namespaces that were not
-created.`,
-		Example: `  rollcall namespaces
-  rollcall namespaces create dev --name Development
-  rollcall namespaces rename dev --name "Development and test"
-  rollcall namespaces delete dev`,
-		Args:              namespaceArguments,
-		ValidArgsFunction: program.Completer(p, completeNamespaces),
-	}
-	name := cmd.Flags().String("name", "", "Display name of the namespace, by default its ID.")
-	description := cmd.Flags().String("description", "", "Description of the namespace.")
-	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		switch {
-		case len(args) == 0:
-			return listNamespaces(ctx, c)
-		case args[0] == "create":
-			return Create(ctx, c, args[1], cmp.Or(*name, args[1]), *description)
-		case args[0] == "rename":
-			return renameNamespace(ctx, c, args[1], *name, *description)
-		default:
-			return deleteNamespace(ctx, c, args[1])
-		}
+	var name, description string
+	add := remote.Command(p, &cobra.Command{
+		Use:     "add ID",
+		Short:   "Create a namespace",
+		Long:    `Create a namespace. Clients, permissions and --namespace use its ID, not its display name.`,
+		Example: `  rollcall namespaces add --name Development dev`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return Create(ctx, c, args[0], cmp.Or(name, args[0]), description)
 	})
-}
-
-// namespaceChanges are the subcommands.
-func namespaceChanges() []string { return []string{"create", "rename", "delete"} }
-
-// namespaceArguments accepts no arguments, or a subcommand with a namespace.
-func namespaceArguments(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 || len(args) == 2 && slices.Contains(namespaceChanges(), args[0]) {
-		return nil
+	rename := remote.Command(p, &cobra.Command{
+		Use:     "rename ID",
+		Short:   "Change the display name and the description of a namespace",
+		Example: `  rollcall namespaces rename --name "Development and test" dev`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return renameNamespace(ctx, c, args[0], name, description)
+	})
+	remove := remote.Command(p, &cobra.Command{
+		Use:     "delete ID",
+		Short:   "Delete a namespace",
+		Example: `  rollcall namespaces delete dev`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return deleteNamespace(ctx, c, args[0])
+	})
+	for _, cmd := range []*cobra.Command{add, rename} {
+		cmd.Flags().StringVar(&name, "name", "", "The display name; that of a new namespace is its ID by default.")
+		cmd.Flags().StringVar(&description, "description", "", "The description.")
 	}
-	return fmt.Errorf("namespaces: invalid arguments; write `rollcall %s`", cmd.Use)
+	rename.ValidArgsFunction = program.Completer(p, remote.CompleteNamespaces)
+	remove.ValidArgsFunction = rename.ValidArgsFunction
+	return program.ShareFlags(remote.ListCommand(p, &cobra.Command{
+		Use:   "namespaces",
+		Short: "List, add, rename and delete namespaces",
+		Long: `List, add, rename and delete namespaces. This works with Rollcall and Nacos. Services can also
+be registered in namespaces that were not created.`,
+		Example: `  rollcall namespaces
+  rollcall namespaces add dev`,
+	}, "List the namespaces", listNamespaces, add, rename, remove))
 }
 
 // Description returns the description of a listed namespace. It asks the server if the list
@@ -148,14 +151,29 @@ func changeNamespaces(ctx context.Context, c *remote.Client, done, id string, ca
 	})
 }
 
-// completeNamespaces completes the subcommand, and the namespace to rename or delete.
-func completeNamespaces(p *program.Process, cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	switch {
-	case len(args) == 0:
-		return namespaceChanges(), cobra.ShellCompDirectiveNoFileComp
-	case len(args) == 1 && args[0] != "create":
-		return remote.CompleteNamespaces(p, cmd, args, typed)
-	default:
-		return nil, cobra.ShellCompDirectiveNoFileComp
+// renameNamespace changes the display name of a namespace, and its description unless that
+// is empty. It first checks that the namespace exists, because servers report success in any
+// case.
+func renameNamespace(ctx context.Context, c *remote.Client, id, name, description string) error {
+	if name == "" {
+		return program.Usagef("name: give the new name with --name")
 	}
+	list, err := c.Namespaces(ctx)
+	if err != nil {
+		return err
+	}
+	n := slices.IndexFunc(list, func(n remote.Namespace) bool { return n.ID == id })
+	if n < 0 {
+		return fmt.Errorf("%s has no namespace %s", c.Server(), id)
+	}
+	if description == "" {
+		if description, err = Description(ctx, c, list[n]); err != nil {
+			return err
+		}
+	}
+	v3 := remote.Query("namespaceId", id, "namespaceName", name, "namespaceDesc", description)
+	return changeNamespaces(ctx, c, "renamed", id,
+		remote.Call{Method: http.MethodPut, Path: remote.NamespacesV1, Query: remote.Query("namespace", id, "namespaceShowName", name, "namespaceDesc", description)},
+		remote.Call{Method: http.MethodPut, Path: remote.NamespaceAdminV3, Query: v3},
+		remote.Call{Method: http.MethodPut, Path: remote.NamespaceConsoleV3, Query: v3})
 }

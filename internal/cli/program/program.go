@@ -68,16 +68,6 @@ func UntilSignal(parent context.Context, signals <-chan os.Signal) (context.Cont
 	return ctx, func() { cancel(nil); <-ended }
 }
 
-// Args checks the number of arguments of a command.
-func Args(least, most int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) < least || len(args) > most {
-			return fmt.Errorf("%s: %d arguments given; write `rollcall %s`", cmd.Name(), len(args), cmd.Use)
-		}
-		return nil
-	}
-}
-
 // Usagef returns a [UsageError] with a formatted text.
 func Usagef(format string, args ...any) error { return &UsageError{fmt.Errorf(format, args...)} }
 

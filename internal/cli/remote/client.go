@@ -29,9 +29,11 @@ import (
 // goroutine only.
 type Client struct {
 	table.Output
-	Servers   []*url.URL // in the order in which they are tried; see [client.prefer]
+	Servers   []*url.URL // in the order in which they are tried; see [Client.prefer]
 	HTTP      *http.Client
+	paths     *pathFinder // the transport of HTTP
 	trust     *tls.Config
+	settings  *Settings
 	Login     *Login
 	source    bool              // whether this is the registry of --from, which has a login of its own
 	Via       rollcall.Protocol // of the SDK
@@ -40,7 +42,7 @@ type Client struct {
 	grpcPort  uint16            // 0 for the HTTP port plus 1000
 	Namespace string            // as given; empty is the public namespace
 	In        io.Reader
-	// unanswered has the IDs of the cluster members that noteUnanswered has named.
+	// unanswered has the IDs of the cluster members that NoteUnanswered has named.
 	unanswered []string
 }
 
@@ -59,7 +61,6 @@ func Command(p *program.Process, cmd *cobra.Command, run func(ctx context.Contex
 	addSettingFlags(flags)
 	flags.Bool("json", false, "Print JSON for programs.")
 	flags.Bool("wide", false, "Do not shorten long values to fit the width of the terminal.")
-	flags.Duration("timeout", defaultTimeout, "How long to wait for the answer of each server.")
 	completeSettings(p, cmd)
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -70,8 +71,25 @@ func Command(p *program.Process, cmd *cobra.Command, run func(ctx context.Contex
 		defer c.HTTP.CloseIdleConnections()
 		ctx, stop := program.UntilSignal(cmd.Context(), p.Signals)
 		defer stop()
-		return c.explainOtherProduct(ctx, cmd.Name(), run(ctx, c, args))
+		return c.explainOtherProduct(ctx, program.Name(cmd), run(ctx, c, args))
 	}
+	return cmd
+}
+
+// ListCommand completes cmd, a command for one kind of object. Its subcommands are list, with
+// the description short, and subs. Without a subcommand it also lists.
+func ListCommand(p *program.Process, cmd *cobra.Command, short string, list func(context.Context, *Client) error, subs ...*cobra.Command) *cobra.Command {
+	run := func(ctx context.Context, c *Client, _ []string) error { return list(ctx, c) }
+	sub := &cobra.Command{Use: "list", Short: short, Example: "  rollcall " + cmd.Name() + " list --json", Args: program.Args(0, 0)}
+	return program.Subcommands(Command(p, cmd, run), append(subs, Command(p, sub, run))...)
+}
+
+// noLoginKey is the annotation of commands that do not log in.
+const noLoginKey = "rollcall-no-login"
+
+// WithoutLogin makes a command ignore the credentials in its settings, and returns it.
+func WithoutLogin(cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations = map[string]string{noLoginKey: "true"}
 	return cmd
 }
 
@@ -110,20 +128,25 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 	if flags.Changed("timeout") {
 		attempt = timeout
 	} else {
-		timeout = max(timeout, attempt) // tests set an sdkTime above the default timeout
+		timeout = max(timeout, attempt) // tests set an SDKTimeout above the default timeout
 	}
 	trust, err := settings.TLS()
 	if err != nil {
 		return nil, err
 	}
-	login, err := settings.Login()
-	if err != nil {
-		return nil, err
+	var login *Login
+	if cmd.Annotations[noLoginKey] == "" {
+		if login, err = settings.loginOrSession(p, servers); err != nil {
+			return nil, err
+		}
 	}
+	paths := newPathFinder(newTransport(timeout, trust), servers, settings.Get(FlagServer))
 	return &Client{
 		Output:    table.Output{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), JSON: asJSON, Width: width},
 		Servers:   servers,
-		HTTP:      &http.Client{Transport: newTransport(timeout, trust)},
+		HTTP:      &http.Client{Transport: paths},
+		paths:     paths,
+		settings:  settings,
 		trust:     trust,
 		Login:     login,
 		Via:       via,
@@ -174,5 +197,27 @@ func tableWidth(p *program.Process, flags *pflag.FlagSet) (int, error) {
 func (c *Client) Source(servers []*url.URL, login *Login) *Client {
 	other := *c
 	other.Servers, other.Login, other.source = servers, login, true
+	other.paths = newPathFinder(c.paths.next, servers, "")
+	other.HTTP = &http.Client{Transport: other.paths}
 	return &other
+}
+
+// Setting returns the value of a connection setting, from its flag, variable or file.
+func (c *Client) Setting(name string) string { return c.settings.Get(name) }
+
+// Hint returns a command line that works with the same server, login and namespace as the
+// running command; see [program.CommandLine].
+func (c *Client) Hint(name string, flags []string, operands ...string) string {
+	given := c.givenFlags(FlagServer, flagFile, FlagUser, FlagPassword, FlagToken, FlagCA, FlagCert, FlagKey, FlagServerName, FlagNamespace)
+	return table.Printable(program.CommandLine(name, append(given, flags...), operands...))
+}
+
+// givenFlags returns those of the named flags that are on the command line, with their values.
+func (c *Client) givenFlags(names ...string) (words []string) {
+	for _, name := range names {
+		if c.settings != nil && c.settings.flags.Changed(name) {
+			words = append(words, "--"+name, c.settings.Get(name))
+		}
+	}
+	return words
 }

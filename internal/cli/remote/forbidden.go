@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
 )
 
 // ExplainForbidden explains an SDK error that is [rollcall.ErrForbidden]. Over gRPC, servers only say
@@ -27,17 +28,17 @@ func (c *Client) ExplainForbidden(err error) error {
 	if !strings.Contains(text, "permission") { // Rollcall names the permission over HTTP
 		text = fmt.Sprintf("%s refuses to %s: %s has no permission %q on %s", cmp.Or(failed.Server, c.Server().Host), failed.Op, c.Login.name(), action, resource)
 	}
-	advice := fmt.Sprintf("an administrator can give it to a role of that user: rollcall permissions add ROLE %s '%s'", action, resource)
-	if c.Login.User == "" {
-		advice = fmt.Sprintf("an administrator can create a token that has it: rollcall tokens add NAME --allow '%s %s'", action, resource)
+	advice := "an administrator can give it to a role of that user: " + program.CommandLine("permissions add", nil, "ROLE", action, resource)
+	if c.Login.user() == "" {
+		advice = "an administrator can create a token that has it: " + program.CommandLine("tokens add", []string{"--allow", action + " " + resource}, "NAME")
 	}
 	return &AdvisedError{text + "; " + advice, err}
 }
 
 // name returns what messages call the login.
 func (l *Login) name() string {
-	if l.User == "" {
+	if l.user() == "" {
 		return "the token"
 	}
-	return fmt.Sprintf("user %q", l.User)
+	return fmt.Sprintf("user %q", l.user())
 }

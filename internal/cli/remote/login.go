@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,17 +10,19 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/settings"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 	nacoslogin "github.com/rollcall-registry/rollcall/internal/tools/login"
 )
 
-// Login is who a command is.
+// Login has the credentials of a command: a user and a password, a token, or a stored session.
 type Login struct {
 	User, Password string
-	Token          string // a machine token, or once logged in over the HTTP API
+	Token          string // of a program or a session, or the result of logging in with Password
+	SessionUser    string // the user, if Token is that of a stored session
 }
 
-// Login returns who the settings say; nil for nobody. A token comes before a user.
+// Login returns the credentials in the settings, or nil. A token takes precedence over a user.
 func (s *Settings) Login() (*Login, error) {
 	token, err := s.token()
 	if token != "" || err != nil {
@@ -30,7 +33,7 @@ func (s *Settings) Login() (*Login, error) {
 	case user == "" && file == "":
 		return nil, nil //nolint:nilnil // nobody is not an error
 	case file == "":
-		return nil, fmt.Errorf("%s: the password of %s is missing; write it into a file, and name that with --%s", FlagUser, user, FlagPassword)
+		return nil, fmt.Errorf("%s: the password of %s is missing; write it into a file, and name that with --%s, or run `rollcall login`", FlagUser, user, FlagPassword)
 	case user == "":
 		return nil, fmt.Errorf("%s: the user is missing; name it with --%s", FlagPassword, FlagUser)
 	}
@@ -41,8 +44,8 @@ func (s *Settings) Login() (*Login, error) {
 	return &Login{User: user, Password: password}, nil
 }
 
-// token returns the machine token of the settings, or "". A user or file of a flag comes
-// before a token of the environment.
+// token returns the machine token of the settings, or "". The flags --user and --token-file
+// take precedence over a token in the environment.
 func (s *Settings) token() (string, error) {
 	if f := s.flags.Lookup(FlagUser); f != nil && f.Changed {
 		return "", nil
@@ -56,15 +59,11 @@ func (s *Settings) token() (string, error) {
 	return "", nil
 }
 
-// readSecret reads a file with one secret.
+// readSecret reads the file of a flag that has one secret.
 func readSecret(flag, file string) (string, error) {
-	content, err := settings.ReadText(file)
+	text, err := textfile.ReadSecret(file)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	text := strings.TrimRight(string(content), "\r\n")
-	if text == "" {
-		return "", fmt.Errorf("%s: %s is empty", flag, file)
 	}
 	return text, nil
 }
@@ -79,35 +78,37 @@ func (c *Client) Authenticate(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("log in as %s: %w", c.Login.User, err)
 	}
-	c.Login.Token = token
+	c.Login.Token = token.Text
 	return nil
 }
 
 // loginAdvice says what to do when the server refuses a request.
 func (c *Client) loginAdvice() string {
-	if c.source && c.Login == nil {
-		return "log in there with --from-user and --from-password-file"
-	}
-	return c.Login.advice()
-}
-
-// advice says what to do when a server refuses a request of this login; nil is nobody's.
-func (l *Login) advice() string {
 	switch {
-	case l == nil:
-		return "log in with --" + FlagUser + " and --" + FlagPassword + ", or with --" + FlagToken
-	case l.User == "":
+	case c.Login == nil && c.source:
+		return "log in there with --from-user and --from-password-file"
+	case c.Login == nil:
+		return "log in with --" + FlagUser + " and --" + FlagPassword + ", or with --" + FlagToken + ", or run `" + c.loginCommand() + "`"
+	case c.Login.user() == "":
 		return "an administrator sees with `rollcall tokens` what the token may do"
 	default:
-		return "an administrator sees with `rollcall permissions` what " + l.User + " may do"
+		return "an administrator sees with `rollcall permissions` what " + c.Login.user() + " may do"
 	}
 }
 
-// HasPassword reports whether a new token can be had after a refusal.
+// loginCommand returns the command line that logs in to the servers of c.
+func (c *Client) loginCommand() string {
+	return program.CommandLine("login", c.givenFlags(FlagServer, flagFile, FlagCA, FlagCert, FlagKey, FlagServerName))
+}
+
+// user returns the name of the user; "" for the token of a program.
+func (l *Login) user() string { return cmp.Or(l.User, l.SessionUser) }
+
+// HasPassword reports whether the command can log in again when its token expires.
 func (l *Login) HasPassword() bool { return l != nil && l.User != "" }
 
 // logIn asks for a token.
-func (c *Client) logIn(ctx context.Context) (token string, err error) {
+func (c *Client) logIn(ctx context.Context) (token nacoslogin.Token, err error) {
 	var body io.ReadCloser
 	for _, path := range nacoslogin.Paths() {
 		body, err = c.tryServers(ctx, func(server *url.URL) (io.ReadCloser, error) {
@@ -123,19 +124,19 @@ func (c *Client) logIn(ctx context.Context) (token string, err error) {
 	}
 	if refused, ok := errors.AsType[*StatusError](err); ok && (refused.Denied() || refused.Status == http.StatusInternalServerError) {
 		// Nacos 3.x answers 500 to a wrong password.
-		return "", fmt.Errorf("check the user name and the password: %w", err)
+		return token, fmt.Errorf("check the user name and the password: %w", err)
 	}
 	if err != nil {
-		return "", err
+		return token, err
 	}
 	defer body.Close()
 	answer, err := io.ReadAll(io.LimitReader(body, MaxErrorText))
 	if err != nil {
-		return "", c.ReadError(ctx, err)
+		return token, c.ReadError(ctx, err)
 	}
 	got, err := nacoslogin.Read(answer)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", c.Server(), err)
+		return token, fmt.Errorf("%s: %w", c.Server(), err)
 	}
-	return got.Text, nil
+	return got, nil
 }

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
@@ -52,3 +55,32 @@ const (
 	NamespaceAdminV3   = "/nacos/v3/admin/core/namespace"
 	NamespaceConsoleV3 = "/v3/console/core/namespace"
 )
+
+// NamespaceProblem says why id is probably not the namespace that the user means: it is the
+// display name of another, or differs from an ID only in case. unknown reports that the
+// server lists its namespaces, and id is not among them.
+func (c *Client) NamespaceProblem(ctx context.Context, id string) (problem string, unknown bool) {
+	if id == "" || id == PublicNamespace || strings.Contains(id, "*") {
+		return "", false
+	}
+	list, err := c.Namespaces(ctx)
+	if err != nil || slices.ContainsFunc(list, func(n Namespace) bool { return n.ID == id }) {
+		return "", false
+	}
+	for _, n := range list {
+		switch {
+		case strings.EqualFold(n.ID, id):
+			return table.Printable(fmt.Sprintf("namespace IDs are case-sensitive: %s is not %s", id, n.ID)), true
+		case strings.EqualFold(n.Name, id):
+			return table.Printable(fmt.Sprintf("%s is the display name of a namespace; its ID is %s", id, n.ID)), true
+		}
+	}
+	return "", true
+}
+
+// NoteNamespace tells the user if the namespace of the command is probably not the intended one.
+func (c *Client) NoteNamespace(ctx context.Context) {
+	if problem, _ := c.NamespaceProblem(ctx, c.Namespace); problem != "" {
+		fmt.Fprintln(c.Notes, "note: "+problem)
+	}
+}

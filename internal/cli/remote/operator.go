@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -93,7 +94,25 @@ func (c *Client) Submit(ctx context.Context, method, path string, form url.Value
 // IsRollcall reports whether the server has the operator API of Rollcall, even if the
 // user may not use it.
 func (c *Client) IsRollcall(ctx context.Context) bool {
-	err := c.Get(ctx, "/services", Query("limit", "1"), new(opsv1.Services))
+	err := c.Get(ctx, "/self", nil, new(opsv1.Self))
 	refused, ok := errors.AsType[*StatusError](err)
 	return err == nil || ok && refused.why != ""
+}
+
+// Services returns the services of the namespace. If group is not empty, it returns only
+// those of the group.
+func (c *Client) Services(ctx context.Context, group string) (opsv1.Services, error) {
+	all := opsv1.Services{Services: []opsv1.ServiceSummary{}}
+	for offset := 0; offset == 0 || offset < all.Total; offset += PageSize {
+		var page opsv1.Services
+		err := c.Get(ctx, "/services", Query(
+			"namespace", c.Namespace, "group", group, "offset", strconv.Itoa(offset), "limit", strconv.Itoa(PageSize),
+		), &page)
+		if err != nil {
+			return all, err
+		}
+		c.NoteUnanswered(page.Unanswered)
+		all.Services, all.Total, all.Unanswered = append(all.Services, page.Services...), page.Total, page.Unanswered
+	}
+	return all, nil
 }

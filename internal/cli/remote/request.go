@@ -128,6 +128,9 @@ func isFinalAnswer(err error) bool {
 // Send sends a request to a server, with the parameters in the query. size is the size of
 // the body, -1 if unknown.
 func (c *Client) Send(ctx context.Context, server *url.URL, method, path string, query url.Values, content io.Reader, size int64) (io.ReadCloser, error) {
+	if size != 0 && strings.HasPrefix(path, OperatorAPI) {
+		c.findPrefix(ctx, server, rollcallAPI, "/livez") // the content can be sent only once
+	}
 	u := server.JoinPath(path)
 	u.RawQuery = query.Encode()
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), content)
@@ -158,7 +161,7 @@ func (c *Client) exchange(server *url.URL, req *http.Request, path string) (io.R
 	}
 	return nil, &StatusError{
 		server: server.String(), path: path, Status: resp.StatusCode, text: string(text),
-		why: resp.Header.Get(reasonHeader), Anonymous: c.Login == nil,
+		why: resp.Header.Get(reasonHeader), Anonymous: c.Login == nil, client: c,
 	}
 }
 

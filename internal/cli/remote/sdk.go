@@ -30,7 +30,7 @@ func (s *Settings) via() (rollcall.Protocol, error) {
 // SDKCommand completes cmd, a command that uses the SDK and thus works with any Nacos
 // server. via is the default protocol.
 func SDKCommand(p *program.Process, cmd *cobra.Command, via string, run func(ctx context.Context, c *Client, args []string) error) *cobra.Command {
-	cmd.Flags().String(FlagVia, via, "The `protocol`: auto, grpc or http.\nenv "+settingVariables[FlagVia])
+	cmd.Flags().String(FlagVia, via, DescribeSetting(FlagVia, "The `protocol`: auto, grpc or http."))
 	Command(p, cmd, run)
 	_ = cmd.RegisterFlagCompletionFunc(FlagVia, // the flag is there, so there is no error
 		cobra.FixedCompletions([]cobra.Completion{"auto", "grpc", "http"}, cobra.ShellCompDirectiveNoFileComp))
@@ -42,7 +42,7 @@ func SDKCommand(p *program.Process, cmd *cobra.Command, via string, run func(ctx
 func (c *Client) WithSDK(ctx context.Context, f func(sdk *rollcall.Client) error) error {
 	var failures []error
 	for _, server := range c.Servers {
-		sdk, err := c.connect(ctx, c.Via, server)
+		sdk, err := c.open(ctx, server)
 		if err == nil {
 			c.prefer(server)
 			return errors.Join(c.WithAdvice(ctx, f(sdk)), sdk.Close())
@@ -58,11 +58,28 @@ func (c *Client) WithSDK(ctx context.Context, f func(sdk *rollcall.Client) error
 // WithFailoverSDK calls f with an SDK client that switches to another server if its server
 // fails.
 func (c *Client) WithFailoverSDK(ctx context.Context, f func(sdk *rollcall.Client) error) error {
-	sdk, err := c.connect(ctx, c.Via, c.Servers...)
+	sdk, err := c.open(ctx, c.Servers...)
 	if err != nil {
 		return err
 	}
 	return errors.Join(c.WithAdvice(ctx, f(sdk)), sdk.Close())
+}
+
+// open is like connect, but tries the other context path if the first is not the server's.
+func (c *Client) open(ctx context.Context, servers ...*url.URL) (*rollcall.Client, error) {
+	if servers[0].Path != "" {
+		// A gRPC connection would succeed with a wrong path, and a login fail later.
+		c.findContextPath(ctx, servers[0])
+	}
+	tried := c.paths.contextPath()
+	sdk, err := c.connect(ctx, c.Via, servers...)
+	refused, ok := errors.AsType[*rollcall.ServerError](err)
+	if ok && refused.HTTPStatus == http.StatusNotFound || errors.Is(err, rollcall.ErrUnsupported) {
+		if c.findContextPath(ctx, servers[0]); c.paths.contextPath() != tried {
+			return c.connect(ctx, c.Via, servers...)
+		}
+	}
+	return sdk, err
 }
 
 // connect returns a connected SDK client. The caller closes it.
@@ -87,7 +104,7 @@ func (c *Client) SDKOptions(via rollcall.Protocol, servers []*url.URL) []rollcal
 	}
 	options := []rollcall.Option{
 		rollcall.WithServers(entries...),
-		rollcall.WithContextPath(servers[0].Path + nacosPath),
+		rollcall.WithContextPath(c.paths.contextPath()),
 		rollcall.WithProtocol(via), rollcall.WithNamespace(c.Namespace), rollcall.WithAppName("rollcall-cli"),
 		rollcall.WithTimeout(c.attempt),
 	}
@@ -188,6 +205,8 @@ func (c *Client) WithAdvice(ctx context.Context, err error) error {
 		return err
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
+	case c.Login.isSession() && errors.Is(err, rollcall.ErrUnauthorized):
+		return &AdvisedError{c.sessionEnded(), err}
 	case c.Login == nil && errors.Is(err, rollcall.ErrUnauthorized):
 		// The server's text would mislead: that of Nacos is "unknown user!".
 		server := c.Server().Host

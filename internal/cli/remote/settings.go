@@ -61,26 +61,36 @@ func Variables() []string {
 	return names
 }
 
+// connectionSection is the title of the flags that all commands for running servers have.
+const connectionSection = "Connection flags"
+
 // addSettingFlags adds the flags of the settings.
 func addSettingFlags(flags *pflag.FlagSet) {
-	flags.StringSliceP(FlagServer, "s", nil, DescribeSetting(FlagServer, "The server, as `host:port` or URL. Of several servers, separated by commas\nor given by repeated flags, the first one that answers is used.")+", default "+DefaultServer)
-	flags.String(FlagNamespace, "", DescribeSetting(FlagNamespace, "The namespace.")+", default public")
+	flags.StringSliceP(FlagServer, "s", nil, DescribeSetting(FlagServer, "The server as `host:port` or URL, or several with commas (default "+DefaultServer+")."))
+	flags.StringP(FlagNamespace, "n", "", DescribeSetting(FlagNamespace, "The `ID` of the namespace (default public)."))
 	AddAccessFlags(flags)
-	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with these settings.")+", default rollcall/client.yaml in the user's configuration folder")
+	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with these settings."))
+	flags.Duration("timeout", defaultTimeout, "How long to wait for the answer of each server.")
+	program.SetSection(flags, connectionSection, FlagServer, FlagNamespace, FlagVia, flagFile, "timeout")
 }
 
 // DescribeSetting returns the help text of a flag that has an environment variable.
-func DescribeSetting(flag, usage string) string { return usage + "\nenv " + settingVariables[flag] }
+func DescribeSetting(flag, usage string) string { return usage + " [$" + settingVariables[flag] + "]" }
 
 // AddAccessFlags adds the flags for login and TLS.
 func AddAccessFlags(flags *pflag.FlagSet) {
-	flags.String(FlagUser, "", DescribeSetting(FlagUser, "The `name` to log in with."))
-	flags.String(FlagPassword, "", DescribeSetting(FlagPassword, "The `file` with the password."))
-	flags.String(FlagToken, "", DescribeSetting(FlagToken, "The `file` with a token of `rollcall tokens add`, instead of a name and password. "+tokenVariable+" can have the token itself."))
-	flags.String(FlagCA, "", DescribeSetting(FlagCA, "PEM `file` with the certificate authorities to trust, instead of those of the system."))
-	flags.String(FlagCert, "", DescribeSetting(FlagCert, "PEM `file` with a client certificate, for servers that require one."))
-	flags.String(FlagKey, "", DescribeSetting(FlagKey, "PEM `file` with the private key of the client certificate."))
-	flags.String(FlagServerName, "", DescribeSetting(FlagServerName, "The `name` in the server's certificate, if it differs from the host name."))
+	for _, f := range [][2]string{
+		{FlagUser, "The `name` to log in with."},
+		{FlagPassword, "The `file` with the password."},
+		{FlagToken, "The `file` with a token; or set $" + tokenVariable + "."},
+		{FlagCA, "PEM `file` with the certificate authorities to trust."},
+		{FlagCert, "PEM `file` with a client certificate."},
+		{FlagKey, "PEM `file` with its private key."},
+		{FlagServerName, "The `name` in the server's certificate."},
+	} {
+		flags.String(f[0], "", DescribeSetting(f[0], f[1]))
+		program.SetSection(flags, connectionSection, f[0])
+	}
 }
 
 // Settings are the settings of one command.
@@ -96,7 +106,7 @@ func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
 	s := &Settings{flags: flags, env: p.Getenv}
 	path := s.Get(flagFile)
 	if path == "" {
-		if path = settingsFile(p); path == "" {
+		if path = userFile(p, "client.yaml"); path == "" {
 			return s, nil
 		}
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -120,13 +130,14 @@ func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
 	return s, nil
 }
 
-// settingsFile returns the default path of the settings file.
-func settingsFile(p *program.Process) string {
+// userFile returns the path of a file in the user's configuration folder, or "" if there is
+// no such folder.
+func userFile(p *program.Process, name string) string {
 	if dir := p.Getenv("XDG_CONFIG_HOME"); dir != "" {
-		return filepath.Join(dir, "rollcall", "client.yaml")
+		return filepath.Join(dir, "rollcall", name)
 	}
-	if home := p.Getenv("HOME"); home != "" {
-		return filepath.Join(home, ".config", "rollcall", "client.yaml")
+	if home := cmp.Or(p.Getenv("HOME"), p.Getenv("USERPROFILE")); home != "" {
+		return filepath.Join(home, ".config", "rollcall", name)
 	}
 	return ""
 }

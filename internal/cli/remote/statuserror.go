@@ -25,27 +25,31 @@ const shownText = 400
 type StatusError struct {
 	server, path string
 	Status       int
-	text         string // the body, or the beginning of a long one
-	why          string // what Rollcall adds to the text that Nacos clients expect
-	Anonymous    bool   // the request had no credentials
+	text         string  // the body, or the beginning of a long one
+	why          string  // what Rollcall adds to the text that Nacos clients expect
+	Anonymous    bool    // the request had no credentials
+	client       *Client // for advice; may be nil
 }
 
 func (e *StatusError) Error() string {
+	c := cmp.Or(e.client, &Client{})
 	status := strings.TrimSpace(fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status)))
 	text, known := e.reason()
-	if !known && e.noOperatorAPI() {
+	text = table.Cut(table.Printable(strings.TrimRight(strings.Join(strings.Fields(cmp.Or(e.why, text)), " "), ".;")), shownText)
+	byRollcall := e.why != "" // and not by a proxy
+	switch {
+	case !known && e.noOperatorAPI():
 		return fmt.Sprintf("%s answered %s for %s; it is not a Rollcall server, or has a different version", e.server, status, e.path)
+	case e.Anonymous && e.Denied() && byRollcall:
+		return e.server + " requires a login; " + c.loginAdvice()
+	case e.Anonymous && e.Denied():
+		return fmt.Sprintf("%s answered %s; %s", e.server, strings.TrimSuffix(status+": "+text, ": "), c.loginAdvice())
+	case c.Login.isSession() && e.Denied() && !strings.Contains(text, "permission") && strings.Contains(text, "token"):
+		return c.sessionEnded()
+	case (known || byRollcall) && text != "" && e.Status/100 == 4 && !c.source:
+		return text // the request was wrong, and any server would say the same
 	}
-	if text = cmp.Or(e.why, text); text != "" {
-		text = ": " + table.Cut(table.Printable(strings.TrimRight(strings.Join(strings.Fields(text), " "), ".;")), shownText)
-	}
-	if e.Anonymous && e.Denied() {
-		if e.why != "" { // Rollcall itself refuses, not a proxy
-			return e.server + " requires a login; " + (*Login)(nil).advice()
-		}
-		text += "; " + (*Login)(nil).advice()
-	}
-	return fmt.Sprintf("%s answered %s%s", e.server, status, text)
+	return fmt.Sprintf("%s answered %s", e.server, strings.TrimSuffix(status+": "+text, ": "))
 }
 
 // Denied reports whether the server requires a login or other credentials.

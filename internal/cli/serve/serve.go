@@ -9,7 +9,11 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"net"
+	"net/netip"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -24,17 +28,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/server"
 )
-
-const serveHelp = `Run a registry server until SIGTERM or SIGINT.
-
-Each setting has a flag, an environment variable and a key in the YAML file of
---config. A flag overrides the variable, the variable overrides the file, and the file
-overrides the default. SIGHUP reloads the file and the certificate; docs/settings.md lists
-the settings that can change at runtime.
-
-When the server is ready, it writes a line with its addresses to standard error. The line
-begins with "ready" or, with --log-format json, has "ready" as its msg. After SIGTERM the
-server stops within 20 s and writes all data to disk. A second signal ends it at once.`
 
 // serve holds the state of one `rollcall serve`.
 type serve struct {
@@ -54,17 +47,25 @@ func Command(p *program.Process) (*cobra.Command, error) {
 		return nil, err
 	}
 	cmd := &cobra.Command{
-		Use:   "serve",
-		Short: "Run a registry server",
-		Long:  serveHelp,
-		Args:  cobra.NoArgs,
+		Use:     "serve",
+		Short:   "Run a registry server",
+		Long:    description,
+		Example: examples,
+		Args:    cobra.NoArgs,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false // keep the order of declaration
 	s := &serve{process: p, schema: schema, flags: flags}
 	s.file = flags.String("config", "", "YAML `file` of settings.\nenv ROLLCALL_CONFIG, no key, default none")
 	schema.AddFlags(flags)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return s.run(cmd.Context()) }
+	all := flags.Bool("help-all", false, "Show all settings, with their environment variables and keys.")
+	cmd.SetUsageFunc(shortUsage)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *all {
+			return fullHelp(cmd)
+		}
+		return s.run(cmd.Context())
+	}
 	return cmd, s.completions(cmd)
 }
 
@@ -172,7 +173,8 @@ func (s *serve) setAuth() {
 // of the log, which may be collected elsewhere.
 func (s *serve) showPassword(user, password string) {
 	fmt.Fprintf(s.process.Stderr, "the administrator %s has the password %s\n"+
-		"It is not shown again. To change it, save it in FILE and run: rollcall users password %[1]s --user %[1]s --password-file FILE\n", user, password)
+		"It is not shown again. To change it, run `%s` and then `%s`\n", user, password,
+		program.CommandLine("login", nil, user), program.CommandLine("users password", nil, user))
 }
 
 func (s *serve) setLevel() error {
@@ -277,12 +279,13 @@ func (s *serve) announce(addrs server.Addrs) {
 	}
 	dir := s.running.Server.DataDir
 	schemes := s.schemes()
+	console := consoleURL(schemes[len(schemes)-1], clients[0], s.running.Server.HTTP.ContextPath)
 	if s.running.Log.Format == "json" {
 		var attrs []any
 		for _, scheme := range schemes {
 			attrs = append(attrs, scheme, clients)
 		}
-		attrs = append(attrs, "grpc", grpc, "udp", addrs.UDP.String(), "auth", auth, "data_dir", dir)
+		attrs = append(attrs, "grpc", grpc, "udp", addrs.UDP.String(), "auth", auth, "data_dir", dir, "console", console)
 		logs.Unlimited(s.process.Stderr, "json").Info("ready", attrs...)
 		return
 	}
@@ -290,7 +293,16 @@ func (s *serve) announce(addrs server.Addrs) {
 	for _, scheme := range schemes {
 		line += " " + scheme + "=" + strings.Join(clients, ",")
 	}
-	fmt.Fprintf(s.process.Stderr, "%s grpc=%s udp=%s auth=%s data-dir=%q\n", line, grpc, addrs.UDP, auth, dir)
+	fmt.Fprintf(s.process.Stderr, "%s grpc=%s udp=%s auth=%s data-dir=%q console=%s\n", line, grpc, addrs.UDP, auth, dir, console)
+}
+
+// consoleURL returns the URL at which a browser on this machine finds the console of a server
+// that listens at address.
+func consoleURL(scheme, address, contextPath string) string {
+	if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().IsUnspecified() {
+		address = net.JoinHostPort("localhost", strconv.Itoa(int(at.Port())))
+	}
+	return (&url.URL{Scheme: scheme, Host: address, Path: contextPath + "/"}).String()
 }
 
 // schemes returns the URL schemes that the server accepts.

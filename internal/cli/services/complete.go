@@ -61,7 +61,7 @@ func completeInstance(p *program.Process, cmd *cobra.Command, args []string, typ
 // completeServiceNames returns the names of services that begin with typed.
 func completeServiceNames(p *program.Process, cmd *cobra.Command, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return remote.Complete(p, cmd, typed, func(ctx context.Context, c *remote.Client) (list []string, err error) {
-		all, err := fetchServices(ctx, c, "")
+		all, err := c.Services(ctx, "")
 		if remote.NotRollcall(err) {
 			return defaultGroupNames(ctx, c)
 		}

@@ -67,7 +67,7 @@ func orThroughSDK(ctx context.Context, c *remote.Client, err error, ask func(*ro
 }
 
 func listServices(ctx context.Context, c *remote.Client, group string) error {
-	all, err := fetchServices(ctx, c, group)
+	all, err := c.Services(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -116,24 +116,6 @@ func instanceRow(w io.Writer, i *opsv1.InstanceState, last ...string) {
 		table.HostPort(i.IP, i.Port), i.Cluster, health(i.Healthy), weight(i.Weight), kind(i.Ephemeral),
 		table.Age(i.SinceBeat), owners(i.Owners),
 	}, last...)...)
-}
-
-// fetchServices returns the services of the namespace. If group is not empty, it returns only
-// those of the group.
-func fetchServices(ctx context.Context, c *remote.Client, group string) (opsv1.Services, error) {
-	all := opsv1.Services{Services: []opsv1.ServiceSummary{}}
-	for offset := 0; offset == 0 || offset < all.Total; offset += remote.PageSize {
-		var page opsv1.Services
-		err := c.Get(ctx, "/services", remote.Query(
-			"namespace", c.Namespace, "group", group, "offset", strconv.Itoa(offset), "limit", strconv.Itoa(remote.PageSize),
-		), &page)
-		if err != nil {
-			return all, err
-		}
-		c.NoteUnanswered(page.Unanswered)
-		all.Services, all.Total, all.Unanswered = append(all.Services, page.Services...), page.Total, page.Unanswered
-	}
-	return all, nil
 }
 
 // fetchInstances returns the instances of a service.

@@ -68,7 +68,7 @@ heartbeats from another program the instance is unhealthy after 15 s and removed
 		}
 		return register(ctx, c, &r, *beat)
 	})
-	cmd.Flags().Lookup(remote.FlagVia).Usage += ", default auto with --beat and http without"
+	cmd.Flags().Lookup(remote.FlagVia).Usage += " (default auto with --beat, else http)"
 	return cmd
 }
 

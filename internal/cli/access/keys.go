@@ -1,0 +1,76 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// KeysCommand returns `rollcall keys`.
+func KeysCommand(p *program.Process) *cobra.Command {
+	remove := remote.Command(p, &cobra.Command{
+		Use:     "delete ID",
+		Short:   "Delete an access key",
+		Example: `  rollcall keys delete ID`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return submitChange(ctx, c, http.MethodDelete, "/access-keys/"+url.PathEscape(args[0]), nil, "deleted access key "+args[0])
+	})
+	rotate := remote.Command(p, &cobra.Command{
+		Use:   "rotate",
+		Short: "Renew the key that signs sessions",
+		Long: `Create a new key for signing the sessions of users. Sessions signed with the previous key
+stay valid until the next rotation.`,
+		Example: `  rollcall keys rotate`,
+		Args:    program.Args(0, 0),
+	}, func(ctx context.Context, c *remote.Client, _ []string) error {
+		return submitChange(ctx, c, http.MethodPost, "/signing-keys", nil, "renewed the signing key")
+	})
+	return listing(p, &cobra.Command{
+		Use:   "keys",
+		Short: "List, add and delete access keys; renew the signing key",
+		Example: `  rollcall keys
+  rollcall keys add billing`,
+	}, "List the access keys", listKeys, addKeyCommand(p), remove, rotate)
+}
+
+func addKeyCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add USER",
+		Short: "Create an access key for a user and print it",
+		Long: `Create an access key with which clients sign their requests as a user, and print it. The
+secret is not shown again.`,
+		Example: `  rollcall keys add billing`,
+		Args:    program.Args(1, 1),
+	}
+	region := cmd.Flags().String("region", "", "The region ID in the configuration of the clients that use the key, if any.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		var key opsv1.AccessKey
+		if err := c.Submit(ctx, http.MethodPost, "/access-keys", url.Values{"user": {args[0]}, "region": {*region}}, &key); err != nil {
+			return err
+		}
+		return c.Show(key, func(w io.Writer) { fmt.Fprintf(w, "accessKey=%s\nsecretKey=%s\n", key.ID, key.Secret) })
+	})
+}
+
+func listKeys(ctx context.Context, c *remote.Client) error {
+	var list opsv1.AccessKeys
+	if err := c.Get(ctx, "/access-keys", nil, &list); err != nil {
+		return err
+	}
+	return c.Show(list, func(w io.Writer) {
+		table.Row(w, "ACCESS KEY", "USER", "REGION")
+		for _, k := range list.AccessKeys {
+			table.Row(w, k.ID, k.User, k.Region)
+		}
+	})
+}

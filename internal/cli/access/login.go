@@ -1,0 +1,109 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// LoginCommand returns `rollcall login`.
+func LoginCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "login [USER]",
+		Short: "Log in, so that later commands need no password",
+		Long: `Log in and store the session, so that later commands for the same server need no password.
+User and password are asked for on the terminal unless they are given; --password-file -
+reads standard input.
+
+The session is kept in rollcall/sessions.json in your configuration folder, readable only
+by you. The password is not stored. A token or password file in the settings of a command
+takes precedence over the session.`,
+		Example: `  rollcall login
+  rollcall login --server https://registry.example:8848 alice
+  rollcall login --password-file - alice < secret`,
+		Args: program.Args(0, 1),
+	}
+	return remote.Command(p, remote.WithoutLogin(cmd), func(ctx context.Context, c *remote.Client, args []string) error {
+		var self opsv1.Self
+		err := c.Get(ctx, "/self", nil, &self)
+		if _, answered := errors.AsType[*remote.StatusError](err); err != nil && !answered {
+			return err // before the user types a password
+		}
+		if err == nil && !self.Auth {
+			return c.Show(sessionView{Server: c.Server().String()}, func(w io.Writer) { fmt.Fprintf(w, "%s requires no login\n", c.Server()) })
+		}
+		return logIn(ctx, p, c, cmp.Or(strings.Join(args, ""), c.Setting(remote.FlagUser)))
+	})
+}
+
+// sessionView is the JSON output of login and logout. User is empty if there is no session.
+type sessionView struct {
+	Server  string    `json:"server"`
+	User    string    `json:"user,omitempty"`
+	Expires time.Time `json:"expires,omitzero"`
+}
+
+// logIn starts a session. It asks for the user if that is empty.
+func logIn(ctx context.Context, p *program.Process, c *remote.Client, user string) (err error) {
+	if user == "" {
+		if user, err = p.Ask("User: "); errors.Is(err, program.ErrNoTerminal) {
+			return program.Usagef("login: the user is missing; write `rollcall login USER`")
+		} else if err != nil {
+			return err
+		}
+	}
+	file := c.Setting(remote.FlagPassword)
+	if cmp.Or(c.Setting(remote.FlagUser), user) != user {
+		file = "" // it has the password of another user
+	}
+	password, err := readPassword(p, remote.FlagPassword, file, "Password of "+user+": ")
+	if err != nil {
+		return err
+	}
+	session, err := c.StartSession(ctx, p, strings.TrimSpace(user), password)
+	if err != nil {
+		return err
+	}
+	return c.Show(sessionView{c.Server().String(), session.User, session.Expires}, func(w io.Writer) {
+		fmt.Fprintf(w, "logged in to %s as %s", c.Server(), session.User)
+		if !session.Expires.IsZero() {
+			fmt.Fprintf(w, " until %s", session.Expires.Format(time.RFC3339))
+		}
+		fmt.Fprintln(w)
+	})
+}
+
+// LogoutCommand returns `rollcall logout`.
+func LogoutCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "logout",
+		Short: "Delete the stored session",
+		Long: `Delete the session that "rollcall login" has stored for a server. A copy of it stays valid
+until it expires; "rollcall users logout" ends all sessions of a user on the server.`,
+		Example: `  rollcall logout`,
+		Args:    program.Args(0, 0),
+	}
+	return remote.Command(p, remote.WithoutLogin(cmd), func(_ context.Context, c *remote.Client, _ []string) error {
+		user, err := c.ForgetSession(p)
+		if err != nil {
+			return err
+		}
+		return c.Show(sessionView{Server: c.Server().String(), User: user}, func(w io.Writer) {
+			if user == "" {
+				fmt.Fprintf(w, "there is no session for %s\n", c.Server())
+			} else {
+				fmt.Fprintf(w, "logged %s out of %s\n", user, c.Server())
+			}
+		})
+	})
+}

@@ -1,0 +1,84 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// TokensCommand returns `rollcall tokens`.
+func TokensCommand(p *program.Process) *cobra.Command {
+	remove := remote.Command(p, &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Delete a token",
+		Example: `  rollcall tokens delete ci`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return submitChange(ctx, c, http.MethodDelete, "/tokens/"+url.PathEscape(args[0]), nil, "deleted token "+args[0])
+	})
+	return listing(p, &cobra.Command{
+		Use:   "tokens",
+		Short: "List, add and delete tokens for programs",
+		Example: `  rollcall tokens
+  rollcall tokens add --allow 'r public:*:*' ci`,
+	}, "List the tokens and their permissions", listTokens, addTokenCommand(p), remove)
+}
+
+func addTokenCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "add NAME",
+		Short: "Create a token and print it",
+		Long: `Create a token with permissions of its own, and print it. It is not shown again. Programs
+send it as accessToken or in the header "Authorization: Bearer TOKEN".`,
+		Example: `  rollcall tokens add --allow 'r public:*:*' --ttl 720h ci > token`,
+		Args:    program.Args(1, 1),
+	}
+	allow := cmd.Flags().StringArray("allow", nil, "A permission of the token: `'ACTION RESOURCE'`, such as 'rw dev:*:*'. May be repeated.")
+	ttl := cmd.Flags().Duration("ttl", 0, "How long the token is valid; 0 means forever.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		form := url.Values{"name": {args[0]}, "grant": *allow}
+		if *ttl != 0 {
+			form.Set("ttl", ttl.String())
+		}
+		var token opsv1.Token
+		if err := c.Submit(ctx, http.MethodPost, "/tokens", form, &token); err != nil {
+			return err
+		}
+		for _, grant := range token.Grants {
+			warnOfUnknownNamespace(ctx, c, grant.Resource)
+		}
+		return c.Show(token, func(w io.Writer) { fmt.Fprintln(w, token.Token) })
+	})
+}
+
+func listTokens(ctx context.Context, c *remote.Client) error {
+	var list opsv1.Tokens
+	if err := c.Get(ctx, "/tokens", nil, &list); err != nil {
+		return err
+	}
+	return c.Show(list, func(w io.Writer) {
+		table.Row(w, "TOKEN", "EXPIRES", "MAY")
+		for _, t := range list.Tokens {
+			expires := "never"
+			if t.Expires != 0 {
+				expires = time.UnixMilli(t.Expires).UTC().Format(time.RFC3339)
+			}
+			var may []string
+			for _, g := range t.Grants {
+				may = append(may, g.Action+" "+g.Resource)
+			}
+			table.Row(w, t.Name, expires, strings.Join(may, ", "))
+		}
+	})
+}

@@ -1,0 +1,123 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// UsersCommand returns `rollcall users`.
+func UsersCommand(p *program.Process) *cobra.Command {
+	add := passwordCommand(p, &cobra.Command{
+		Use:   "add NAME",
+		Short: "Add a user",
+		Long: `Add a user. The password is asked for on the terminal, or read from --new-password-file.
+A new user has no permissions; see "rollcall roles add".`,
+		Example: `  rollcall users add alice
+  rollcall users add --new-password-file secret billing`,
+		Args: program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, name, password string) error {
+		return submitChange(ctx, c, http.MethodPost, "/users", url.Values{"name": {name}, "password": {password}}, "added user "+name)
+	})
+	password := passwordCommand(p, &cobra.Command{
+		Use:   "password NAME",
+		Short: "Change the password of a user",
+		Long: `Change the password of a user. The new one is asked for on the terminal, or read from
+--new-password-file.`,
+		Example: `  rollcall users password alice`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, name, password string) error {
+		return submitChange(ctx, c, http.MethodPut, userPath(name)+"/password", url.Values{"password": {password}}, "changed the password of "+name)
+	})
+	logout := remote.Command(p, &cobra.Command{
+		Use:     "logout NAME",
+		Short:   "End all sessions of a user",
+		Example: `  rollcall users logout alice`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return submitChange(ctx, c, http.MethodDelete, userPath(args[0])+"/sessions", nil, "ended the sessions of "+args[0])
+	})
+	remove := remote.Command(p, &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Delete a user",
+		Example: `  rollcall users delete alice`,
+		Args:    program.Args(1, 1),
+	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		return submitChange(ctx, c, http.MethodDelete, userPath(args[0]), nil, "deleted user "+args[0])
+	})
+	return listing(p, &cobra.Command{
+		Use:   "users",
+		Short: "List, add and delete users; change passwords",
+		Example: `  rollcall users
+  rollcall users add alice
+  rollcall roles add ROLE_ADMIN alice`,
+	}, "List the users and their roles", listUsers, add, password, logout, remove)
+}
+
+func userPath(name string) string { return "/users/" + url.PathEscape(name) }
+
+// passwordCommand completes a command that sets the password of the user in its argument.
+func passwordCommand(p *program.Process, cmd *cobra.Command, set func(ctx context.Context, c *remote.Client, name, password string) error) *cobra.Command {
+	file := cmd.Flags().String("new-password-file", "", "The `file` with the new password; - is standard input.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		password, err := readPassword(p, "new-password-file", *file, "New password for "+args[0]+": ")
+		if err != nil {
+			return err
+		}
+		if *file == "" {
+			again, err := p.AskSecret("The same again: ")
+			if err != nil {
+				return err
+			}
+			if again != password {
+				return errors.New("the two passwords differ")
+			}
+		}
+		return set(ctx, c, args[0], password)
+	})
+}
+
+// readPassword reads a password from the file of a flag, or from standard input if that is "-".
+// Without a file it asks on the terminal.
+func readPassword(p *program.Process, flag, file, question string) (password string, err error) {
+	switch file {
+	case "":
+		if password, err = p.AskSecret(question); errors.Is(err, program.ErrNoTerminal) {
+			return "", fmt.Errorf("%w; pass the password with --%s", err, flag)
+		}
+		return password, err
+	case "-":
+		password, err = textfile.ReadSecretFrom(p.Stdin, "standard input")
+	default:
+		password, err = textfile.ReadSecret(file)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	return password, nil
+}
+
+func listUsers(ctx context.Context, c *remote.Client) error {
+	var list opsv1.Users
+	if err := c.Get(ctx, "/users", nil, &list); err != nil {
+		return err
+	}
+	return c.Show(list, func(w io.Writer) {
+		table.Row(w, "USER", "ROLES")
+		for _, u := range list.Users {
+			table.Row(w, u.Name, strings.Join(u.Roles, ", "))
+		}
+	})
+}

@@ -1,0 +1,173 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// StatusCommand returns `rollcall status`.
+func StatusCommand(p *program.Process) *cobra.Command {
+	return remote.Command(p, &cobra.Command{
+		Use:   "status",
+		Short: "Show the server, your login, the members, counts and warnings",
+		Long: `Show which server the commands ask and as whom, the members of its cluster, how many
+services and instances it has, and what needs attention. Users who may not read everything
+get the counts of one namespace. The exit code is 1 if the server is not ready or refuses
+the login; "rollcall doctor" examines more.`,
+		Example: `  rollcall status
+  rollcall status --json`,
+		Args: program.Args(0, 0),
+	}, func(ctx context.Context, c *remote.Client, _ []string) error {
+		s, err := readStatus(ctx, c)
+		if err != nil {
+			return err
+		}
+		return c.Show(s, s.print)
+	})
+}
+
+// status is the output of `rollcall status`.
+type status struct {
+	Server  string `json:"server"`
+	Product string `json:"product"`
+	// Login is absent for a server that is not Rollcall.
+	Login     *opsv1.Self    `json:"login,omitempty"`
+	Namespace string         `json:"namespace"`
+	Cluster   *opsv1.Members `json:"cluster,omitempty"`
+	Counts    *counts        `json:"counts,omitempty"`
+	Warnings  []string       `json:"warnings"`
+}
+
+// counts are the totals of one namespace, or of all if Namespace is empty.
+type counts struct {
+	Namespace   string `json:"namespace,omitempty"`
+	Services    int64  `json:"services"`
+	Instances   int64  `json:"instances"`
+	Healthy     int64  `json:"healthy"`
+	Subscribers int64  `json:"subscribers"`
+}
+
+func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
+	readiness, err := checkReady(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	s := &status{Server: c.Server().String(), Product: "Rollcall", Login: &opsv1.Self{}, Namespace: c.NamespaceID(), Warnings: []string{}}
+	if warning, ok := strings.CutPrefix(strings.TrimSpace(string(readiness)), "ok; "); ok {
+		s.Warnings = append(s.Warnings, warning)
+	}
+	switch err := c.Get(ctx, "/self", nil, s.Login); {
+	case remote.NotRollcall(err):
+		s.Product, s.Login = c.Product(ctx), nil
+		return s, nil
+	case err != nil:
+		return nil, err
+	}
+	if !s.Login.Auth || s.Login.Admin || slices.Contains(s.Login.Namespaces, "*") {
+		err = s.readAll(ctx, c)
+	}
+	if s.Counts == nil && (err == nil || denied(err)) {
+		err = s.readNamespace(ctx, c)
+	}
+	return s, err
+}
+
+func denied(err error) bool {
+	refused, ok := errors.AsType[*remote.StatusError](err)
+	return ok && refused.Denied()
+}
+
+// readAll adds what only users see who may read all namespaces.
+func (s *status) readAll(ctx context.Context, c *remote.Client) error {
+	var all opsv1.Overview
+	if err := c.Get(ctx, "/overview", nil, &all); err != nil {
+		return err
+	}
+	c.NoteUnanswered(all.Unanswered)
+	s.Counts = &counts{Services: all.Services, Instances: all.Instances, Healthy: all.Healthy, Subscribers: all.Subscribers}
+	for _, w := range all.Warnings {
+		if !slices.Contains(s.Warnings, w.Text) {
+			s.Warnings = append(s.Warnings, w.Text)
+		}
+	}
+	s.Cluster = &opsv1.Members{}
+	return c.Get(ctx, "/members", nil, s.Cluster)
+}
+
+// readNamespace adds the counts of the command's namespace, if the user may list it.
+func (s *status) readNamespace(ctx context.Context, c *remote.Client) error {
+	if c.Namespace == "" && !slices.Contains(s.Login.Namespaces, remote.PublicNamespace) {
+		return nil // the history would record a refusal for a namespace that the user did not name
+	}
+	all, err := c.Services(ctx, "")
+	if denied(err) {
+		return nil
+	}
+	s.Counts = &counts{Namespace: c.NamespaceID(), Services: int64(len(all.Services))}
+	for _, service := range all.Services {
+		s.Counts.Instances += int64(service.Instances)
+		s.Counts.Healthy += int64(service.Healthy)
+		s.Counts.Subscribers += int64(service.Subscribers)
+	}
+	return err
+}
+
+func (s *status) print(w io.Writer) {
+	table.Row(w, "server", s.Server+" is ready ("+s.Product+")")
+	if s.Login != nil {
+		table.Row(w, "login", describeLogin(s.Login))
+	}
+	table.Row(w, "namespace", s.Namespace)
+	if s.Cluster != nil {
+		table.Row(w, "members", describeMembers(s.Cluster))
+	}
+	if n := s.Counts; n != nil {
+		table.Row(w, "services", fmt.Sprintf("%d in %s", n.Services, cmp.Or(n.Namespace, "all namespaces")))
+		table.Row(w, "instances", fmt.Sprintf("%d, %d healthy", n.Instances, n.Healthy))
+		table.Row(w, "subscribers", fmt.Sprint(n.Subscribers))
+	}
+	for _, warning := range s.Warnings {
+		table.Row(w, "warning", warning)
+	}
+}
+
+func describeLogin(self *opsv1.Self) string {
+	switch {
+	case !self.Auth:
+		return "not required"
+	case self.Admin:
+		return self.User + ", administrator"
+	case len(self.Namespaces) == 0:
+		return self.User + ", without permissions"
+	default:
+		return self.User + ", with permissions in " + strings.Join(self.Namespaces, ", ")
+	}
+}
+
+func describeMembers(all *opsv1.Members) string {
+	up, leader := 0, "no leader"
+	for _, m := range all.Members {
+		if m.Role == "standalone" {
+			return "standalone"
+		}
+		if m.State == "up" {
+			up++
+		}
+		if m.ID == all.Leader {
+			leader = "the leader is " + m.Server
+		}
+	}
+	return fmt.Sprintf("%d of %d up, %s", up, len(all.Members), leader)
+}

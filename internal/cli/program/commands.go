@@ -1,0 +1,111 @@
+package program
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Args checks the number of arguments of a command.
+func Args(least, most int) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) < least || len(args) > most {
+			return fmt.Errorf("%s: %d arguments given; write `%s`", Name(cmd), len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+		}
+		return nil
+	}
+}
+
+// Name returns the words that run a command, without the name of the program: "users add".
+func Name(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// Subcommands adds subcommands to parent and returns it. Unless parent checks its arguments
+// itself, it refuses any as an unknown subcommand.
+//
+// Objects are made with add and removed with delete; create and remove are aliases of these.
+// The flags of a subcommand may also come before its name.
+func Subcommands(parent *cobra.Command, subs ...*cobra.Command) *cobra.Command {
+	synonyms := map[string]string{"add": "create", "create": "add", "delete": "remove", "remove": "delete"}
+	for _, sub := range subs {
+		if synonym := synonyms[sub.Name()]; synonym != "" {
+			sub.Aliases = append(sub.Aliases, synonym)
+		}
+		addHiddenFlags(parent, sub)
+		parent.AddCommand(sub)
+	}
+	if parent.Args == nil {
+		parent.Args = refuseUnknownSubcommand
+	}
+	return parent
+}
+
+func refuseUnknownSubcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	var names []string
+	for _, sub := range cmd.Commands() {
+		if !sub.Hidden {
+			names = append(names, sub.Name())
+		}
+	}
+	return fmt.Errorf("%s: unknown command %q; write one of %s", Name(cmd), args[0], strings.Join(names, ", "))
+}
+
+// ShareFlags makes each subcommand of parent accept and ignore the flags of the others, and
+// returns parent. It is for commands that were released with one set of flags for all verbs.
+func ShareFlags(parent *cobra.Command) *cobra.Command {
+	for _, sub := range parent.Commands() {
+		addHiddenFlags(sub, parent)
+	}
+	return parent
+}
+
+// addHiddenFlags adds the flags of from that to lacks, without showing them in the help.
+func addHiddenFlags(to, from *cobra.Command) {
+	from.Flags().VisitAll(func(f *pflag.Flag) {
+		if to.Flags().Lookup(f.Name) == nil {
+			hidden := *f
+			hidden.Hidden = true
+			to.Flags().AddFlag(&hidden)
+		}
+	})
+}
+
+// AliasFlag makes old a hidden second name of an existing flag.
+func AliasFlag(flags *pflag.FlagSet, name, old string) {
+	alias := *flags.Lookup(name)
+	alias.Name, alias.Shorthand, alias.Hidden = old, "", true
+	flags.AddFlag(&alias)
+}
+
+// CommandLine returns a command for users to paste into a shell. name has the words after
+// "rollcall". Flags come first, and -- precedes the operands if one begins with a dash.
+func CommandLine(name string, flags []string, operands ...string) string {
+	words := slices.Clone(flags)
+	if slices.ContainsFunc(operands, func(operand string) bool { return strings.HasPrefix(operand, "-") }) {
+		words = append(words, "--")
+	}
+	line := "rollcall " + name
+	for _, word := range append(words, operands...) {
+		line += " " + quote(word)
+	}
+	return line
+}
+
+// quote returns a word as POSIX shells read it literally.
+func quote(word string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("@%+:,./_-", r)
+	}
+	if word != "" && !strings.ContainsFunc(word, special) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
