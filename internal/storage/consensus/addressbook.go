@@ -17,7 +17,7 @@ type addressBook struct {
 
 // note stores the identity that a member announced. If two processes have the same
 // member ID, it accepts the one with the higher epoch (number of starts) and returns
-// an error for the other.
+// an error for the other. The book must hold this member, see set.
 func (b *addressBook) note(other peer.Identity) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -25,18 +25,25 @@ func (b *addressBook) note(other peer.Identity) error {
 	if ok && (other.Epoch < known.Epoch || other.Epoch == known.Epoch && other.Run != known.Run) {
 		return twins(known, other)
 	}
-	if b.byID == nil {
-		b.byID = map[string]peer.Identity{}
-	}
 	b.byID[other.ID] = other
 	return nil
 }
 
-// address returns the address of a member, or an empty string if it is not known.
-func (b *addressBook) address(id string) string {
+// set stores the identity of a member, whichever one it had before.
+func (b *addressBook) set(member peer.Identity) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.byID == nil {
+		b.byID = map[string]peer.Identity{}
+	}
+	b.byID[member.ID] = member
+}
+
+// get returns the identity that a member announced last; the zero value if there is none.
+func (b *addressBook) get(id string) peer.Identity {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	return b.byID[id].Address
+	return b.byID[id]
 }
 
 // addresses returns the addresses of all known members.

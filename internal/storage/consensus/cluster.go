@@ -60,8 +60,15 @@ type cluster struct {
 	// belonged to one. Capacity 1.
 	invited chan string
 
-	mu   sync.Mutex // guards self
-	self identity
+	self    atomic.Pointer[identity]
+	storing sync.Mutex // held while self changes
+
+	problems problems
+	twins    twinWatch
+	// founders holds the IDs of the servers that this one has met while neither had a cluster.
+	founders sync.Map
+	// placed is set when a leader has accepted a report of this run.
+	placed atomic.Bool
 
 	// changing holds a value while the leader changes the membership, which takes as long
 	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
@@ -86,6 +93,7 @@ type relay struct {
 // memberReport is the latest report that the leader received from a member.
 type memberReport struct {
 	at      time.Time
+	since   time.Time // since when its reports have arrived without a pause; set only on the leader
 	epoch   uint64
 	applied uint64
 	problem Problem
@@ -107,16 +115,17 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, err
 	}
 	c := &cluster{
-		cfg: cfg, log: log, fsm: fsm, disk: disk, self: self, heard: map[string]memberReport{},
+		cfg: cfg, log: log, fsm: fsm, disk: disk, heard: map[string]memberReport{},
 		fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1),
 		changing: make(chan struct{}, 1), deciding: make(chan struct{}, 1),
 	}
+	c.self.Store(&self)
 	network := cfg.Cluster.Network
 	if network == nil {
 		network = peer.TCP{}
 	}
 	c.peers, err = peer.Open(ctx, cfg.Cluster.Listen, peer.Config{
-		Network: network, Security: cfg.Cluster.Security, Self: c.identity, Admit: c.admit,
+		Network: network, Security: cfg.Cluster.Security, Self: c.identity, Admit: c.admit, OnOtherCluster: c.noteOtherCluster,
 	}, log)
 	if err != nil {
 		return nil, err
@@ -124,16 +133,29 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	if c.address = cfg.Cluster.Advertise; c.address == "" {
 		c.address = c.peers.Addr().String()
 	}
-	if err := errors.Join(c.checkCopied(ctx), c.book.note(c.identity())); err != nil {
+	if err := c.countStart(ctx); err != nil {
 		return nil, errors.Join(err, c.peers.Close())
 	}
-	c.own = newProposer(cfg.ID, self.Epoch, c.leadership, c.send)
-	fsm.own, fsm.fatal = c.own, c.stop
+	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
+	fsm.own, fsm.fatal = c.own, c.stopFor
 	c.peers.Handle(callReport, c.handleReport)
 	c.peers.Handle(callPropose, c.handlePropose)
 	c.peers.Handle(callMeet, c.handleMeet)
 	c.peers.Handle(callRemove, c.handleRemove)
 	return c, nil
+}
+
+// countStart stores the identity of this start, unless the directory is a copy. It is the first
+// write of a start, and makes the directory that of a member.
+func (c *cluster) countStart(ctx context.Context) error {
+	if err := c.checkCopied(ctx); err != nil {
+		return err
+	}
+	self := *c.self.Load()
+	self.Address = c.address
+	c.self.Store(&self)
+	c.book.set(c.identity())
+	return self.write(c.cfg.Dir)
 }
 
 // stop stops the member with an error. Only the first error counts.
@@ -151,73 +173,15 @@ func (c *cluster) lockMembership() (unlock func()) {
 	return func() { <-c.changing }
 }
 
-// ban stops the member because the cluster has permanently refused its data directory,
-// and stores the reason, so that later starts fail as well.
-func (c *cluster) ban(reason string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.self.Banned == "" {
-		c.self.Banned = reason
-		if err := c.self.write(c.cfg.Dir); err != nil {
-			c.log.Warn("cannot store that the cluster refused this data directory", "err", err)
-		}
-	}
-	c.stop(errors.New(reason))
-}
-
-// identity returns the identity that this member announces when it connects.
-func (c *cluster) identity() peer.Identity {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return peer.Identity{Cluster: c.self.Cluster, ID: c.cfg.ID, Epoch: c.self.Epoch, Run: c.self.Run, Address: c.address}
-}
-
-// belong stores the ID of the cluster that this member has joined.
-func (c *cluster) belong(id string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.self.Cluster == id {
-		return nil
-	}
-	self := c.self
-	self.Cluster = id
-	if err := self.write(c.cfg.Dir); err != nil {
-		return err
-	}
-	c.self = self
-	return nil
-}
-
-// admit returns an error if another member must not connect to this one.
-func (c *cluster) admit(other peer.Identity) error {
-	self := c.identity()
-	if self.Cluster == "" && other.Cluster != "" {
-		select {
-		case c.invited <- other.Cluster:
-		default: // one is enough
-		}
-	}
-	if other.ID == self.ID {
-		if other.Run == self.Run {
-			return nil // the join list may name this server
-		}
-		return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory: start that one with an empty directory",
-			peer.ErrBanned, self.ID, self.Address, other.Address)
-	}
-	if err := c.fsm.members.admits(other.ID, other.Epoch, other.Run); err != nil {
-		return err
-	}
-	return c.book.note(other)
-}
-
-// locate returns the address of a member: the one it announced last, or else the one
-// in the log.
+// locate returns the address of a member at its latest known start.
 func (c *cluster) locate(id string) (string, error) {
-	if address := c.book.address(id); address != "" {
-		return address, nil
-	}
-	if m, ok := c.fsm.members.get(id); ok && m.Address != "" {
-		return m.Address, nil
+	announced := c.book.get(id)
+	recorded, _ := c.fsm.members.get(id)
+	switch {
+	case announced.Address != "" && announced.Epoch >= recorded.Epoch:
+		return announced.Address, nil
+	case recorded.Address != "":
+		return recorded.Address, nil
 	}
 	return "", fmt.Errorf("the address of member %q is not known", id)
 }
@@ -232,6 +196,15 @@ func (c *cluster) leadership() leadership {
 		return via.leadership
 	}
 	return leadership{}
+}
+
+// usableLeadership is like leadership, but there is none for a member that cannot follow the log.
+// It would never learn the results of its commands.
+func (c *cluster) usableLeadership() leadership {
+	if c.stalled() != nil {
+		return leadership{}
+	}
+	return c.leadership()
 }
 
 // contact returns the ID of the leader with which this member is in direct contact; empty if

@@ -185,7 +185,14 @@ func (l *Log) Run(ctx context.Context) error {
 	if l.cfg.Cluster != nil {
 		return l.runCluster(ctx)
 	}
-	n, err := openNode(l.cfg, l.fsm, l.disk, l.log, nil)
+	if err := checkStandalone(l.cfg.Dir); err != nil {
+		return err
+	}
+	found, err := inspect(l.cfg.Dir)
+	if err != nil {
+		return err
+	}
+	n, err := openNode(l.cfg, found, l.fsm, l.disk, l.log, nil)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -25,6 +26,8 @@ type counts struct {
 	refuse error  // returned by Restore if not nil
 	// unreadable is a command that stops the member.
 	unreadable string
+	// beforeApply, if set, is called before each command.
+	beforeApply atomic.Pointer[func() error]
 }
 
 // stop is the result of a command that stops the member.
@@ -35,6 +38,9 @@ func (stop) MustStop() error { return errors.New("unknown command") }
 func newCounts() *counts { return &counts{seen: map[string]uint64{}} }
 
 func (c *counts) Apply(cmd []byte, index uint64, _ int64) any {
+	if before := c.beforeApply.Load(); before != nil {
+		_ = (*before)()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if index < c.last {

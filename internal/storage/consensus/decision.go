@@ -17,13 +17,13 @@ const senderLeader = "/leader"
 // LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0.
 // A leader reads it before it looks at the state on which it decides, see [Log.ProposeAsLeader].
 func (l *Log) LeaderTerm() uint64 {
-	if c := l.clusterPart(); c != nil {
+	if c := l.clusterPart(); c != nil && c.stalled() == nil {
 		return c.leaderTerm()
 	}
 	return 0
 }
 
-// leaderTerm implements [Log.LeaderTerm].
+// leaderTerm returns the term in which this member leads, or 0.
 func (c *cluster) leaderTerm() uint64 {
 	r := c.raft.Load()
 	if r == nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 const (
@@ -65,17 +67,14 @@ func (c *cluster) candidateDelay() time.Duration {
 	return time.Duration(before) * candidateGap
 }
 
-// refuses reports whether nothing listens at the address of a member.
+// refuses reports whether nothing listens at the address of a member, or another server does.
 func (c *cluster) refuses(ctx context.Context, id string) bool {
-	address, err := c.locate(id)
-	if err != nil {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, heartbeat/2)
 	defer cancel()
-	conn, err := c.peers.Dial(ctx, address, raftStream)
+	conn, err := c.dial(ctx, id)
 	if err == nil {
 		_ = conn.Close()
 	}
-	return errors.Is(err, syscall.ECONNREFUSED)
+	_, replaced := errors.AsType[*peer.WrongMemberError](err)
+	return replaced || errors.Is(err, syscall.ECONNREFUSED)
 }

@@ -20,15 +20,20 @@ type raftFSM struct {
 	members members
 	clock   logClock
 	own     *proposer // nil on a standalone server; set before the library starts
-	fatal   func(error)
+	fatal   func(Problem)
 	// committed is called before a committed entry is applied; nil on a standalone
 	// server. It must not block.
 	committed func()
 	keep      []string // for [Recover]: IDs of the members to keep; nil keeps all
 
+	busy  atomic.Bool // the library waits for Apply or Restore
+	ahead atomic.Bool // replayed is not 0
+
+	moving sync.Mutex // held while applied and term change; never while fsm is called
+	term   uint64     // of the entry at applied
+
 	mu         sync.Mutex // guards the fields below and serializes calls of fsm
 	fsm        FSM
-	term       uint64 // term of the last entry that the FSM has applied
 	replayed   uint64 // index up to which replay has applied entries before the library; 0 when the library has caught up
 	restoreErr error  // error of the last Restore, which the library does not return
 	stopped    error  // if not nil, no further entries are applied
@@ -49,7 +54,7 @@ func (m *raftFSM) replay(entry *raft.Log) error {
 		return m.stopped
 	}
 	m.apply(entry)
-	m.replayed = entry.Index
+	m.setReplayed(entry.Index)
 	return m.stopped
 }
 
@@ -58,13 +63,15 @@ func (m *raftFSM) Apply(entry *raft.Log) any {
 	if m.committed != nil {
 		m.committed()
 	}
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if entry.Index > m.replayed {
 		return m.apply(entry)
 	}
 	if entry.Index == m.replayed {
-		m.replayed = 0
+		m.setReplayed(0)
 	}
 	return nil // no caller waits for the result: the entry was proposed before the start
 }
@@ -74,6 +81,7 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 	if m.stopped != nil {
 		return nil
 	}
+	entry = m.repaired(entry)
 	var answer any
 	var err error
 	if len(entry.Extensions) == 0 {
@@ -83,12 +91,32 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 		answer, err = m.applyKind(entry)
 	}
 	if err != nil {
-		m.fail(fmt.Errorf("entry %d of the log cannot be applied: %w", entry.Index, err))
+		m.fail(fmt.Errorf("entry %d of the log cannot be applied: %w; if a newer version wrote it, start that version", entry.Index, err))
 		return answer
 	}
-	m.term = entry.Term
-	m.applied.Store(entry.Index)
+	m.advance(entry.Index, entry.Term)
 	return answer
+}
+
+// advance records the last entry that the FSM has applied.
+func (m *raftFSM) advance(index, term uint64) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	m.term = term
+	m.applied.Store(index)
+}
+
+// position returns what advance has recorded. It does not wait for the FSM.
+func (m *raftFSM) position() BackupInfo {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	return BackupInfo{Index: m.applied.Load(), Term: m.term}
+}
+
+// setReplayed sets replayed. The caller holds mu.
+func (m *raftFSM) setReplayed(index uint64) {
+	m.replayed = index
+	m.ahead.Store(index != 0)
 }
 
 // mustStop returns the error for which a result of [FSM.Apply] stops the member, or
@@ -116,7 +144,7 @@ func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 	case kindBatch:
 		return m.applyBatch(entry, millis)
 	}
-	return nil, fmt.Errorf("it is of kind %q, which this version does not know: upgrade this member", kind)
+	return nil, fmt.Errorf("it is of kind %q, which this version does not know", kind)
 }
 
 func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err error) {
@@ -147,14 +175,14 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 func (m *raftFSM) fail(err error) {
 	m.stopped = err
 	if m.fatal != nil {
-		m.fatal(err)
+		m.fatal(Problem{ProblemApply, err.Error()})
 	}
 }
 
 // Snapshot implements [raft.FSM].
 func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
-	if m.ahead() {
-		return nil, errBehind
+	if err := m.checkComplete(); err != nil {
+		return nil, err
 	}
 	write, _, err := m.capture()
 	if err != nil {
@@ -175,13 +203,15 @@ func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
 	}), nil
 }
 
-// ahead reports whether replay has applied entries that the library has not. The
-// result cannot become outdated: only the library's goroutine, which calls ahead,
-// changes it from true to false.
-func (m *raftFSM) ahead() bool {
+// checkComplete returns an error unless the state is that after the last entry that the library has
+// passed to Apply. A snapshot of any other state would lose or repeat entries.
+func (m *raftFSM) checkComplete() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.replayed != 0
+	if m.replayed != 0 {
+		return errBehind
+	}
+	return m.stopped
 }
 
 // capture captures the state of the FSM and returns the index and term of the last
@@ -190,7 +220,7 @@ func (m *raftFSM) capture() (write func(io.Writer) error, at BackupInfo, err err
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	write, err = m.fsm.Snapshot()
-	return write, BackupInfo{Index: m.applied.Load(), Term: m.term}, err
+	return write, m.position(), err
 }
 
 // BackupFSM is an [FSM] whose backups contain less than its snapshots.
@@ -209,11 +239,13 @@ func (m *raftFSM) captureBackup() (write func(io.Writer) error, at BackupInfo, e
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	write, err = fsm.Backup()
-	return write, BackupInfo{Index: m.applied.Load(), Term: m.term}, err
+	return write, m.position(), err
 }
 
 // Restore implements [raft.FSM].
 func (m *raftFSM) Restore(r io.ReadCloser) error {
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	err := m.restore(r)
@@ -221,15 +253,14 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	m.replayed = 0
+	m.setReplayed(0)
 	// The library restores only the newest snapshot and does not pass its index.
 	info := m.snaps.last.Load()
 	if info == nil {
 		return nil
 	}
 	if info.index > m.applied.Load() {
-		m.applied.Store(info.index)
-		m.term = info.term
+		m.advance(info.index, info.term)
 	}
 	m.restoreErr = m.logs.replaceBy(*info)
 	return m.restoreErr

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // identity is the data that a member of a cluster stores in a file beside its log.
@@ -19,6 +21,8 @@ type identity struct {
 	Open    bool   `json:"open,omitempty"`    // see [Log.OpenCluster]
 	// Address is where other members reached this one at its last start.
 	Address string `json:"address,omitempty"`
+	// FoundedEmpty is set if this server started its cluster alone and without data.
+	FoundedEmpty bool `json:"foundedEmpty,omitempty"`
 	// Banned is the reason for which the cluster has permanently refused this
 	// directory; empty if it has not.
 	Banned string `json:"banned,omitempty"`
@@ -49,8 +53,8 @@ func (id identity) write(dir string) error {
 	return datadir.WriteFile(identityPath(dir), func(w io.Writer) error { return json.NewEncoder(w).Encode(id) })
 }
 
-// nextStart increments the number of starts and returns the identity for this start.
-// It returns an error if the cluster has refused this directory. If it counted the
+// nextStart returns the identity for this start, with the number of starts incremented, but does not
+// store it. It returns an error if the cluster has refused this directory. If it counted the
 // start of a copied directory again, the copy would have the higher epoch, and the
 // original and the copy would replace each other in turn.
 func nextStart(dir string) (identity, error) {
@@ -63,5 +67,53 @@ func nextStart(dir string) (identity, error) {
 	}
 	id.Epoch++
 	id.Run = rand.Text()
-	return id, id.write(dir)
+	return id, nil
+}
+
+// checkStandalone returns an error if dir belongs to a member of a cluster.
+func checkStandalone(dir string) error {
+	for _, path := range []string{identityPath(dir), filepath.Join(dir, journalName)} {
+		switch member, err := exists(path); {
+		case err != nil:
+			return err
+		case member:
+			return fmt.Errorf("%s belongs to a member of a cluster: start the server with cluster-listen", dir)
+		}
+	}
+	return nil
+}
+
+// changeIdentity applies change to the identity and stores the result, if it differs.
+func (c *cluster) changeIdentity(change func(*identity)) error {
+	c.storing.Lock()
+	defer c.storing.Unlock()
+	self := *c.self.Load()
+	if change(&self); self == *c.self.Load() {
+		return nil
+	}
+	if err := self.write(c.cfg.Dir); err != nil {
+		return err
+	}
+	c.self.Store(&self)
+	return nil
+}
+
+// ban stops the member because its data directory must never be used in the cluster again,
+// and stores the reason, so that later starts fail as well.
+func (c *cluster) ban(reason string) {
+	if err := c.changeIdentity(func(id *identity) { id.Banned = cmp.Or(id.Banned, reason) }); err != nil {
+		c.log.Warn("cannot store that the cluster refused this data directory", "err", err)
+	}
+	c.stop(errors.New(reason))
+}
+
+// identity returns the identity that this member announces when it connects.
+func (c *cluster) identity() peer.Identity {
+	self := c.self.Load()
+	return peer.Identity{Cluster: self.Cluster, ID: c.cfg.ID, Epoch: self.Epoch, Run: self.Run, Address: c.address}
+}
+
+// belong stores the ID of the cluster that this member has joined.
+func (c *cluster) belong(cluster string) error {
+	return c.changeIdentity(func(id *identity) { id.Cluster = cluster })
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,8 +19,8 @@ import (
 // verifies the checksums and changes nothing. No server may have the files open. A
 // missing directory is an error only if the server has been started before.
 func Check(dir string) error {
-	_, err := inspect(dir)
-	return err
+	found, err := inspect(dir)
+	return cmp.Or(err, found.journalErr)
 }
 
 // findings is the result of [inspect] for a usable directory.
@@ -29,6 +30,8 @@ type findings struct {
 	newest  snapshotName   // the newest valid snapshot; zero if there is none
 	damaged []snapshotName // newer snapshots that are damaged; the log covers their entries
 	log     logFindings
+	// journalErr is set if a member has lost its journal. Only [Recover] accepts such a log.
+	journalErr error
 }
 
 // logFindings is the result of [inspectLog].
@@ -80,7 +83,29 @@ func inspect(dir string) (f findings, err error) {
 	if err := f.complete(); err != nil {
 		return f, damaged(dir, err)
 	}
+	f.journalErr = checkJournal(dir)
 	return f, nil
+}
+
+// checkJournal returns an error if the journal of a member is missing or truncated. A server creates
+// it before it joins a cluster.
+func checkJournal(dir string) error {
+	self, _, err := readIdentity(dir)
+	if err != nil || self.Cluster == "" {
+		return err
+	}
+	path, fault := filepath.Join(dir, journalName), "missing"
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, os.ErrNotExist):
+	case err != nil:
+		return datadir.Explain("open", path, err)
+	case info.Size() == 2*journalHalf, info.Size() == 2*simulatedHalf:
+		return nil
+	default:
+		fault = "truncated"
+	}
+	return fmt.Errorf("%s is %s, and the newest changes with it: put the file back; or, if a majority of the other members runs, move %s away "+
+		"and let the server join again; or accept the loss with `rollcall members recover`", path, fault, filepath.Dir(dir))
 }
 
 // complete returns an error if the newest snapshot and the log do not cover all

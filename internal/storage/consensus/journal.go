@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -81,7 +82,10 @@ func (j *journal) allocate() error {
 			return err
 		}
 	}
-	return j.file.Sync()
+	if err := j.file.Sync(); err != nil {
+		return err
+	}
+	return datadir.SyncDir(filepath.Dir(j.path))
 }
 
 // reset makes all frames outdated, by skipping a round.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ type logStore struct {
 	path    string
 	disk    *diskHealth
 	onWrite func(int, time.Duration)
-	fault   func() error // see [Config].DiskFault; never nil
+	fault   func() error // see [Config].DiskFault
 	serving atomic.Bool  // the library has started, so persist must retry
 
 	recent atomic.Pointer[recentEntries] // entries that inspect has read; nil once the start is complete
@@ -59,6 +60,11 @@ type logStore struct {
 	// snapshots contain them. It is nil on a standalone server, whose entries are small:
 	// there the library keeps a fixed number.
 	covered func() (uint64, error)
+
+	// committed is the index up to which the log was known to be committed at the start.
+	committed uint64
+	// contradicted, if not nil, is called instead of deleting committed entries that the leader lacks.
+	contradicted func()
 
 	bytes     atomic.Int64  // size of the commands since the newest snapshot
 	writes    atomic.Uint64 // successful StoreLogs
@@ -88,9 +94,6 @@ func openLogStore(cfg Config, disk *diskHealth, applied *atomic.Uint64) (*logSto
 		return nil, errors.Join(err, bolt.Close())
 	}
 	s := &logStore{bolt: bolt, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied, fault: cfg.DiskFault}
-	if s.fault == nil {
-		s.fault = func() error { return nil }
-	}
 	if err := s.openTail(cfg); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
@@ -124,7 +127,7 @@ func (s *logStore) openTail(cfg Config) error {
 			return datadir.Explain("write", s.path, err)
 		}
 	}
-	if cfg.Cluster == nil {
+	if s.applied == nil {
 		return nil
 	}
 	half := int64(journalHalf)
@@ -239,7 +242,7 @@ func (s *logStore) StoreLogs(entries []*raft.Log) error {
 }
 
 func (s *logStore) write(entries []*raft.Log) error {
-	if err := s.fault(); err != nil {
+	if err := s.injected(); err != nil {
 		return err
 	}
 	size := 0
@@ -259,6 +262,14 @@ func (s *logStore) write(entries []*raft.Log) error {
 		s.bytes.Add(int64(size))
 	}
 	return err
+}
+
+// injected returns the result of [Config].DiskFault.
+func (s *logStore) injected() error {
+	if s.fault == nil {
+		return nil
+	}
+	return s.fault()
 }
 
 // store stores entries in the log file. committed is the index up to which the log is known
@@ -291,9 +302,15 @@ func (s *logStore) store(entries []*raft.Log, committed uint64) error {
 // snapshot, and the end of the log, if another leader had other entries.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	s.recent.Store(nil) // other entries may follow at the same indexes
-	if end, err := s.LastIndex(); err != nil {
+	start, errStart := s.FirstIndex()
+	end, err := s.LastIndex()
+	switch err = cmp.Or(errStart, err); {
+	case err != nil:
 		return datadir.Explain("read", s.path, err)
-	} else if s.covered != nil && last < end {
+	case s.contradicted != nil && first > start && last >= end && first <= max(s.committed, s.applied.Load()):
+		s.contradicted()
+		return fmt.Errorf("entry %d is committed and must not be replaced", first)
+	case s.covered != nil && last < end:
 		covered, err := s.covered()
 		if last = min(last, covered); err != nil || last < first {
 			return datadir.Explain("compact", s.path, err)
@@ -356,11 +373,12 @@ func (s *logStore) GetUint64(key []byte) (uint64, error) { return s.bolt.GetUint
 // the disk accepts the value, because the library panics if a term cannot be stored,
 // and a server with a full disk must still answer reads. Waiting is safe: a vote
 // counts only after it is stored. When the log closes, persist returns nil without
-// having stored the value; the library is shutting down then and does not use it.
+// having stored the value. The library may still answer with it, so [node.close] closes the
+// connections of other members first.
 func (s *logStore) persist(write func() error) error {
 	for {
 		s.disk.begin(writesValue)
-		err := s.fault()
+		err := s.injected()
 		if err == nil {
 			err = write()
 		}

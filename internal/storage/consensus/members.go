@@ -94,6 +94,13 @@ func (m *members) get(id string) (Member, bool) {
 	return member, ok
 }
 
+// isEmpty reports whether the log has never had a member.
+func (m *members) isEmpty() bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return len(m.byID) == 0
+}
+
 // list returns all members, the removed ones included, sorted by ID.
 func (m *members) list() []Member {
 	m.mu.RLock()

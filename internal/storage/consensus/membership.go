@@ -2,11 +2,9 @@ package consensus
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -219,134 +217,4 @@ func (c *cluster) waitForOther(ctx context.Context) error {
 		case <-time.After(retryLeader):
 		}
 	}
-}
-
-// meeting is the message with which servers without data find each other to form a new
-// cluster.
-type meeting struct {
-	ID     string `json:"id"`
-	Expect int    `json:"expect"`
-	// Cluster is the ID of the sender's cluster, which can be joined instead; empty if
-	// it has none.
-	Cluster string `json:"cluster,omitempty"`
-}
-
-func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, error) {
-	self := c.identity()
-	return json.Marshal(meeting{ID: self.ID, Expect: c.cfg.Cluster.Expect, Cluster: self.Cluster})
-}
-
-// found starts a new cluster from this server, which has no data: alone, or together
-// with the number of servers in [ClusterConfig].Expect. If a server of the join list
-// already belongs to a cluster, found selects that one. It returns when this member
-// belongs to a cluster.
-//
-// The first server of a cluster has no join list. If it has lost its data, the other members
-// still connect to its address, and it joins them instead of starting a second cluster.
-func (c *cluster) found(ctx context.Context) error {
-	r, own := c.raft.Load(), c.cfg.Cluster
-	if len(own.Join) == 0 && own.Expect <= 1 {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case cluster := <-c.invited:
-			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
-			return c.belong(cluster)
-		case <-time.After(invitationTime):
-			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
-		}
-	}
-	started, warnAt := time.Now(), explainAfter
-	for told := false; ; told = true {
-		founders, cluster, faults := c.meet(ctx)
-		switch {
-		case cluster != "":
-			return c.belong(cluster)
-		case own.Expect > 1 && len(founders) >= own.Expect:
-			return c.bootstrap(r, founders)
-		case !told:
-			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
-		case faults != nil && time.Since(started) >= warnAt:
-			warnAt = time.Since(started) + explainEvery
-			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(joinEvery):
-		}
-	}
-}
-
-// invitationTime is how long a server without data and join list waits for members of an
-// existing cluster. Members try to reach a lost one several times a second.
-const invitationTime = time.Second
-
-// A server that waits for others logs which ones it cannot reach after explainAfter,
-// and then every explainEvery.
-const (
-	explainAfter = 5 * time.Second
-	explainEvery = time.Minute
-)
-
-// meet calls the servers of the join list. It returns the servers that have no cluster
-// and the same value of Expect, including this one; or, if one of them belongs to a
-// cluster, the ID of that cluster. faults holds the errors of the calls that failed.
-func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
-	founders = []meeting{{ID: c.cfg.ID}}
-	for _, address := range c.cfg.Cluster.Join {
-		limited, cancel := context.WithTimeout(ctx, reportTimeout)
-		m, err := c.meetOne(limited, address)
-		cancel()
-		switch {
-		case err != nil:
-			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))
-		case m.ID == c.cfg.ID:
-		case m.Cluster != "":
-			return nil, m.Cluster, nil
-		case m.Expect == c.cfg.Cluster.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
-			founders = append(founders, m)
-		}
-	}
-	slices.SortFunc(founders, func(a, b meeting) int { return strings.Compare(a.ID, b.ID) })
-	return founders, "", faults
-}
-
-func (c *cluster) meetOne(ctx context.Context, address string) (m meeting, err error) {
-	text, err := c.peers.Call(ctx, address, callMeet, nil)
-	if err != nil {
-		return m, err
-	}
-	return m, json.Unmarshal(text, &m)
-}
-
-// checkJoinList logs an error for each server of the join list that is in another
-// cluster. This happens when several servers that already have data get the same list:
-// each keeps its data and starts its own cluster.
-func (c *cluster) checkJoinList(ctx context.Context) {
-	for _, address := range c.cfg.Cluster.Join {
-		limited, cancel := context.WithTimeout(ctx, reportTimeout)
-		_, err := c.meetOne(limited, address)
-		cancel()
-		if errors.Is(err, peer.ErrOtherCluster) {
-			c.log.Error("a server of the join list belongs to another cluster; to have this server join that one, start it with an empty data directory",
-				"address", address, "err", err)
-		}
-	}
-}
-
-// bootstrap writes the first configuration. All founders write the same one.
-func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
-	var servers []raft.Server
-	for _, f := range founders {
-		servers = append(servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.ID)})
-	}
-	if err := c.belong(founders[0].ID); err != nil {
-		return err
-	}
-	err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
-	if errors.Is(err, raft.ErrCantBootstrap) {
-		return nil // another founder was faster and has already sent its log
-	}
-	return err
 }

@@ -49,11 +49,14 @@ const (
 // node holds the running library and its open files.
 type node struct {
 	raft  *raft.Raft
+	fsm   *raftFSM
 	logs  *logStore
 	snaps *snapshotStore
 	disk  *diskHealth
 	mute  func() // ends the logging of the library
-	sole  bool   // this member is the only voter
+	// disconnect closes the connections of other members; nil on a standalone server.
+	disconnect func() error
+	sole       bool // this member is the only voter
 	// largeEntries: the entries hold many commands, so a snapshot can be due after a few.
 	largeEntries bool
 	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
@@ -63,13 +66,9 @@ type node struct {
 	mark      func() error // records the first start, so that a later loss of the log is detected
 }
 
-// openNode checks and opens the files and starts the library.
+// openNode opens the files, which [inspect] has checked, and starts the library.
 // connect returns the transport of a cluster; it is nil on a standalone server.
-func openNode(cfg Config, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, connect func(hclog.Logger) raft.Transport) (_ *node, err error) {
-	found, err := inspect(cfg.Dir)
-	if err != nil {
-		return nil, err
-	}
+func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, connect func(hclog.Logger) raft.Transport) (_ *node, err error) {
 	if err := datadir.MakeDir(cfg.Dir); err != nil {
 		return nil, err
 	}
@@ -77,7 +76,7 @@ func openNode(cfg Config, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, c
 		return nil, err
 	}
 	hlog, mute := newHCLog(logger)
-	n := &node{disk: disk, mute: mute}
+	n := &node{fsm: fsm, disk: disk, mute: mute}
 	if n.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
 		return nil, err
 	}
@@ -91,7 +90,7 @@ func openNode(cfg Config, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, c
 	}
 	fsm.logs = n.logs
 	if connect != nil {
-		n.logs.covered = n.snaps.older
+		n.logs.covered, n.logs.committed = n.snaps.older, found.log.committed
 		n.largeEntries, n.stagger = true, staggerOf(cfg.ID)
 	}
 	n.logs.recent.Store(&found.log.recent)
@@ -118,12 +117,6 @@ func openNode(cfg Config, fsm *raftFSM, disk *diskHealth, logger *slog.Logger, c
 // startStandalone starts the library for a standalone server, after giving a new
 // directory its configuration of one voter.
 func (n *node) startStandalone(cfg Config, fsm *raftFSM, hlog hclog.Logger) error {
-	switch _, belongs, err := readIdentity(cfg.Dir); {
-	case err != nil:
-		return err
-	case belongs:
-		return fmt.Errorf("%s belongs to a member of a cluster: start the server with cluster-listen", cfg.Dir)
-	}
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.ID))
 	if err := n.bootstrap(cfg, raftConfig(cfg, hlog), transport); err != nil {
 		return err
@@ -278,7 +271,10 @@ func (n *node) campaign() error {
 func (n *node) close() error {
 	defer n.mute()
 	future := n.raft.Shutdown()
-	n.disk.stop() // after Shutdown: see logStore.persist
+	if n.disconnect != nil {
+		_ = n.disconnect() // the owner of the connections closes them again and reports errors
+	}
+	n.disk.stop() // last: see logStore.persist
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(future.Error(), n.logs.close()) }() // ends with the library and the disk
 	select {
@@ -299,14 +295,14 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 			return
 		case <-ticker.C:
 		}
-		if !n.snapshotDue(every) {
+		if !n.snapshotDue(every) || n.fsm.ahead.Load() {
 			continue
 		}
 		bytes := n.logs.bytes.Load()
 		switch err := n.raft.Snapshot().Error(); {
 		case err == nil:
 			n.logs.bytes.Add(-bytes)
-		case !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, errBehind) && ctx.Err() == nil:
+		case !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil:
 			logger.Debug("no snapshot", "err", err) // the library has logged it
 		}
 	}

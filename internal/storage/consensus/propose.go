@@ -73,7 +73,8 @@ func (l *Log) proposeToCluster(ctx context.Context, c *cluster, cmd []byte) (any
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return c.own.propose(ctx, cmd)
+	result, err := c.own.propose(ctx, cmd)
+	return result, c.explainNoLeader(err)
 }
 
 // noLeader returns the error of the disk if there is one, and otherwise [ErrNoLeader].
@@ -166,5 +167,6 @@ func (l *Log) Sync(ctx context.Context) error {
 		return err
 	}
 	defer leave()
-	return l.clusterPart().own.sync(ctx)
+	c := l.clusterPart()
+	return c.explainNoLeader(c.own.sync(ctx))
 }

@@ -16,7 +16,7 @@ import (
 // is for clusters that have permanently lost the majority of their voters. No server
 // may use the directory. Recover must be called for each remaining member, with the
 // same list. Changes that only the lost members had are lost; changes that were never
-// acknowledged may take effect.
+// acknowledged may take effect. If an entry cannot be applied, Recover fails and keeps the log.
 func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -25,8 +25,18 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+	self, member, err := readIdentity(cfg.Dir)
+	if err != nil {
+		return err
+	}
 	if found.empty() {
 		return fmt.Errorf("%s holds no data: start the server with join instead", cfg.Dir)
+	}
+	if found.journalErr != nil {
+		logger.Warn("recovering without the newest changes of this member", "err", found.journalErr)
+	}
+	if checkStandalone(cfg.Dir) == nil {
+		return fmt.Errorf("%s belongs to a standalone server, which has no members to recover", cfg.Dir)
 	}
 	hlog, mute := newHCLog(logger)
 	defer mute()
@@ -39,7 +49,12 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		return err
 	}
 	m.logs = logs
-	return errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
+	err = errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
+	if err != nil || !member || !self.FoundedEmpty || len(m.members.list()) > 1 {
+		return err
+	}
+	self.FoundedEmpty, self.Banned = false, "" // the operator keeps this cluster, see [cluster.noteOtherCluster]
+	return self.write(cfg.Dir)
 }
 
 func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raft.Config) error {
@@ -56,6 +71,9 @@ func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raf
 		return fmt.Errorf("%s belongs to member %s, which is not in the list of members to keep", cfg.Dir, cfg.ID)
 	}
 	if err := raft.RecoverCluster(conf, m, logs, logs, m.snaps, transport, raft.Configuration{Servers: next}); err != nil {
+		if m.stopped != nil {
+			return fmt.Errorf("%s was not recovered: %w", cfg.Dir, m.stopped)
+		}
 		return datadir.Explain("recover", cfg.Dir, err)
 	}
 	return nil

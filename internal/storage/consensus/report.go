@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -29,10 +30,13 @@ const (
 // joins a cluster with it.
 type report struct {
 	Member
-	Applied uint64  `json:"applied"` // index of the last entry that it has applied
-	Relayed bool    `json:"relayed,omitempty"`
-	Time    int64   `json:"time,omitempty"` // on the member's [logClock]
-	Problem Problem `json:"problem,omitzero"`
+	Applied uint64 `json:"applied"` // index of the last entry that it has applied
+	// AppliedTerm is the term of that entry, and Term the member's current term.
+	AppliedTerm uint64  `json:"appliedTerm,omitempty"`
+	Term        uint64  `json:"term,omitempty"`
+	Relayed     bool    `json:"relayed,omitempty"`
+	Time        int64   `json:"time,omitempty"` // on the member's [logClock]
+	Problem     Problem `json:"problem,omitzero"`
 }
 
 // reportAnswer is the leader's answer.
@@ -47,6 +51,10 @@ type reportAnswer struct {
 	// Refused is the reason for which the member cannot be in the cluster; empty if it
 	// can.
 	Refused string `json:"refused,omitempty"`
+	// Contradicts is set if the leader lacks an entry that the member has applied.
+	Contradicts bool `json:"contradicts,omitempty"`
+	// Noticed holds the problems that the leader has noticed in connecting to members, by ID.
+	Noticed map[string]Problem `json:"noticed,omitempty"`
 }
 
 // heardAgo is the encoding of a [memberReport] for other members.
@@ -108,10 +116,11 @@ func (c *cluster) enrolled() bool {
 }
 
 func (c *cluster) report() report {
-	self := c.identity()
+	self, at := c.identity(), c.fsm.position()
 	r := report{
 		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address, Commands: c.cfg.Cluster.Commands.Names},
-		Applied: c.fsm.applied.Load(),
+		Applied: at.Index, AppliedTerm: at.Term,
+		Term:    c.raft.Load().CurrentTerm(), // read after at, so that the entry was committed in this term or before
 		Time:    c.fsm.clock.known(),
 		Problem: c.problem(),
 	}
@@ -140,7 +149,7 @@ func (c *cluster) reportOnce(ctx context.Context) error {
 			return nil
 		}
 	}
-	for _, address := range c.others() {
+	for address := range c.others(ctx) {
 		if address == leader {
 			continue
 		}
@@ -156,18 +165,29 @@ func (c *cluster) reportOnce(ctx context.Context) error {
 	return ErrNoLeader
 }
 
-// others returns all addresses at which other members may be: those that members
-// announced, those in the log and those of the join list.
-func (c *cluster) others() []string {
-	list := c.book.addresses()
+// others returns all addresses at which other members may be: those that members announced, those
+// in the log, and then those of the join list, whose names are resolved only if they are needed.
+func (c *cluster) others(ctx context.Context) iter.Seq[string] {
+	known := c.book.addresses()
 	for _, m := range c.fsm.members.list() {
 		if !m.Removed {
-			list = append(list, m.Address)
+			known = append(known, m.Address)
 		}
 	}
-	list = append(list, c.cfg.Cluster.Join...)
-	slices.Sort(list)
-	return slices.DeleteFunc(slices.Compact(list), func(a string) bool { return a == c.address })
+	slices.Sort(known)
+	known = slices.Compact(known)
+	return func(yield func(string) bool) {
+		for _, address := range known {
+			if address != c.address && !yield(address) {
+				return
+			}
+		}
+		for _, address := range c.peers.Resolve(ctx, c.cfg.Cluster.Join) {
+			if !slices.Contains(known, address) && !yield(address) {
+				return
+			}
+		}
+	}
 }
 
 // reportTo sends a report to the member at address, which forwards it if it is not the
@@ -180,10 +200,11 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	limited, cancel := context.WithTimeout(ctx, reportTimeout/2)
 	defer cancel()
 	text, err := c.peers.Call(limited, address, callReport, body)
-	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned {
+	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned && !c.outranks(refused.Member) {
 		c.ban(refused.Reason)
 	}
 	if err != nil {
+		c.noteRefusal(err)
 		c.log.Debug("a report to a member failed", "to", address, "err", err)
 		return answer, err
 	}
@@ -194,6 +215,12 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 		c.ban(answer.Refused)
 		return answer, errors.New(answer.Refused)
 	}
+	if answer.Contradicts {
+		c.stopContradicted()
+		return answer, nil
+	}
+	c.placed.Store(true)
+	c.problems.setNoticed(answer.Noticed)
 	c.hearAll(answer.Heard)
 	c.fsm.clock.advance(answer.Time)
 	return answer, nil
@@ -256,9 +283,14 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	if len(r.Info) == 0 {
 		r.Info = known.Info // of its last run, until the member publishes it again
 	}
+	if answer.Contradicts = r.Problem.Kind == ProblemLog || c.contradicts(&r); answer.Contradicts {
+		r.Problem = Problem{ProblemLog, contradiction}
+		c.hear(r)
+		return answer, nil
+	}
 	c.hear(r)
 	c.fsm.clock.advance(r.Time)
-	answer.Heard, answer.Time = c.hearings(), c.fsm.clock.known()
+	answer.Heard, answer.Noticed, answer.Time = c.hearings(), c.noticedAll(), c.fsm.clock.known()
 	if ok && known.Epoch == r.Epoch && known.Address == r.Address && string(known.Info) == string(r.Info) && slices.Equal(known.Commands, r.Commands) {
 		return answer, nil
 	}
@@ -294,7 +326,11 @@ func (c *cluster) mayJoin(id string) error {
 func (c *cluster) hear(r report) {
 	c.hearing.Lock()
 	defer c.hearing.Unlock()
-	c.heard[r.ID] = memberReport{at: time.Now(), epoch: r.Epoch, applied: r.Applied, problem: r.Problem}
+	now, last := time.Now(), c.heard[r.ID]
+	if last.since.IsZero() || last.epoch != r.Epoch || now.Sub(last.at) > silentAfter {
+		last.since = now
+	}
+	c.heard[r.ID] = memberReport{at: now, since: last.since, epoch: r.Epoch, applied: r.Applied, problem: r.Problem}
 }
 
 // reachable returns the latest report of a member and whether it is recent.

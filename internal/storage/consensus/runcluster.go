@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,10 @@ const leaderlessStart = 30 * time.Second
 
 // runCluster implements Run for a member of a cluster.
 func (l *Log) runCluster(ctx context.Context) (err error) {
+	found, err := inspect(l.cfg.Dir)
+	if err = cmp.Or(err, found.journalErr); err != nil {
+		return err
+	}
 	c, err := openCluster(ctx, l.cfg, l.fsm, l.disk, l.log)
 	if err != nil {
 		return err
@@ -34,12 +39,13 @@ func (l *Log) runCluster(ctx context.Context) (err error) {
 	l.mu.Lock()
 	l.cluster = c
 	l.mu.Unlock()
-	n, err := openNode(l.cfg, l.fsm, l.disk, l.log, func(logger hclog.Logger) raft.Transport {
+	n, err := openNode(l.cfg, found, l.fsm, l.disk, l.log, func(logger hclog.Logger) raft.Transport {
 		return newTransport(c, l.disk, logger)
 	})
 	if err != nil {
 		return err
 	}
+	n.disconnect = c.peers.Close
 	err = l.serveCluster(ctx, c, n)
 	if ctx.Err() != nil {
 		err = nil
@@ -55,7 +61,9 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	defer background.Wait()
 	defer stop()
 	c.raft.Store(n.raft)
+	n.logs.contradicted = c.stopContradicted
 	c.peers.Start()
+	defer c.reportFatal(work)
 	if err := l.begin(work, c, n); err != nil {
 		return err
 	}
@@ -65,7 +73,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	background.Go(func() { c.keepReporting(work) })
 	background.Go(func() { c.tend(work) })
 	background.Go(func() { c.checkJoinList(work) })
-	background.Go(func() { c.watch(work, l.disk) })
+	background.Go(func() { c.watch(work) })
 	background.Go(func() { n.compact(work, l.cfg.SnapshotEvery, l.log) })
 	if err := l.complete(ctx, c); err != nil {
 		return err
@@ -114,7 +122,7 @@ func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
 func (l *Log) complete(ctx context.Context, c *cluster) error {
 	look := time.NewTicker(lookEvery / 5)
 	defer look.Stop()
-	started, warned := time.Now(), false
+	started, warned, told := time.Now(), false, false
 	for !c.enrolled() {
 		select {
 		case <-ctx.Done():
@@ -124,6 +132,10 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 		case <-look.C:
 		}
 		leaderless := c.leadership().id == "" && time.Since(started) > leaderlessStart
+		if refused := c.joinProblem(); refused.Kind != "" && !told {
+			told = true
+			l.log.Error("this server cannot join its cluster", "err", refused.Text)
+		}
 		switch {
 		case leaderless && l.fsm.applied.Load() > 0:
 			l.log.Error("there is no leader; serving the data on this member's disk", "after", leaderlessStart)
@@ -227,12 +239,10 @@ func (l *Log) Members() []MemberStatus {
 		}
 		c.hearing.Lock()
 		if h, ok := c.heard[m.ID]; ok && h.epoch == m.Epoch {
-			s.Seen, s.Applied, s.Problem = h.at, h.applied, h.problem
+			s.Seen, s.Applied = h.at, h.applied
 		}
 		c.hearing.Unlock()
-		if s.Self {
-			s.Problem = c.problem()
-		}
+		s.Problem = c.problemOf(m)
 		list = append(list, s)
 	}
 	return list
@@ -245,9 +255,9 @@ func (l *Log) clusterPart() *cluster {
 }
 
 // Leader returns the ID of the leader, or an empty string if this member has no
-// contact with one.
+// contact with one or cannot store or apply its entries, see [Log.Problem].
 func (l *Log) Leader() string {
-	if c := l.clusterPart(); c != nil {
+	if c := l.clusterPart(); c != nil && c.stalled() == nil {
 		return c.contact()
 	}
 	return ""
@@ -265,7 +275,7 @@ func (l *Log) Epoch() uint64 {
 // IsLeader reports whether this member is the leader of a cluster.
 func (l *Log) IsLeader() bool {
 	c := l.clusterPart()
-	return c != nil && c.leads()
+	return c != nil && c.leads() && c.stalled() == nil
 }
 
 // IsOpen reports whether this member has called [Log.OpenCluster], in this or an
@@ -282,26 +292,11 @@ func (l *Log) OpenCluster() error {
 	if c == nil {
 		return nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.self.Open {
-		return nil
-	}
-	self := c.self
-	self.Open = true
-	if err := self.write(c.cfg.Dir); err != nil {
-		return err
-	}
-	c.self = self
-	return nil
+	return c.changeIdentity(func(id *identity) { id.Open = true })
 }
 
 // isOpen implements [Log.IsOpen].
-func (c *cluster) isOpen() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.self.Open
-}
+func (c *cluster) isOpen() bool { return c.self.Load().Open }
 
 // SetInfo sets the data, as JSON, that this member publishes to all others.
 func (l *Log) SetInfo(info json.RawMessage) {

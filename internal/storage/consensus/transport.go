@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -35,9 +36,8 @@ type transport struct {
 // uses the member's ID as its address, too; the transport resolves it.
 func newTransport(c *cluster, disk *diskHealth, logger hclog.Logger) *transport {
 	t := &transport{cluster: c, disk: disk, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                &raftLayer{Listener: c.peers.Stream(raftStream), node: c.peers, id: c.cfg.ID},
-		ServerAddressProvider: c,
-		MaxPool:               raftConns,
+		Stream:  &raftLayer{Listener: c.peers.Stream(raftStream), cluster: c},
+		MaxPool: raftConns,
 		// Send one message at a time to each member. With a pipeline, the library can
 		// block forever if it is stopped just after another member became the leader:
 		// it then writes to a pipeline that is no longer read. Entries hold many
@@ -70,7 +70,7 @@ func (c *cluster) committedIn(term uint64) uint64 {
 
 // AppendEntries implements [raft.Transport]. The library continues to send heartbeats
 // while its disk hangs, so the member would remain the leader without storing
-// anything. AppendEntries therefore fails while the disk hangs, and another member
+// anything. AppendEntries therefore fails while the disk or the state machine hangs, and another member
 // becomes the leader.
 //
 // After errors, the library pauses for up to 10 s, and a member that returns would get no
@@ -78,7 +78,7 @@ func (c *cluster) committedIn(term uint64) uint64 {
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	args = withVerifiedCommit(args)
 	for {
-		if err := t.disk.hung(); err != nil {
+		if err := cmp.Or(t.disk.hung(), t.cluster.stuck()); err != nil {
 			return err
 		}
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
@@ -154,7 +154,9 @@ const (
 // there must be none, because this member is not the leader of that term any more, or the
 // other one was removed.
 func (t *transport) pause(id raft.ServerID, term uint64) bool {
-	time.Sleep(retryFollower)
+	if !t.disk.wait(retryFollower) { // the library may still say that it leads after its shutdown
+		return false
+	}
 	r := t.cluster.raft.Load()
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
 		return false
@@ -170,31 +172,64 @@ func (t *transport) Close() error {
 	return t.NetworkTransport.Close()
 }
 
-// raftLayer implements [raft.StreamLayer].
+// raftLayer implements [raft.StreamLayer]. The library's messages do not name their receiver, so
+// each connection must end at the member that the library asked for. Otherwise a server without
+// data would vote and acknowledge entries for the member that had its address before.
 type raftLayer struct {
 	net.Listener
-	node *peer.Node
-	id   string // of this member
+	cluster *cluster
 }
 
 // Dial implements [raft.StreamLayer].
-func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (l *raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return l.node.Dial(ctx, string(address), raftStream)
+	return l.cluster.dial(ctx, string(id))
+}
+
+// dial opens a connection to a member for the library's messages.
+func (c *cluster) dial(ctx context.Context, id string) (net.Conn, error) {
+	address, err := c.locate(id)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.peers.DialMember(ctx, address, id, raftStream)
+	c.noteDial(id, err)
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// Accept implements [net.Listener].
+func (l *raftLayer) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if from, ok := conn.(*peer.Conn); !ok || l.cluster.isMeant(from) {
+			return conn, err
+		}
+		_ = conn.Close() // the other member tries again
+	}
+}
+
+// isMeant reports whether a connection is meant for this server and not for an earlier one at its
+// address. Members of the first release do not say whom they want. They may know this server only
+// if it is in the configuration, a leader has accepted it, or it has met them as a founder.
+func (c *cluster) isMeant(conn *peer.Conn) bool {
+	if conn.Wanted != "" {
+		return conn.Wanted == c.cfg.ID
+	}
+	servers, _ := c.configuration() // none after an error
+	_, configured := serverOf(servers, c.cfg.ID)
+	_, met := c.founders.Load(conn.Peer.ID)
+	return configured || met || c.placed.Load()
 }
 
 // Addr implements [net.Listener].
-func (l *raftLayer) Addr() net.Addr { return memberAddr(l.id) }
+func (l *raftLayer) Addr() net.Addr { return memberAddr(l.cluster.cfg.ID) }
 
 // memberAddr is the address of a member as the library sees it: its ID.
 type memberAddr string
 
 func (memberAddr) Network() string  { return "tcp" }
 func (a memberAddr) String() string { return string(a) }
-
-// ServerAddr implements [raft.ServerAddressProvider].
-func (c *cluster) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	address, err := c.locate(string(id))
-	return raft.ServerAddress(address), err
-}

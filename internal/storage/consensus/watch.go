@@ -23,11 +23,12 @@ const (
 // it works again. The library repeats its messages about them, so those are logged at debug.
 type watcher struct {
 	*cluster
-	disk       *diskHealth
-	silent     map[string]bool // members that do not answer, while this one is the leader
-	failed     bool            // the disk does not accept writes
-	led        time.Time       // when this member last had a leader
-	leaderless bool            // it is logged that there is no leader
+	progress   progress
+	logged     map[string]ProblemKind // the problem of each member that was logged last
+	silent     map[string]bool        // members that do not answer, while this one is the leader
+	failed     bool                   // the disk does not accept writes
+	led        time.Time              // when this member last had a leader
+	leaderless bool                   // it is logged that there is no leader
 
 	writes, spent int64     // of the disk at the last check
 	fast          time.Time // when the disk was not slow
@@ -37,8 +38,8 @@ type watcher struct {
 }
 
 // watch logs such changes until ctx ends.
-func (c *cluster) watch(ctx context.Context, disk *diskHealth) {
-	w := &watcher{cluster: c, disk: disk, silent: map[string]bool{}, led: time.Now(), fast: time.Now()}
+func (c *cluster) watch(ctx context.Context) {
+	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, led: time.Now(), fast: time.Now()}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
 	for {
@@ -51,6 +52,8 @@ func (c *cluster) watch(ctx context.Context, disk *diskHealth) {
 		w.checkSpeed()
 		w.checkLeader()
 		w.checkMembers()
+		w.checkProgress()
+		w.checkProblems()
 		w.checkRoutes()
 	}
 }
@@ -95,6 +98,10 @@ func (w *watcher) checkSpeed() {
 
 func (w *watcher) checkLeader() {
 	leader, known := w.contact(), w.leadership().id
+	if leader == "" && known != "" && time.Since(w.led) >= leaderlessLog {
+		w.problems.note(&w.problems.link, Problem{ProblemLink,
+			"its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink})
+	}
 	switch {
 	case leader != "":
 		if w.leaderless {
@@ -127,6 +134,25 @@ func (w *watcher) checkMembers() {
 			w.log.Info("a member answers again", "member", m.ID, "address", m.Address)
 		}
 		w.silent[m.ID] = silent
+	}
+}
+
+// checkProblems logs the problems that no other check logs: of this member, and on the leader of all.
+func (w *watcher) checkProblems() {
+	for _, m := range w.fsm.members.list() {
+		p, self := w.problemOf(m), m.ID == w.cfg.ID
+		if m.Removed || self && (p.Kind == ProblemDisk || p.Kind == ProblemLink) || !self && !w.leads() && p.Kind != ProblemReplaced {
+			delete(w.logged, m.ID)
+			continue
+		}
+		switch was := w.logged[m.ID]; {
+		case p.Kind == was:
+		case p.Kind == "":
+			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
+		default:
+			w.log.Error("a member has a problem", "member", m.ID, "address", m.Address, "kind", p.Kind, "err", p.Text)
+		}
+		w.logged[m.ID] = p.Kind
 	}
 }
 

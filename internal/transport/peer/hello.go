@@ -38,6 +38,8 @@ type hello struct {
 	Newest int `json:"newest"` // highest supported protocol version
 	// Stream is the name of the stream that the dialer requests.
 	Stream string `json:"stream,omitempty"`
+	// To is the ID of the member that the dialer wants; it closes the connection to any other.
+	To string `json:"to,omitempty"`
 	// Refused is the reason for which the acceptor refuses the connection; empty if it
 	// accepts.
 	Refused string `json:"refused,omitempty"`
@@ -55,12 +57,21 @@ var ErrOtherCluster = errors.New("members of different clusters")
 // RefusedError is returned when another member refuses a connection.
 type RefusedError struct {
 	Address, Reason string
-	Banned          bool // see [ErrBanned]
+	Member          string // ID of the member that refused
+	Banned          bool   // see [ErrBanned]
 }
 
 // Error implements error.
 func (e *RefusedError) Error() string {
 	return fmt.Sprintf("member at %s refused: %s", e.Address, e.Reason)
+}
+
+// WrongMemberError is returned when another server than the wanted member answers at an address.
+type WrongMemberError struct{ Want, Got string }
+
+// Error implements error.
+func (e *WrongMemberError) Error() string {
+	return fmt.Sprintf("the server there has the ID %s, not %s", e.Got, e.Want)
 }
 
 // maxHello is the maximum size of a hello, in bytes.
@@ -114,9 +125,9 @@ func compatible(self, other *hello) error {
 }
 
 // greet exchanges hellos on the dialer's side.
-func (n *Node) greet(conn net.Conn, address, stream string) (Identity, error) {
+func (n *Node) greet(conn net.Conn, address, member, stream string) (Identity, error) {
 	own := n.hello()
-	own.Stream = stream
+	own.Stream, own.To = stream, member
 	if err := writeHello(conn, own); err != nil {
 		return Identity{}, err
 	}
@@ -128,19 +139,22 @@ func (n *Node) greet(conn net.Conn, address, stream string) (Identity, error) {
 		return other.Identity, err
 	}
 	if other.Refused != "" {
-		return other.Identity, &RefusedError{Address: address, Reason: other.Refused, Banned: other.Banned}
+		return other.Identity, &RefusedError{Address: address, Member: other.ID, Reason: other.Refused, Banned: other.Banned}
 	}
 	if err := n.check(own, other); err != nil {
 		return other.Identity, err
 	}
+	if member != "" && other.ID != member {
+		return other.Identity, &WrongMemberError{Want: member, Got: other.ID}
+	}
 	return other.Identity, nil
 }
 
-// welcome exchanges hellos on the acceptor's side.
-func (n *Node) welcome(conn net.Conn) (id Identity, stream string, err error) {
+// welcome exchanges hellos on the acceptor's side. It returns the dialer's hello if it has read one.
+func (n *Node) welcome(conn net.Conn) (*hello, error) {
 	other, err := readHello(conn)
 	if err != nil {
-		return Identity{}, "", err
+		return &hello{}, err
 	}
 	own := n.hello()
 	refusal := n.check(own, other)
@@ -150,10 +164,11 @@ func (n *Node) welcome(conn net.Conn) (id Identity, stream string, err error) {
 	if refusal != nil {
 		own.Refused, own.Banned = refusal.Error(), errors.Is(refusal, ErrBanned)
 	}
-	if err := cmp.Or(refusal, writeHello(conn, own)); err != nil {
-		return other.Identity, "", err
+	err = cmp.Or(refusal, writeHello(conn, own))
+	if errors.Is(refusal, ErrOtherCluster) && n.cfg.OnOtherCluster != nil {
+		n.cfg.OnOtherCluster(other.Identity, other.Stream)
 	}
-	return other.Identity, other.Stream, nil
+	return other, err
 }
 
 func (n *Node) hello() *hello {

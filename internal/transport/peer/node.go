@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,11 @@ type Network interface {
 	Dial(ctx context.Context, address string) (net.Conn, error)
 }
 
+// Resolver is a [Network] on which a name can stand for several hosts.
+type Resolver interface {
+	LookupHost(ctx context.Context, name string) ([]string, error)
+}
+
 // TCP is a [Network] that uses the operating system's TCP sockets.
 type TCP struct{}
 
@@ -46,6 +52,11 @@ func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
+// LookupHost implements [Resolver].
+func (TCP) LookupHost(ctx context.Context, name string) ([]string, error) {
+	return net.DefaultResolver.LookupHost(ctx, name)
+}
+
 // Config configures a [Node].
 type Config struct {
 	// Network opens the connections.
@@ -57,6 +68,9 @@ type Config struct {
 	// Admit returns an error if another member must not connect. It is called for each
 	// authenticated connection, in both directions, and must not block.
 	Admit func(Identity) error
+	// OnOtherCluster, if not nil, is called when an authenticated member of another cluster has been
+	// refused a stream.
+	OnOtherCluster func(other Identity, stream string)
 }
 
 // Node manages all connections of this member to the others. It is safe for concurrent
@@ -104,6 +118,28 @@ func Open(ctx context.Context, address string, cfg Config, logger *slog.Logger) 
 
 // Addr returns the address on which the node listens.
 func (n *Node) Addr() net.Addr { return n.listener.Addr() }
+
+// Resolve replaces each host:port whose name stands for several hosts by the addresses of all of
+// them. Others are kept; if their name is unknown, dialing them returns that error.
+func (n *Node) Resolve(ctx context.Context, addresses []string) []string {
+	resolver, ok := n.cfg.Network.(Resolver)
+	if !ok {
+		return addresses
+	}
+	var all []string
+	for _, address := range addresses {
+		name, port, _ := net.SplitHostPort(address)
+		hosts, err := resolver.LookupHost(ctx, name)
+		if err != nil || len(hosts) < 2 {
+			all = append(all, address)
+			continue
+		}
+		for _, host := range hosts {
+			all = append(all, net.JoinHostPort(host, port))
+		}
+	}
+	return all
+}
 
 // Stream returns a listener for the connections that other members dial with this
 // stream name. It must be called before [Node.Start].
@@ -177,15 +213,15 @@ func (n *Node) admit(raw net.Conn) {
 	stop := context.AfterFunc(n.ctx, func() { _ = raw.Close() })
 	defer stop()
 	_ = raw.SetDeadline(time.Now().Add(handshakeTime)) // an error also fails the next read
-	conn, other, name, err := n.acceptor(raw)
+	conn, other, err := n.acceptor(raw)
 	if err != nil {
 		n.untrack(raw)
 		_ = raw.Close()
-		n.reportHandshake(raw.RemoteAddr(), other, err)
+		n.reportHandshake(raw.RemoteAddr(), other.Identity, err)
 		return
 	}
 	_ = raw.SetDeadline(time.Time{})
-	n.streams[name].deliver(&Conn{Conn: conn, Peer: other, closed: func() { n.untrack(raw) }})
+	n.streams[other.Stream].deliver(&Conn{Conn: conn, Peer: other.Identity, Wanted: other.To, closed: func() { n.untrack(raw) }})
 }
 
 // reportHandshake counts and logs the failed handshake of an accepted connection.
@@ -206,7 +242,8 @@ func isInterruption(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Op == "read" || op.Op == "write" // TLS alerts have the same type
 	}
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, io.ErrClosedPipe) || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // FailedHandshakes returns how many incoming connections were refused, and how many timed out or
@@ -215,42 +252,60 @@ func (n *Node) FailedHandshakes() (refused, interrupted uint64) {
 	return n.refused.Load(), n.interrupted.Load()
 }
 
-func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other Identity, stream string, err error) {
+func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other *hello, err error) {
 	conn = raw
 	if n.guard != nil {
 		if conn, err = n.guard.secure(raw, false, n.guard.secrets); err != nil {
-			return nil, other, "", err
+			return nil, &hello{}, err
 		}
 	}
-	other, stream, err = n.welcome(conn)
-	return conn, other, stream, err
+	other, err = n.welcome(conn)
+	return conn, other, err
 }
 
-// Dial opens a connection to the member at address for the stream of that name.
+// HandshakeError is returned when a server answers, but it and this one do not accept each other.
+// In contrast to a failure of the network, that needs an operator.
+type HandshakeError struct{ Err error }
+
+// Error implements error.
+func (e *HandshakeError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// Dial opens a connection to the server at address for the stream of that name.
 func (n *Node) Dial(ctx context.Context, address, stream string) (*Conn, error) {
+	return n.DialMember(ctx, address, "", stream)
+}
+
+// DialMember is like [Node.Dial], but returns a [*WrongMemberError] unless the server has the ID
+// member. An empty ID matches all servers.
+func (n *Node) DialMember(ctx context.Context, address, member, stream string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
 	var secrets [][]byte
 	if n.guard != nil {
 		secrets = n.guard.secrets
 	}
-	conn, err := n.dialWith(ctx, address, stream, secrets)
+	conn, err := n.dialWith(ctx, address, member, stream, secrets)
 	if errors.Is(err, ErrSecret) && len(secrets) > 1 {
-		return n.dialWith(ctx, address, stream, secrets[1:])
+		return n.dialWith(ctx, address, member, stream, secrets[1:])
 	}
 	return conn, err
 }
 
 // dialWith opens a connection with the first of the secrets.
-func (n *Node) dialWith(ctx context.Context, address, stream string, secrets [][]byte) (*Conn, error) {
+func (n *Node) dialWith(ctx context.Context, address, member, stream string, secrets [][]byte) (*Conn, error) {
 	raw, err := n.cfg.Network.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, other, err := n.dialer(raw, address, stream, secrets)
+	conn, other, err := n.dialer(raw, address, member, stream, secrets)
 	if !stop() && err == nil {
 		err = ctx.Err()
+	} else if err != nil && !isInterruption(err) {
+		err = &HandshakeError{err}
 	}
 	if err != nil {
 		_ = raw.Close()
@@ -259,14 +314,14 @@ func (n *Node) dialWith(ctx context.Context, address, stream string, secrets [][
 	return &Conn{Conn: conn, Peer: other}, nil
 }
 
-func (n *Node) dialer(raw net.Conn, address, stream string, secrets [][]byte) (conn net.Conn, other Identity, err error) {
+func (n *Node) dialer(raw net.Conn, address, member, stream string, secrets [][]byte) (conn net.Conn, other Identity, err error) {
 	conn = raw
 	if n.guard != nil {
 		if conn, err = n.guard.secure(raw, true, secrets); err != nil {
 			return nil, other, err
 		}
 	}
-	other, err = n.greet(conn, address, stream)
+	other, err = n.greet(conn, address, member, stream)
 	return conn, other, err
 }
 
@@ -305,7 +360,9 @@ func (n *Node) warn(msg string, args ...any) {
 // Conn is an open connection to another member.
 type Conn struct {
 	net.Conn
-	Peer   Identity
+	Peer Identity
+	// Wanted is the ID that the dialer of an accepted connection asked for; empty if it takes any server.
+	Wanted string
 	closed func() // called once by Close; nil for dialed connections
 	once   sync.Once
 }

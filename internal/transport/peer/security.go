@@ -122,6 +122,10 @@ func makeCertificate() (*tls.Certificate, error) {
 // ErrSecret is returned when the other side does not know the cluster's secret.
 var ErrSecret = errors.New("the other side has another cluster secret")
 
+// ErrNotMemberPort is returned when the other side speaks another protocol.
+var ErrNotMemberPort = errors.New("this is not a port for members: join takes the cluster-listen addresses of Rollcall servers " +
+	"(usually port 7848), not the addresses for clients (8848) that the cluster.conf of Nacos lists, and not Nacos servers")
+
 // secure encrypts a connection and authenticates both sides. It reads no other data
 // from the other side. The caller sets a deadline. A dialer uses the first of the
 // secrets; an acceptor takes any of them.
@@ -131,6 +135,12 @@ func (g *guard) secure(raw net.Conn, dialed bool, secrets [][]byte) (net.Conn, e
 		conn = tls.Client(raw, g.config)
 	}
 	if err := conn.Handshake(); err != nil {
+		if _, other := errors.AsType[tls.RecordHeaderError](err); dialed && other {
+			return nil, ErrNotMemberPort
+		}
+		if dialed && isInterruption(err) {
+			return nil, fmt.Errorf("TLS handshake: %w; if this lasts, check that the address is the cluster-listen address of a Rollcall server", err)
+		}
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
 	if len(secrets) == 0 {

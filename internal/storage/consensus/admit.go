@@ -1,0 +1,112 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// admit returns an error if another server must not connect to this one.
+func (c *cluster) admit(other peer.Identity) error {
+	self := c.identity()
+	switch {
+	case self.Cluster != "":
+	case other.Cluster == "":
+		c.founders.Store(other.ID, true)
+	default:
+		select {
+		case c.invited <- other.Cluster:
+		default: // one is enough
+		}
+	}
+	if other.ID == self.ID {
+		if other.Run == self.Run {
+			return nil // the join list may name this server
+		}
+		return errCopy(self.ID, self.Address, other.Address)
+	}
+	if err := c.fsm.members.admits(other.ID, other.Epoch, other.Run); err != nil {
+		return err
+	}
+	recorded, _ := c.fsm.members.get(other.ID)
+	if recorded.Run == other.Run && other.Run != "" {
+		c.book.set(other) // it is still running, so any later start is a copy
+		return nil
+	}
+	if err := c.checkTwin(recorded, other); err != nil {
+		return err
+	}
+	return c.book.note(other)
+}
+
+// errCopy returns the error for a copy of a running member.
+func errCopy(id, original, twin string) error {
+	return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory: start that one with an empty directory",
+		peer.ErrBanned, id, original, twin)
+}
+
+// twinWatch holds when a new run of each member first connected from another address.
+type twinWatch struct {
+	mu    sync.Mutex
+	first map[string]firstContact
+}
+
+type firstContact struct {
+	run string
+	at  time.Time
+}
+
+// since returns when the run of other was first passed to it.
+func (w *twinWatch) since(other peer.Identity) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.first == nil {
+		w.first = map[string]firstContact{}
+	}
+	if w.first[other.ID].run != other.Run {
+		w.first[other.ID] = firstContact{other.Run, time.Now()}
+	}
+	return w.first[other.ID].at
+}
+
+// checkTwin tells a member that has moved from a copy of one that is still running. The copy counts
+// more starts, so the original would be refused once the copy is accepted. A new run at another
+// address therefore waits until the recorded run has fallen silent, and is banned if that one goes on
+// reporting for longer than a report can be under way.
+func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
+	heard, recent := c.reachable(other.ID)
+	if !recent || heard.epoch != recorded.Epoch || other.Address == recorded.Address {
+		return nil
+	}
+	if heard.at.Sub(c.twins.since(other)) > reportTimeout {
+		return errCopy(other.ID, recorded.Address, other.Address)
+	}
+	return fmt.Errorf("member %s was running at %s a moment ago; it is accepted at %s when that server has been silent for %v",
+		other.ID, recorded.Address, other.Address, silentAfter)
+}
+
+// outranks reports whether this member ignores a ban by the server with the given ID. A member that
+// the cluster has accepted ignores its own copy, which takes it for one.
+func (c *cluster) outranks(id string) bool { return id == c.cfg.ID && c.enrolled() }
+
+// checkCopied returns an error if this server has a copy of the data directory of a member
+// that is running. If its address has changed, the original may answer at the previous one. This
+// also works while the cluster has no leader, which checkTwin needs.
+func (c *cluster) checkCopied(ctx context.Context) error {
+	previous := c.self.Load().Address
+	if previous == "" || previous == c.address {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	_, err := c.meetOne(ctx, previous)
+	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned {
+		c.ban(refused.Reason)
+		return errors.New(refused.Reason)
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// meeting is the message with which servers without data find each other to form a new
+// cluster.
+type meeting struct {
+	ID     string `json:"id"`
+	Expect int    `json:"expect"`
+	// Cluster is the ID of the sender's cluster, which can be joined instead; empty if
+	// it has none.
+	Cluster string `json:"cluster,omitempty"`
+}
+
+func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, error) {
+	self := c.identity()
+	return json.Marshal(meeting{ID: self.ID, Expect: c.cfg.Cluster.Expect, Cluster: self.Cluster})
+}
+
+// found starts a new cluster from this server, which has no data: alone, or together
+// with the number of servers in [ClusterConfig].Expect. If a server of the join list
+// already belongs to a cluster, found selects that one. It returns when this member
+// belongs to a cluster.
+//
+// The first server of a cluster has no join list. If it has lost its data, the other members
+// still connect to its address, and it joins them instead of starting a second cluster.
+func (c *cluster) found(ctx context.Context) error {
+	r, own := c.raft.Load(), c.cfg.Cluster
+	if len(own.Join) == 0 && own.Expect <= 1 {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case cluster := <-c.invited:
+			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
+			return c.belong(cluster)
+		case <-time.After(invitationTime):
+			if err := c.changeIdentity(func(id *identity) { id.FoundedEmpty = true }); err != nil {
+				return err
+			}
+			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
+		}
+	}
+	started, warnAt := time.Now(), explainAfter
+	for told := false; ; told = true {
+		founders, cluster, faults := c.meet(ctx)
+		switch {
+		case cluster != "":
+			return c.belong(cluster)
+		case own.Expect > 1 && len(founders) >= own.Expect:
+			return c.bootstrap(r, founders)
+		case !told:
+			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
+		case time.Since(started) < warnAt:
+		case faults == nil:
+			warnAt = time.Since(started) + explainEvery
+			c.log.Warn("still waiting: the join list leads to no cluster and to too few servers with the same bootstrap-expect",
+				"join", own.Join, "expected", own.Expect, "present", len(founders))
+		default:
+			warnAt = time.Since(started) + explainEvery
+			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(joinEvery):
+		}
+	}
+}
+
+// invitationTime is how long a server without data and join list waits for members of an
+// existing cluster. Members try to reach a lost one several times a second.
+const invitationTime = time.Second
+
+// A server that waits for others logs which ones it cannot reach after explainAfter,
+// and then every explainEvery.
+const (
+	explainAfter = 5 * time.Second
+	explainEvery = time.Minute
+)
+
+// meet calls the servers of the join list. It returns the servers that have no cluster
+// and the same value of Expect, including this one; or, if one of them belongs to a
+// cluster, the ID of that cluster. faults holds the errors of the calls that failed.
+func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
+	founders = []meeting{{ID: c.cfg.ID}}
+	for _, address := range c.peers.Resolve(ctx, c.cfg.Cluster.Join) {
+		limited, cancel := context.WithTimeout(ctx, reportTimeout)
+		m, err := c.meetOne(limited, address)
+		cancel()
+		switch {
+		case err != nil:
+			c.noteRefusal(err)
+			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))
+		case m.ID == c.cfg.ID:
+		case m.Cluster != "":
+			return nil, m.Cluster, nil
+		case m.Expect == c.cfg.Cluster.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
+			founders = append(founders, m)
+		}
+	}
+	slices.SortFunc(founders, func(a, b meeting) int { return strings.Compare(a.ID, b.ID) })
+	return founders, "", faults
+}
+
+func (c *cluster) meetOne(ctx context.Context, address string) (m meeting, err error) {
+	text, err := c.peers.Call(ctx, address, callMeet, nil)
+	if err != nil {
+		return m, err
+	}
+	return m, json.Unmarshal(text, &m)
+}
+
+// checkJoinList logs an error for each server of the join list that is in another cluster. Either
+// that server has lost its data, or several servers that already had data got the same list.
+func (c *cluster) checkJoinList(ctx context.Context) {
+	for _, address := range c.peers.Resolve(ctx, c.cfg.Cluster.Join) {
+		limited, cancel := context.WithTimeout(ctx, reportTimeout)
+		_, err := c.meetOne(limited, address)
+		cancel()
+		if errors.Is(err, peer.ErrOtherCluster) {
+			c.log.Error("a server of the join list belongs to another cluster", "address", address, "advice", c.adviseOn(address), "err", err)
+		}
+	}
+}
+
+// adviseOn says what to do about a server of another cluster at address.
+func (c *cluster) adviseOn(address string) string {
+	if slices.ContainsFunc(c.fsm.members.list(), func(m Member) bool { return !m.Removed && m.Address == address }) {
+		return "a member of this cluster had that address, so that server has probably lost its data; keep the data directory of this server, " +
+			"move the data directory of that one away and start it with join"
+	}
+	return twoClusters
+}
+
+// twoClusters is the advice for servers of two clusters if it is not known which data is wanted.
+const twoClusters = "each cluster has its own data: compare them with `rollcall export`, " +
+	"then move away the data directories of the one that you do not need and start its servers with join"
+
+// noteOtherCluster is called when a member of another cluster has connected. If it sends messages of
+// the library, that cluster counts on a member at this address. A server that has started its
+// cluster without data and is still alone has then lost the data of that member, and was started
+// before the others. It stops for good, so that clients do not use two registries.
+func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
+	if stream == raftStream && c.self.Load().FoundedEmpty && len(c.fsm.members.list()) <= 1 {
+		c.ban(fmt.Sprintf("this server started a new cluster without data, but the member at %s belongs to an existing one that has a member at this address: "+
+			"move %s away and start this server with --join %s; keep the data directories of the other members. "+
+			"The moved directory holds what clients have stored on this server since; `rollcall members recover --voters %s` makes it usable again",
+			other.Address, filepath.Dir(c.cfg.Dir), other.Address, c.cfg.ID))
+		return
+	}
+	c.problems.note(&c.problems.visitor, Problem{ProblemOtherCluster,
+		fmt.Sprintf("the server at %s belongs to another cluster and keeps connecting; %s", other.Address, c.adviseOn(other.Address))})
+}
+
+// bootstrap writes the first configuration. All founders write the same one.
+func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
+	var servers []raft.Server
+	for _, f := range founders {
+		servers = append(servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.ID)})
+	}
+	if err := c.belong(founders[0].ID); err != nil {
+		return err
+	}
+	err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
+	if errors.Is(err, raft.ErrCantBootstrap) {
+		return nil // another founder was faster and has already sent its log
+	}
+	return err
+}

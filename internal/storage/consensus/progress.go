@@ -1,0 +1,93 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// maxDelayedChecks is for how many checks of the [watcher] a member may lack an entry that the
+// leader has applied. Checks are counted, not seconds, so that a paused process has time to catch up.
+const maxDelayedChecks = 10
+
+var errStalled = fmt.Errorf("it has not applied changes that were committed more than %v ago; check its disk and its load, and restart it if this lasts",
+	maxDelayedChecks*watchEvery)
+
+// stalled returns an error if this member cannot store or apply the log. It then acts like a member
+// without a leader, because its state is outdated.
+func (c *cluster) stalled() error {
+	if err := c.disk.get(); err != nil {
+		return err
+	}
+	if c.problems.behind.Load() {
+		return errStalled
+	}
+	return nil
+}
+
+// stuck returns an error if this member is stalled inside its state machine.
+func (c *cluster) stuck() error {
+	if c.problems.behind.Load() && c.fsm.busy.Load() {
+		return errStalled
+	}
+	return nil
+}
+
+// explainNoLeader adds the cause to [ErrNoLeader] if this member is stalled.
+func (c *cluster) explainNoLeader(err error) error {
+	if !errors.Is(err, ErrNoLeader) {
+		return err
+	}
+	if cause := c.stalled(); cause != nil {
+		return fmt.Errorf("%w: this member cannot follow the log: %w", err, cause)
+	}
+	return err
+}
+
+// progress holds the index that was committed at each of the last checks, oldest first, as far as this
+// member has not applied it.
+type progress []uint64
+
+// checkProgress notices when this member falls behind although it has contact with the leader,
+// whatever the cause: a state machine that hangs, or a snapshot that cannot be stored.
+func (w *watcher) checkProgress() {
+	r := w.raft.Load()
+	applied := w.fsm.applied.Load()
+	if !w.fsm.busy.Load() {
+		applied = max(applied, r.AppliedIndex()) // the FSM does not see all entries
+	}
+	if leader := w.contact(); leader != "" {
+		heard, _ := w.reachable(leader)
+		w.progress = append(w.progress, max(r.CommitIndex(), heard.applied))
+	}
+	w.progress = slices.DeleteFunc(w.progress, func(index uint64) bool { return index <= applied })
+	w.progress = w.progress[max(0, len(w.progress)-maxDelayedChecks-1):]
+	w.problems.behind.Store(len(w.progress) > maxDelayedChecks)
+}
+
+// contradiction is the text of [ProblemLog].
+const contradiction = "its log has committed changes that the leader lacks, so the cluster has lost them: other members have started with " +
+	"old copies of their data directories, or were recovered without these changes. Do not delete its data directory, which may be the only copy. " +
+	"To let the server join again, move the directory away; to save the changes, see \"A member contradicts the leader\" in docs/cluster.md"
+
+// stopContradicted stops a member whose log contradicts that of the leader.
+func (c *cluster) stopContradicted() {
+	c.problems.fatal.CompareAndSwap(nil, &Problem{ProblemLog, contradiction})
+	c.stop(fmt.Errorf("member %s stops: %s", c.cfg.ID, contradiction))
+}
+
+// contradicts reports whether the sender of a report has applied an entry that this leader lacks. A
+// leader has all entries that were committed up to its term, unless members have lost data.
+func (c *cluster) contradicts(r *report) bool {
+	term := c.leaderTerm()
+	if r.AppliedTerm == 0 || r.Term > term || r.ID == c.cfg.ID {
+		return false
+	}
+	differs := r.Applied > c.raft.Load().LastIndex()
+	if entry := new(raft.Log); !differs && c.fsm.logs.GetLog(r.Applied, entry) == nil {
+		differs = entry.Term != r.AppliedTerm
+	}
+	return differs && term != 0 && c.leaderTerm() == term
+}

@@ -1,0 +1,31 @@
+package consensus
+
+import (
+	"bytes"
+
+	"github.com/hashicorp/raft"
+)
+
+// memberPrefix is the start of the data of each entry of kind [kindMember], and of no command.
+const memberPrefix = `{"id":"`
+
+// repaired returns an entry of a cluster with its extensions, if it has lost them, and any other
+// entry as it is. The first release dropped the extensions of the entries in the journal when it was
+// started on a member's directory without the cluster settings.
+//
+// The first entry of a cluster records a member, and no command of a standalone server follows it.
+// The time at which the leader appended an entry stands in for that of the [logClock].
+func (m *raftFSM) repaired(entry *raft.Log) *raft.Log {
+	if len(entry.Extensions) > 0 {
+		return entry
+	}
+	kind := byte(kindBatch)
+	if bytes.HasPrefix(entry.Data, []byte(memberPrefix)) {
+		kind = kindMember
+	} else if m.members.isEmpty() {
+		return entry
+	}
+	whole := *entry
+	whole.Extensions = extensionsOf(kind, max(entry.AppendedAt.UnixMilli(), 0))
+	return &whole
+}
