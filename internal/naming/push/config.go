@@ -40,7 +40,7 @@ const costFactor = 10
 func (c Config) nextWindow(last time.Duration, commands int, cost time.Duration) time.Duration {
 	next := last / 2
 	if commands > 1 {
-		next = 2 * last
+		next = min(2*last, c.MaxWindow*2/5) // only the cost of pushes justifies a longer delay
 	}
 	return min(max(c.MinWindow, next, costFactor*cost), c.MaxWindow)
 }

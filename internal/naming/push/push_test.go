@@ -89,11 +89,11 @@ func TestStreamOfChanges(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		times := r.times()
-		if len(times) < 20 || len(times) > 30 {
-			t.Errorf("%d pushes in 10 s, want about two a second after the start", len(times))
+		if len(times) < 50 || len(times) > 60 {
+			t.Errorf("%d pushes in 10 s, want about five a second after the start", len(times))
 		}
 		for i := 1; i < len(times); i++ {
-			if gap := times[i] - times[i-1]; gap > DefaultConfig().MaxWindow+slack {
+			if gap := times[i] - times[i-1]; gap > 200*time.Millisecond+slack {
 				t.Errorf("a gap of %v between pushes", gap)
 			}
 		}
