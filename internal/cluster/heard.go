@@ -1,9 +1,9 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -20,72 +20,108 @@ const maxQuestion = 20_000
 type question struct {
 	// To is the ID of the member that must answer, if it is not the receiver. The
 	// receiver then forwards the question, once.
-	To     string  `json:"to,omitempty"`
-	Leases []lease `json:"leases"`
+	To     string       `json:"to,omitempty"`
+	Leases []askedLease `json:"leases"`
+	// Details asks for a [heartbeats] object. Members of the first release neither set nor read it,
+	// and exchange only the array of ages.
+	Details bool `json:"details,omitempty"`
+	// Libraries asks for [heartbeats].Prompt.
+	Libraries bool `json:"libraries,omitempty"`
 }
 
-type lease struct {
-	Service  registry.ServiceKey  `json:"service"`
-	Instance registry.InstanceKey `json:"instance"`
+type askedLease struct {
+	registry.Lease
+	Overdue int64 `json:"overdue,omitempty"` // milliseconds; see [overdueLeases]
 }
 
-// ask asks m for the age of the latest heartbeat of each instance. The age is negative
-// if m has received none. If m cannot be reached, ask sends the question through
-// another member.
-func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, leases []*registry.ExpireLease) ([]time.Duration, error) {
-	var ages []time.Duration
-	for from := 0; from < len(leases); from += maxQuestion {
-		part := leases[from:min(from+maxQuestion, len(leases))]
-		answer, err := k.askPart(ctx, members, m, part)
-		if err != nil {
-			return nil, err
-		}
-		ages = append(ages, answer...)
-	}
-	return ages, nil
+// heartbeats is the answer to a [question]. Its times are in milliseconds.
+type heartbeats struct {
+	// Ages has the age of the latest heartbeat of each lease, or -1 if the member has received none.
+	Ages []int64 `json:"ages"`
+	// Running is the time since the member's start. It has forgotten earlier heartbeats.
+	Running *int64 `json:"running"`
+	// Prompt has the indexes of the leases for whose client libraries [isPrompt] is true.
+	Prompt []int `json:"prompt,omitempty"`
 }
 
-func (k *LeaderTasks) askPart(ctx context.Context, members []Member, m Member, leases []*registry.ExpireLease) ([]time.Duration, error) {
-	q := question{Leases: make([]lease, len(leases))}
-	for i, c := range leases {
-		q.Leases[i] = lease{c.Service, c.Instance}
+// ask sends a question to m. If m does not answer soon, ask also sends it through the other
+// members and takes the first answer. The error is that of the direct call.
+func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q question) (heartbeats, error) {
+	timeout := answerTimeout
+	if time.Since(k.lastSeen(m)) >= awayAfter {
+		timeout = askTimeout // it is asked at all because it may have just returned
 	}
-	limited, cancel := context.WithTimeout(ctx, askTimeout/2)
-	millis, err := k.put(limited, m.Run.Member, q)
-	cancel()
-	q.To = m.Run.Member
-	for _, via := range members {
-		if err == nil {
-			break
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	type result struct {
+		heartbeats
+		direct bool
+		err    error
+	}
+	results := make(chan result, len(members)+1)
+	open := 0
+	send := func(to string, q question) {
+		open++
+		go func() {
+			a, err := k.put(ctx, to, q)
+			results <- result{a, q.To == "", err}
+		}()
+	}
+	defer func() {
+		for cancel(); open > 0; open-- {
+			<-results
 		}
-		if !via.Self && via.Run != m.Run {
-			millis, err = k.put(ctx, via.Run.Member, q)
+	}()
+	send(m.Run.Member, q)
+	detour := time.NewTimer(timeout / 2)
+	defer detour.Stop()
+	var failure error
+	for detoured := false; open > 0; {
+		select {
+		case r := <-results:
+			open--
+			if r.err == nil {
+				return r.heartbeats, nil
+			}
+			if r.direct {
+				failure = r.err
+			}
+		case <-detour.C:
+		}
+		if detoured {
+			continue
+		}
+		detoured, q.To = true, m.Run.Member
+		for _, via := range members {
+			if !via.Self && via.Run != m.Run {
+				send(via.Run.Member, q)
+			}
 		}
 	}
+	return heartbeats{}, failure
+}
+
+// put sends a question to a member and decodes its answer.
+func (k *LeaderTasks) put(ctx context.Context, to string, q question) (a heartbeats, err error) {
+	text, err := k.forward(ctx, to, q)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errNoWay, err)
+		return a, err
 	}
-	ages := make([]time.Duration, len(leases))
-	for i := range ages {
-		ages[i] = -1
-		if i < len(millis) && millis[i] >= 0 {
-			ages[i] = time.Duration(millis[i]) * time.Millisecond
-		}
+	if bytes.HasPrefix(text, []byte("[")) {
+		err = json.Unmarshal(text, &a.Ages)
+	} else {
+		err = json.Unmarshal(text, &a)
 	}
-	return ages, nil
+	return a, err
 }
 
-// put sends a question to a member and returns the ages in milliseconds.
-func (k *LeaderTasks) put(ctx context.Context, to string, q question) (millis []int64, err error) {
+// forward sends a question to a member and returns its answer.
+func (k *LeaderTasks) forward(ctx context.Context, to string, q question) ([]byte, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := k.peers.Call(ctx, to, CallHeard, body)
-	if err != nil {
-		return nil, err
-	}
-	return millis, json.Unmarshal(answer, &millis)
+	return k.peers.Call(ctx, to, CallHeard, body)
 }
 
 // Answer handles [CallHeard]: it returns the ages of the heartbeats that this member
@@ -97,19 +133,27 @@ func (k *LeaderTasks) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	if to := q.To; to != "" {
 		q.To = ""
-		millis, err := k.put(ctx, to, q)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(millis)
+		return k.forward(ctx, to, q)
 	}
-	now := k.clock.Now().Lease
-	millis := make([]int64, len(q.Leases))
+	now, loaded := k.clock.Now().Lease, k.loaded.Load()
+	a := heartbeats{Ages: make([]int64, len(q.Leases)), Running: new(time.Since(k.started).Milliseconds())}
 	for i, l := range q.Leases {
-		millis[i] = -1
-		if at, ok := k.store.LastHeard(l.Service, l.Instance); ok {
-			millis[i] = max(now-at, 0).Milliseconds()
+		a.Ages[i] = -1
+		state, ok := k.store.LeaseState(l.Lease)
+		if !ok {
+			continue
+		}
+		k.overdue.set(l.Lease, time.Duration(l.Overdue)*time.Millisecond)
+		// Without details, the time at which the log was read stands in for Running.
+		if !q.Details || loaded != nil && state.Heard > *loaded {
+			a.Ages[i] = max(now-state.Heard, 0).Milliseconds()
+		}
+		if q.Libraries && isPrompt(state.Agent) {
+			a.Prompt = append(a.Prompt, i)
 		}
 	}
-	return json.Marshal(millis)
+	if !q.Details {
+		return json.Marshal(a.Ages)
+	}
+	return json.Marshal(a)
 }

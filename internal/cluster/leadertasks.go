@@ -2,42 +2,38 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 const (
-	// awayAfter is how long after the last report of a member its clients may take
-	// over their instances with new connections to other members.
-	awayAfter = 5 * time.Second
-	// silentAfter is how long after the last report of a member the instances of its
-	// connections become unhealthy. It is also how long the leader waits for the
-	// member's answer about heartbeats before it expires HTTP clients.
-	silentAfter = 15 * time.Second
-	// askTimeout is the timeout for a question to another member. [LeaderTasks.Expire] has
-	// one second; the rest is for proposing the changes.
-	askTimeout = 600 * time.Millisecond
-	// homesEvery is how often the leader checks the connections of silent members.
-	homesEvery = time.Second
+	// ExpireTimeout is the time that a call of [LeaderTasks.Expire] needs at most: for questions
+	// to other members, and for proposing the changes.
+	ExpireTimeout = 2*answerTimeout + 2*time.Second
+	// answerTimeout limits a question to a member that reports, which may be on another continent.
+	// askTimeout limits one to a member that does not, and questions that may go unanswered.
+	answerTimeout = 2 * time.Second
+	askTimeout    = 600 * time.Millisecond
+	// maxStall is how far the lease clock may fall behind between two calls of
+	// [LeaderTasks.Expire] before this member assumes that it has been paused.
+	maxStall = time.Second
 )
 
 // Peers gives access to the other members and the log.
 type Peers interface {
-	// IsLeader reports whether this member is the leader.
-	IsLeader() bool
+	// LeaderTerm returns the term in which this member leads; 0 if it is not the leader.
+	LeaderTerm() uint64
 	// Members returns all members of the cluster, this one included.
 	Members() []Member
 	// Call sends a request to another member and returns its answer.
 	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
-	// Propose blocks until the commands are applied on all members or ctx ends.
-	Propose(ctx context.Context, commands []registry.Command) error
+	// Propose blocks until the commands are applied on this member or ctx ends. They are dropped if
+	// this member no longer leads in the given term.
+	Propose(ctx context.Context, term uint64, commands []registry.Command) error
 }
 
 // Member is one server of the cluster, as the leader sees it.
@@ -45,13 +41,15 @@ type Member struct {
 	Run  registry.MemberRun
 	Self bool
 	Seen time.Time // time of its last report; zero if there is none
+	// Drained is true if the member has sent its clients away, as it does before it stops.
+	Drained bool
 }
 
 // Clock returns the current time of the leases.
 type Clock interface{ Now() command.Instant }
 
-// LeaderTasks performs the leader's tasks while this member is the leader. Only
-// [LeaderTasks.Answer] and [LeaderTasks.AnswerAway] are safe for concurrent use.
+// LeaderTasks performs the leader's tasks while this member is the leader. [LeaderTasks.Expire]
+// must not be called concurrently; the other methods may.
 type LeaderTasks struct {
 	store *registry.Store
 	clock Clock
@@ -60,130 +58,80 @@ type LeaderTasks struct {
 	// reconnect is how long the instances of a lost member's connections are kept for
 	// clients that reconnect.
 	reconnect time.Duration
-	away      func([]registry.ClientID) []registry.ClientID // see SetAway
+	away      func([]registry.ClientID) []registry.ClientID // see New
+	started   time.Time                                     // when this run of the member began
 
 	asked, renewed atomic.Int64 // see Questions
+	// loaded is the lease time of the first call of Expire; nil before. Earlier heartbeat times are
+	// those at which the log was read.
+	loaded  atomic.Pointer[time.Duration]
+	overdue overdueLeases
 
-	leading bool
-	since   time.Time     // when this member became the leader
-	floor   time.Duration // heartbeats before this time on the lease clock may be unknown
-	looked  time.Time     // when homes were last checked
-	silent  map[registry.MemberRun]*silence
+	called   time.Time     // when Expire was last called
+	calledAt time.Duration // the same on the lease clock
+	term     uint64        // in which this member leads; 0 if it does not
+	since    time.Time     // when this member became the leader, or continued after a pause
+	gaps     gaps
+	looked   time.Time // when the runs of members were last checked
+	silent   map[registry.MemberRun]*silence
 }
 
-// silence records that a run of a member has stopped reporting while it still has
-// registered connections.
-type silence struct {
-	since time.Time
-	state registry.RunState // the last proposed state
-}
-
-// New returns a keeper. reconnect is how long the instances of a lost member's
+// New returns the leader's tasks. reconnect is how long the instances of a lost member's
 // connections are kept for clients that reconnect.
-func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, logger *slog.Logger) *LeaderTasks {
-	return &LeaderTasks{store: store, clock: clock, peers: peers, reconnect: reconnect, log: logger.With("component", "member")}
+// away selects the clients that have not reconnected to this member.
+func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
+	return &LeaderTasks{
+		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "member"),
+		started: time.Now(), silent: map[registry.MemberRun]*silence{},
+	}
 }
-
-// SetAway sets a function that selects the clients that have not reconnected to
-// this member. Without it, all clients count as away. Call it before [LeaderTasks.Expire] and
-// [LeaderTasks.Answer].
-func (k *LeaderTasks) SetAway(away func([]registry.ClientID) []registry.ClientID) { k.away = away }
 
 // Expire removes or changes what has expired. On the leader it proposes the changes,
-// so that all members apply them. On other members it only prunes local data.
+// so that all members apply them. Other members only prepare for taking over.
 func (k *LeaderTasks) Expire(ctx context.Context) error {
 	now := k.clock.Now()
-	if !k.peers.IsLeader() {
-		k.leading = false
+	k.noteCall(now.Lease)
+	k.overdue.prune()
+	term := k.peers.LeaderTerm() // before the state on which the decisions rest
+	if term == 0 {
+		k.term = 0
 		k.store.Prune(now)
+		k.watchRuns()
 		return nil
 	}
-	if !k.leading {
-		// The heartbeats that the previous leader knew of are not known here, so all
-		// leases restart.
-		k.leading, k.since, k.floor, k.silent = true, time.Now(), now.Lease, map[registry.MemberRun]*silence{}
+	if term != k.term {
+		k.term, k.since = term, time.Now()
+		k.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
+		k.proposeAgain()
 	}
 	members := k.peers.Members()
-	due := k.store.Overdue(now, k.floor)
-	commands := due.Others
-	for _, c := range k.confirm(ctx, members, due.Leases) {
-		commands = append(commands, c)
-	}
-	commands = append(commands, k.lostMembers(ctx, members, now)...)
+	due := k.store.Overdue(now)
+	commands := append(due.Others, k.lostMembers(ctx, members, now)...)
+	commands = append(commands, k.expireLeases(ctx, members, due.Leases)...)
 	if len(commands) == 0 {
 		return nil
 	}
-	err := k.peers.Propose(ctx, commands)
+	err := k.peers.Propose(ctx, term, commands)
 	if err != nil {
-		for _, s := range k.silent {
-			s.state = 0 // propose it again
-		}
+		k.proposeAgain()
 	}
 	return err
+}
+
+// noteCall records a call of Expire. After a pause of this process, the silence of others says
+// nothing about them, so a leader begins again as if it had just been elected.
+func (k *LeaderTasks) noteCall(lease time.Duration) {
+	if k.called.IsZero() {
+		k.loaded.Store(new(lease))
+	} else if time.Since(k.called)-(lease-k.calledAt) > maxStall {
+		k.term = 0
+	}
+	k.called, k.calledAt = time.Now(), lease
 }
 
 // Questions returns for how many silent instances the leader has asked the other members for
 // heartbeats, and for how many of these one had received a recent one.
 func (k *LeaderTasks) Questions() (asked, renewed int64) { return k.asked.Load(), k.renewed.Load() }
-
-// confirm asks all members for their heartbeats and returns the leases that have
-// expired nevertheless.
-func (k *LeaderTasks) confirm(ctx context.Context, members []Member, leases []*registry.ExpireLease) []*registry.ExpireLease {
-	if len(leases) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	answers := make([][]time.Duration, len(members))
-	var asking errgroup.Group
-	for n, m := range members {
-		if m.Self {
-			continue
-		}
-		asking.Go(func() error {
-			// Ask silent members as well: they may have just returned.
-			ages, err := k.ask(ctx, members, m, leases)
-			if err != nil && time.Since(k.lastSeen(m)) < silentAfter {
-				k.log.Debug("a member did not answer which heartbeats it has received", "member", m.Run.Member, "err", err)
-				return err
-			}
-			answers[n] = ages
-			return nil
-		})
-	}
-	if asking.Wait() != nil {
-		return nil // the member may have received heartbeats of all of them; the next call tries again
-	}
-	now := k.clock.Now().Lease
-	for n, ages := range answers {
-		if m := members[n]; ages == nil && !m.Self {
-			// A lost member may have received heartbeats of any instance until its last report.
-			k.floor = max(k.floor, now-time.Since(k.lastSeen(m)))
-		}
-		for i, age := range ages {
-			if age >= 0 {
-				k.store.Heard(leases[i].Service, leases[i].Instance, now-age)
-			}
-		}
-	}
-	asked := len(leases)
-	silent := leases[:0]
-	for _, c := range leases {
-		if k.isSilent(c, now) {
-			silent = append(silent, c)
-		}
-	}
-	k.asked.Add(int64(asked))
-	k.renewed.Add(int64(asked - len(silent)))
-	return silent
-}
-
-// isSilent reports whether a lease has expired, using the answers of the other
-// members.
-func (k *LeaderTasks) isSilent(c *registry.ExpireLease, now time.Duration) bool {
-	at, ok := k.store.LastHeard(c.Service, c.Instance)
-	return ok && now-max(at, k.floor) > c.After
-}
 
 // lastSeen returns when a member last reported, but at least the time at which this
 // member became the leader: the others may have reported to the previous leader until
@@ -194,73 +142,3 @@ func (k *LeaderTasks) lastSeen(m Member) time.Time {
 	}
 	return k.since
 }
-
-// lostMembers returns the commands that change the instances of connections of members
-// that are silent or have restarted.
-func (k *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) []registry.Command {
-	if time.Since(k.looked) < homesEvery {
-		return nil
-	}
-	k.looked = time.Now()
-	seen := map[registry.MemberRun]time.Time{}
-	for _, m := range members {
-		seen[m.Run] = k.lastSeen(m)
-		if m.Self {
-			seen[m.Run] = k.looked
-		}
-	}
-	var commands []registry.Command
-	present := map[registry.MemberRun]bool{}
-	for _, home := range k.store.MemberRuns() {
-		present[home] = true
-		if state, ok := k.stateOf(home, seen); ok {
-			lost := &registry.MemberLost{Run: home, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{
-				Kind: command.CauseDisconnect, Detail: "the member of the cluster that had the connection does not answer",
-			}}}
-			if state == registry.RunSilent {
-				lost.Present = k.present(ctx, members, home)
-			}
-			commands = append(commands, lost)
-		}
-	}
-	for home := range k.silent {
-		if !present[home] {
-			delete(k.silent, home)
-		}
-	}
-	return commands
-}
-
-// stateOf returns the new state of a member's connections; ok is false if the state has
-// not changed.
-func (k *LeaderTasks) stateOf(home registry.MemberRun, seen map[registry.MemberRun]time.Time) (state registry.RunState, ok bool) {
-	last, runs := seen[home]
-	if runs && time.Since(last) < awayAfter {
-		delete(k.silent, home)
-		return 0, false
-	}
-	s := k.silent[home]
-	if s == nil {
-		s = &silence{since: k.looked}
-		if runs {
-			s.since = last
-		}
-		k.silent[home] = s
-	}
-	switch silent := time.Since(s.since); {
-	case silent >= k.reconnect:
-		state = registry.RunLost
-	case silent >= silentAfter:
-		state = registry.RunSilent
-	default:
-		state = registry.RunAway
-	}
-	// RunLost is proposed repeatedly until the connections are removed.
-	if state == s.state && state != registry.RunLost {
-		return state, false
-	}
-	s.state = state
-	return state, true
-}
-
-var errNoWay = errors.New("the member cannot be reached, neither directly nor through other members")

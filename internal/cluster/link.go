@@ -45,6 +45,9 @@ func (l *Link) HasLeader() bool { return l.log.HasLeader() }
 // IsLeader reports whether this member is the leader.
 func (l *Link) IsLeader() bool { return l.log.IsLeader() }
 
+// LeaderTerm implements [Peers].
+func (l *Link) LeaderTerm() uint64 { return l.log.LeaderTerm() }
+
 // Call implements [Peers].
 func (l *Link) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
 	return l.log.Call(ctx, id, path, body)
@@ -54,14 +57,17 @@ func (l *Link) Call(ctx context.Context, id, path string, body []byte) ([]byte, 
 func (l *Link) Members() []Member {
 	var list []Member
 	for _, m := range l.log.Members() {
-		list = append(list, Member{Run: registry.MemberRun{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen})
+		list = append(list, Member{Run: registry.MemberRun{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen, Drained: isDrained(&m)})
 	}
 	return list
 }
 
 // Propose implements [Peers].
-func (l *Link) Propose(ctx context.Context, commands []registry.Command) error {
-	for _, result := range l.ProposeAll(ctx, commands) {
+func (l *Link) Propose(ctx context.Context, term uint64, commands []registry.Command) error {
+	asLeader := func(ctx context.Context, encoded ...[]byte) []command.Result {
+		return l.log.ProposeAsLeader(ctx, term, encoded...)
+	}
+	for _, result := range l.propose(ctx, commands, asLeader) {
 		if result.Pending {
 			return consensus.ErrNoLeader
 		}
@@ -71,6 +77,11 @@ func (l *Link) Propose(ctx context.Context, commands []registry.Command) error {
 
 // ProposeAll implements [naming.ClusterLog].
 func (l *Link) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
+	return l.propose(ctx, commands, l.log.ProposeAll)
+}
+
+// propose encodes commands with the time of the cluster, and passes them to send.
+func (l *Link) propose(ctx context.Context, commands []registry.Command, send func(context.Context, ...[]byte) []command.Result) []command.Result {
 	allPending := func() []command.Result { return slices.Repeat([]command.Result{{Pending: true}}, len(commands)) }
 	// A member that starts without a leader stamps changes with its machine's clock. If that is
 	// fast, they would raise the revisions of services beyond the time of the cluster.
@@ -88,7 +99,7 @@ func (l *Link) ProposeAll(ctx context.Context, commands []registry.Command) []co
 			return results
 		}
 	}
-	return l.log.ProposeAll(ctx, encoded...)
+	return send(ctx, encoded...)
 }
 
 // ClusterTime implements [naming.Cluster].Time.

@@ -68,17 +68,17 @@ type Node struct {
 // the log runs.
 func NewNode(d Deps, logger *slog.Logger) *Node {
 	n := &Node{
-		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, logger),
+		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		probing: probeAssignment{self: d.ID}, logger: logger.With("component", "cluster"),
 	}
-	n.Tasks.SetAway(d.Clients.Away)
 	n.Handle(CallHeard, n.Tasks.Answer)
 	n.Handle(CallAway, n.Tasks.AnswerAway)
 	n.Handle(CallTime, d.Link.Time.AnswerTime)
 	n.Handle(CallSync, d.Link.Time.AnswerSync)
 	n.Handle(callDrain, n.answerDrain)
 	n.Handle(callHasLeader, n.answerHasLeader)
+	n.Handle(callHasClient, n.answerHasClient)
 	n.Handle(callSubscribe, n.takeOverSubscribers)
 	n.Handle(callSubscribers, func(_ context.Context, body []byte) ([]byte, error) { return d.Core.AnswerSubscribers(body) })
 	return n

@@ -71,9 +71,6 @@ func (k *LeaderTasks) present(ctx context.Context, members []Member, lost regist
 
 // awayHere returns the clients that have not reconnected to this member, sorted.
 func (k *LeaderTasks) awayHere(clients []registry.ClientID) []registry.ClientID {
-	if k.away == nil {
-		return clients
-	}
 	away := k.away(clients)
 	slices.Sort(away)
 	return away

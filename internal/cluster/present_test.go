@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,24 +16,38 @@ import (
 // crashedPeer simulates a cluster of three members: this one, which is the leader; one that has
 // crashed; and one to which some clients of the crashed one have connected.
 type crashedPeer struct {
-	hungPeer
-	other *LeaderTasks
+	store   *registry.Store
+	crashed time.Time
+	other   *LeaderTasks
 }
 
+func (p crashedPeer) LeaderTerm() uint64 { return 1 }
+
 func (p crashedPeer) Members() []Member {
-	members := p.hungPeer.Members()
-	members[1].Run.Member = "crashed"
-	return members
+	return []Member{
+		{Run: registry.MemberRun{Member: "leader", Epoch: 1}, Self: true, Seen: time.Now()},
+		{Run: registry.MemberRun{Member: "crashed", Epoch: 1}, Seen: p.crashed},
+		{Run: registry.MemberRun{Member: "other", Epoch: 1}, Seen: time.Now()},
+	}
+}
+
+func (p crashedPeer) Propose(_ context.Context, _ uint64, commands []registry.Command) error {
+	for _, c := range commands {
+		if _, err := p.store.Apply(c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p crashedPeer) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
 	if id != "other" || path != CallAway {
-		return nil, context.DeadlineExceeded
+		return nil, syscall.ECONNREFUSED
 	}
 	return p.other.AnswerAway(ctx, body)
 }
 
-// awayExcept returns what [LeaderTasks.SetAway] needs for a member with one client.
+// awayExcept returns what [New] needs for a member with one client.
 func awayExcept(client registry.ClientID) func([]registry.ClientID) []registry.ClientID {
 	return func(ids []registry.ClientID) []registry.ClientID {
 		return slices.DeleteFunc(slices.Clone(ids), func(id registry.ClientID) bool { return id == client })
@@ -58,10 +73,8 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 			}
 		}
 		log := slog.New(slog.DiscardHandler)
-		other := New(store, clock, nil, 0, log)
-		other.SetAway(awayExcept("there"))
-		k := New(store, clock, crashedPeer{hungPeer{store, time.Now()}, other}, 45*time.Second, log)
-		k.SetAway(awayExcept("here"))
+		other := New(store, clock, nil, 0, awayExcept("there"), log)
+		k := New(store, clock, crashedPeer{store, time.Now(), other}, 45*time.Second, awayExcept("here"), log)
 
 		healthy := func() (ports []int32) {
 			if view := store.View(key); view != nil {
@@ -94,7 +107,7 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 }
 
 func TestAnswerAwayRefuses(t *testing.T) {
-	k := New(nil, nil, nil, 0, slog.New(slog.DiscardHandler))
+	k := New(nil, nil, nil, 0, awayExcept("c"), slog.New(slog.DiscardHandler))
 	if answer, err := k.AnswerAway(t.Context(), []byte("{")); err == nil {
 		t.Errorf("got %s, want an error", answer)
 	}
@@ -104,6 +117,6 @@ func TestAnswerAwayRefuses(t *testing.T) {
 		err = json.Unmarshal(answer, &away)
 	}
 	if err != nil || len(away) != 2 {
-		t.Errorf("without a function for it, %v are away, %v; want all", away, err)
+		t.Errorf("%v are away, %v; want all", away, err)
 	}
 }

@@ -107,7 +107,9 @@ func (c *Core) register(ctx context.Context, cause command.Cause, r Registration
 	}
 	if r.Instance.Ephemeral && c.replica != nil {
 		shared := cmd // only what goes through the log is allocated
-		return c.replica.registerOne(ctx, &shared)
+		err := c.replica.registerOne(ctx, &shared)
+		c.store.Introduce(r.Service, r.Instance.Key(), r.Agent) // the log does not carry the client library
+		return err
 	}
 	if r.Instance.Ephemeral {
 		return c.store.Register(&cmd)

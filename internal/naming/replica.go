@@ -19,6 +19,9 @@ type ClusterLog interface {
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader.
 	HasLeader() bool
+	// HasClient asks another member whether a client uses one of its connections. It returns false
+	// if that member has restarted or does not answer.
+	HasClient(ctx context.Context, connection registry.Owner) bool
 }
 
 const (
@@ -35,6 +38,9 @@ const (
 	// leftMemory is how long the last change of an HTTP registration that has ended is
 	// remembered. An older registration that arrives late within this time is ignored.
 	leftMemory = 60 * time.Second
+	// staleAfter is the age at which a provisional registration of an HTTP client may be older than
+	// a deregistration that the log has forgotten.
+	staleAfter = leftMemory - 10*time.Second
 )
 
 // Replica applies changes of ephemeral instances on a member of a cluster: through the
@@ -65,6 +71,8 @@ type Replica struct {
 	// duties holds commands that no caller waits for. They are proposed until they are
 	// committed.
 	duties []registry.Command
+	// proposing is the number of duties that have left the queue and are being proposed.
+	proposing int
 	// restored is when this member joined or last installed a snapshot, on the lease clock.
 	// Heartbeat times before that are those at which the log was read.
 	restored time.Duration
@@ -89,7 +97,9 @@ type pending struct {
 	repeats bool
 	// sent is true if the log may have proposals of this registration that this member has not
 	// applied yet.
-	sent     bool
+	sent bool
+	// checked is true if this member has caught up with the log since the change became stale.
+	checked  bool
 	meta     registry.Meta
 	asked    time.Time // when the client requested the change
 	proposed time.Time // when the change was last proposed; zero if never
@@ -121,7 +131,7 @@ func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 func (r *Replica) Pending() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending) + len(r.duties)
+	return len(r.pending) + len(r.duties) + r.proposing
 }
 
 // Stop prepares the shutdown of this member: instances of connections that close from
@@ -378,6 +388,7 @@ type proposal struct {
 	duties   int
 	parts    []registry.RegistrationKey // of the provisional changes
 	changes  []*pending
+	checks   map[*pending]bool // the stale ones, for which the command changes nothing
 }
 
 // nextProposal returns the next proposal.
@@ -387,6 +398,7 @@ func (r *Replica) nextProposal() (next proposal) {
 	next.duties = min(len(r.duties), repeatBatch)
 	next.commands = slices.Clone(r.duties[:next.duties])
 	r.duties = slices.Delete(r.duties, 0, next.duties)
+	r.proposing = next.duties
 	now := time.Now()
 	for part, p := range r.pending {
 		if len(next.commands) >= repeatBatch {
@@ -398,10 +410,29 @@ func (r *Replica) nextProposal() (next proposal) {
 		}
 		p.proposed, p.sent = now, true
 		r.markConnection(part.Client)
-		next.commands = append(next.commands, r.commandOf(part, p, now.Sub(p.asked).Milliseconds()))
+		c := r.commandOf(part, p, now.Sub(p.asked).Milliseconds())
+		if r.isStale(part, p) {
+			if next.checks == nil {
+				next.checks = map[*pending]bool{}
+			}
+			next.checks[p], c = true, &registry.DetachClient{Meta: p.meta}
+		}
+		next.commands = append(next.commands, c)
 		next.parts, next.changes = append(next.parts, part), append(next.changes, p)
 	}
 	return next
+}
+
+// isStale reports whether a provisional change is an old registration of an HTTP client that no
+// longer sends heartbeats to this member. The client may have deregistered at another member, so
+// this member first catches up with the log, and drops the change if the log lacks the instance.
+// A client that lives has registered it there again with a heartbeat.
+func (r *Replica) isStale(part registry.RegistrationKey, p *pending) bool {
+	if part.Kind != registry.OwnerHTTP || p.wanted == nil || p.checked || time.Since(p.asked) < staleAfter {
+		return false
+	}
+	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
+	return ok && r.clock.Now().Lease-state.Heard > state.Timeout
 }
 
 // commandOf returns the command that proposes a provisional change.
@@ -420,13 +451,19 @@ func (r *Replica) commandOf(part registry.RegistrationKey, p *pending, age int64
 func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.proposing = 0
 	for i, c := range done.commands[:done.duties] {
 		if outcomes[i].Pending {
 			r.duties = append(r.duties, c)
 		}
 	}
 	for i, part := range done.parts {
-		if p := done.changes[i]; !outcomes[done.duties+i].Pending && r.pending[part] == p {
+		switch p := done.changes[i]; {
+		case outcomes[done.duties+i].Pending || r.pending[part] != p:
+		case done.checks[p] && p.committed != nil:
+			p.checked = true
+			r.proposeNow(p)
+		default:
 			delete(r.pending, part)
 			r.revert(part, p)
 		}

@@ -73,6 +73,13 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 // HasLeader implements [ClusterLog].
 func (m *testMember) HasLeader() bool { return m.linked }
 
+// HasClient implements [ClusterLog].
+func (m *testMember) HasClient(_ context.Context, connection registry.Owner) bool {
+	return slices.ContainsFunc(m.cluster.members, func(other *testMember) bool {
+		return m.linked && other.linked && other.replica.HasClient(connection.Client)
+	})
+}
+
 // ProposeAll implements [ClusterLog].
 func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) []command.Result {
 	outcomes := slices.Repeat([]command.Result{{Pending: true}}, len(commands))

@@ -154,6 +154,8 @@ func (r *Replica) deregister(c *registry.Deregister, at int64) (registry.Result,
 		r.rememberEnd(endedRegistration{part.Service, part.Instance}, changed, at)
 	}
 	switch {
+	case r.keepIfConnected(c):
+		return registry.Result{}, nil
 	case p == nil:
 	case p.repeats && part.Kind == registry.OwnerConnection:
 		delete(r.pending, part)
@@ -227,9 +229,9 @@ func (r *Replica) proposeAnew(part registry.RegistrationKey, p *pending) *pendin
 // isAlive reports whether this member has received a heartbeat of an instance within its
 // timeout.
 func (r *Replica) isAlive(part registry.RegistrationKey, i *registry.Instance) bool {
-	at, ok := r.store.LastHeard(part.Service, part.Instance)
+	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
 	timeout, _ := i.Lease()
-	return ok && r.log != nil && at > r.restored && r.clock.Now().Lease-at < timeout
+	return ok && r.log != nil && state.Heard > r.restored && r.clock.Now().Lease-state.Heard < timeout
 }
 
 // setHealth updates the health in the committed state of registrations that have
@@ -376,13 +378,14 @@ func (r *Replica) isLatest(part registry.RegistrationKey, have, next *registry.R
 }
 
 // Adopt converts the data of a standalone server. recall must load the ephemeral
-// instances that the server has saved into the store; Adopt then proposes them. They
-// are in the log when [Replica.Pending] returns 0.
+// instances and the health of the persistent ones that the server has saved into the store;
+// Adopt then proposes them. They are in the log when [Replica.Pending] returns 0.
 func (r *Replica) Adopt(recall func() error) error {
 	before := map[registry.RegistrationKey]bool{}
 	for _, part := range r.parts() {
 		before[part] = true
 	}
+	logged := r.durableHealth()
 	if err := recall(); err != nil {
 		return err
 	}
@@ -395,8 +398,30 @@ func (r *Replica) Adopt(recall func() error) error {
 			r.pending[part] = keepRegistration(part, have, m)
 		}
 	}
+	for part, healthy := range r.durableHealth() {
+		if healthy != logged[part] {
+			r.duties = append(r.duties, &registry.SetHealth{
+				Meta: m, Service: part.Service, Instance: part.Instance, Healthy: healthy, Kind: registry.OwnerDurable,
+			})
+		}
+	}
 	r.notify()
 	return nil
+}
+
+// durableHealth returns the health of all persistent registrations in the store.
+func (r *Replica) durableHealth() map[registry.RegistrationKey]bool {
+	health := map[registry.RegistrationKey]bool{}
+	r.store.EachOwnership(func(h registry.Ownership) {
+		if h.Owner.Kind == registry.OwnerDurable {
+			health[registry.RegistrationKey{Service: h.Service, Instance: h.Instance.Key().Identity(), Kind: h.Owner.Kind}] = false
+		}
+	})
+	for part := range health {
+		have := r.shown(part)
+		health[part] = have != nil && have.Instance.Healthy
+	}
+	return health
 }
 
 // parts returns the keys of all ephemeral registrations in the store.

@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -31,10 +32,21 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
 	if c.replica != nil {
-		return c.replica.publish(ctx, cmd)
+		released, err = c.replica.publish(ctx, cmd)
+	} else {
+		var res registry.Result
+		res, err = c.store.Apply(cmd)
+		released = res.Released
 	}
-	res, err := c.store.Apply(cmd)
-	return res.Released, err
+	if err != nil || len(released) == 0 {
+		return released, err
+	}
+	keys := make([]registry.InstanceKey, 0, 1)
+	for _, i := range released {
+		keys = append(keys, i.Key())
+	}
+	_, err = c.releaseFormer(ctx, cause, s.Service, keys)
+	return released, err
 }
 
 func (c *Core) checkSlot(i *registry.Instance) error {
@@ -65,14 +77,25 @@ func (c *Core) admitSlot(s *Slot) error {
 	return nil
 }
 
-// Leave deregisters all instances of a connection in a service and ends their overrides.
-func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID) error {
+// Leave deregisters all instances of a connection in a service and ends their overrides. named
+// are instances that the client may have registered with a former connection.
+func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID, named ...registry.InstanceKey) error {
 	released, err := c.Publish(ctx, cause, Slot{Service: key, Client: client})
 	if err != nil {
 		return err
 	}
 	for _, i := range released {
 		if _, err := c.EndOverride(ctx, cause, key, i.Key()); err != nil {
+			return err
+		}
+		named = slices.DeleteFunc(named, func(k registry.InstanceKey) bool { return k.Identity() == i.Key().Identity() })
+	}
+	former, err := c.releaseFormer(ctx, cause, key, named)
+	if err != nil {
+		return err
+	}
+	for _, i := range former {
+		if _, err := c.EndOverride(ctx, cause, key, i); err != nil {
 			return err
 		}
 	}

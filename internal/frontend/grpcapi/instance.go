@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -17,8 +18,12 @@ func (x *call) instance() error {
 	return x.change(func(key registry.ServiceKey, i registry.Instance) error {
 		x.slot[0] = i
 		return x.publish("register", key, x.slot[:])
-	}, func(key registry.ServiceKey, _ *grpcv2.Instance) error {
-		return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
+	}, func(key registry.ServiceKey, i *grpcv2.Instance) error {
+		if i == nil {
+			return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
+		}
+		named := registry.InstanceKey{IP: i.IP, Port: i.Port, Cluster: cmp.Or(trimBlank(i.Cluster.Value), registry.DefaultCluster)}
+		return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id, named)
 	})
 }
 

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -30,6 +31,9 @@ var ErrNoLeader = errors.New("the cluster has no leader")
 // Expirer calls the expiry of the registry four times a second. As a sink of the store it
 // also counts expired instances and logs actions of the brake.
 type Expirer struct {
+	// Timeout, if set before Run, replaces the time limit of one second for each call.
+	Timeout time.Duration
+
 	expire func(context.Context) error
 	log    *slog.Logger
 
@@ -71,7 +75,7 @@ func (e *Expirer) Run(ctx context.Context) error {
 }
 
 func (e *Expirer) tick(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, expireTimeout)
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(e.Timeout, expireTimeout))
 	err := e.expire(limited)
 	cancel()
 	e.ticks.Add(1)

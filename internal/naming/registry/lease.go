@@ -16,8 +16,6 @@ type ExpireLease struct {
 	Changed Tick `json:"changed"`
 	// Remove removes the registration; otherwise it becomes unhealthy.
 	Remove bool `json:"remove,omitempty"`
-	// After is the timeout that has passed.
-	After time.Duration `json:"-"`
 }
 
 func (c *ExpireLease) apply(s *Store) (Result, error) {
@@ -61,11 +59,17 @@ func (c *CleanService) apply(s *Store) (Result, error) {
 	return Result{}, nil
 }
 
+// Lease identifies the lease of an instance's HTTP client.
+type Lease struct {
+	Service  ServiceKey  `json:"service"`
+	Instance InstanceKey `json:"instance"`
+}
+
 // Overdue contains the commands that are due according to the leader of a cluster.
 type Overdue struct {
 	// Leases have expired on the leader. Other members may have received heartbeats; see
-	// [Store.Heard].
-	Leases []*ExpireLease
+	// [Store.Heard] and [Store.Expiry].
+	Leases []Lease
 	// Others can be proposed without asking other members.
 	Others []Command
 }
@@ -75,12 +79,11 @@ type Overdue struct {
 const overdueAgain = time.Second
 
 // Overdue is the counterpart of [Store.Expire] for the leader of a cluster: it returns
-// commands instead of changing instances and services. Leases count from floor at the
-// earliest, because the leader does not know about heartbeats before that time.
-func (s *Store) Overdue(at command.Instant, floor time.Duration) Overdue {
+// what is due instead of changing instances and services.
+func (s *Store) Overdue(at command.Instant) Overdue {
 	var due Overdue
 	var sh *shard
-	check := func(r *record) { s.checkOverdue(sh, r, at, floor, &due) }
+	check := func(r *record) { s.checkOverdue(sh, r, at, &due) }
 	checks := s.Switches().HealthCheckEnabled
 	for i := range s.shards {
 		sh = &s.shards[i]
@@ -100,33 +103,43 @@ func (s *Store) Overdue(at command.Instant, floor time.Duration) Overdue {
 }
 
 // checkOverdue reports a record whose lease has run out.
-func (s *Store) checkOverdue(sh *shard, r *record, at command.Instant, floor time.Duration, due *Overdue) {
-	h := r.ownershipOf(OwnerHTTP)
-	if h == nil || r.inst.Marked {
-		return
+func (s *Store) checkOverdue(sh *shard, r *record, at command.Instant, due *Overdue) {
+	next, ok := s.due(r)
+	if !ok {
+		return // nothing changes until the next heartbeat or registration
 	}
-	timeout, remove := r.inst.Lease()
-	silence := min(r.silence(at.Lease), at.Lease-floor)
-	c := &ExpireLease{
-		Meta:    Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost, Detail: timeout.String() + " without a beat"}},
-		Service: r.svc.key, Instance: r.key(), Changed: h.changed(), After: timeout,
-	}
-	next := at.Lease + overdueAgain
-	switch {
-	case silence > remove && s.cfg.Expire && !s.brakeHolds(sh, r.svc, at):
-		c.Remove, c.After, c.Cause.Detail = true, remove, remove.String()+" without a beat"
-		due.Leases = append(due.Leases, c)
-	case silence > timeout && h.healthy:
-		due.Leases = append(due.Leases, c)
-	case silence > remove && s.cfg.Expire: // the brake holds the removal
-	case silence > remove:
-		return // removal is turned off; nothing changes until the next heartbeat or registration
-	case h.healthy:
-		next = at.Lease - silence + min(timeout, remove)
-	default:
-		next = at.Lease - silence + remove
+	if at.Lease > next {
+		due.Leases = append(due.Leases, Lease{r.svc.key, r.key()})
+		next = at.Lease + overdueAgain
 	}
 	sh.wheel.schedule(r, next)
+}
+
+// Expiry returns the command that expires a lease after the given silence, or nil if the silence
+// is too short or the [Brake] holds.
+func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *ExpireLease {
+	sh := s.shard(l.Service)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := sh.services[l.Service].find(l.Instance.identity())
+	if r == nil || r.inst.Marked {
+		return nil
+	}
+	h := r.ownershipOf(OwnerHTTP)
+	if h == nil {
+		return nil
+	}
+	timeout, remove := r.inst.Lease()
+	removes := silence > remove && s.cfg.Expire && !s.brakeHolds(sh, r.svc, at)
+	if removes {
+		timeout = remove
+	} else if silence <= timeout || !h.healthy {
+		return nil
+	}
+	return &ExpireLease{
+		Meta:    Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost, Detail: timeout.String() + " without a beat"}},
+		Service: l.Service, Instance: l.Instance, Changed: h.changed(), Remove: removes,
+	}
 }
 
 // Prune deletes expired entries that are kept for a limited time. Members that are not the
@@ -171,24 +184,38 @@ func (s *Store) overdueServices(sh *shard, at command.Instant, due *Overdue) {
 
 // Heard records that another member received a heartbeat of an instance, at a time of the
 // lease clock.
-func (s *Store) Heard(service ServiceKey, instance InstanceKey, at time.Duration) {
-	sh := s.shard(service)
+func (s *Store) Heard(l Lease, at time.Duration) {
+	sh := s.shard(l.Service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	if r := sh.services[service].find(instance.identity()); r != nil && at > time.Duration(r.lastBeat.Load()) {
+	if r := sh.services[l.Service].find(l.Instance.identity()); r != nil && at > time.Duration(r.lastBeat.Load()) {
 		r.lastBeat.Store(int64(at)) // may overwrite a newer heartbeat that arrives just now; the next one corrects it
 	}
 }
 
-// LastHeard returns when this member last received a heartbeat or registration from the
-// HTTP client of an instance, on the lease clock. ok is false if there is no such client.
-func (s *Store) LastHeard(service ServiceKey, instance InstanceKey) (at time.Duration, ok bool) {
-	sh := s.shard(service)
+// LeaseState is what a member knows about the HTTP client of an instance.
+type LeaseState struct {
+	// Heard is the time of its last heartbeat or registration, on the lease clock.
+	Heard time.Duration
+	// Timeout is the silence after which the instance is first changed.
+	Timeout time.Duration
+	// Agent is its client library; empty if unknown.
+	Agent string
+}
+
+// LeaseState returns the state of a lease. ok is false if the instance has no HTTP client.
+func (s *Store) LeaseState(l Lease) (state LeaseState, ok bool) {
+	sh := s.shard(l.Service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	r := sh.services[service].find(instance.identity())
-	if r == nil || r.ownershipOf(OwnerHTTP) == nil {
-		return 0, false
+	r := sh.services[l.Service].find(l.Instance.identity())
+	if r == nil {
+		return state, false
 	}
-	return time.Duration(r.lastBeat.Load()), true
+	h := r.ownershipOf(OwnerHTTP)
+	if h == nil {
+		return state, false
+	}
+	timeout, remove := r.inst.Lease()
+	return LeaseState{Heard: time.Duration(r.lastBeat.Load()), Timeout: min(timeout, remove), Agent: s.agents.text(h.agent)}, true
 }

@@ -87,6 +87,26 @@ func (s *Store) InstancesOf(id ClientID, service ServiceKey) []InstanceKey {
 	return keys
 }
 
+// ConnectionsOf returns the connections that own an instance.
+func (s *Store) ConnectionsOf(service ServiceKey, instance InstanceKey) (owners []Owner) {
+	sh := s.shard(service)
+	sh.mu.RLock()
+	defer sh.mu.RUnlock()
+	r := sh.services[service].find(instance.identity())
+	if r == nil {
+		return nil
+	}
+	if r.top.client != nil {
+		owners = append(owners, r.top.owner())
+	}
+	for _, h := range r.below() {
+		if h.client != nil {
+			owners = append(owners, h.owner())
+		}
+	}
+	return owners
+}
+
 // Left records when an HTTP client ended a registration.
 type Left struct {
 	Service  ServiceKey

@@ -1,0 +1,35 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// callHasClient is the path of the call that asks a member whether a client uses a connection.
+	callHasClient = "has-client"
+	// hasClientTimeout limits that call. A client waits for it, and gives up after 3 s.
+	hasClientTimeout = time.Second
+)
+
+// HasClient implements [naming.ClusterLog].
+func (l *Link) HasClient(ctx context.Context, owner registry.Owner) bool {
+	if _, runs := memberOf(l.Members(), owner.Run); !runs {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, hasClientTimeout)
+	defer cancel()
+	answer, err := l.log.Call(ctx, owner.Run.Member, callHasClient, []byte(owner.Client))
+	_, answered := errors.AsType[*peer.CallError](err) // by a version without the call
+	return answered || string(answer) == "true"
+}
+
+// answerHasClient handles [callHasClient].
+func (n *Node) answerHasClient(_ context.Context, id []byte) ([]byte, error) {
+	return json.Marshal(n.replica.HasClient(registry.ClientID(id)))
+}

@@ -1,0 +1,246 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// HTTP clients send each heartbeat to any member. If the leader cannot ask a member, it lacks some
+// heartbeats, and the clients need time to find another member. The leader then waits longer
+// before it expires a lease, but at most maxDelay.
+const (
+	// unreachableGrace extends leases while a member runs but cannot be asked. A client that picks
+	// a random member for each heartbeat rarely picks that one eight times in a row.
+	unreachableGrace = 25 * time.Second
+	// hungGrace extends the leases of Java clients while a member may hang. They wait 50 s for its
+	// answer and send no other heartbeat meanwhile.
+	hungGrace = 65 * time.Second
+	// graceLasts is how long an extension continues after the member has answered again.
+	graceLasts = 10 * time.Second
+	// maxDelay limits the sum of all extensions of a lease, however many faults follow each other.
+	maxDelay = 75 * time.Second
+	// overdueMemory is how long a member remembers an overdue lease after the leader last
+	// mentioned it. It exceeds the time of an election.
+	overdueMemory = 10 * time.Second
+	// unansweredLog is how long a member that reports must fail to answer before that is logged.
+	unansweredLog = 5 * time.Second
+)
+
+// absence is the reason for which a member does not answer.
+type absence int
+
+const (
+	stopped     absence = iota // its process has ended, so its clients fail at once
+	unreachable                // it runs
+	hung                       // it is frozen or cut off, or its machine is lost
+)
+
+// absenceOf returns why a call to m has failed with err.
+func absenceOf(m Member, err error) absence {
+	name, unresolved := errors.AsType[*net.DNSError](err)
+	switch {
+	case time.Since(m.Seen) < awayAfter:
+		return unreachable
+	case m.Drained, errors.Is(err, syscall.ECONNREFUSED), unresolved && name.IsNotFound:
+		return stopped
+	}
+	return hung
+}
+
+// gaps records which heartbeats the leader may have missed. Its times are on the lease clock.
+type gaps struct {
+	takeover time.Duration // when this member became the leader
+	// lost is the latest time at which a member lost its heartbeats by stopping.
+	lost time.Duration
+	// unreachableUntil and hungUntil end the extensions of leases.
+	unreachableUntil, hungUntil time.Duration
+	// unanswered has the members that report but do not answer, with the time of the first failure;
+	// zero once that is logged.
+	unanswered map[string]time.Time
+}
+
+// silence returns the part of a client's silence that the gaps do not explain. prompt is true if
+// the client is known not to wait long for a member that hangs.
+func (g *gaps) silence(now, heard time.Duration, prompt bool) time.Duration {
+	heard = max(heard, g.lost)
+	// Of the heartbeats that an absent member received, the leader knows those that it has asked for.
+	switch {
+	case now < g.hungUntil && !prompt:
+		return now - max(heard, g.takeover) - hungGrace
+	case now < g.unreachableUntil:
+		return now - max(heard, g.takeover) - unreachableGrace
+	}
+	return now - heard
+}
+
+// isPrompt reports whether a client library is known to give up soon on a server that hangs.
+func isPrompt(agent string) bool { return agent != "" && naming.ParseSDK(agent).Name != "java" }
+
+// expireLeases asks all members for their heartbeats, and returns the commands for the leases that
+// have expired nevertheless. Leases for which there is no time are reported again by the store.
+func (k *LeaderTasks) expireLeases(ctx context.Context, members []Member, leases []registry.Lease) []registry.Command {
+	others := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Self })
+	prompt := make([]bool, len(leases))
+	asked := 0
+	for began := time.Now(); asked < len(leases) && time.Since(began) < askTimeout; {
+		end := min(asked+maxQuestion, len(leases))
+		others = k.collect(ctx, members, others, leases[asked:end], prompt[asked:end])
+		asked = end
+	}
+	now := k.clock.Now()
+	var commands []registry.Command
+	for i, l := range leases[:asked] {
+		state, ok := k.store.LeaseState(l)
+		if !ok || now.Lease-state.Heard <= state.Timeout {
+			k.overdue.set(l, 0)
+			k.renewed.Add(1)
+			continue
+		}
+		silence := k.gaps.silence(now.Lease, state.Heard, prompt[i] || isPrompt(state.Agent))
+		silence = max(silence, state.Timeout+k.overdue.extend(l)-maxDelay)
+		if c := k.store.Expiry(l, now, min(silence, now.Lease-state.Heard)); c != nil {
+			commands = append(commands, c)
+		}
+	}
+	k.asked.Add(int64(asked))
+	return commands
+}
+
+// collect asks some members for their heartbeats and stores them. It sets prompt for the leases
+// whose client library one of them knows to be so, and returns the members that answered.
+func (k *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases []registry.Lease, prompt []bool) (answered []Member) {
+	before := k.clock.Now().Lease
+	q := question{Leases: make([]askedLease, len(leases)), Details: true, Libraries: before < k.gaps.hungUntil}
+	for i, l := range leases {
+		q.Leases[i] = askedLease{Lease: l, Overdue: k.overdue.get(l).Milliseconds()}
+	}
+	var mu sync.Mutex // guards the results and k.gaps
+	var asking sync.WaitGroup
+	for _, m := range ask {
+		asking.Go(func() {
+			a, err := k.ask(ctx, members, m, q)
+			now := k.clock.Now().Lease
+			mu.Lock()
+			defer mu.Unlock()
+			k.noteAnswer(m, err)
+			if err != nil {
+				k.noteAbsence(m, absenceOf(m, err), now)
+				return
+			}
+			answered = append(answered, m)
+			if a.Running != nil {
+				k.gaps.lost = max(k.gaps.lost, now-time.Duration(*a.Running)*time.Millisecond)
+			}
+			for i, age := range a.Ages[:min(len(a.Ages), len(leases))] {
+				if age >= 0 {
+					k.store.Heard(leases[i], now-time.Duration(age)*time.Millisecond)
+				}
+			}
+			for _, i := range a.Prompt {
+				if i >= 0 && i < len(prompt) {
+					prompt[i] = true
+				}
+			}
+		})
+	}
+	asking.Wait()
+	return answered
+}
+
+// noteAbsence records the gap that a member leaves.
+func (k *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
+	switch why {
+	case stopped:
+		k.gaps.lost = max(k.gaps.lost, now-time.Since(k.lastSeen(m)))
+	case hung:
+		k.gaps.hungUntil, k.gaps.unreachableUntil = now+graceLasts, now+graceLasts
+	case unreachable:
+		k.gaps.unreachableUntil = now + graceLasts
+	}
+}
+
+// noteAnswer logs when a member that reports stops answering, and when it answers again.
+func (k *LeaderTasks) noteAnswer(m Member, err error) {
+	id := m.Run.Member
+	since, failed := k.gaps.unanswered[id]
+	switch {
+	case err == nil:
+		if failed && since.IsZero() {
+			k.log.Info("a member answers questions about heartbeats again", "member", id)
+		}
+		delete(k.gaps.unanswered, id)
+	case time.Since(m.Seen) >= awayAfter: // the log has reported it as silent
+	case !failed:
+		k.gaps.unanswered[id] = time.Now()
+	case !since.IsZero() && time.Since(since) > unansweredLog:
+		k.log.Warn("a member reports, but the leader cannot ask it for heartbeats, so silent instances expire later; check the network to its cluster port",
+			"member", id, "delay", unreachableGrace, "err", err)
+		k.gaps.unanswered[id] = time.Time{}
+	}
+}
+
+// overdueLeases remembers for how long leases have been overdue on all members that answer. The
+// leader tells the others with its questions, so that its successor continues to count. It is safe
+// for concurrent use.
+type overdueLeases struct {
+	mu      sync.Mutex
+	byLease map[registry.Lease]overdueLease
+	pruned  time.Time
+}
+
+type overdueLease struct{ since, latest time.Time }
+
+// get returns for how long a lease has been overdue; 0 if it is not.
+func (o *overdueLeases) get(l registry.Lease) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if e, ok := o.byLease[l]; ok && time.Since(e.latest) < overdueMemory {
+		return time.Since(e.since)
+	}
+	return 0
+}
+
+// set records for how long a lease has been overdue; 0 if it is not.
+func (o *overdueLeases) set(l registry.Lease, d time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if d <= 0 {
+		delete(o.byLease, l)
+		return
+	}
+	if o.byLease == nil {
+		o.byLease = map[registry.Lease]overdueLease{}
+	}
+	now := time.Now()
+	o.byLease[l] = overdueLease{since: now.Add(-d), latest: now}
+}
+
+// extend records that a lease is overdue now, and returns for how long it has been.
+func (o *overdueLeases) extend(l registry.Lease) time.Duration {
+	d := max(o.get(l), time.Millisecond)
+	o.set(l, d)
+	return d
+}
+
+// prune forgets the leases that the leader no longer mentions.
+func (o *overdueLeases) prune() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if time.Since(o.pruned) < overdueMemory {
+		return
+	}
+	o.pruned = time.Now()
+	maps.DeleteFunc(o.byLease, func(_ registry.Lease, e overdueLease) bool { return time.Since(e.latest) >= overdueMemory })
+	if len(o.byLease) == 0 {
+		o.byLease = nil // it may have been large
+	}
+}

@@ -1,0 +1,83 @@
+package naming
+
+import (
+	"context"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A client that reconnects after a server has stopped leaves its registrations behind under its
+// former connection. If it deregisters an instance with the new connection, these must end, too.
+// Nothing links the two connections, so a deregistration ends the registrations of all connections
+// that have lost their clients.
+
+// releaseFormer deregisters instances for the connections that own them but have lost their
+// clients. It returns the instances for which there was such a connection.
+func (c *Core) releaseFormer(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
+	// The kind lets a member that still has the connection keep the registration; see
+	// [Replica.keepIfConnected].
+	cause.Kind, cause.Detail = command.CauseDisconnect, "its client deregistered it with a new connection"
+	var commands []registry.Command
+	var connected map[registry.ClientID]bool
+	for _, instance := range instances {
+		before := len(commands)
+		for _, owner := range c.store.ConnectionsOf(service, instance) {
+			is, asked := connected[owner.Client]
+			if !asked {
+				if connected == nil {
+					connected = map[registry.ClientID]bool{}
+				}
+				is = c.hasClient(ctx, owner)
+				connected[owner.Client] = is
+			}
+			if !is {
+				commands = append(commands, &registry.Deregister{Meta: c.meta(cause), Service: service, Owner: owner, Instance: instance})
+			}
+		}
+		if len(commands) > before {
+			released = append(released, instance)
+		}
+	}
+	if c.replica != nil && len(commands) > 0 {
+		return released, c.replica.change(ctx, commands...)
+	}
+	for _, cmd := range commands {
+		_, _ = c.store.Apply(cmd) // it never fails
+	}
+	return released, nil
+}
+
+// hasClient reports whether a client still uses a connection.
+func (c *Core) hasClient(ctx context.Context, owner registry.Owner) bool {
+	if c.replica == nil {
+		return !c.store.Recalled(owner.Client)
+	}
+	if owner.Run == c.replica.connection(owner.Client).Run {
+		return c.replica.HasClient(owner.Client)
+	}
+	return c.replica.log.HasClient(ctx, owner)
+}
+
+// HasClient reports whether a client uses a connection to this member.
+func (r *Replica) HasClient(id registry.ClientID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hasClient(id)
+}
+
+func (r *Replica) hasClient(id registry.ClientID) bool {
+	c, ok := r.open[id]
+	return ok && !c.moved
+}
+
+// keepIfConnected keeps a registration that another member has ended because it could not reach
+// this one, if the connection is in use. It reports whether it did. The caller holds mu.
+func (r *Replica) keepIfConnected(c *registry.Deregister) bool {
+	part := c.RegistrationKey()
+	if c.Cause.Kind != command.CauseDisconnect || !r.hasClient(part.Client) {
+		return false
+	}
+	r.keepOwnInstance(part, &registry.MemberLost{Meta: c.Meta, State: registry.RunLost})
+	return true
+}

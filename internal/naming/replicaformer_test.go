@@ -1,0 +1,130 @@
+package naming
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// TestDeregistrationAfterReconnect lets a client deregister at another member than the one that
+// has crashed, before or after it has registered again.
+func TestDeregistrationAfterReconnect(t *testing.T) {
+	for _, quorum := range []bool{true, false} {
+		for _, again := range []bool{true, false} {
+			t.Run(fmt.Sprintf("quorum=%v/registered again=%v", quorum, again), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newTestCluster(t, 3)
+					i := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
+					c.members[0].connectWith(t, "before", i)
+					c.settle()
+					c.members = c.members[1:]
+					m := c.members[0]
+					m.linked = quorum
+					m.Open("after")
+					if again {
+						m.connectWith(t, "after", i)
+					}
+					if err := m.Leave(t.Context(), testCause, orders, "after", i.Key()); err != nil {
+						t.Fatal(err)
+					}
+					if m.generation(i.Key()) != 0 {
+						t.Error("the instance is listed after its deregistration")
+					}
+					c.settle()
+					c.expect(i.Key(), 0)
+				})
+			})
+		}
+	}
+}
+
+// TestDeregistrationSparesOtherClients lets an old process deregister an instance that its
+// successor has registered at another member, which may be unreachable.
+func TestDeregistrationSparesOtherClients(t *testing.T) {
+	for _, reachable := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTestCluster(t, 2)
+			k := key("10.0.0.1", 1, "DEFAULT")
+			old, successor := c.members[0], c.members[1]
+			old.connectWith(t, "old", registration(k, generation(1)).Instance)
+			successor.connectWith(t, "new", registration(k, generation(2)).Instance)
+			c.settle()
+			successor.linked = reachable
+			if err := old.Leave(t.Context(), testCause, orders, "old", k); err != nil {
+				t.Fatal(err)
+			}
+			if got := old.generation(k); reachable && got != 2 {
+				t.Errorf("the member lists generation %d, want 2", got)
+			}
+			c.settle()
+			c.expect(k, 2)
+		})
+	}
+}
+
+// TestLateRegistration heals a partition long after a client has registered on the minority side.
+func TestLateRegistration(t *testing.T) {
+	k := key("10.0.0.1", 1, "DEFAULT")
+	latest := registration(k, generation(2))
+	for _, tt := range []struct {
+		name string
+		then func(t *testing.T, alone, other *testMember)
+		want int
+	}{
+		{"deregistered elsewhere", func(t *testing.T, _, other *testMember) {
+			if err := other.Deregister(t.Context(), testCause, orders, k, true); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(75 * time.Second)
+		}, 0},
+		{"heartbeats elsewhere", func(_ *testing.T, _, other *testMember) {
+			time.Sleep(75 * time.Second)
+			other.beat(latest)
+		}, 2},
+		{"heartbeats here", func(_ *testing.T, alone, other *testMember) {
+			time.Sleep(75 * time.Second)
+			other.lapse(k, true)
+			alone.beat(latest)
+		}, 2},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTestCluster(t, 2)
+				alone, other := c.members[0], c.members[1]
+				other.registerHTTP(registration(k, generation(1)))
+				c.settle()
+				alone.link(false)
+				alone.registerHTTP(latest)
+				time.Sleep(time.Second)
+				tt.then(t, alone, other)
+				c.settle()
+				c.expect(k, tt.want)
+			})
+		})
+	}
+}
+
+// TestAdoptProposesPersistentHealth checks that the first member passes on the health that it saved
+// as a standalone server, which is not in its log.
+func TestAdoptProposesPersistentHealth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		first, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
+		durable := registry.Owner{Kind: registry.OwnerDurable}
+		first.ProposeAll(t.Context(), []registry.Command{
+			&registry.Register{Meta: first.meta(testCause), Service: orders, Owner: durable, Instance: registration(k, generation(1)).Instance},
+		})
+		err := first.replica.Adopt(func() error {
+			_, err := first.store.Apply(&registry.SetHealth{Meta: first.meta(testCause), Service: orders, Instance: k, Kind: durable.Kind})
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.settle()
+		c.expect(k, -1)
+	})
+}
