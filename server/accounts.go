@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -116,19 +116,13 @@ func (s *Server) createAdmin(ctx context.Context, p *parts) error {
 // set it.
 func (c AuthConfig) password() (password string, chosen bool, err error) {
 	switch {
-	case c.AdminPassword != "":
-		return c.AdminPassword, true, nil
+	case strings.TrimSpace(c.AdminPassword) != "":
+		return strings.TrimSpace(c.AdminPassword), true, nil
 	case c.AdminPasswordFile == "":
 		return auth.NewSecret(), false, nil
 	}
-	data, err := os.ReadFile(c.AdminPasswordFile)
-	if err != nil {
+	if password, err = textfile.ReadSecret(c.AdminPasswordFile); err != nil {
 		return "", false, fmt.Errorf("admin-password-file: %w", err)
-	}
-	// Editors add a line break at the end, and some a byte order mark at the start.
-	password = strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
-	if password == "" {
-		return "", false, fmt.Errorf("admin-password-file: %s is empty", c.AdminPasswordFile)
 	}
 	return password, true, nil
 }

@@ -28,3 +28,18 @@ func TestFormsOfClusterSecret(t *testing.T) {
 		}
 	}
 }
+
+// The first password is read as the commands read it for a login.
+func TestFormsOfAdminPassword(t *testing.T) {
+	t.Parallel()
+	const want = "Adm1n pass-for-test"
+	configs := map[string]AuthConfig{"variable": {AdminPassword: want + " "}}
+	for name, content := range textfiletest.Forms(want + "\n") {
+		configs[name] = AuthConfig{AdminPasswordFile: textfiletest.Save(t, content)}
+	}
+	for name, cfg := range configs {
+		if got, _, err := cfg.password(); err != nil || got != want {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+}
