@@ -33,6 +33,7 @@ type Metrics struct {
 	pushLatency *prometheus.HistogramVec
 	sendLatency *prometheus.HistogramVec
 	protocols   *memo[string, protocol]
+	pushCost    pushCost
 	logWrite    prometheus.Histogram
 
 	changes prometheus.Counter
@@ -103,7 +104,7 @@ func New() *Metrics {
 	})
 	m.registry.MustRegister(
 		m.took, m.answered, m.failed, m.events, m.pushes, m.sent, m.pushLatency, m.sendLatency, m.logWrite,
-		m.changes, m.merged, m.empty, m.ignored, &nacosTimers{requests: m.requests},
+		m.changes, m.merged, m.empty, m.ignored, &nacosTimers{requests: m.requests}, &m.pushCost,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	return m
@@ -197,6 +198,7 @@ func (m *Metrics) Push(protocol, outcome string) { m.outcomes.of(outcomeKey{prot
 func (m *Metrics) PushAcked(protocol string, took time.Duration) {
 	if took > 0 {
 		m.protocols.of(protocol).pushLatency.Observe(took.Seconds())
+		m.pushCost.times.observe(took)
 	}
 }
 

@@ -10,11 +10,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
+const legacyName, legacyHelp = "nacos_monitor", "Figures under the names of Nacos."
+
 // Legacy adds a gauge under the name that dashboards for Nacos use. module is naming, config
 // or core.
 func (m *Metrics) Legacy(module, name string, read func() float64) {
 	m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "nacos_monitor", Help: "Figures under the names of Nacos.",
+		Name: legacyName, Help: legacyHelp,
 		ConstLabels: prometheus.Labels{"module": module, "name": name},
 	}, read))
 }
@@ -85,6 +87,7 @@ func (n *nacosTimers) Collect(out chan<- prometheus.Metric) {
 	defer n.mu.Unlock()
 	known := *n.requests.known.Load()
 	clearNow := time.Since(n.cleared) >= longestWindow
+	collectExceptions(out, known)
 	longest := make(map[requestKey]uint64, len(known))
 	for key, r := range known {
 		longest[key] = r.times.longest.Load()
@@ -109,6 +112,22 @@ func (n *nacosTimers) Collect(out chan<- prometheus.Metric) {
 	if clearNow {
 		n.before, n.cleared = longest, time.Now()
 	}
+}
+
+// collectExceptions counts invalid and failed requests under the names of the exceptions that
+// Nacos throws for them.
+func collectExceptions(out chan<- prometheus.Metric, requests map[requestKey]request) {
+	var invalid, failed uint64
+	for key, r := range requests {
+		if key.code == 400 {
+			invalid += r.times.count.Load()
+		} else if r.failed != nil {
+			failed += r.times.count.Load()
+		}
+	}
+	desc := prometheus.NewDesc("nacos_exception_total", "Invalid and failed requests, under the names of Nacos.", []string{"module", "name"}, nil)
+	out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(invalid), "naming", "illegalArgument")
+	out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(failed), "naming", "nacos")
 }
 
 // httpValues returns the values of httpLabels, as Spring Boot writes them.
