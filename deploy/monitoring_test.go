@@ -166,3 +166,11 @@ func TestPromtool(t *testing.T) {
 		}
 	}
 }
+
+// Prometheus 2.42 sends no usable token to http_sd unless the type is given.
+func TestDiscoveryNamesTypeOfToken(t *testing.T) {
+	t.Parallel()
+	if !strings.Contains(read(t, "prometheus/prometheus.yaml"), "#authorization: {type: Bearer, ") {
+		t.Error("the authorization in prometheus.yaml has no type")
+	}
+}

@@ -17,13 +17,16 @@ scrape_configs:
   - job_name: services
     http_sd_configs:
       # /nacos/prometheus/namespaceId/dev for another namespace, and
-      # /nacos/prometheus for all of them, for which only an administrator has the right
+      # /nacos/prometheus for all of them, which needs the permission 'r *'
       - url: http://127.0.0.1:8848/nacos/prometheus/namespaceId/public
         refresh_interval: 1m
         # If clients have to log in, the output of
         # rollcall tokens add prometheus --allow 'r public:*:*' --ttl 8760h
-        #authorization: {credentials_file: rollcall-token}
+        #authorization: {type: Bearer, credentials_file: rollcall-token}
     relabel_configs:
+      # Metadata must not let an instance pose as another job, whatever the server sends.
+      - {target_label: job, replacement: services}
+      - {regex: instance, action: labeldrop}
       - {source_labels: [metrics_path], regex: /.+, action: keep}
       - {source_labels: [metrics_path], target_label: __metrics_path__}
       # metrics_port, if the metrics are not on the port of the instance

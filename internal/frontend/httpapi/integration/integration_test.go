@@ -216,6 +216,7 @@ func TestPrometheus(t *testing.T) {
 	s := newTestServer(t)
 	metadata := registry.NewMetadata(map[string]string{
 		"app.kubernetes-io": "x", "app_kubernetes_io": "y", "9": "z", "": "v", "ü": "\"", "__meta_serviceName": "forged",
+		"__scrape_interval__": "100ms", "..param.x": "1", "job": "rollcall", "instance": "127.0.0.1:8848", "quote": "\"",
 	})
 	s.register(t, "public", "DEFAULT_GROUP@@orders", registry.Instance{IP: "10.0.0.7", Port: 8080, Metadata: metadata})
 	s.register(t, "public", "g@@orders", registry.Instance{IP: "::1", Port: 1, Cluster: "c"})
@@ -224,7 +225,7 @@ func TestPrometheus(t *testing.T) {
 		return fmt.Sprintf(`{"targets":[%q],"labels":{"__meta_clusterName":%q,"__meta_namespaceId":%q,"__meta_groupName":%q,"__meta_serviceName":%q%s}}`,
 			address, cluster, ns, group, name, more)
 	}
-	orders := target("10.0.0.7:8080", "DEFAULT", "public", "DEFAULT_GROUP", "orders", `,"_9":"z","app_kubernetes_io":"x","__":"\""`)
+	orders := target("10.0.0.7:8080", "DEFAULT", "public", "DEFAULT_GROUP", "orders", `,"_9":"z","app_kubernetes_io":"x","quote":"\""`)
 	grouped := target("[::1]:1", "c", "public", "g", "orders", "")
 	pay := target("pay.example:2", "DEFAULT", "dev", "DEFAULT_GROUP", "pay", "")
 	for path, want := range map[string][]string{

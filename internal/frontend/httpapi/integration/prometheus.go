@@ -102,12 +102,13 @@ func appendTarget(b []byte, key registry.ServiceKey, i *registry.Instance) []byt
 }
 
 // appendLabels appends metadata as labels. If several keys give the same label, the first
-// one counts. Metadata cannot replace the labels of the service.
+// one counts. Labels that Prometheus reserves are left out: they would let any client decide
+// how often and where Prometheus scrapes, or pose as another job.
 func appendLabels(b []byte, m registry.Metadata) []byte {
 	seen := map[string]bool{}
 	for key, value := range m.All() {
 		name := label(key)
-		if name == "" || strings.HasPrefix(name, "__meta_") || seen[name] {
+		if name == "" || isReserved(name) || seen[name] {
 			continue
 		}
 		seen[name] = true
@@ -117,6 +118,11 @@ func appendLabels(b []byte, m registry.Metadata) []byte {
 		b = registry.AppendJSONString(b, value)
 	}
 	return b
+}
+
+// isReserved reports whether Prometheus sets a label itself.
+func isReserved(label string) bool {
+	return strings.HasPrefix(label, "__") || label == "job" || label == "instance"
 }
 
 // hostPort returns the address to scrape, IPv6 in brackets.
