@@ -103,7 +103,7 @@ type ParseClients func(*httpd.Exchange) (registry.ServiceKey, Address, error)
 
 // ListPublishers returns a handler that lists the clients with instances in a service whose
 // address matches.
-func (a *API) ListPublishers(parse ParseClients, match func(*Address, registry.InstanceKey) bool, each func([]byte, naming.Publication) []byte) httpd.Handler {
+func (a *API) ListPublishers(parse ParseClients, each func([]byte, naming.Publication) []byte) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		key, address, err := parse(x)
 		if err != nil {
@@ -112,7 +112,7 @@ func (a *API) ListPublishers(parse ParseClients, match func(*Address, registry.I
 		}
 		var list []naming.Publication
 		for _, p := range a.Core.Publishers(key) {
-			if match(&address, p.Instance) {
+			if address.Is(p.Instance.IP, p.Instance.Port) {
 				list = append(list, p)
 			}
 		}

@@ -36,11 +36,11 @@ func (a *API) catalogInstances(x *httpd.Exchange) {
 	}
 	view, err := a.existing(key)
 	if err != nil {
-		a.fail(x, err)
+		a.failGet(x, err)
 		return
 	}
 	if view.Cluster(cluster) == nil {
-		a.fail(x, command.Refuse(command.ClusterNotFound, "clusterName", cluster, "cluster %s is not found!", cluster))
+		a.failGet(x, command.Refuse(command.ClusterNotFound, "clusterName", cluster, "cluster %s is not found!", cluster))
 		return
 	}
 	x.Scratch = a.appendCatalogPage(x.Scratch[:0], view, cluster, page)

@@ -44,9 +44,8 @@ type catalogQuery struct {
 	page           page
 }
 
-// catalogQueryOf reads the parameters. As in 1.4.8, pages are numbered from 0 with
-// withInstances=true and from 1 without; a page size of 0 counts as 1; and the filters
-// hasIpCount and instance have no effect with withInstances=true.
+// catalogQueryOf reads the parameters. As in 1.4.8, a page size of 0 counts as 1, and the
+// filters hasIpCount and instance have no effect with withInstances=true.
 func catalogQueryOf(p *httpd.Params) (catalogQuery, error) {
 	q := catalogQuery{namespace: namespace(p)}
 	var err error
@@ -62,11 +61,12 @@ func catalogQueryOf(p *httpd.Params) (catalogQuery, error) {
 		return q, err
 	}
 	if !q.detailed {
-		number--
 		q.nonEmpty = nonEmpty
 		q.instance = parseAddress(strings.TrimSpace(p.BoundOptional("instance", "")))
 	}
-	q.page = page{offset: max(number*size, 0), limit: max(size, 1)}
+	if q.page, err = newPage(number, max(size, 1)); err != nil {
+		return q, err
+	}
 	return q, q.searchBy(p)
 }
 
@@ -90,14 +90,10 @@ func (q *catalogQuery) anyName() bool {
 }
 
 // catalogPage returns the services on the requested page and the number of all matches.
-// As in 1.4.8, a page that is large enough for all services shows all of them, whatever
-// its number. Unless it searches for an instance, it reads only the instances of the page.
+// Unless it searches for an instance, it reads only the instances of the page.
 func (a *API) catalogPage(q *catalogQuery) (views []*registry.View, total int, err error) {
 	if q.anyName() {
 		keys, total := a.listedIn(q, q.page.offset, q.page.limit)
-		if q.page.limit >= total {
-			keys, _ = a.listedIn(q, 0, -1)
-		}
 		return a.views(keys, anyService), total, nil
 	}
 	if q.nothing {
@@ -114,11 +110,8 @@ func (a *API) catalogPage(q *catalogQuery) (views []*registry.View, total int, e
 	return pageOf(views, q.page), len(views), nil
 }
 
-// pageOf returns a page of a list, or all of it if the page is large enough.
+// pageOf returns a page of a list.
 func pageOf[T any](list []T, p page) []T {
-	if p.limit >= len(list) {
-		return list
-	}
 	from, to := p.of(len(list))
 	return list[from:to]
 }
@@ -201,12 +194,8 @@ func (a *address) is(i *registry.Instance) bool {
 	return (a.anyPort || a.port == i.Port) && a.ip == registry.CanonicalIP(i.IP)
 }
 
-// appendCounts appends services with their counts. As in 1.4.8, the total is 0 on a
-// page after the last one.
+// appendCounts appends services with their counts.
 func appendCounts(b []byte, views []*registry.View, total int) []byte {
-	if len(views) == 0 {
-		total = 0
-	}
 	b = append(b, `{"serviceList":[`...)
 	for n, view := range views {
 		if n > 0 {

@@ -32,6 +32,12 @@ func (a *API) failAs(x *httpd.Exchange, status int, err error, codes ...command.
 	a.fail(x, err)
 }
 
+// failGet works like fail for calls that read instances. They answer 404 if the service, the
+// cluster or the instance does not exist.
+func (a *API) failGet(x *httpd.Exchange, err error) {
+	a.failAs(x, 404, err, command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound)
+}
+
 // isRefusal reports whether err is a [command.Error] with that code.
 func isRefusal(err error, code command.Code) bool {
 	refusal, ok := errors.AsType[*command.Error](err)

@@ -147,7 +147,7 @@ func (a *API) instance(x *httpd.Exchange) {
 	id.Cluster = p.Optional("clusterName", registry.DefaultCluster) // "cluster" is no alias here (recorded: detail-cluster)
 	view, i, err := a.core.Find(key, id)
 	if err != nil {
-		a.failAs(x, 404, err, command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound)
+		a.failGet(x, err)
 		return
 	}
 	b := append(x.Scratch[:0], `{"service":`...)

@@ -211,6 +211,7 @@ func TestSubscribers(t *testing.T) {
 	got := s.call(t, "GET", "/service/subscribers", "serviceName=sv")
 	want(t, "namespace public", got, 200, `"addrStr":"127.0.0.1:50000"`)
 	want(t, "namespace public", got, 200, `"count":1}`)
+	want(t, "after the last page", s.call(t, "GET", "/service/subscribers", "serviceName=sv&pageNo=2"), 200, `{"subscribers":[],"count":1}`)
 	got = s.call(t, "GET", "/service/subscribers", "serviceName=sv&namespaceId=public2")
 	want(t, "namespace public2", got, 200, `"addrStr":"[::1]:50001"`)
 	want(t, "namespace public2", got, 200, `"count":1}`)

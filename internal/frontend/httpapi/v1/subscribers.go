@@ -33,7 +33,7 @@ func (a *API) subscribers(x *httpd.Exchange) {
 	}
 	count := len(list)
 	page, err := newPage(number, size)
-	if err != nil || page.offset > count {
+	if err != nil {
 		count = 0
 	}
 	from, to := page.of(count)

@@ -102,7 +102,7 @@ func (a *API) clientRoutes() []httpd.Route {
 		httpd.Get(base, resourceAdmin, a.ShowClient(appendClient)),
 		httpd.Get(base+"/publish/list", resourceAdmin, a.ListPublished(appendPublished)),
 		httpd.Get(base+"/subscribe/list", resourceAdmin, a.ListSubscribed(appendSubscribed)),
-		httpd.Get(base+"/service/publisher/list", resourceAdmin, a.Named(a.ListPublishers(clientsOf, publishesAt, appendPublisher))),
+		httpd.Get(base+"/service/publisher/list", resourceAdmin, a.Named(a.ListPublishers(clientsOf, appendPublisher))),
 		httpd.Get(base+"/service/subscriber/list", resourceAdmin, a.Named(a.ListSubscribers(clientsOf, appendSubscriber))),
 	}
 }

@@ -55,12 +55,6 @@ func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	return key, address, f.Err()
 }
 
-// publishesAt selects publishers for GET /client/service/publisher/list. Without both ip
-// and port the list is empty (recorded: v2-publisher-list).
-func publishesAt(a *modern.Address, i registry.InstanceKey) bool {
-	return a.IP != nil && a.Port != nil && a.Is(i.IP, i.Port)
-}
-
 func appendPublisher(b []byte, p naming.Publication) []byte {
 	b = appendAddress(append(b, '{'), p.Instance)
 	return append(modern.AppendText(b, "clientId", p.Client), '}')

@@ -107,7 +107,7 @@ func (a *API) clientViewRoutes() []httpd.Route {
 		httpd.Get(base, resourceClients, a.ShowClient(appendClient)),
 		httpd.Get(base+"/publish/list", resourceClients, a.ListPublished(appendPublished)),
 		httpd.Get(base+"/subscribe/list", resourceClients, a.ListSubscribed(appendSubscribed)),
-		httpd.Get(base+"/service/publisher/list", resourceClients, a.Named(a.ListPublishers(clientsOf, publishesAt, appendPublisher))),
+		httpd.Get(base+"/service/publisher/list", resourceClients, a.Named(a.ListPublishers(clientsOf, appendPublisher))),
 		httpd.Get(base+"/service/subscriber/list", resourceClients, a.Named(a.ListSubscribers(clientsOf, appendSubscriber))),
 		httpd.Get(base+"/distro", resourceClients, a.responsible),
 	}

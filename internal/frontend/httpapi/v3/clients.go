@@ -62,9 +62,6 @@ func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	return key, address, f.Err()
 }
 
-// publishesAt selects publishers for GET /client/service/publisher/list.
-func publishesAt(a *modern.Address, i registry.InstanceKey) bool { return a.Is(i.IP, i.Port) }
-
 func appendPublisher(b []byte, p naming.Publication) []byte {
 	b = modern.AppendText(append(b, '{'), "clientId", p.Client)
 	return append(appendAddress(b, p.Instance), '}')
