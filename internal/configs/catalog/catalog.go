@@ -1,0 +1,200 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+	"sort"
+	"sync"
+)
+
+// Usage is what the catalog holds.
+type Usage struct {
+	// Configs counts the keys with a normal or gray version, and Gray the gray releases.
+	Configs, Gray int
+	// Bytes is the size of the normal and gray versions.
+	Bytes int64
+	// OldVersions and OldBytes measure the history.
+	OldVersions int
+	OldBytes    int64
+}
+
+// add counts c once (sign 1) or takes it away (sign -1). c may be nil.
+func (u *Usage) add(c *Config, sign int) {
+	if c == nil {
+		return
+	}
+	if c.Exists() {
+		u.Configs += sign
+	}
+	u.Gray += sign * len(c.Gray)
+	for _, v := range c.Versions {
+		if c.isOld(v) {
+			u.OldVersions += sign
+			u.OldBytes += int64(sign) * v.oldSize()
+		} else {
+			u.Bytes += int64(sign) * v.size()
+		}
+	}
+}
+
+// Catalog holds all configurations. See [New].
+type Catalog struct {
+	mu sync.RWMutex
+	state
+}
+
+// state is the content of a catalog. Only the writer changes it, except that readers merge
+// added into sorted. Both hold the write lock for that.
+type state struct {
+	slots  map[Key]*slot
+	byID   map[int64]*slot // keys that exist
+	counts map[string]int  // normal versions in each namespace
+	usage  Usage
+	lastID int64
+
+	// sorted has the slots in key order, except for added. removed counts the empty slots in
+	// both.
+	sorted, added []*slot
+	removed       int
+
+	uploads map[string][][]byte // the staged parts of large writes
+}
+
+// slot holds the latest Config of a key, so that an update leaves the indexes alone.
+type slot struct{ config *Config }
+
+// New returns an empty catalog.
+func New() *Catalog { return &Catalog{state: newState()} }
+
+func newState() state {
+	return state{slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, uploads: map[string][][]byte{}}
+}
+
+// Get returns the configuration with a key, or nil. The result may be a deleted configuration
+// that still has a history.
+func (c *Catalog) Get(key Key) *Config {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if s := c.slots[key.Canonical()]; s != nil {
+		return s.config
+	}
+	return nil
+}
+
+// ByID returns the existing configuration with an ID, or nil.
+func (c *Catalog) ByID(id int64) *Config {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if s := c.byID[id]; s != nil {
+		return s.config
+	}
+	return nil
+}
+
+// Counts returns the number of configurations with a normal version in each namespace that has
+// any.
+func (c *Catalog) Counts() map[string]int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return maps.Clone(c.counts)
+}
+
+// Count returns one entry of [Catalog.Counts].
+func (c *Catalog) Count(namespace string) int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.counts[Key{Namespace: namespace}.Canonical().Namespace]
+}
+
+// Usage returns the totals.
+func (c *Catalog) Usage() Usage {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.usage
+}
+
+// List returns the configurations of a namespace in key order, deleted ones included. If
+// namespace is empty, it returns those of all namespaces.
+func (c *Catalog) List(namespace string) []*Config {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sortSlots()
+	slots := c.sorted
+	if namespace != "" {
+		slots = slots[sort.Search(len(slots), func(i int) bool { return slots[i].config.Key.Namespace >= namespace }):]
+		slots = slots[:sort.Search(len(slots), func(i int) bool { return slots[i].config.Key.Namespace > namespace })]
+	}
+	return configsOf(slots)
+}
+
+// unordered returns all configurations without the time that sorting takes.
+func (s *state) unordered() []*Config { return configsOf(s.sorted, s.added) }
+
+func configsOf(lists ...[]*slot) []*Config {
+	var configs []*Config
+	for _, slots := range lists {
+		configs = slices.Grow(configs, len(slots))
+		for _, s := range slots {
+			if s.config != nil {
+				configs = append(configs, s.config)
+			}
+		}
+	}
+	return configs
+}
+
+// sortSlots merges added into sorted.
+func (s *state) sortSlots() {
+	s.dropEmptySlots()
+	slices.SortFunc(s.added, func(a, b *slot) int { return a.config.Key.Compare(b.config.Key) })
+	end := len(s.sorted)
+	s.sorted = append(s.sorted, s.added...)
+	for i, next := range slices.Backward(s.added) {
+		at := sort.Search(end, func(j int) bool { return s.sorted[j].config.Key.Compare(next.config.Key) > 0 })
+		copy(s.sorted[at+i+1:], s.sorted[at:end])
+		s.sorted[at+i], end = next, at
+	}
+	s.added = nil
+}
+
+func (s *state) dropEmptySlots() {
+	if s.removed > 0 {
+		empty := func(s *slot) bool { return s.config == nil }
+		s.sorted, s.added, s.removed = slices.DeleteFunc(s.sorted, empty), slices.DeleteFunc(s.added, empty), 0
+	}
+}
+
+// put stores a configuration. One without versions is removed.
+func (s *state) put(next *Config) {
+	at := s.slots[next.Key]
+	if at == nil {
+		at = new(slot)
+		s.slots[next.Key], s.added = at, append(s.added, at)
+	} else {
+		s.index(at, -1)
+	}
+	if len(next.Versions) == 0 {
+		delete(s.slots, next.Key)
+		at.config = nil
+		s.removed++
+		return
+	}
+	at.config = next
+	s.index(at, 1)
+}
+
+// index adds a slot to the totals and indexes (sign 1) or removes it (sign -1).
+func (s *state) index(at *slot, sign int) {
+	c := at.config
+	s.usage.add(c, sign)
+	if c.Current != nil {
+		if s.counts[c.Key.Namespace] += sign; s.counts[c.Key.Namespace] == 0 {
+			delete(s.counts, c.Key.Namespace)
+		}
+	}
+	if sign < 0 {
+		delete(s.byID, c.ID)
+	} else if c.Exists() {
+		s.byID[c.ID] = at
+	}
+}

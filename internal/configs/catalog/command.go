@@ -1,0 +1,258 @@
+package catalog
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// CommandPrefix begins every encoded command of the catalog.
+const CommandPrefix = `{"op":"config/`
+
+// Command is a [*Write], [*Part], [*Commit], [*Discard] or [*Prune].
+type Command interface{ isCommand() }
+
+func (*Write) isCommand()   {}
+func (*Part) isCommand()    {}
+func (*Commit) isCommand()  {}
+func (*Discard) isCommand() {}
+func (*Prune) isCommand()   {}
+
+func logCommands() command.Table[Command] {
+	return command.Table[Command]{
+		{Name: "config/write", Type: (*Write)(nil)},
+		{Name: "config/part", Type: (*Part)(nil)},
+		{Name: "config/commit", Type: (*Commit)(nil)},
+		{Name: "config/discard", Type: (*Discard)(nil)},
+		{Name: "config/prune", Type: (*Prune)(nil)},
+	}
+}
+
+// CommandNames returns the names of the commands that this version can apply.
+func CommandNames() []string { return logCommands().Names() }
+
+// Part stages a piece of an encoded [Write] that is too large for one entry of the log.
+type Part struct {
+	// Upload identifies the write, and Index counts its parts from 0.
+	Upload string `json:"upload"`
+	Index  int    `json:"index"`
+	// MaxStaged limits the size of all staged parts, in bytes.
+	MaxStaged int64  `json:"maxStaged"`
+	Data      []byte `json:"-"`
+}
+
+// Commit applies the write that was staged in Parts parts, and drops them.
+type Commit struct {
+	Upload string `json:"upload"`
+	Parts  int    `json:"parts"`
+}
+
+// Discard drops the parts of a write that was abandoned.
+type Discard struct {
+	Upload string `json:"upload"`
+}
+
+// header is the first line of an encoded command.
+type header[Body any] struct {
+	Name string `json:"op"`
+	Body Body   `json:"body"`
+	// Sizes are the lengths of the byte strings that follow the line.
+	Sizes []int `json:"sizes,omitempty"`
+}
+
+// Encode returns the form of a command in the log: a line of JSON, and then the contents of a
+// write or the data of a part. These are not escaped, so that applying 10 MiB holds up other
+// commands only briefly.
+func Encode(c Command) ([]byte, error) {
+	h := header[Command]{Name: logCommands().NameOf(c), Body: c}
+	var contents []*string
+	switch c := c.(type) {
+	case *Write:
+		contents = contentsOf(nil, c.Changes)
+	case *Part:
+		contents = []*string{new(string(c.Data))}
+	}
+	size := 1
+	for _, s := range contents {
+		h.Sizes, size = append(h.Sizes, len(*s)), size+len(*s)
+	}
+	data, err := json.Marshal(h)
+	if err != nil {
+		return nil, fmt.Errorf("encode %s: %w", h.Name, err)
+	}
+	data = append(slices.Grow(data, size), '\n')
+	for _, s := range contents {
+		data = append(data, *s...)
+	}
+	return data, nil
+}
+
+func contentsOf(list []*string, changes []Change) []*string {
+	for i := range changes {
+		list = contentsOf(append(list, &changes[i].Content), changes[i].Past)
+	}
+	return list
+}
+
+// decode reads the output of [Encode], which is given in pieces. The result shares no memory
+// with them.
+func decode(pieces ...[]byte) (Command, error) {
+	readers, left := make([]io.Reader, len(pieces)), 0
+	for i, piece := range pieces {
+		readers[i], left = bytes.NewReader(piece), left+len(piece)
+	}
+	r := bufio.NewReaderSize(io.MultiReader(readers...), min(left, 64<<10))
+	line, err := r.ReadBytes('\n')
+	if err != nil {
+		return nil, errors.New("the header has no end")
+	}
+	left -= len(line)
+	name, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"op":"`)), []byte(`"`))
+	c := logCommands().New(string(name))
+	if c == nil {
+		return nil, fmt.Errorf("unknown command %.64q", name)
+	}
+	h := header[any]{Body: c}
+	if err := json.Unmarshal(line, &h); err != nil {
+		return nil, err
+	}
+	var contents []*string
+	switch c := c.(type) {
+	case *Write:
+		if err := checkActions(c.Changes, false); err != nil {
+			return nil, err
+		}
+		contents = contentsOf(nil, c.Changes)
+	case *Part:
+		c.Data = make([]byte, left)
+		_, err := io.ReadFull(r, c.Data)
+		return c, err
+	}
+	if len(contents) != len(h.Sizes) {
+		return nil, fmt.Errorf("%d sizes for %d contents", len(h.Sizes), len(contents))
+	}
+	for i, size := range h.Sizes {
+		if left -= size; size < 0 || left < 0 {
+			return nil, errors.New("a content is cut short")
+		}
+		*contents[i] = readString(r, size)
+	}
+	return c, nil
+}
+
+// readString reads size bytes, which r must have, into a string with one allocation.
+func readString(r *bufio.Reader, size int) string {
+	var s strings.Builder
+	s.Grow(size)
+	for s.Len() < size {
+		b, _ := r.Peek(min(size-s.Len(), r.Size()))
+		s.Write(b)
+		_, _ = r.Discard(len(b))
+	}
+	return s.String()
+}
+
+func checkActions(changes []Change, past bool) error {
+	for i := range changes {
+		c := &changes[i]
+		if c.Action != Publish && c.Action != Delete && (past || c.Action != Rollback && c.Action != Promote) {
+			return fmt.Errorf("unknown action %.64q", c.Action)
+		}
+		if err := checkActions(c.Past, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Applied is the result of a command.
+type Applied struct {
+	// Outcomes has an entry for each change of a write, and Events one for each new version.
+	Outcomes []Outcome
+	Events   []Event
+	// Err says why the command was refused. Then no configuration has changed.
+	Err error
+	// Unreadable is set if Err says that this version cannot decode the command.
+	Unreadable bool
+}
+
+// Apply executes an encoded command. It does not keep data. Only one goroutine at a time may
+// call Apply or install a snapshot.
+func (c *Catalog) Apply(data []byte) Applied { return c.apply(data) }
+
+func (c *Catalog) apply(pieces ...[]byte) Applied {
+	cmd, err := decode(pieces...)
+	if err != nil {
+		return Applied{Err: fmt.Errorf("decode a command for configurations: %w", err), Unreadable: true}
+	}
+	switch cmd := cmd.(type) {
+	case *Write:
+		return c.write(cmd)
+	case *Part:
+		return Applied{Err: c.stage(cmd)}
+	case *Commit:
+		parts := c.takeParts(cmd.Upload)
+		if len(parts) == 0 || len(parts) != cmd.Parts {
+			return Applied{Err: partsMissing()}
+		}
+		return c.apply(parts...)
+	case *Discard:
+		c.takeParts(cmd.Upload)
+	case *Prune:
+		c.prune(cmd)
+	}
+	return Applied{}
+}
+
+func partsMissing() error {
+	return command.Refuse(command.Unavailable, "", "", "the change was interrupted while it was being stored, and has no effect; try again")
+}
+
+func (c *Catalog) stage(p *Part) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	parts := c.uploads[p.Upload]
+	if p.Index != len(parts) {
+		return partsMissing()
+	}
+	staged := int64(len(p.Data))
+	for _, parts := range c.uploads {
+		for _, part := range parts {
+			staged += int64(len(part))
+		}
+	}
+	if staged > p.MaxStaged {
+		delete(c.uploads, p.Upload)
+		return command.Refuse(command.Unavailable, "", "", "too many large changes are being stored at once; try again")
+	}
+	// A catalog without IDs writes no snapshot, and a member that installs none keeps its parts.
+	c.lastID = max(c.lastID, 1)
+	c.uploads[p.Upload] = append(parts, p.Data)
+	return nil
+}
+
+func (c *Catalog) takeParts(upload string) [][]byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	parts := c.uploads[upload]
+	delete(c.uploads, upload)
+	return parts
+}
+
+// Uploads returns the number of parts of each staged write.
+func (c *Catalog) Uploads() map[string]int {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	counts := make(map[string]int, len(c.uploads))
+	for upload, parts := range c.uploads {
+		counts[upload] = len(parts)
+	}
+	return counts
+}

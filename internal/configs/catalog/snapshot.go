@@ -1,0 +1,176 @@
+package catalog
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"unique"
+)
+
+// snapshotFormat changes when an older program would misread a snapshot.
+const snapshotFormat = 1
+
+// record is a line of a snapshot. One field is set. The first line has Catalog. Each Config is
+// followed by its versions, and the parts of an upload are in order.
+type record struct {
+	Catalog *catalogRecord `json:"catalog,omitempty"`
+	Config  *configRecord  `json:"config,omitempty"`
+	Version *versionRecord `json:"version,omitempty"`
+	Part    *partRecord    `json:"part,omitempty"`
+}
+
+type catalogRecord struct {
+	Format int   `json:"format"`
+	LastID int64 `json:"lastId"`
+	Keys   int   `json:"keys"`
+}
+
+type configRecord struct {
+	Key
+	ID       int64  `json:"id"`
+	Created  int64  `json:"created"`
+	Source   string `json:"source,omitempty"`
+	Last     int64  `json:"last"`
+	Versions int    `json:"versions"`
+}
+
+type versionRecord struct {
+	ID       int64 `json:"id"`
+	ConfigID int64 `json:"configId"`
+	Number   int64 `json:"number"`
+	At       int64 `json:"at"`
+	Op       Op    `json:"op"`
+	Gray     *Rule `json:"gray,omitempty"`
+	Attributes
+	Author  Author `json:"author,omitzero"`
+	Message string `json:"message,omitempty"`
+	Warning string `json:"warning,omitempty"`
+	CopyOf  int64  `json:"copyOf,omitempty"`
+	DataKey string `json:"dataKey,omitempty"`
+	Content string `json:"content,omitempty"`
+}
+
+type partRecord struct {
+	Upload string `json:"upload"`
+	Data   []byte `json:"data"`
+}
+
+// Snapshot captures the state and returns a function that writes it as lines of JSON. Equal
+// states give equal bytes. Capturing copies one pointer for each key, and the function may run
+// while commands are applied. Snapshot returns nil if nothing was ever stored.
+//
+// A backup leaves out the staged parts, since nobody would commit them after a restore.
+func (c *Catalog) Snapshot(backup bool) func(io.Writer) error {
+	c.mu.RLock()
+	lastID, configs, uploads := c.lastID, c.unordered(), maps.Clone(c.uploads)
+	c.mu.RUnlock()
+	if lastID == 0 {
+		return nil
+	}
+	if backup {
+		uploads = nil
+	}
+	return func(w io.Writer) (err error) {
+		encoder := json.NewEncoder(w)
+		encoder.SetEscapeHTML(false)
+		write := func(r record) {
+			if err == nil {
+				err = encoder.Encode(r)
+			}
+		}
+		write(record{Catalog: &catalogRecord{Format: snapshotFormat, LastID: lastID, Keys: len(configs)}})
+		slices.SortFunc(configs, func(a, b *Config) int { return a.Key.Compare(b.Key) })
+		for _, c := range configs {
+			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Last: c.last, Versions: len(c.Versions)}})
+			for _, v := range c.Versions {
+				write(record{Version: &versionRecord{
+					ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
+					Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: v.Content,
+				}})
+			}
+		}
+		for _, upload := range slices.Sorted(maps.Keys(uploads)) {
+			for _, data := range uploads[upload] {
+				write(record{Part: &partRecord{Upload: upload, Data: data}})
+			}
+		}
+		return err
+	}
+}
+
+// Restore reads a snapshot. The returned function replaces the state with it.
+func (c *Catalog) Restore(r io.Reader) (install func(), err error) {
+	s, err := readState(json.NewDecoder(r))
+	if err != nil {
+		return nil, fmt.Errorf("read configurations: %w", err)
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.state = s
+	}, nil
+}
+
+func readState(d *json.Decoder) (state, error) {
+	s := newState()
+	var first record
+	switch err := d.Decode(&first); {
+	case err != nil:
+		return s, err
+	case first.Catalog == nil:
+		return s, errors.New("the first line is missing")
+	case first.Catalog.Format != snapshotFormat:
+		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads format %d", first.Catalog.Format, snapshotFormat)
+	}
+	s.lastID = first.Catalog.LastID
+	for {
+		var r record
+		switch err := d.Decode(&r); {
+		case errors.Is(err, io.EOF) && len(s.slots) != first.Catalog.Keys:
+			return s, fmt.Errorf("there are %d keys instead of %d", len(s.slots), first.Catalog.Keys)
+		case errors.Is(err, io.EOF):
+			s.sortSlots()
+			return s, nil
+		case err != nil:
+			return s, err
+		case r.Part != nil:
+			s.uploads[r.Part.Upload] = append(s.uploads[r.Part.Upload], r.Part.Data)
+		case r.Config != nil:
+			config, err := readConfig(d, r.Config)
+			if err != nil {
+				return s, fmt.Errorf("%s: %w", r.Config.Key, err)
+			}
+			s.put(config)
+		default:
+			return s, errors.New("a line is neither a configuration nor a part")
+		}
+	}
+}
+
+// readConfig reads the versions that follow r. The newest version of each release is its current
+// one, because pruning takes the oldest first.
+func readConfig(d *json.Decoder, r *configRecord) (*Config, error) {
+	c := &Config{Key: r.Canonical(), ID: r.ID, Created: r.Created, Source: r.Source, last: r.Last}
+	for range r.Versions {
+		var line record
+		if err := d.Decode(&line); err != nil {
+			return nil, err
+		}
+		r := line.Version
+		if r == nil || !slices.Contains([]Op{Created, Updated, Deleted}, r.Op) {
+			return nil, errors.New("a version is missing or damaged")
+		}
+		v := &Version{
+			ID: r.ID, ConfigID: r.ConfigID, Number: r.Number, At: r.At, Op: r.Op, Gray: r.Gray, Message: r.Message, Warning: r.Warning,
+			CopyOf: r.CopyOf, DataKey: r.DataKey, Content: r.Content, attributes: unique.Make(r.Attributes), author: unique.Make(r.Author),
+		}
+		if v.Op != Deleted {
+			v.MD5 = Sum(v.Content)
+		}
+		c.add(v)
+	}
+	return c, nil
+}

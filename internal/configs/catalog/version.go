@@ -1,0 +1,249 @@
+package catalog
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unique"
+	"unsafe"
+	"weak"
+)
+
+// Attributes describe a configuration.
+type Attributes struct {
+	// Type is text, json, xml, yaml, html, properties, toml or unset.
+	Type        string `json:"type,omitempty"`
+	App         string `json:"app,omitempty"`
+	Description string `json:"description,omitempty"`
+	// Tags are labels for searches, separated by commas. They do not select gray versions.
+	Tags string `json:"tags,omitempty"`
+	// Use, Effect and Schema are free texts of the Nacos API.
+	Use    string `json:"use,omitempty"`
+	Effect string `json:"effect,omitempty"`
+	Schema string `json:"schema,omitempty"`
+}
+
+// Author says who made a version.
+type Author struct {
+	// User is the user who was logged in.
+	User string `json:"user,omitempty"`
+	// Stated is the name that the client gave (srcUser), or the original author of an imported
+	// version. It is not verified.
+	Stated string `json:"stated,omitempty"`
+	// From is the client's address.
+	From netip.Addr `json:"from,omitzero"`
+	// API names the protocol, such as "http-v1" or "grpc".
+	API string `json:"api,omitempty"`
+	// Source is the label of the folder or mirror that the change came from.
+	Source string `json:"source,omitempty"`
+}
+
+// Op says what a change did.
+type Op string
+
+// The effects of a change. Only the first three make a version.
+const (
+	Created   Op = "created"
+	Updated   Op = "updated"
+	Deleted   Op = "deleted"
+	Unchanged Op = "unchanged" // the configuration was already as requested
+	Skipped   Op = "skipped"   // see [Change.KeepExisting]
+)
+
+// Version is one state of a configuration, or of one of its gray releases.
+type Version struct {
+	// ID is unique among the versions of all keys, and grows. ConfigID is the [Config.ID] at the
+	// time.
+	ID, ConfigID int64
+	// Number counts the versions of the key from 1, gray ones and deletions included.
+	Number int64
+	// At is the time in milliseconds since the Unix epoch.
+	At int64
+	// Op is Created, Updated or Deleted. A deletion has no content and no attributes.
+	Op Op
+	// Gray is the rule of a gray version, and nil for a normal one.
+	Gray *Rule
+	// Content is valid UTF-8, kept byte for byte.
+	Content string
+	MD5     MD5
+	// DataKey is the encryptedDataKey that came with the content.
+	DataKey string
+	// Message is the author's comment.
+	Message string
+	// Warning describes a syntax error in the content, without quoting it.
+	Warning string
+	// CopyOf is the number of the version that was rolled back to or promoted, or 0.
+	CopyOf int64
+
+	// Most versions have the same attributes and author as many others.
+	attributes unique.Handle[Attributes]
+	author     unique.Handle[Author]
+	answers    atomic.Pointer[answers]
+}
+
+// Attributes returns the attributes of the version.
+func (v *Version) Attributes() Attributes { return v.attributes.Value() }
+
+// Author returns who made the version.
+func (v *Version) Author() Author { return v.author.Value() }
+
+// Sum returns the MD5 of the content. It is the zero value if v is nil or a deletion.
+func (v *Version) Sum() MD5 {
+	if v == nil {
+		return MD5{}
+	}
+	return v.MD5
+}
+
+// GrayName returns the name of the gray release, or "" for a normal version.
+func (v *Version) GrayName() string { return v.Gray.Name() }
+
+// size is the number of bytes that count against the limits: those of the fields that can be
+// large.
+func (v *Version) size() int64 {
+	return int64(len(v.Content) + len(v.DataKey) + len(v.Attributes().Schema))
+}
+
+// oldSize is what an old version counts. It includes the memory of the version itself, so that
+// the limit also bounds the number of small versions.
+func (v *Version) oldSize() int64 { return v.size() + int64(len(v.Message)) + 256 }
+
+// answers are the encoded forms of a version.
+type answers struct {
+	mu   sync.Mutex
+	list []answer
+}
+
+type answer struct {
+	format string
+	first  weak.Pointer[byte]
+	size   int
+}
+
+// Encoded returns the bytes that encode returned for this version and format, and calls encode
+// only if they are not in memory. Concurrent callers wait for one call and share its result,
+// which they must not modify. format must determine everything in the result that is not a
+// field of the version.
+//
+// The bytes are kept until the garbage collector finds them unused, so reading every
+// configuration once does not double the server's memory.
+func (v *Version) Encoded(format string, encode func() []byte) []byte {
+	if v.answers.Load() == nil {
+		v.answers.CompareAndSwap(nil, new(answers))
+	}
+	a := v.answers.Load()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	i := slices.IndexFunc(a.list, func(e answer) bool { return e.format == format })
+	if i < 0 {
+		i, a.list = len(a.list), append(a.list, answer{format: format})
+	}
+	e := &a.list[i]
+	if first := e.first.Value(); first != nil {
+		return unsafe.Slice(first, e.size) //nolint:gosec // a weak pointer cannot refer to a slice's array otherwise
+	}
+	b := encode()
+	if len(b) > 0 {
+		e.first, e.size = weak.Make(&b[0]), len(b)
+	}
+	return slices.Clip(b)
+}
+
+// Config is a key with all its versions. A deleted configuration keeps its Config until its
+// old versions are pruned.
+type Config struct {
+	Key Key
+	// ID is unique, stays the same over updates, and is new after a deletion.
+	ID int64
+	// Created is the time of the first version with this ID, in milliseconds.
+	Created int64
+	// Source is the [Author.Source] of that version: the folder or mirror that owns the key.
+	Source string
+	// Current is the normal version, or nil if there is none.
+	Current *Version
+	// Gray has the current version of each gray release, in order of precedence.
+	Gray []*Version
+	// Versions has all versions that are kept, oldest first. It includes Current and Gray.
+	Versions []*Version
+
+	last int64 // the highest number given to a version
+}
+
+// Exists reports whether c is not nil and has a normal or gray version.
+func (c *Config) Exists() bool { return c != nil && (c.Current != nil || len(c.Gray) > 0) }
+
+// Version returns the version with a number, or nil.
+func (c *Config) Version(number int64) *Version {
+	return c.newest(func(v *Version) bool { return v.Number == number })
+}
+
+// Live returns the current version of the named gray release, or the normal version if the name
+// is empty. It returns nil if there is none or c is nil.
+func (c *Config) Live(gray string) *Version {
+	if c == nil {
+		return nil
+	}
+	if gray == "" {
+		return c.Current
+	}
+	for _, v := range c.Gray {
+		if v.GrayName() == gray {
+			return v
+		}
+	}
+	return nil
+}
+
+// Before returns the version that v updated or deleted. It returns nil if v created the
+// configuration or gray release, or if that version was pruned.
+func (c *Config) Before(v *Version) *Version {
+	if v.Op == Created {
+		return nil
+	}
+	gray := v.GrayName()
+	return c.newest(func(o *Version) bool { return o.Number < v.Number && o.GrayName() == gray })
+}
+
+// WithMD5 returns the newest version whose content has this MD5, or nil.
+func (c *Config) WithMD5(sum MD5) *Version {
+	return c.newest(func(v *Version) bool { return v.Op != Deleted && v.MD5 == sum })
+}
+
+func (c *Config) newest(match func(*Version) bool) *Version {
+	if c != nil {
+		for _, v := range slices.Backward(c.Versions) {
+			if match(v) {
+				return v
+			}
+		}
+	}
+	return nil
+}
+
+// isOld reports whether v is in the history only.
+func (c *Config) isOld(v *Version) bool { return v != c.Current && !slices.Contains(c.Gray, v) }
+
+// clone returns a copy that may be changed until it is stored.
+func (c *Config) clone() *Config {
+	next := *c
+	next.Gray = slices.Clone(c.Gray)
+	next.Versions = append(make([]*Version, 0, len(c.Versions)+1), c.Versions...)
+	return &next
+}
+
+// add appends a version, and makes it the current one of its release.
+func (c *Config) add(v *Version) {
+	c.Versions = append(c.Versions, v)
+	if v.Gray == nil {
+		if c.Current = v; v.Op == Deleted {
+			c.Current = nil
+		}
+		return
+	}
+	c.Gray = slices.DeleteFunc(c.Gray, func(o *Version) bool { return o.GrayName() == v.GrayName() })
+	if v.Op != Deleted {
+		c.Gray = append(c.Gray, v)
+		slices.SortFunc(c.Gray, func(a, b *Version) int { return a.Gray.compare(b.Gray) })
+	}
+}
