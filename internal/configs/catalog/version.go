@@ -247,3 +247,15 @@ func (c *Config) add(v *Version) {
 		slices.SortFunc(c.Gray, func(a, b *Version) int { return a.Gray.compare(b.Gray) })
 	}
 }
+
+// Latest returns the version that stands for the key in lists: the normal one, or else the newest
+// with content, or else the deletion.
+func (c *Config) Latest() *Version {
+	if c.Current != nil {
+		return c.Current
+	}
+	if v := c.newest(func(v *Version) bool { return v.Op != Deleted }); v != nil {
+		return v
+	}
+	return c.Versions[len(c.Versions)-1]
+}

@@ -1,0 +1,234 @@
+package configs
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Limits in characters. Those of names and attributes are the ones of Nacos.
+const (
+	maxDataID    = 256
+	maxGroup     = 128
+	maxNamespace = 128
+	maxTag       = 16
+	maxTags      = 5
+	maxTagsEntry = 64
+	maxMessage   = 1024
+	maxLabel     = 256
+	maxLongText  = 32768
+)
+
+// CheckKey returns an error unless the names are valid as in Nacos 1.4.8: letters and digits of
+// any script, and "_-.:". Its Param is "dataId", "group" or "namespace", and its code is
+// ValueMissing, ValueTooLong or InvalidConfigName.
+func CheckKey(key catalog.Key) error {
+	if err := checkName("dataId", key.DataID, maxDataID); err != nil {
+		return err
+	}
+	if err := checkName("group", key.Group, maxGroup); err != nil {
+		return err
+	}
+	return checkName("namespace", key.Canonical().Namespace, maxNamespace)
+}
+
+func checkName(param, name string, limit int) error {
+	if isBlank(name) {
+		return command.Refuse(command.ValueMissing, param, name, "%s is missing", param)
+	}
+	if err := checkLength(param, name, limit); err != nil {
+		return err
+	}
+	for _, r := range name {
+		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r) {
+			return command.Refuse(command.InvalidConfigName, param, name, "%s %q contains %q; use letters, digits and _ - . :", param, name, r)
+		}
+	}
+	return nil
+}
+
+// checkLength returns ValueTooLong with the limit as its Value.
+func checkLength(param, value string, limit int) error {
+	if len(value) > limit {
+		if n := utf8.RuneCountInString(value); n > limit {
+			return command.Refuse(command.ValueTooLong, param, strconv.Itoa(limit), "%s has %d characters, and the limit is %d", param, n, limit)
+		}
+	}
+	return nil
+}
+
+func isBlank(s string) bool {
+	return !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsSpace(r) })
+}
+
+// text is a free text with its parameter name and limit. value may be nil.
+type text struct {
+	param string
+	value *string
+	limit int
+}
+
+func checkTexts(texts ...text) error {
+	for _, t := range texts {
+		if t.value == nil {
+			continue
+		}
+		if !utf8.ValidString(*t.value) {
+			return command.Refuse(command.InvalidArgument, t.param, "", "%s is not valid UTF-8", t.param)
+		}
+		if err := checkLength(t.param, *t.value, t.limit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsType reports whether Nacos knows the type. A publish stores any other as "text".
+func IsType(typ string) bool {
+	switch typ {
+	case "text", "json", "xml", "yaml", "html", "properties", "toml", "unset":
+		return true
+	}
+	return false
+}
+
+// TypeByEnding returns the type that the ending of a data ID suggests, or "text". A publish does
+// not use it, but imports and tools do.
+func TypeByEnding(dataID string) string {
+	i := strings.LastIndexByte(dataID, '.')
+	switch ending := strings.ToLower(dataID[i+1:]); {
+	case i < 0 || ending == "unset":
+	case ending == "yml":
+		return "yaml"
+	case ending == "htm":
+		return "html"
+	case IsType(ending):
+		return ending
+	}
+	return "text"
+}
+
+// CheckChange returns the error that [Store.Write] would return for the names, content and
+// attributes of a change. Params have the names of the Nacos API.
+func (s *Store) CheckChange(c *catalog.Change) error {
+	if err := CheckKey(c.Key); err != nil {
+		return err
+	}
+	for i := range c.Past {
+		if past := &c.Past[i]; past.Action != catalog.Publish && past.Action != catalog.Delete || len(past.Past) > 0 {
+			return command.Refuse(command.InvalidArgument, "past", "", "an imported old version must be a publish or a deletion")
+		} else if err := s.checkValues(past); err != nil {
+			return err
+		}
+	}
+	return s.checkValues(c)
+}
+
+func (s *Store) checkValues(c *catalog.Change) error {
+	if o := c.Original; o != nil {
+		if err := checkTexts(text{"src_user", &o.By, maxLabel}, text{"message", &o.Message, maxMessage}); err != nil {
+			return err
+		}
+	}
+	switch c.Action {
+	case catalog.Publish:
+		if c.GrayName != "" {
+			return command.Refuse(command.InvalidArgument, "gray", "", "a gray version is published with its rule, not with a name")
+		}
+	case catalog.Rollback:
+		if c.GrayName != "" || c.Gray != nil {
+			return command.Refuse(command.InvalidArgument, "gray", "", "a rollback changes the normal version; it takes no gray release")
+		}
+		return nil
+	case catalog.Delete, catalog.Promote:
+		return checkLength("gray", c.GrayName, 2*maxLabel)
+	default:
+		return command.Refuse(command.InvalidArgument, "action", string(c.Action), "%.64q is not an action", c.Action)
+	}
+	if err := s.checkContent(c.Content); err != nil {
+		return err
+	}
+	if err := checkRule(c.Gray); err != nil {
+		return err
+	}
+	p := c.Patch
+	if err := checkTags(p.Tags); err != nil {
+		return err
+	}
+	return checkTexts(text{"desc", p.Description, 128}, text{"use", p.Use, 32}, text{"effect", p.Effect, 32}, text{"schema", p.Schema, maxLongText},
+		text{"appName", p.App, 128}, text{"encryptedDataKey", &c.DataKey, maxLongText})
+}
+
+func (s *Store) checkContent(content string) error {
+	switch {
+	case int64(len(content)) > s.cfg.MaxContent:
+		return command.Refuse(command.ContentTooLarge, "content", strconv.FormatInt(s.cfg.MaxContent, 10),
+			"the content has %d bytes, and the limit is %d (configs.max-content)", len(content), s.cfg.MaxContent)
+	case isBlank(content):
+		return command.Refuse(command.ValueMissing, "content", "", "the content is blank, which most SDKs cannot tell from a missing configuration; add a comment, or delete the configuration")
+	case utf8.ValidString(content):
+		return nil
+	case strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff"):
+		return command.Refuse(command.InvalidArgument, "content", "", "the content is UTF-16; save it as UTF-8")
+	}
+	line := 1
+	for l := range strings.Lines(content) {
+		if !utf8.ValidString(l) {
+			break
+		}
+		line++
+	}
+	return command.Refuse(command.InvalidArgument, "content", "", "line %d of the content is not valid UTF-8; convert it from its encoding, such as GBK", line)
+}
+
+// checkTags returns ValueTooLong for "config_tags" if there are too many, and for "tag" if one is
+// too long, as Nacos names them.
+func checkTags(tags *string) error {
+	if tags == nil {
+		return nil
+	}
+	if n := strings.Count(strings.TrimRight(*tags, ","), ",") + 1; n > maxTags {
+		return command.Refuse(command.ValueTooLong, "config_tags", strconv.Itoa(maxTags), "there are %d tags, and the limit is %d", n, maxTags)
+	}
+	for tag := range strings.SplitSeq(*tags, ",") {
+		if err := checkTexts(text{"tag", &tag, maxTagsEntry}); err != nil {
+			return err
+		}
+	}
+	return checkLength("config_tags", *tags, maxTags*(maxTagsEntry+1))
+}
+
+// CheckTag returns an error unless tag can name a gray release. Its Param is "tag".
+func CheckTag(tag string) error { return checkName("tag", tag, maxTag) }
+
+func checkRule(r *catalog.Rule) error {
+	if r == nil {
+		return nil
+	}
+	invalid := func(param, value, why string) error {
+		return command.Refuse(command.InvalidArgument, param, value, "%s", why)
+	}
+	switch *r {
+	case catalog.Rule{}:
+	case catalog.Rule{Addresses: r.Addresses}:
+		return checkTexts(text{"betaIps", &r.Addresses, maxLongText})
+	case catalog.Rule{Tag: r.Tag}:
+		return CheckTag(r.Tag)
+	case catalog.Rule{Label: r.Label}:
+		if name, value, _ := strings.Cut(r.Label, "="); name == "" || value == "" {
+			return invalid("label", r.Label, fmt.Sprintf("the label %.64q is not of the form key=value", r.Label))
+		}
+		return checkTexts(text{"label", &r.Label, maxLabel})
+	case catalog.Rule{Percent: r.Percent}:
+		if r.Percent < 1 || r.Percent > 100 {
+			return invalid("percent", strconv.Itoa(r.Percent), fmt.Sprintf("the percentage is %d; give one from 1 to 100", r.Percent))
+		}
+		return nil
+	}
+	return invalid("gray", "", "a gray release needs exactly one of addresses, a tag, a label and a percentage")
+}

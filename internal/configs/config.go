@@ -1,0 +1,55 @@
+package configs
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Config has the settings of configuration management.
+type Config struct {
+	MaxContent int64 `config:"configs.max-content" unit:"bytes" help:"Maximum size of one configuration."`
+	MaxTotal   int64 `config:"configs.max-total" unit:"bytes" help:"Maximum size of all current and gray configurations together. They are held in memory."`
+	MaxCount   int   `config:"configs.max-count" help:"Maximum number of configurations."`
+
+	HistoryVersions int           `config:"configs.history-versions" help:"Number of old versions that each configuration keeps."`
+	HistoryAge      time.Duration `config:"configs.history-age" help:"Age after which a configuration keeps only its newest 10 old versions, and a deleted one none."`
+	HistorySize     int64         `config:"configs.history-size" unit:"bytes" help:"Maximum size of all old versions together. Beyond it, the configurations with the largest history lose their oldest versions."`
+
+	MaxClientListens int `config:"configs.max-client-listens" help:"Maximum number of configurations that one connection or long poll listens to."`
+	MaxListens       int `config:"configs.max-listens" help:"Maximum number of listens on the server. Each client counts once for each configuration."`
+
+	RefuseBadSyntax bool `config:"configs.refuse-bad-syntax" help:"Make the Nacos APIs refuse content that does not parse as its type. By default they store it with a warning."`
+}
+
+// DefaultConfig returns the default settings. The limits on one content and one poll are those
+// of Nacos.
+func DefaultConfig() Config {
+	return Config{
+		MaxContent: 10 << 20, MaxTotal: 256 << 20, MaxCount: 1_000_000,
+		HistoryVersions: 100, HistoryAge: 30 * 24 * time.Hour, HistorySize: 128 << 20,
+		MaxClientListens: 10_000, MaxListens: 5_000_000,
+	}
+}
+
+// Validate reports all invalid settings.
+func (c Config) Validate() error {
+	var errs []error
+	positive := func(name string, value int64) {
+		if value <= 0 {
+			errs = append(errs, fmt.Errorf("configs.%s must be greater than 0", name))
+		}
+	}
+	positive("max-content", c.MaxContent)
+	positive("max-total", c.MaxTotal)
+	positive("max-count", int64(c.MaxCount))
+	positive("history-versions", int64(c.HistoryVersions))
+	positive("history-age", int64(c.HistoryAge))
+	positive("history-size", c.HistorySize)
+	positive("max-client-listens", int64(c.MaxClientListens))
+	positive("max-listens", int64(c.MaxListens))
+	if c.MaxContent > MaxWriteSize/2 {
+		errs = append(errs, fmt.Errorf("configs.max-content must be at most %dMiB", MaxWriteSize/2>>20))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,68 @@
+// Package configstest runs a [configs.Store] without a server, for tests.
+package configstest
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Log applies commands at once, in memory.
+type Log struct {
+	// Clustered makes the store sync. Cut makes sync and proposals fail.
+	Clustered, Cut atomic.Bool
+
+	mu    sync.Mutex
+	store *configs.Store
+}
+
+// Start returns a store that runs until the test ends, and its log.
+func Start(t testing.TB, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
+	log := &Log{store: configs.New(cfg, opts)}
+	log.store.SetLog(log)
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = log.store.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	return log.store, log
+}
+
+// Propose implements [configs.Log].
+func (l *Log) Propose(_ context.Context, data []byte) (any, error) {
+	if l.Cut.Load() {
+		return nil, command.Refuse(command.Unavailable, "", "", "the cluster has no leader")
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	result := l.store.Apply(data, 0, 0)
+	return result.Value, result.Err
+}
+
+// Sync implements [configs.Log].
+func (l *Log) Sync(context.Context) error {
+	if l.Cut.Load() {
+		return errors.New("no leader")
+	}
+	return nil
+}
+
+// IsLeader implements [configs.Log].
+func (l *Log) IsLeader() bool { return !l.Cut.Load() }
+
+// IsClustered implements [configs.Log].
+func (l *Log) IsClustered() bool { return l.Clustered.Load() }
+
+// Publish stores a content and returns its version.
+func Publish(t testing.TB, store *configs.Store, key catalog.Key, content string) *catalog.Version {
+	t.Helper()
+	outcome, err := store.WriteOne(t.Context(), catalog.Change{Key: key, Content: content}, catalog.Author{})
+	if err != nil {
+		t.Fatalf("publish %s: %v", key, err)
+	}
+	return outcome.Version
+}

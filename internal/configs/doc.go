@@ -1,0 +1,23 @@
+// Package configs is the API of configuration management. All front-ends call a [Store], so each
+// rule exists once.
+//
+//   - [Store.Write] checks changes and stores them through the log.
+//   - [Store.Read], [Store.Get] and [Store.Search] answer from memory.
+//   - A [Listener] stands for a gRPC connection, and [Store.Poll] serves a long poll.
+//   - [Store.Subscribe] reports every new version.
+//
+// The state is in package catalog. Permissions and wire formats are left to the front-ends.
+//
+// # Namespaces
+//
+// Every method accepts "" and "public" for the default namespace. Listeners get their keys back
+// as they spelled them.
+//
+// # Clusters
+//
+// A read first syncs: it waits until this member has applied all acknowledged writes. So does a
+// listen that is about to report a difference. If sync fails, the member is behind until sync
+// works again. It then answers reads at once with what it has, but never with "not found",
+// because clients would delete their local copies. It reports no differences to listeners, and
+// compares all of them again when it has caught up.
+package configs

@@ -1,0 +1,264 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+const (
+	// DefaultRepeat is the pause before a notice is first repeated. Recordings of Nacos have no
+	// repeat within 8 s of an acknowledged notice, and one within 10 s of an unanswered one.
+	DefaultRepeat = 9 * time.Second
+	// maxTries is the number of notices for one difference.
+	maxTries = 5
+	// loopPause separates the answers to a looping client.
+	loopPause = time.Second
+)
+
+// Held is a key, as the client spelled it, with the MD5 of the content that the client has.
+type Held struct {
+	Key catalog.Key
+	MD5 catalog.MD5
+}
+
+// Listener is a client that listens to configurations. It is safe for concurrent use.
+type Listener struct {
+	store   *Store
+	client  catalog.Client
+	repeat  time.Duration
+	wake    func()
+	created time.Time
+
+	// These are guarded by the table's lock.
+	entries map[*topic]*entry // nil after Close
+	queue   []*entry          // entries that were made pending, oldest first
+	watched []*entry          // entries whose notice may need repeating
+	woken   bool              // wake was called, and Take has not emptied the queue since
+	syncing int               // listens that wait for sync
+	poll    *poll             // nil for a connection
+}
+
+// NewListener adds a listener for a connection. The caller must close it.
+//
+// wake says that [Listener.Take] has notices. It is called without locks, must not block, and is
+// not called again before Take has returned fewer keys than it was asked for.
+//
+// An acknowledgement proves nothing, because some SDKs acknowledge notices and lose them. So Take
+// returns a key up to 5 times, until the client listens with the new MD5 or [Listener.Fetched] is
+// called. The pauses begin at repeat, or [DefaultRepeat] if that is 0, and double.
+func (s *Store) NewListener(client catalog.Client, repeat time.Duration, wake func()) *Listener {
+	l := &Listener{store: s, client: client, repeat: cmp.Or(repeat, DefaultRepeat), wake: wake, created: time.Now(), entries: map[*topic]*entry{}}
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.listeners[l] = struct{}{}
+	return l
+}
+
+// Close removes the listener with all its keys.
+func (l *Listener) Close() {
+	l.store.table.mu.Lock()
+	defer l.store.table.mu.Unlock()
+	l.close()
+}
+
+func (l *Listener) close() {
+	t := &l.store.table
+	for _, e := range l.entries {
+		t.remove(e)
+	}
+	l.entries, l.queue, l.watched = nil, nil, nil
+	delete(t.listeners, l)
+	delete(t.timed, l)
+}
+
+// Listen adds keys, or updates their MD5s, and returns those whose MD5 differs from that of the
+// version that the client gets. No notice follows for these. Invalid names count as missing
+// configurations and are not added.
+//
+// Listen blocks only if there are differences: for sync, and for a second if the client loops. If
+// a limit is reached, the error has the code LimitExceeded, and the keys before it stay added.
+func (l *Listener) Listen(ctx context.Context, keys []Held) (changed []catalog.Key, err error) {
+	s := l.store
+	differs, err := l.register(keys)
+	if !differs {
+		return nil, err
+	}
+	current := err == nil && s.Sync(ctx)
+	changed, loops := l.report(keys, current)
+	if loops {
+		sleep(ctx, loopPause)
+	}
+	return changed, err
+}
+
+// register records what the client holds. If it returns true, report must follow.
+func (l *Listener) register(keys []Held) (differs bool, err error) {
+	s, t, now := l.store, &l.store.table, l.store.opts.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l.entries == nil {
+		return false, command.Refuse(command.ClientClosed, "", "", "the connection is closed")
+	}
+	for _, k := range keys {
+		e := l.entries[t.topic(k.Key)]
+		if e == nil {
+			if CheckKey(k.Key) != nil {
+				differs = differs || k.MD5 != catalog.MD5{}
+				continue
+			}
+			if err = l.checkRoom(); err != nil {
+				break
+			}
+			e = t.add(l, k.Key)
+		}
+		e.hold(k.MD5, now)
+		if s.wanted(e) == e.held {
+			e.settle()
+			t.setReports(e, 0)
+		} else {
+			differs = true
+		}
+	}
+	if differs {
+		l.syncing++
+	}
+	return differs, err
+}
+
+func (l *Listener) checkRoom() error {
+	cfg := l.store.cfg
+	if len(l.entries) >= cfg.MaxClientListens {
+		return command.Refuse(command.LimitExceeded, "", "", "a client may listen to at most %d configurations (configs.max-client-listens)", cfg.MaxClientListens)
+	}
+	if l.store.table.listens >= cfg.MaxListens {
+		return command.Refuse(command.LimitExceeded, "", "", "the server has reached its limit of %d listened configurations (configs.max-listens)", cfg.MaxListens)
+	}
+	return nil
+}
+
+// wanted returns the MD5 of the version that the client of an entry gets.
+func (s *Store) wanted(e *entry) catalog.MD5 {
+	return s.catalog.Get(e.topic.key()).Choose(&e.listener.client).Sum()
+}
+
+// report returns the keys that differ, if the member is current, and whether the client loops.
+func (l *Listener) report(keys []Held, current bool) (changed []catalog.Key, loops bool) {
+	s, t := l.store, &l.store.table
+	if !current {
+		keys = nil
+	}
+	t.mu.Lock()
+	loops = len(keys) > 0
+	for _, k := range keys {
+		e := l.entries[t.topic(k.Key)]
+		switch {
+		case s.catalog.Get(k.Key).Choose(&l.client).Sum() == k.MD5:
+			if e != nil && e.held == k.MD5 {
+				e.settle()
+			}
+			continue
+		case e != nil:
+			e.flags, e.tries = e.flags&^pending|told, 0
+			t.setReports(e, e.reports+1)
+			loops = loops && e.reports == loopReports // real news is not held up
+		}
+		changed = append(changed, k.Key)
+	}
+	l.syncing--
+	wake := l.resume()
+	t.mu.Unlock()
+	if wake {
+		l.wake()
+	}
+	return changed, loops && len(changed) > 0
+}
+
+// resume reports whether the listener must be woken for notices that were held back.
+func (l *Listener) resume() bool {
+	if l.woken || !slices.ContainsFunc(l.queue, func(e *entry) bool { return e.flags&pending != 0 }) {
+		return false
+	}
+	l.woken = true
+	return true
+}
+
+// Unlisten removes keys.
+func (l *Listener) Unlisten(keys ...catalog.Key) {
+	t := &l.store.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, key := range keys {
+		if e := l.entries[t.topic(key)]; e != nil {
+			t.remove(e)
+		}
+	}
+	removed := func(e *entry) bool { return e.topic == nil }
+	l.queue, l.watched = slices.DeleteFunc(l.queue, removed), slices.DeleteFunc(l.watched, removed)
+}
+
+// Keys returns the listened keys in no order.
+func (l *Listener) Keys() []catalog.Key {
+	l.store.table.mu.Lock()
+	defer l.store.table.mu.Unlock()
+	keys := make([]catalog.Key, 0, len(l.entries))
+	for tp := range l.entries {
+		keys = append(keys, tp.key())
+	}
+	return keys
+}
+
+// Fetched records that the client's listener has read v, which is nil for "not found". Over gRPC,
+// that is a query with notify=true; other queries do not reach the SDK's listeners.
+func (l *Listener) Fetched(key catalog.Key, v *catalog.Version) {
+	s, t := l.store, &l.store.table
+	t.mu.Lock()
+	e := l.entries[t.topic(key)]
+	wake := false
+	if e != nil {
+		e.hold(v.Sum(), s.opts.Now())
+		if s.wanted(e) == e.held {
+			e.settle()
+		} else if e.tries == 0 {
+			wake = e.notify()
+		}
+	}
+	t.mu.Unlock()
+	if wake {
+		l.wake()
+	}
+}
+
+// Take appends up to limit keys with a pending notice to keys, spelled as the client did. The
+// caller sends a notice for each. Keys that it does not take cost no memory, however often they
+// change, so a caller takes only as many as it can send.
+func (l *Listener) Take(keys []catalog.Key, limit int) []catalog.Key {
+	t := &l.store.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// A member that may be behind the client must not send it back to older content.
+	for limit > 0 && len(l.queue) > 0 && l.syncing == 0 && !l.store.behind.Load() {
+		e := l.queue[0]
+		l.queue[0], l.queue = nil, l.queue[1:]
+		if e.flags &^= queued; e.flags&pending == 0 {
+			continue
+		}
+		keys, limit = append(keys, e.topic.key()), limit-1
+		t.notices++
+		e.flags = e.flags&^pending | told
+		e.due = ticks(time.Since(l.created) + l.repeat<<e.tries)
+		e.tries++
+		if e.flags&watched == 0 && l.poll == nil {
+			e.flags |= watched
+			l.watched, t.timed[l] = append(l.watched, e), struct{}{}
+		}
+	}
+	if limit > 0 {
+		l.woken = false
+	}
+	return keys
+}

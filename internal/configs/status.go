@@ -1,0 +1,101 @@
+package configs
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Holder describes one listened key of one listener of this member. The server knows what a
+// client has fetched, not what the application has applied.
+type Holder struct {
+	// Key is canonical.
+	Key catalog.Key `json:"key"`
+	// ClientID is empty for a long poll. The other fields are those of [catalog.Client].
+	ClientID string `json:"clientId,omitempty"`
+	Address  string `json:"address"`
+	App      string `json:"app,omitempty"`
+	Program  string `json:"program,omitempty"`
+	GRPC     bool   `json:"grpc,omitempty"`
+
+	// MD5 is that of the content that the client holds, and empty if it holds none. Since is when
+	// this member first saw it there, in milliseconds.
+	MD5   string `json:"md5,omitempty"`
+	Since int64  `json:"since"`
+	// Version is the number of the version with that content. It is 0 if the client holds none,
+	// or one that the server does not have.
+	Version int64 `json:"version,omitempty"`
+	// Wanted is the number of the version that the client gets, or 0, and Gray the name of its gray
+	// release. Current says whether the client holds that content.
+	Wanted  int64  `json:"wanted,omitempty"`
+	Gray    string `json:"gray,omitempty"`
+	Current bool   `json:"current,omitempty"`
+	// Looping is set if the client keeps listening with other content than it is given.
+	Looping bool `json:"looping,omitempty"`
+	// Idle is set for a client whose last poll has ended in the last few seconds.
+	Idle bool `json:"idle,omitempty"`
+}
+
+// HolderQuery selects listens. Empty fields select everything.
+type HolderQuery struct {
+	Key     catalog.Key `json:"key,omitzero"`
+	Address string      `json:"address,omitempty"`
+	Looping bool        `json:"looping,omitempty"`
+	// Limit is the maximum number of results; 0 means no limit.
+	Limit int `json:"limit,omitempty"`
+}
+
+// Holders returns the listens on this member, ordered by key and address. It does not sync.
+func (s *Store) Holders(q HolderQuery) []Holder {
+	t := &s.table
+	var holders []Holder
+	add := func(e *entry) {
+		if (q.Limit == 0 || len(holders) < q.Limit) && (q.Address == "" || q.Address == e.listener.client.Address) && (!q.Looping || e.reports == loopReports) {
+			holders = append(holders, s.holder(e))
+		}
+	}
+	if q.Key.DataID != "" {
+		t.mu.Lock()
+		for _, tp := range t.spellings(q.Key.Canonical()) {
+			for e := cmp.Or(tp, &topic{}).first; e != nil; e = e.next {
+				add(e)
+			}
+		}
+		t.mu.Unlock()
+	} else {
+		for _, l := range t.allListeners() {
+			t.mu.Lock()
+			if (q.Address == "" || q.Address == l.client.Address) && (!q.Looping || t.looping > 0) {
+				for _, e := range l.entries {
+					add(e)
+				}
+			}
+			t.mu.Unlock()
+		}
+	}
+	slices.SortFunc(holders, func(a, b Holder) int {
+		return cmp.Or(a.Key.Compare(b.Key), strings.Compare(a.Address, b.Address), strings.Compare(a.ClientID, b.ClientID))
+	})
+	return holders
+}
+
+func (s *Store) holder(e *entry) Holder {
+	l := e.listener
+	h := Holder{
+		Key: e.topic.key().Canonical(), ClientID: l.client.ID, Address: l.client.Address, App: l.client.App, Program: l.client.Program, GRPC: l.client.GRPC,
+		MD5: e.held.String(), Since: e.since, Looping: e.reports == loopReports, Idle: l.poll != nil && !l.poll.idleSince.IsZero(),
+	}
+	c := s.catalog.Get(h.Key)
+	wanted := c.Choose(&l.client)
+	if wanted != nil {
+		h.Wanted, h.Gray = wanted.Number, wanted.GrayName()
+	}
+	if h.Current = wanted.Sum() == e.held; h.Current {
+		h.Version = h.Wanted
+	} else if v := c.WithMD5(e.held); v != nil {
+		h.Version = v.Number
+	}
+	return h
+}

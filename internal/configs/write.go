@@ -1,0 +1,223 @@
+package configs
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+const (
+	// MaxChanges and MaxWriteSize limit one write: its number of changes, and its bytes with
+	// names and attributes.
+	MaxChanges   = 100_000
+	MaxWriteSize = 128 << 20
+
+	// partSize is the size of the parts of a large write. It is half of what an entry of the log
+	// may hold.
+	partSize = 256 << 10
+)
+
+// SyntaxPolicy says what a write does with content that does not parse.
+type SyntaxPolicy uint8
+
+// The policies. A version that is stored anyway has a [catalog.Version.Warning].
+const (
+	// SyntaxAsConfigured follows [Config.RefuseBadSyntax]. The Nacos APIs use it.
+	SyntaxAsConfigured SyntaxPolicy = iota
+	SyntaxRefuse
+	SyntaxAccept
+)
+
+// Request is a set of changes that take effect together or not at all.
+type Request struct {
+	Changes []catalog.Change
+	Author  catalog.Author
+	Message string
+	Syntax  SyntaxPolicy
+	// DryRun returns the outcomes or the error that the write would have now, and stores nothing.
+	DryRun bool
+}
+
+// Write stores changes, and returns an outcome for each when a quorum has them on disk. It
+// blocks, and may modify r.Changes.
+//
+// Errors are of type [*command.Error] unless ctx has ended. Besides those of
+// [Store.CheckChange], the codes are InvalidSyntax, ConfigConflict, ConfigNotFound (rollback and
+// promote), LimitExceeded and Unavailable. No error quotes content.
+func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error) {
+	if err := s.prepare(&r); err != nil || len(r.Changes) == 0 {
+		return nil, err
+	}
+	w := &catalog.Write{
+		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes,
+		Limits: catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions},
+	}
+	data, err := catalog.Encode(w)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(data) > MaxWriteSize:
+		return nil, command.Refuse(command.LimitExceeded, "", "", "the changes have %d bytes, and the limit for one request is %d; split them", len(data), MaxWriteSize)
+	case r.DryRun && !s.Sync(ctx):
+		return nil, errBehind()
+	case r.DryRun:
+		return s.catalog.Plan(w)
+	}
+	var result any
+	if len(data) <= partSize {
+		result, err = s.log.Propose(ctx, data)
+	} else {
+		result, err = s.stage(ctx, data)
+	}
+	outcomes, _ := result.([]catalog.Outcome)
+	return outcomes, err
+}
+
+// WriteOne is Write for one change by a Nacos client.
+func (s *Store) WriteOne(ctx context.Context, change catalog.Change, author catalog.Author) (catalog.Outcome, error) {
+	outcomes, err := s.Write(ctx, Request{Changes: []catalog.Change{change}, Author: author})
+	if err != nil {
+		return catalog.Outcome{}, err
+	}
+	return outcomes[0], nil
+}
+
+// prepare checks a request, corrects its types and adds the syntax warnings.
+func (s *Store) prepare(r *Request) error {
+	count := len(r.Changes)
+	for i := range r.Changes {
+		count += len(r.Changes[i].Past)
+	}
+	if count > MaxChanges {
+		return command.Refuse(command.LimitExceeded, "", "", "there are %d changes, and the limit for one request is %d; split them", count, MaxChanges)
+	}
+	if err := checkTexts(text{"message", &r.Message, maxMessage}, text{"src_user", &r.Author.Stated, maxLabel}, text{"source", &r.Author.Source, maxLabel}); err != nil {
+		return err
+	}
+	refuse := r.Syntax == SyntaxRefuse || r.Syntax == SyntaxAsConfigured && s.cfg.RefuseBadSyntax
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		err := s.CheckChange(c)
+		if err == nil {
+			correctTypes(c)
+			if c.Warning = s.syntaxWarning(c); c.Warning != "" && refuse {
+				err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
+			}
+		}
+		if refused, ok := errors.AsType[*command.Error](err); ok && len(r.Changes) > 1 {
+			return command.Refuse(refused.Code, refused.Param, refused.Value, "%.600s: %s", c.Key, refused.Msg)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func correctTypes(c *catalog.Change) {
+	if c.Patch.Type != nil && !IsType(*c.Patch.Type) {
+		c.Patch.Type = new("text")
+	}
+	for i := range c.Past {
+		correctTypes(&c.Past[i])
+	}
+}
+
+// syntaxWarning returns what is wrong with the content of a publish, or "". Encrypted content is
+// not checked. Neither is content that is stored already, so one forced version does not block
+// later applies of its folder.
+func (s *Store) syntaxWarning(c *catalog.Change) string {
+	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || strings.HasPrefix(c.Key.DataID, "cipher-") {
+		return ""
+	}
+	typ := "text"
+	stored := s.catalog.Get(c.Key)
+	if v := stored.Live(""); v != nil {
+		typ = v.Attributes().Type
+	}
+	if c.Patch.Type != nil {
+		typ = *c.Patch.Type
+	}
+	if v := stored.Live(c.Gray.Name()); v != nil && (c.KeepExisting || v.Content == c.Content && v.Attributes().Type == typ) {
+		return ""
+	}
+	if err := s.opts.CheckSyntax(typ, c.Key.DataID, c.Content); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// stage stores an encoded write in parts and commits it. It waits for each part, so that other
+// commands pass between them.
+func (s *Store) stage(ctx context.Context, data []byte) (any, error) {
+	select {
+	case s.staging <- struct{}{}:
+		defer func() { <-s.staging }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	commit := &catalog.Commit{Upload: rand.Text()}
+	for piece := range slices.Chunk(data, partSize) {
+		if _, err := s.propose(ctx, &catalog.Part{Upload: commit.Upload, Index: commit.Parts, MaxStaged: 2 * MaxWriteSize, Data: piece}); err != nil {
+			// If this fails too, the leader discards the parts later.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+			_, _ = s.propose(ctx, &catalog.Discard{Upload: commit.Upload})
+			cancel()
+			return nil, err
+		}
+		commit.Parts++
+	}
+	return s.propose(ctx, commit)
+}
+
+func (s *Store) propose(ctx context.Context, c catalog.Command) (any, error) {
+	data, err := catalog.Encode(c)
+	if err != nil {
+		return nil, err
+	}
+	return s.log.Propose(ctx, data)
+}
+
+// maintainInterval is how often the leader looks for old versions and abandoned parts.
+const maintainInterval = time.Minute
+
+// maintain proposes pruning while this server is the leader. Parts count as abandoned if their
+// number has not grown for an interval, which needs no agreement between clocks.
+func (s *Store) maintain(ctx context.Context) {
+	ticker := time.NewTicker(maintainInterval)
+	defer ticker.Stop()
+	var seen map[string]int
+	for {
+		var due []catalog.Command
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.oversize:
+		case <-ticker.C:
+			uploads := s.catalog.Uploads()
+			for upload, parts := range uploads {
+				if seen[upload] == parts {
+					due = append(due, &catalog.Discard{Upload: upload})
+				}
+			}
+			seen = uploads
+		}
+		if !s.log.IsLeader() {
+			continue
+		}
+		prune := &catalog.Prune{Before: s.opts.Now().Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.cfg.HistorySize}
+		if s.catalog.NeedsPruning(prune) {
+			due = append(due, prune)
+		}
+		for _, c := range due {
+			if _, err := s.propose(ctx, c); err != nil && ctx.Err() == nil {
+				s.opts.Logger.Warn("old versions and abandoned parts were not removed; trying again later", "err", err)
+			}
+		}
+	}
+}
