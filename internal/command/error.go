@@ -68,6 +68,20 @@ const (
 	InvalidBeatTimes
 	// NamespaceNotEmpty: Value is the ID of a namespace that still has services.
 	NamespaceNotEmpty
+	// ValueMissing: Param is empty or blank.
+	ValueMissing
+	// ValueTooLong: Param exceeds the limit, which is Value.
+	ValueTooLong
+	// InvalidConfigName: Param, a name of a configuration, has the invalid Value.
+	InvalidConfigName
+	// ContentTooLarge: a configuration exceeds the limit, which is Value in bytes.
+	ContentTooLarge
+	// InvalidSyntax: a configuration does not parse as its type; Value says where.
+	InvalidSyntax
+	// ConfigNotFound: there is no such configuration, or no such Param ("version" or "gray").
+	ConfigNotFound
+	// ConfigConflict: the condition of a compare-and-set on the key Value does not hold.
+	ConfigConflict
 )
 
 // Error is an error that clients may see. All other errors are internal, and their text is

@@ -15,7 +15,9 @@ import (
 
 // Log is the replicated log.
 type Log interface {
-	command.Log
+	// Propose stores a command, waits until it is applied, and returns Value and Err of its
+	// [command.Result]. If it cannot be stored, the error has the code Unavailable.
+	Propose(ctx context.Context, data []byte) (any, error)
 	// Sync waits until this member has applied every command that was acknowledged before the
 	// call.
 	Sync(ctx context.Context) error
