@@ -13,8 +13,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// CommandPrefix begins every encoded command of the catalog.
-const CommandPrefix = `{"op":"config/`
+// CommandPrefix begins the names of the catalog's commands.
+const CommandPrefix = "config/"
 
 // Command is a [*Write], [*Part], [*Commit], [*Discard] or [*Prune].
 type Command interface{ isCommand() }
@@ -114,8 +114,8 @@ func decode(pieces ...[]byte) (Command, error) {
 		return nil, errors.New("the header has no end")
 	}
 	left -= len(line)
-	name, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"op":"`)), []byte(`"`))
-	c := logCommands().New(string(name))
+	name := command.Name(line)
+	c := logCommands().New(name)
 	if c == nil {
 		return nil, fmt.Errorf("unknown command %.64q", name)
 	}
