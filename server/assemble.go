@@ -70,6 +70,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
 	if p.storage, err = s.newStorage(dir, p.table, p.metrics); err != nil {
 		return nil, err
 	}
+	p.configs.SetLog(p.log)
 	p.cores = s.newCores(p.host, p.domains, p.log)
 	s.assembleGRPC(p)
 	p.dns = s.newDNS(p.core)

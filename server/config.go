@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
@@ -50,6 +51,8 @@ type Config struct {
 
 	RecordPushes bool `config:"history.pushes" help:"Record in the history when each subscriber acknowledged each change. These records are in separate files, which use up to a quarter of history.total in addition."`
 
+	Configs configs.Config `help:"Configuration management."`
+
 	DNS dnsapi.Config `help:"Answers to DNS queries for services, for clients without an SDK."`
 
 	Recovery recovery.Config `help:"Restoring ephemeral instances after a restart."`
@@ -75,6 +78,8 @@ func DefaultConfig() Config {
 		History:    history.DefaultConfig(""),
 
 		RecordPushes: true,
+
+		Configs: configs.DefaultConfig(),
 
 		DNS: dnsapi.DefaultConfig(),
 
@@ -138,7 +143,7 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(append(errs,
 		c.Cluster.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
-		c.Limits.Validate(), c.History.Validate(), c.DNS.Validate(), c.Recovery.Validate())...)
+		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Recovery.Validate())...)
 }
 
 // maxClientRate is far above the capacity of one server.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -19,6 +21,7 @@ type domains struct {
 	store     *registry.Store
 	replica   *naming.Replica // nil on a standalone server
 	directory *auth.Directory
+	configs   *configs.Store
 }
 
 // newDomains returns the empty state of a standalone server or a member of a cluster. A new domain
@@ -36,8 +39,10 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 		at := command.Instant{Wall: c.At.Wall, Lease: clock.Now().Lease}
 		events.Emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: c.Cause, Detail: auth.Describe(c.Command)})
 	}}
+	d.configs = newConfigs(cfg.Configs, clock, logger)
 	d.table = state.Table{
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
+		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configs},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, Machine: services},
 	}
 	return d

@@ -197,6 +197,7 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		{"expiry", p.expirer.Run},
 		{"probes", p.checker.Run},
 		{"UDP push", p.udp.Run},
+		{"configurations", p.configs.Run},
 		{"gRPC clients", p.grpc.Run},
 		{"gRPC connections", p.conns.Run},
 		{"push", p.pusher.Run},

@@ -108,7 +108,13 @@ func faultOf(e *command.Error) Fault {
 		return Fault{400, NamespaceExists, "namespaceId [" + e.Value + "] already exist."}
 	case command.NamespaceNotFound:
 		return Fault{404, NamespaceNotExist, "namespaceId [ " + e.Value + " ] not exist"}
-	case command.InvalidArgument, command.InvalidServiceName:
+	case command.ValueMissing:
+		return Fault{400, ParameterMissing, e.Msg}
+	case command.ConfigNotFound:
+		return Fault{404, ResourceNotFound, e.Msg}
+	case command.ConfigConflict:
+		return Fault{500, ServerError, e.Msg}
+	case command.InvalidArgument, command.InvalidServiceName, command.ValueTooLong, command.InvalidConfigName, command.ContentTooLarge, command.InvalidSyntax:
 		return Fault{400, ParameterInvalid, e.Msg}
 	case command.ServiceDisabled, command.InvalidSwitch, command.UnknownSwitch, command.MalformedSwitch, command.Unavailable:
 		return Fault{500, ServerError, e.Msg}
