@@ -1,13 +1,13 @@
 // Package peertest simulates a network inside one process, for tests with several
-// members. The links between members can be cut and restored while they communicate.
+// members. Traffic can be held up and delayed while they communicate, and hosts can crash.
 package peertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"net"
-	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -15,112 +15,182 @@ import (
 
 // Network connects [Host]s. It is safe for concurrent use.
 type Network struct {
-	mu        sync.Mutex
+	mu        sync.Mutex // also guards all hosts and connections
 	listeners map[string]*listener
-	cut       map[[2]string]chan struct{} // closed when the link is restored
+	cut       map[[2]string]bool
+	rules     []*rule
+	healed    chan struct{} // closed and replaced when a cut or a rule ends
+}
+
+// Match selects connections by the host that dials and the address that it dials. A rule applies
+// to both directions of these connections.
+type Match func(from, to string) bool
+
+type rule struct {
+	match Match
+	drop  bool
+	delay time.Duration
 }
 
 // New returns a network without hosts.
 func New() *Network {
-	return &Network{listeners: map[string]*listener{}, cut: map[[2]string]chan struct{}{}}
+	return &Network{listeners: map[string]*listener{}, cut: map[[2]string]bool{}, healed: make(chan struct{})}
 }
 
-// Host returns the network interface of the member at address.
-func (n *Network) Host(address string) *Host { return &Host{net: n, address: address} }
+// Host returns a new network interface for the member at address.
+func (n *Network) Host(address string) *Host {
+	return &Host{net: n, address: address, conns: map[*conn]bool{}}
+}
 
 func link(a, b string) [2]string { return [2]string{min(a, b), max(a, b)} }
 
 // Cut stops all traffic between two hosts until the link is restored. As in a real
 // partition, written data waits.
-func (n *Network) Cut(a, b string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.cut[link(a, b)] == nil {
-		n.cut[link(a, b)] = make(chan struct{})
-	}
-}
+func (n *Network) Cut(a, b string) { n.change(func() { n.cut[link(a, b)] = true }) }
 
 // Heal restores the link between two hosts.
-func (n *Network) Heal(a, b string) {
+func (n *Network) Heal(a, b string) { n.change(func() { delete(n.cut, link(a, b)) }) }
+
+// HealAll restores all links that were cut.
+func (n *Network) HealAll() { n.change(func() { clear(n.cut) }) }
+
+// Drop stops the traffic of some connections, like a firewall that drops packets, until restore is
+// called. Rules may overlap.
+func (n *Network) Drop(match Match) (restore func()) { return n.add(&rule{match: match, drop: true}) }
+
+// Delay adds a time to each round trip of some connections until restore is called.
+func (n *Network) Delay(roundTrip time.Duration, match Match) (restore func()) {
+	return n.add(&rule{match: match, delay: roundTrip / 2})
+}
+
+func (n *Network) add(r *rule) (remove func()) {
+	n.change(func() { n.rules = append(n.rules, r) })
+	return func() {
+		n.change(func() { n.rules = slices.DeleteFunc(n.rules, func(other *rule) bool { return other == r }) })
+	}
+}
+
+func (n *Network) change(do func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if healed := n.cut[link(a, b)]; healed != nil {
-		close(healed)
-		delete(n.cut, link(a, b))
-	}
+	do()
+	close(n.healed)
+	n.healed = make(chan struct{})
 }
 
-// HealAll restores all links.
-func (n *Network) HealAll() {
+// Path reports whether a host can connect to an address, and the time of a round trip.
+func (n *Network) Path(from, to string) (open bool, roundTrip time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for l, healed := range n.cut {
-		close(healed)
-		delete(n.cut, l)
-	}
+	open, delay := n.path(from, to)
+	return open, 2 * delay
 }
 
-// wait blocks while the link between a and b is cut. It returns an error if done is
-// closed or the timeout expires first.
-func (n *Network) wait(a, b string, done <-chan struct{}, timeout <-chan time.Time) error {
-	n.mu.Lock()
-	healed := n.cut[link(a, b)]
-	n.mu.Unlock()
-	if healed == nil {
-		return nil
+// path is like Path, with the delay of one direction. The caller holds mu.
+func (n *Network) path(from, to string) (open bool, delay time.Duration) {
+	open = !n.cut[link(from, to)]
+	for _, r := range n.rules {
+		if r.match(from, to) {
+			open, delay = open && !r.drop, delay+r.delay
+		}
 	}
-	select {
-	case <-healed:
-		return nil
-	case <-done:
-		return net.ErrClosed
-	case <-timeout:
-		return os.ErrDeadlineExceeded
-	}
+	return open, delay
 }
 
-// Host is the network interface of one host. It implements peer.Network.
+// Host is the network interface of one process. It implements peer.Network.
 type Host struct {
 	net     *Network
 	address string
+	conns   map[*conn]bool
+	crashed bool
+}
+
+// Crash closes the listeners and connections of the host, as the kernel does for a killed
+// process. Data that has not arrived is lost. The host cannot be used again.
+func (h *Host) Crash() {
+	h.net.mu.Lock()
+	h.crashed = true
+	listeners, conns := slices.Collect(maps.Values(h.net.listeners)), slices.Collect(maps.Keys(h.conns))
+	for _, c := range conns {
+		c.out.segments, c.out.size = nil, 0
+	}
+	h.net.mu.Unlock()
+	for _, l := range listeners {
+		if l.host == h {
+			_ = l.Close()
+		}
+	}
+	for _, c := range conns {
+		_ = c.Close()
+	}
 }
 
 // Listen implements peer.Network.
 func (h *Host) Listen(_ context.Context, address string) (net.Listener, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
+	if h.crashed {
+		return nil, net.ErrClosed
+	}
 	if h.net.listeners[address] != nil {
 		return nil, fmt.Errorf("%s is in use", address)
 	}
-	l := &listener{net: h.net, address: address, accepted: make(chan net.Conn), closed: make(chan struct{})}
+	l := &listener{host: h, address: address, accepted: make(chan net.Conn), closed: make(chan struct{})}
 	h.net.listeners[address] = l
 	return l, nil
 }
 
 // Dial implements peer.Network.
 func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
-	if err := h.net.wait(h.address, address, ctx.Done(), nil); err != nil {
-		return nil, ctx.Err()
+	if err := h.handshake(ctx, address); err != nil {
+		return nil, err
 	}
+	refused := fmt.Errorf("connect to %s: %w", address, syscall.ECONNREFUSED)
 	h.net.mu.Lock()
 	l := h.net.listeners[address]
-	h.net.mu.Unlock()
-	if l == nil {
-		return nil, fmt.Errorf("connect to %s: %w", address, syscall.ECONNREFUSED)
+	if l == nil || h.crashed {
+		h.net.mu.Unlock()
+		return nil, refused
 	}
-	near, far := net.Pipe()
+	near, far := connect(h, l.host, address)
+	h.net.mu.Unlock()
+	err := refused
 	select {
-	case l.accepted <- &conn{Conn: far, net: h.net, from: address, to: h.address, closed: make(chan struct{})}:
-		return &conn{Conn: near, net: h.net, from: h.address, to: address, closed: make(chan struct{})}, nil
+	case l.accepted <- far:
+		return near, nil
 	case <-l.closed:
-		return nil, fmt.Errorf("connect to %s: %w", address, syscall.ECONNREFUSED)
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		err = ctx.Err()
+	}
+	_, _ = near.Close(), far.Close()
+	return nil, err
+}
+
+// handshake waits until the path to an address is open, and then for a round trip.
+func (h *Host) handshake(ctx context.Context, address string) error {
+	for {
+		h.net.mu.Lock()
+		open, delay := h.net.path(h.address, address)
+		healed := h.net.healed
+		h.net.mu.Unlock()
+		var answered <-chan time.Time
+		if open && delay == 0 {
+			return nil
+		} else if open {
+			answered, healed = time.After(2*delay), nil
+		}
+		select {
+		case <-answered:
+			return nil
+		case <-healed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }
 
 type listener struct {
-	net      *Network
+	host     *Host
 	address  string
 	accepted chan net.Conn
 	closed   chan struct{}
@@ -139,9 +209,9 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	l.once.Do(func() {
 		close(l.closed)
-		l.net.mu.Lock()
-		defer l.net.mu.Unlock()
-		delete(l.net.listeners, l.address)
+		l.host.net.mu.Lock()
+		defer l.host.net.mu.Unlock()
+		delete(l.host.net.listeners, l.address)
 	})
 	return nil
 }
@@ -152,54 +222,3 @@ type addr string
 
 func (addr) Network() string  { return "memory" }
 func (a addr) String() string { return string(a) }
-
-// conn is one end of a connection. Only writes check whether the link is cut, since
-// reads receive only written data.
-type conn struct {
-	net.Conn
-	net      *Network
-	from, to string
-	once     sync.Once
-	closed   chan struct{}
-
-	mu       sync.Mutex
-	deadline time.Time // of writes
-}
-
-func (c *conn) Write(b []byte) (int, error) {
-	if err := c.ready(); err != nil {
-		return 0, err
-	}
-	return c.Conn.Write(b)
-}
-
-func (c *conn) ready() error {
-	c.mu.Lock()
-	deadline := c.deadline
-	c.mu.Unlock()
-	if deadline.IsZero() {
-		return c.net.wait(c.from, c.to, c.closed, nil)
-	}
-	timer := time.NewTimer(time.Until(deadline))
-	defer timer.Stop()
-	return c.net.wait(c.from, c.to, c.closed, timer.C)
-}
-
-func (c *conn) SetDeadline(t time.Time) error {
-	return errors.Join(c.SetWriteDeadline(t), c.SetReadDeadline(t))
-}
-
-func (c *conn) SetWriteDeadline(t time.Time) error {
-	c.mu.Lock()
-	c.deadline = t
-	c.mu.Unlock()
-	return c.Conn.SetWriteDeadline(t)
-}
-
-func (c *conn) Close() error {
-	c.once.Do(func() { close(c.closed) })
-	return c.Conn.Close()
-}
-
-func (c *conn) RemoteAddr() net.Addr { return addr(c.to) }
-func (c *conn) LocalAddr() net.Addr  { return addr(c.from) }
