@@ -297,6 +297,23 @@ func (s *Store) Reconcile(snap *Snapshot, keep func(RegistrationKey) bool, m Met
 	for i := range s.shards {
 		r.removeOthers(&s.shards[i])
 	}
+	s.restoreRevisions(snap)
+}
+
+// restoreRevisions sets the durable revisions to those in a snapshot. Loading its instances has
+// raised them to the time of this member.
+func (s *Store) restoreRevisions(snap *Snapshot) {
+	for _, e := range snap.entries {
+		if e.Service == nil {
+			continue
+		}
+		sh := s.shard(e.Service.ServiceKey)
+		sh.mu.Lock()
+		if svc := sh.services[e.Service.ServiceKey]; svc != nil && svc.durable != nil {
+			svc.durable.revision = e.Service.Revision
+		}
+		sh.mu.Unlock()
+	}
 }
 
 func (r *reconciler) entry(e *entry) {
@@ -325,7 +342,6 @@ func (r *reconciler) service(e *entry) {
 	sh.mu.Lock()
 	if svc := sh.services[e.Service.ServiceKey]; svc != nil && svc.durable != nil {
 		if svc.durable.equals(e.Service) {
-			svc.durable.revision = e.Service.Revision
 			sh.mu.Unlock()
 			return
 		}

@@ -77,7 +77,14 @@ type overrideEntry struct {
 //
 // The health of persistent instances is included although probes decide it, and not the
 // log.
-func (s *Store) Durable() func(io.Writer) error {
+func (s *Store) Durable() func(io.Writer) error { return s.captureDurable(false) }
+
+// Comparable is like [Store.Durable], but all revisions are 0 and all instances unhealthy. Members
+// that agree may differ in those: the first release changed revisions when it loaded a snapshot, and
+// a standalone server that becomes a member knows more about health than its log.
+func (s *Store) Comparable() func(io.Writer) error { return s.captureDurable(true) }
+
+func (s *Store) captureDurable(blank bool) func(io.Writer) error {
 	var services []entry
 	held := s.newRegistrations(s.counts.persistent.Load())
 	s.eachService(func(svc *service) {
@@ -100,12 +107,28 @@ func (s *Store) Durable() func(io.Writer) error {
 		sortEntries(services)
 		sortEntries(overrides)
 		held.sort()
+		if blank {
+			blankOut(services, held)
+		}
 		return writeSnapshot(w, func(l *lineWriter) {
 			l.entries(head)
 			l.entries(services)
 			l.registrations(held)
 			l.entries(overrides)
 		})
+	}
+}
+
+// blankOut resets the revisions and the health in captured entries.
+func blankOut(services []entry, registered *registrations) {
+	for _, e := range services {
+		e.Service.Revision = 0
+	}
+	for i := range registered.held {
+		h := &registered.held[i]
+		instance := *h.base
+		instance.Healthy = false
+		h.base, h.healthy = &instance, false
 	}
 }
 
