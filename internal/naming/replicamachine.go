@@ -322,6 +322,9 @@ func (r *Replica) Snapshot() func(io.Writer) error {
 // because their clients register them again.
 func (r *Replica) Backup() func(io.Writer) error { return r.store.Durable() }
 
+// Comparable returns a function that writes what must be the same on all members.
+func (r *Replica) Comparable() func(io.Writer) error { return r.store.Comparable() }
+
 // Restore decodes a snapshot and returns a function that installs it. Provisional
 // changes of this member are kept.
 func (r *Replica) Restore(in io.Reader) (install func(), err error) {

@@ -64,6 +64,7 @@ type cluster struct {
 	storing sync.Mutex // held while self changes
 
 	problems problems
+	digests  digests
 	twins    twinWatch
 	// founders holds the IDs of the servers that this one has met while neither had a cluster.
 	founders sync.Map
@@ -97,6 +98,7 @@ type memberReport struct {
 	epoch   uint64
 	applied uint64
 	problem Problem
+	digest  digest
 }
 
 // The names of the calls between members.
@@ -137,7 +139,8 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, errors.Join(err, c.peers.Close())
 	}
 	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
-	fsm.own, fsm.fatal = c.own, c.stopFor
+	c.digests.captured = make(chan capturedState, 1)
+	fsm.own, fsm.fatal, fsm.digest = c.own, c.stopFor, c.captureDigest
 	c.peers.Handle(callReport, c.handleReport)
 	c.peers.Handle(callPropose, c.handlePropose)
 	c.peers.Handle(callMeet, c.handleMeet)

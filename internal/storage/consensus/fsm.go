@@ -21,6 +21,7 @@ type raftFSM struct {
 	clock   logClock
 	own     *proposer // nil on a standalone server; set before the library starts
 	fatal   func(Problem)
+	digest  func(index uint64) // called for the batches of senderDigest; nil without other members
 	// committed is called before a committed entry is applied; nil on a standalone
 	// server. It must not block.
 	committed func()
@@ -156,6 +157,9 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 		return nil, nil // a duplicate or out of order, see [proposer]
 	}
 	m.clock.advance(millis)
+	if h.member == senderDigest && m.digest != nil {
+		m.digest(entry.Index)
+	}
 	results := make([]any, len(commands))
 	for i, command := range commands {
 		results[i] = m.fsm.Apply(command, entry.Index, millis)

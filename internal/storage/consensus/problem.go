@@ -66,7 +66,8 @@ func (c *cluster) problem() Problem {
 	if c.contact() == "" {
 		link = c.problems.lasting(&c.problems.link)
 	}
-	return cmp.Or(c.joinProblem(), link, c.problems.lasting(&c.problems.visitor))
+	_, differs := c.digests.get()
+	return cmp.Or(c.joinProblem(), differs, link, c.problems.lasting(&c.problems.visitor))
 }
 
 // problemOf returns the problem of any member. What a member reports about itself comes first, unless

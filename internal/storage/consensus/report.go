@@ -37,6 +37,7 @@ type report struct {
 	Relayed     bool    `json:"relayed,omitempty"`
 	Time        int64   `json:"time,omitempty"` // on the member's [logClock]
 	Problem     Problem `json:"problem,omitzero"`
+	Digest      digest  `json:"digest,omitzero"`
 }
 
 // reportAnswer is the leader's answer.
@@ -63,6 +64,7 @@ type heardAgo struct {
 	Epoch   uint64  `json:"epoch"`
 	Applied uint64  `json:"applied"`
 	Problem Problem `json:"problem,omitzero"`
+	Digest  digest  `json:"digest,omitzero"`
 }
 
 // hearAll stores the reports that the leader has received, so that every member can
@@ -72,7 +74,7 @@ func (c *cluster) hearAll(reports map[string]heardAgo) {
 	defer c.hearing.Unlock()
 	now := time.Now()
 	for id, h := range reports {
-		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, problem: h.Problem}
+		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, problem: h.Problem, digest: h.Digest}
 	}
 }
 
@@ -82,7 +84,7 @@ func (c *cluster) hearings() map[string]heardAgo {
 	defer c.hearing.Unlock()
 	all := make(map[string]heardAgo, len(c.heard))
 	for id, h := range c.heard {
-		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Problem: h.problem}
+		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Problem: h.problem, Digest: h.digest}
 	}
 	return all
 }
@@ -124,6 +126,7 @@ func (c *cluster) report() report {
 		Time:    c.fsm.clock.known(),
 		Problem: c.problem(),
 	}
+	r.Digest, _ = c.digests.get()
 	if info := c.info.Load(); info != nil {
 		r.Info = *info
 	}
@@ -330,7 +333,7 @@ func (c *cluster) hear(r report) {
 	if last.since.IsZero() || last.epoch != r.Epoch || now.Sub(last.at) > silentAfter {
 		last.since = now
 	}
-	c.heard[r.ID] = memberReport{at: now, since: last.since, epoch: r.Epoch, applied: r.Applied, problem: r.Problem}
+	c.heard[r.ID] = memberReport{at: now, since: last.since, epoch: r.Epoch, applied: r.Applied, problem: r.Problem, digest: r.Digest}
 }
 
 // reachable returns the latest report of a member and whether it is recent.

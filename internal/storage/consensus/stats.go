@@ -29,6 +29,8 @@ type Stats struct {
 	Forwarded   uint64 // commands sent to the leader of a cluster, if this member is not the leader
 	Refused     uint64 // connections to the port for members that were refused
 	Interrupted uint64 // connections to that port that ended during their handshake
+
+	DigestMismatches uint64 // comparisons in which this member's state differed from that of the others
 }
 
 // Stats returns the current values. It reads from the log file, so it is meant for
@@ -52,6 +54,7 @@ func (l *Log) Stats() Stats {
 	}
 	if c := l.clusterPart(); c != nil {
 		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
+		s.DigestMismatches = c.digests.mismatches.Load()
 		s.Refused, s.Interrupted = c.peers.FailedHandshakes()
 	}
 	first, errFirst := n.logs.FirstIndex()

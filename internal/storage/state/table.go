@@ -25,6 +25,12 @@ type Machine interface {
 	Restore(r io.Reader) (install func(), err error)
 }
 
+// ComparableMachine is a [Machine] whose backups may differ between members that agree.
+type ComparableMachine interface {
+	// Comparable is like Backup, without the data that may differ.
+	Comparable() func(io.Writer) error
+}
+
 // Domain is one row of a [Table].
 type Domain struct {
 	// Section names the domain in snapshots. It is empty for the last domain.
@@ -45,7 +51,10 @@ type Domain struct {
 // Sections, prefixes and the order of the rows are part of the data format.
 type Table []Domain
 
-var _ consensus.BackupFSM = Table(nil)
+var (
+	_ consensus.BackupFSM     = Table(nil)
+	_ consensus.ComparableFSM = Table(nil)
+)
 
 // domainOf returns the domain of an encoded command.
 func (t Table) domainOf(data []byte) *Domain {
@@ -83,6 +92,17 @@ func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(Mach
 
 // Backup implements [consensus.BackupFSM].
 func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(Machine.Backup), nil }
+
+// Comparable implements [consensus.ComparableFSM]. It uses the backup of each domain that is no
+// [ComparableMachine].
+func (t Table) Comparable() func(io.Writer) error {
+	return t.capture(func(m Machine) func(io.Writer) error {
+		if c, ok := m.(ComparableMachine); ok {
+			return c.Comparable()
+		}
+		return m.Backup()
+	})
+}
 
 // capture captures the state of each domain, and returns a function that writes all sections.
 func (t Table) capture(of func(Machine) func(io.Writer) error) func(io.Writer) error {

@@ -1,0 +1,168 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// ComparableFSM is an [FSM] whose state the members of a cluster compare.
+type ComparableFSM interface {
+	FSM
+	// Comparable is like [FSM.Snapshot], for the part of the state that must be the same on all
+	// members. Equal states must give equal bytes.
+	Comparable() (write func(io.Writer) error)
+}
+
+// senderDigest is the sender of the empty batches at which members compute a digest. Members that
+// do not know it apply them like any other batch.
+const senderDigest = "/digest"
+
+const (
+	// digestEvery is the shortest time between two digests.
+	digestEvery = time.Minute
+	// For a large state, the time between two digests is at least capturePause times that for which
+	// capturing the state delayed commands, and hashPause times that for hashing it.
+	capturePause = 5000
+	hashPause    = 200
+	// compareAfter is how long a member waits for the digests of the others.
+	compareAfter = 5 * time.Second
+)
+
+// digest is the checksum of a member's state after an entry.
+type digest struct {
+	Index uint64 `json:"index"`
+	// Format is the same for members that encode equal states in the same way.
+	Format uint64 `json:"format"`
+	Sum    uint64 `json:"sum"`
+}
+
+// capturedState is a state that waits to be hashed.
+type capturedState struct {
+	index uint64
+	write func(io.Writer) error
+	took  time.Duration
+}
+
+// digests holds this member's latest digest and the result of comparing it.
+type digests struct {
+	captured   chan capturedState // capacity 1
+	mismatches atomic.Uint64      // see [Stats]
+
+	mu      sync.Mutex // guards the fields below
+	own     digest
+	problem Problem
+}
+
+func (d *digests) get() (digest, Problem) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.own, d.problem
+}
+
+// captureDigest is called while a batch of senderDigest is applied. It skips those from before this
+// start, and those that arrive faster than they are hashed.
+func (c *cluster) captureDigest(index uint64) {
+	if fsm, ok := c.fsm.fsm.(ComparableFSM); ok && c.enrolled() && len(c.digests.captured) == 0 {
+		begun := time.Now()
+		write := fsm.Comparable()
+		c.digests.captured <- capturedState{index: index, write: write, took: time.Since(begun)}
+	}
+}
+
+// compareDigests hashes captured states and compares them with those of the other members, until
+// ctx ends. On the leader it also appends the batches that ask for them, if the log has grown.
+func (c *cluster) compareDigests(ctx context.Context) {
+	if _, ok := c.fsm.fsm.(ComparableFSM); !ok {
+		return
+	}
+	ticker := time.NewTicker(watchEvery)
+	defer ticker.Stop()
+	var own digest
+	var counted uint64 // index of the last digest that differed
+	hashed, due := time.Now(), time.Now().Add(digestEvery)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case state := <-c.digests.captured:
+			begun := time.Now()
+			own, hashed = c.hash(ctx, state), time.Now()
+			due = hashed.Add(max(digestEvery, capturePause*state.took, hashPause*hashed.Sub(begun)))
+		case <-ticker.C:
+		}
+		if own.Index != 0 && time.Since(hashed) >= compareAfter && c.differs(own) && counted != own.Index {
+			counted = own.Index
+			c.digests.mismatches.Add(1)
+		}
+		if term := c.leaderTerm(); term != 0 && time.Now().After(due) && c.fsm.applied.Load() > own.Index {
+			due = time.Now().Add(digestEvery)
+			_, _ = c.appendInTerm(ctx, term, senderDigest, nil) // otherwise the next one is compared
+		}
+	}
+}
+
+// hash computes and publishes the digest of a state. It returns the zero value if that fails.
+func (c *cluster) hash(ctx context.Context, state capturedState) digest {
+	table := crc64.MakeTable(crc64.ECMA)
+	sum := crc64.New(table)
+	if err := state.write(cancellableWriter{sum, ctx.Err}); err != nil {
+		c.log.Debug("no digest of the state", "err", err)
+		return digest{}
+	}
+	format := fmt.Append(nil, c.cfg.Cluster.Commands.Names)
+	if build, ok := debug.ReadBuildInfo(); ok {
+		format = fmt.Append(format, build.Main.Version)
+	}
+	own := digest{Index: state.index, Format: crc64.Checksum(format, table), Sum: sum.Sum64()}
+	c.digests.mu.Lock()
+	defer c.digests.mu.Unlock()
+	c.digests.own = own
+	return own
+}
+
+// cancellableWriter fails as soon as cancelled returns an error.
+type cancellableWriter struct {
+	w         io.Writer
+	cancelled func() error
+}
+
+func (w cancellableWriter) Write(p []byte) (int, error) {
+	if err := w.cancelled(); err != nil {
+		return 0, err
+	}
+	return w.w.Write(p)
+}
+
+// differs compares own with the digests of the other members and records the result, which lasts
+// until the next comparison. A member differs unless most of the comparable members agree with it.
+func (c *cluster) differs(own digest) bool {
+	same, others := 1, 0
+	for id, h := range c.hearings() {
+		switch {
+		case id == c.cfg.ID || h.Digest.Index != own.Index || h.Digest.Format != own.Format:
+		case h.Digest == own:
+			same++
+		default:
+			others++
+		}
+	}
+	if same+others == 1 {
+		return false
+	}
+	var p Problem
+	if same <= others {
+		p = Problem{ProblemDigest, fmt.Sprintf("after entry %d its persistent data differed from that of %d of %d other members; "+
+			"compare `rollcall export` on each member and report this as a bug; then stop the member whose data is wrong, "+
+			"move its data directory away and let it join again", own.Index, others, same+others-1)}
+	}
+	c.digests.mu.Lock()
+	defer c.digests.mu.Unlock()
+	c.digests.problem = p
+	return p.Kind != ""
+}
