@@ -17,6 +17,7 @@ systemctl() {
 	restart) "$STARTS" ;;
 	esac
 }
+invoke() { echo "as policy-rc.d allows: $*" >>"$CALLS"; }
 runuser() {
 	echo "what rollcall serve --check says"
 	"$ACCEPTS"
@@ -35,13 +36,14 @@ func TestUpgrade(t *testing.T) {
 	}
 	const checked = "daemon-reload\nis-active --quiet rollcall\n"
 	for name, tt := range map[string]struct {
-		systemd, runs, accepts, starts bool
-		calls, says                    string
+		debian, systemd, runs, accepts, starts bool
+		calls, says                            string
 	}{
 		"first installation":                   {systemd: true, calls: checked},
-		"upgrade of a running server":          {systemd: true, runs: true, accepts: true, starts: true, calls: checked + "restart rollcall\n"},
-		"the new version does not start":       {systemd: true, runs: true, accepts: true, calls: checked + "restart rollcall\n", says: "journalctl -u rollcall"},
+		"upgrade of a running server":          {systemd: true, runs: true, accepts: true, starts: true, calls: checked + "restart rollcall.service\n"},
+		"the new version does not start":       {systemd: true, runs: true, accepts: true, calls: checked + "restart rollcall.service\n", says: "journalctl -u rollcall"},
 		"the new version does not accept data": {systemd: true, runs: true, calls: checked, says: "the old version goes on running"},
+		"upgrade on Debian":                    {debian: true, systemd: true, runs: true, accepts: true, calls: checked + "as policy-rc.d allows: restart rollcall.service\n"},
 		"without systemd":                      {runs: true, accepts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -53,7 +55,11 @@ func TestUpgrade(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			text := strings.NewReplacer("/run/systemd/system", systemd, "/var/lib/rollcall", filepath.Join(dir, "data")).Replace(string(script))
+			invoke := "not-installed"
+			if tt.debian {
+				invoke = "invoke"
+			}
+			text := strings.NewReplacer("deb-systemd-invoke", invoke, "/run/systemd/system", systemd, "/var/lib/rollcall", filepath.Join(dir, "data")).Replace(string(script))
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", stubs+text)
 			cmd.Env = append(os.Environ(), "CALLS="+calls, "RUNS="+command(tt.runs), "ACCEPTS="+command(tt.accepts), "STARTS="+command(tt.starts))
 			out, err := cmd.CombinedOutput()

@@ -90,14 +90,14 @@ func (r *release) writeImage(programs map[string]string, common []file) error {
 	return r.write("rollcall_"+r.number()+"_image.tar", packed.Bytes())
 }
 
-// image has the program, the licences and an empty folder for the data; no shell and no
-// system around them.
+// image has the program, the licences, certificate authorities and an empty folder for the
+// data; no shell and no system around them.
 func (r *release) image(platform, program string, common []file) (v1.Image, error) {
 	content, err := os.ReadFile(program)
 	if err != nil {
 		return nil, err
 	}
-	layer, err := r.imageLayer(append([]file{{"usr/bin/rollcall", content, 0o755}}, common...))
+	layer, err := r.imageLayer(append([]file{{"usr/bin/rollcall", content, 0o755}, {rootsPath, rootCertificates(), 0o644}}, common...))
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (r *release) imageLayer(files []file) (v1.Layer, error) {
 		_, err = archive.Write(f.content)
 		return err
 	}
-	for _, path := range []string{"usr", "usr/bin", "usr/share", "usr/share/doc", "usr/share/doc/rollcall", "var", "var/lib"} {
+	for _, path := range []string{"etc", "etc/ssl", "etc/ssl/certs", "usr", "usr/bin", "usr/share", "usr/share/doc", "usr/share/doc/rollcall", "var", "var/lib"} {
 		if err := folder(path, 0o755, 0); err != nil {
 			return nil, err
 		}
@@ -176,7 +176,7 @@ func (r *release) imageLayer(files []file) (v1.Layer, error) {
 		switch f.path {
 		case "LICENSE", "THIRD-PARTY-LICENSES.txt":
 			f.path = "usr/share/doc/rollcall/" + f.path
-		case "usr/bin/rollcall":
+		case "usr/bin/rollcall", rootsPath:
 		default:
 			continue
 		}

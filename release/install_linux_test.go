@@ -143,6 +143,8 @@ func tryDeb(t *testing.T, path string) {
 	if got := inside("stat -c '%U %a' /var/lib/rollcall"); got != "rollcall 700\n" {
 		t.Errorf("owner and mode of the data directory: %s", got)
 	}
+	inside(`cd /usr/share/doc/rollcall; grep -q '^Copyright: ' copyright; gzip -t changelog.gz
+		zcat changelog.Debian.gz | grep -qF "rollcall ($(dpkg-query -W -f '${Version}' rollcall))"`)
 	unit, err := os.ReadFile(filepath.Join(root, "usr/lib/systemd/system/rollcall.service"))
 	if err != nil {
 		t.Fatal(err)
@@ -181,6 +183,9 @@ func tryRPM(t *testing.T, path string) {
 	}
 	if got := shell(t, `rpm --query --package --configfiles "$1"`, path); got != "/etc/rollcall/rollcall.yaml\n" {
 		t.Errorf("settings that an upgrade keeps: %s", got)
+	}
+	if got := shell(t, `rpm --query --package --requires "$1"`, path); !strings.Contains(got, "/usr/sbin/useradd") || strings.Contains(got, "shadow") {
+		t.Errorf("the package must require useradd by its path, which all distributions share: %s", got)
 	}
 	shell(t, `rpm --root "$1" --noscripts --erase rollcall`, root)
 	for _, folder := range []string{"etc/rollcall", "usr/share/doc/rollcall"} {

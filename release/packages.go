@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
@@ -29,8 +30,8 @@ func (r *release) writePackages(platform, program string, common []file) error {
 		info := nfpm.WithDefaults(&nfpm.Info{
 			Name: "rollcall", Arch: arch, Platform: "linux", Version: r.version, Release: "1",
 			Section: "net", Priority: "optional", License: "Apache-2.0", MTime: r.time,
-			Maintainer:  "The Rollcall authors <noreply@github.com>",
-			Homepage:    "https://github.com/rollcall-registry/rollcall",
+			Maintainer:  maintainer,
+			Homepage:    homepage,
 			Description: "Service registry for clients of Nacos\nOne server for Nacos clients of all generations, and the commands to operate it.",
 			Overridables: nfpm.Overridables{
 				Contents: contents,
@@ -43,7 +44,8 @@ func (r *release) writePackages(platform, program string, common []file) error {
 		if format == "deb" {
 			info.Depends = []string{"passwd"}
 		} else {
-			info.Depends = []string{"shadow-utils"}
+			// The package with these programs is shadow-utils in Red Hat and shadow in SUSE.
+			info.Depends = []string{"/usr/sbin/useradd", "/usr/sbin/groupadd"}
 		}
 		if err := nfpm.PrepareForPackager(info, format); err != nil {
 			return err
@@ -73,7 +75,15 @@ func installedAs(path, format string) string {
 	case "completions/rollcall.fish":
 		return "/usr/share/fish/vendor_completions.d/rollcall.fish"
 	case "LICENSE":
+		if format == "rpm" { // Debian has the text already
+			return "/usr/share/doc/rollcall/copyright"
+		}
+	case "debian/copyright":
 		return "/usr/share/doc/rollcall/copyright"
+	case "debian/changelog":
+		return "/usr/share/doc/rollcall/changelog.Debian.gz"
+	case "CHANGELOG.md":
+		return "/usr/share/doc/rollcall/changelog.gz"
 	case "THIRD-PARTY-LICENSES.txt":
 		return "/usr/share/doc/rollcall/" + path
 	}
@@ -99,6 +109,9 @@ func (r *release) packageContents(format, program string, common []file) (files.
 	// rpm removes only folders that the package names.
 	for _, folder := range []string{"/etc/rollcall", "/usr/share/doc/rollcall"} {
 		add("", folder, files.TypeDir, 0o755)
+	}
+	if format == "deb" {
+		common = slices.Concat(common, r.debianFiles())
 	}
 	for _, f := range common {
 		destination := installedAs(f.path, format)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -158,6 +159,10 @@ func tryImage(t *testing.T, archive string) {
 	content := mutate.Extract(image)
 	defer content.Close()
 	unpack(t, content, root)
+	roots, err := os.ReadFile(filepath.Join(root, "etc/ssl/certs/ca-certificates.crt"))
+	if n := bytes.Count(roots, []byte("BEGIN CERTIFICATE")); n < 50 || !x509.NewCertPool().AppendCertsFromPEM(roots) {
+		t.Errorf("the image has %d certificate authorities (%v)", n, err)
+	}
 	c := command{path: config.Config.Entrypoint[0], args: config.Config.Cmd, env: config.Config.Env}
 	if os.Getuid() == 0 {
 		c.root, c.user = root, imageUser

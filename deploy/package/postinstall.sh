@@ -17,9 +17,12 @@ chmod 0700 /var/lib/rollcall
 systemctl daemon-reload
 systemctl is-active --quiet rollcall || exit 0
 
+# On Debian, policy-rc.d decides whether a package may start and stop services.
+manage=$(command -v deb-systemd-invoke || echo systemctl)
+
 # An upgrade: the old version is still running. Restart only if the new one can take over.
 if out=$(runuser -u rollcall -- /usr/bin/rollcall serve --check --config /etc/rollcall/rollcall.yaml 2>&1); then
-	systemctl restart rollcall || echo "rollcall: the new version did not start: see journalctl -u rollcall" >&2
+	"$manage" restart rollcall.service || echo "rollcall: the new version did not start: see journalctl -u rollcall" >&2
 else
 	printf '%s\n' "$out" "rollcall: the old version goes on running, because the new one could not start:" \
 		"see above, and then run: systemctl restart rollcall" >&2

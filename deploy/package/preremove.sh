@@ -8,5 +8,8 @@ remove | 0) ;;
 *) exit 0 ;;
 esac
 if [ -d /run/systemd/system ]; then
-	systemctl disable --now rollcall
+	# On Debian, policy-rc.d decides whether a package may start and stop services.
+	manage=$(command -v deb-systemd-invoke || echo systemctl)
+	"$manage" stop rollcall.service
+	systemctl disable rollcall.service
 fi
