@@ -104,7 +104,7 @@ func (a *answers) services(name string, targets []target, limit int) (records, a
 		port uint16
 	}
 	scale := weightScale(targets)
-	listed, resolved := make(map[endpoint]bool), make(map[netip.Addr]bool)
+	listed := make(map[endpoint]bool)
 	for _, t := range targets {
 		if len(records) == limit {
 			break
@@ -119,10 +119,8 @@ func (a *answers) services(name string, targets []target, limit int) (records, a
 		listed[endpoint{host, t.port}] = true
 		weight := uint16(max(math.Round(t.weight*scale), 1))
 		records = append(records, &dns.SRV{Hdr: a.header(name, dns.TypeSRV), Priority: 1, Weight: weight, Port: t.port, Target: host})
-		if !resolved[t.ip] {
-			resolved[t.ip] = true
-			addresses = a.address(addresses, host, t.ip, dns.TypeANY)
-		}
+		// The address is repeated for each port, because HAProxy uses it for one SRV record only.
+		addresses = a.address(addresses, host, t.ip, dns.TypeANY)
 	}
 	return records, addresses
 }

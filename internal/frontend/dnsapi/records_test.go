@@ -137,3 +137,13 @@ func TestHostNames(t *testing.T) {
 		}
 	}
 }
+
+func TestInstancesOnOneHost(t *testing.T) {
+	a := web(instance("10.0.0.7", 81, 1, true), instance("10.0.0.7", 82, 1, true), instance("10.0.0.7", 83, 1, true))
+	if reply := askFor(a, dns.TypeSRV, 0, client{}); len(reply.Answer) != 3 || len(reply.Extra) != 3 {
+		t.Errorf("got %v, want three SRV records, each with an address", reply)
+	}
+	if reply := askFor(a, dns.TypeA, 0, client{}); len(reply.Answer) != 1 {
+		t.Errorf("got %v, want one address", reply)
+	}
+}
