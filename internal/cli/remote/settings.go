@@ -125,7 +125,13 @@ func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
 		case e.Problem != "":
 			return nil, fmt.Errorf("%s: %s:%d: %s %s", flagFile, path, e.Line, e.Key, e.Problem)
 		}
-		s.file[e.Key] = strings.TrimSpace(strings.Join(e.Texts, ","))
+		value := strings.TrimSpace(strings.Join(e.Texts, ","))
+		if strings.HasSuffix(e.Key, "-file") {
+			if value, err = settings.FindPath(value, filepath.Dir(path), p.Getenv); err != nil {
+				return nil, fmt.Errorf("%s: %s:%d: %s %w", flagFile, path, e.Line, e.Key, err)
+			}
+		}
+		s.file[e.Key] = value
 	}
 	return s, nil
 }

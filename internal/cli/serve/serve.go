@@ -144,6 +144,9 @@ func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod keeps them away",
 			"names", loaded.KubernetesEnv)
 	}
+	for _, hint := range loaded.NacosEnv {
+		s.log.Warn("an environment variable of Nacos is ignored", "name", hint.Name, "advice", hint.Advice)
+	}
 	if loaded.EmptyFile {
 		s.log.Warn("the settings file has no settings", "file", s.configFile())
 	}

@@ -48,9 +48,6 @@ func ReadFile(path string) ([]Entry, error) {
 	return entries, nil
 }
 
-// ReadText is [textfile.Read].
-func ReadText(path string) ([]byte, error) { return textfile.Read(path) }
-
 // parse returns the entries of a YAML document.
 func parse(content []byte) ([]Entry, error) {
 	root, err := onlyDocument(content)
