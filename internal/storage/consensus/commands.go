@@ -29,7 +29,7 @@ func (e *UnknownCommandError) Error() string {
 }
 
 // CheckCommand returns an [*UnknownCommandError] if a member of the cluster, running or not, does
-// not know the command with that name. It does not allocate otherwise, and takes no I/O.
+// not know the command with that name. It is cheap enough for request paths.
 func (l *Log) CheckCommand(name string) error {
 	if m, found := l.fsm.members.without(name); found {
 		return &UnknownCommandError{Command: name, Member: m}

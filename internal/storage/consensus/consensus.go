@@ -67,7 +67,7 @@ type FSM interface {
 // Config configures a [Log]. See [DefaultConfig].
 type Config struct {
 	// Dir is the directory of the log. It is created if it does not exist; its parent
-	// must exist and be locked by the caller (see package store).
+	// must exist and be locked by the caller (see package datadir).
 	Dir string
 	// ID identifies this member permanently, even if its address changes.
 	ID string
@@ -94,7 +94,7 @@ type Config struct {
 }
 
 // DefaultConfig returns the settings for dir and id. Replaying 8,192 entries
-// takes about 30 ms (docs/decisions/0003-durable-store.md).
+// takes about 30 ms.
 func DefaultConfig(dir, id string) Config {
 	return Config{Dir: dir, ID: id, SnapshotEvery: 8192}
 }

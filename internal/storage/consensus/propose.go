@@ -17,7 +17,7 @@ import (
 // proposals that are waiting. [ErrUncertain], which also wraps the error of ctx, means
 // that cmd may or may not take effect. All other errors mean that it will not:
 // [ErrTooLarge], [ErrNoLeader], [ErrClosed], [*UnknownCommandError], and the
-// [*store.DiskError] of a failed write.
+// [*datadir.DiskError] of a failed write.
 func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 	if len(cmd) > MaxCommand {
 		return nil, ErrTooLarge

@@ -19,6 +19,8 @@ const (
 	// raftTimeout is the timeout for one message of the library. A snapshot may take
 	// this long for each 256 KiB.
 	raftTimeout = 5 * time.Second
+	// maxMessage is the maximum size of the entries in one message, in bytes.
+	maxMessage = 1 << 20
 	// raftConns is the maximum number of idle connections for the library's messages
 	// to each member.
 	raftConns = 3
@@ -68,14 +70,33 @@ func (c *cluster) committedIn(term uint64) uint64 {
 	return index
 }
 
-// AppendEntries implements [raft.Transport]. The library continues to send heartbeats
+// AppendEntries implements [raft.Transport]. The library limits only the number of entries in a
+// message, so on a slow link, large ones would never arrive within raftTimeout. They are sent in
+// several messages.
+func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	for {
+		n := leading(args.Entries, maxMessage)
+		if n == len(args.Entries) {
+			return t.appendPart(id, target, args, resp)
+		}
+		part, rest := *args, *args
+		part.Entries, rest.Entries = args.Entries[:n], args.Entries[n:]
+		rest.PrevLogEntry, rest.PrevLogTerm = part.Entries[n-1].Index, part.Entries[n-1].Term
+		if err := t.appendPart(id, target, &part, resp); err != nil || !resp.Success {
+			return err
+		}
+		args, *resp = &rest, raft.AppendEntriesResponse{}
+	}
+}
+
+// appendPart sends one message. The library continues to send heartbeats
 // while its disk hangs, so the member would remain the leader without storing
-// anything. AppendEntries therefore fails while the disk or the state machine hangs, and another member
+// anything. appendPart therefore fails while the disk or the state machine hangs, and another member
 // becomes the leader.
 //
 // After errors, the library pauses for up to 10 s, and a member that returns would get no
-// entries for so long. So AppendEntries itself tries again until the member answers.
-func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// entries for so long. So appendPart itself tries again until the member answers.
+func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	args = withVerifiedCommit(args)
 	for {
 		if err := cmp.Or(t.disk.hung(), t.cluster.stuck()); err != nil {
@@ -127,7 +148,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 }
 
 // InstallSnapshot implements [raft.Transport]. It waits until the member answers, for the
-// same reason as AppendEntries.
+// same reason as appendPart.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term}
 	for {

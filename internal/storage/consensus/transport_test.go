@@ -1,10 +1,15 @@
 package consensus
 
 import (
+	"context"
+	"net"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // TestReturningMemberGetsEntriesAtOnce restarts a member that was down for a minute, in
@@ -52,4 +57,41 @@ func TestMessagesCommitOnlyTheirEntries(t *testing.T) {
 			t.Errorf("%s: the message of the library was changed", tt.name)
 		}
 	}
+}
+
+// slowNetwork is a network on which each connection sends 1 MiB a second.
+type slowNetwork struct{ peer.Network }
+
+func (n slowNetwork) Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := n.Network.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return slowConn{conn}, nil
+}
+
+type slowConn struct{ net.Conn }
+
+func (c slowConn) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(len(b)) * time.Second >> 20)
+	return c.Conn.Write(b)
+}
+
+func TestLargeEntriesOnSlowLink(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.formWith(func(cfg *Config) { cfg.Cluster.Network = slowNetwork{cfg.Cluster.Network} })
+		leader := c.leader()
+		term := leader.LeaderTerm()
+		behind := c.followersOf(leader)[0]
+		c.halt(behind)
+		part := strings.Repeat("x", MaxCommand)
+		for range 20 {
+			leader.propose(t, part)
+		}
+		until(t, "the member has caught up", c.start(behind.cfg).isReady)
+		c.agree(part, 20)
+		if now := leader.LeaderTerm(); now != term {
+			t.Errorf("the term went from %d to %d", term, now)
+		}
+	})
 }
