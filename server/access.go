@@ -15,15 +15,12 @@ func limitReason(rate *admission.Rate) string {
 }
 
 // limitHTTP returns an authorizer that first checks the request limit of the client and
-// then calls next, which may be nil.
+// then calls next.
 func limitHTTP(rate *admission.Rate, next httpd.AuthorizeFunc) httpd.AuthorizeFunc {
 	return func(x *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
 		if !rate.Admit(x.Client()) {
 			x.SetHeader("Retry-After", "1")
 			return auth.Caller{}, &httpd.Denial{Status: 429, Reason: limitReason(rate)}
-		}
-		if next == nil {
-			return auth.Unrestricted(""), nil
 		}
 		return next(x, a)
 	}

@@ -100,7 +100,7 @@ func TestUnknownFieldsSetNoRights(t *testing.T) {
 	want(t, "change the administrator's password", status, body, 403)
 	status, body = as(t, s, eve, "PUT", "/rollcall/v1/users/nacos/password?username=eve", url.Values{"username": {"eve"}, "password": {"taken over by eve"}})
 	want(t, "change it with another name in the parameters", status, body, 403)
-	status, body = as(t, s, eve, "PUT", "/nacos/v1/auth/users?username=eve", url.Values{"username": {"nacos"}, "newPassword": {"eve-has-another"}})
+	status, body = as(t, s, eve, "PUT", "/nacos/v1/auth/users?username=eve", url.Values{"username": {"nacos"}, "oldPassword": {"eve-has-a-password"}, "newPassword": {"eve-has-another"}})
 	want(t, "change the own password, with a second name in the form", status, body, 200)
 	loginAs(t, s, "nacos", adminPassword)
 	loginAs(t, s, "eve", "eve-has-another")

@@ -6,15 +6,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -30,7 +33,9 @@ type AuthConfig struct {
 	AdminUser         string `config:"admin-user" value:"name" help:"Name of the administrator that the first start with authentication creates."`
 	AdminPasswordFile string `config:"admin-password-file" value:"file" help:"File with the password of the new administrator. ROLLCALL_ADMIN_PASSWORD can contain the password itself." unset:"a random password, printed once"`
 	// ResetAdmin gives the administrator the password of this configuration at the start.
-	ResetAdmin bool `config:"reset-admin" bare:"true" help:"Give admin-user a new password if the old one is lost: the one in admin-password-file, or a random one that is printed. Start the server once with this setting, then without."`
+	ResetAdmin    bool   `config:"reset-admin" bare:"true" help:"Give admin-user a new password if the old one is lost: the one in admin-password-file, or a random one that is printed. Start the server once with this setting, then without."`
+	NacosKeyFile  string `config:"login.nacos-key-file" value:"file" help:"File with the token.secret.key of a Nacos server whose address this server takes over. Tokens of that server are then accepted for users that exist here, but not for administration."`
+	NacosKeyUntil string `config:"login.nacos-key-until" value:"time" help:"When login.nacos-key-file stops being accepted, such as 2030-01-31T18:00:00+08:00. Five hours after the move is enough with the default of Nacos."`
 
 	Guard auth.Config
 }
@@ -48,7 +53,8 @@ func (c AuthConfig) Validate() error {
 	if c.AdminPassword != "" && c.AdminPasswordFile != "" {
 		err = errors.Join(err, errors.New("admin-password-file: ROLLCALL_ADMIN_PASSWORD is set too; give one of them"))
 	}
-	return errors.Join(err, c.Guard.Validate())
+	_, keyErr := c.guardConfig()
+	return errors.Join(err, keyErr, c.Guard.Validate())
 }
 
 // WithAdminPassword sets a function that receives the random password of the first
@@ -61,17 +67,75 @@ func WithAdminPassword(f func(user, password string)) Option {
 // accounts contains the components of authentication. They exist on every server, so that
 // it can read a durable log with users even if authentication is off.
 type accounts struct {
-	directory *auth.Directory
-	guard     *auth.Guard
-	service   *auth.Accounts
-	refusals  refusals
+	directory  *auth.Directory
+	guard      *auth.Guard
+	service    *auth.Accounts
+	authorizer *auth.Authorizer
+	// required is authorizer if clients must log in, and otherwise nil.
+	required *auth.Authorizer
 }
 
-// newAccounts returns the components. In a cluster, offset corrects the clock of this machine:
-// a token would be refused by members whose clocks are behind that of the one that issued it.
-func newAccounts(cfg AuthConfig, dir *auth.Directory, log auth.Log, offset func() time.Duration) *accounts {
-	now := func() time.Time { return time.Now().Add(offset()) }
-	return &accounts{directory: dir, guard: auth.NewGuard(cfg.Guard, dir, now), service: auth.NewAccounts(dir, log, now)}
+// newAccounts returns the components. In a cluster, they use the clock of the leader: a token
+// would end early at members whose clocks are ahead of the one that issued it.
+func (s *Server) newAccounts(d domains, log accountLog, clock *health.Clock) (*accounts, error) {
+	cfg, err := s.cfg.Auth.guardConfig()
+	if err != nil {
+		return nil, err
+	}
+	now := func() time.Time { return time.Now().Add(clock.Offset()) }
+	a := &accounts{directory: d.directory, guard: auth.NewGuard(cfg, d.directory, now), service: auth.NewAccounts(d.directory, log, now)}
+	a.authorizer = auth.NewAuthorizer(a.guard, func(cause command.Cause, why string) {
+		d.events.Emit(&registry.Event{Kind: registry.AccessRefused, At: clock.Now(), Cause: cause, Detail: why})
+	}, s.log)
+	if s.cfg.Auth.Enabled {
+		a.required = a.authorizer
+	}
+	return a, nil
+}
+
+// callSync is the path of the call that makes another member catch up with the log.
+const callSync = "sync"
+
+// accountLog implements auth.Log.
+type accountLog struct {
+	*state.Log
+	members *cluster.Membership
+}
+
+func newAccountLog(log *state.Log, members *cluster.Membership) accountLog {
+	if log.IsClustered() {
+		members.Handle(callSync, func(ctx context.Context, _ []byte) ([]byte, error) { return nil, log.Sync(ctx) })
+	}
+	return accountLog{log, members}
+}
+
+// SyncOthers implements auth.Log. Members that do not answer get the changes when they are back.
+func (l accountLog) SyncOthers(ctx context.Context) { l.members.Ask(ctx, callSync, nil, nil) }
+
+// guardConfig returns the settings of the guard, with the key of Nacos.
+func (c AuthConfig) guardConfig() (cfg auth.Config, err error) {
+	cfg = c.Guard
+	if c.NacosKeyFile == "" && c.NacosKeyUntil == "" {
+		return cfg, nil
+	}
+	if cfg.NacosKeyUntil, err = time.Parse(time.RFC3339, c.NacosKeyUntil); err != nil {
+		return cfg, fmt.Errorf("login.nacos-key-until: %q is not a time such as 2030-01-31T18:00:00+08:00; login.nacos-key-file needs one", c.NacosKeyUntil)
+	}
+	if c.NacosKeyFile == "" {
+		return cfg, errors.New("login.nacos-key-until: it needs login.nacos-key-file")
+	}
+	if cfg.NacosKey, err = textfile.ReadSecret(c.NacosKeyFile); err != nil {
+		return cfg, fmt.Errorf("login.nacos-key-file: %w", err)
+	}
+	return cfg, nil
+}
+
+// warnings returns the problems with logins.
+func (a *accounts) warnings() (list []opsv1.Warning) {
+	for _, text := range a.required.Warnings() {
+		list = append(list, opsv1.Warning{Kind: opsv1.WarnLogin, Text: text})
+	}
+	return list
 }
 
 // createAdmin creates the first administrator if authentication is on and there is none. With
@@ -127,47 +191,14 @@ func (c AuthConfig) password() (password string, chosen bool, err error) {
 	return password, true, nil
 }
 
-// authRoutes returns the routes for users and, if authentication is on, the authorizer for
-// all routes.
+// authRoutes returns the routes for accounts, and the check of all HTTP requests.
 func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Route, httpd.AuthorizeFunc) {
+	api := account.New(p.users.service, p.users.guard, p.users.authorizer, s.log)
 	if !s.cfg.Auth.Enabled {
-		return slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes(), account.OpenRoutes()), nil
+		return api.OpenRoutes(slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes())), api.AuthorizeOpen()
 	}
-	api := account.New(p.users.service, p.users.guard, p.auditRefusal, s.log)
-	return api.Routes(), account.Authorize(s.authorizeGRPC(p))
+	return api.Routes(), account.Authorize(p.users.authorizer)
 }
 
-// auditRefusal records a rejected request in the history.
-func (p *parts) auditRefusal(cause command.Cause, why string) {
-	now := p.clock.Now()
-	if p.users.refusals.first(cause, why, now) {
-		p.events.Emit(&registry.Event{Kind: registry.AccessRefused, At: now, Cause: cause, Detail: why})
-	}
-}
-
-// refusals limits the rejected requests in the history: equal ones, with the same address,
-// operation, user and reason, are recorded once per minute.
-type refusals struct {
-	mu    sync.Mutex
-	began time.Duration // on the lease clock
-	seen  map[string]bool
-}
-
-const (
-	refusalWindow = time.Minute
-	maxRefusals   = 1000 // recorded in one window
-)
-
-func (r *refusals) first(cause command.Cause, why string, now command.Instant) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.seen == nil || now.Lease-r.began >= refusalWindow {
-		r.began, r.seen = now.Lease, make(map[string]bool)
-	}
-	key := cause.From.String() + " " + cause.Op + " " + cause.Actor + " " + why
-	if r.seen[key] || len(r.seen) >= maxRefusals {
-		return false
-	}
-	r.seen[key] = true
-	return true
-}
+// authorizeGRPC returns the check of requests; nil if authentication is off.
+func (s *Server) authorizeGRPC(p *parts) *auth.Authorizer { return p.users.required }

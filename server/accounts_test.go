@@ -345,8 +345,8 @@ func TestRequestLimitOverGRPC(t *testing.T) {
 	}
 }
 
-// TestRevokedPermissionEndsStreams checks that an open event stream and an open gRPC
-// subscription end when their user loses the permission.
+// TestRevokedPermissionEndsStreams checks that an open event stream ends, and an open gRPC
+// subscription is suspended, when their user loses the permission.
 func TestRevokedPermissionEndsStreams(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)
@@ -372,11 +372,11 @@ func TestRevokedPermissionEndsStreams(t *testing.T) {
 		t.Fatalf("subscribe: %v, %s", err, answer.Body)
 	}
 	subscribed := func() bool {
-		_, body := as(t, s, admin, "GET", "/rollcall/v1/subscribers?namespace=dev&service=orders", nil)
-		return strings.Contains(body, "127.0.0.1")
+		_, body := as(t, s, admin, "GET", "/rollcall/v1/history?kind=access-refused&actor=reader", nil)
+		return !strings.Contains(body, "dev:DEFAULT_GROUP:naming/orders")
 	}
 	if !subscribed() {
-		t.Fatal("the client is not listed as a subscriber")
+		t.Fatal("the subscription is suspended from the start")
 	}
 	status, body := as(t, s, admin, "DELETE", "/rollcall/v1/roles", url.Values{"role": {"readers"}, "user": {"reader"}})
 	want(t, "take the role from the user", status, body, 200)
@@ -385,7 +385,7 @@ func TestRevokedPermissionEndsStreams(t *testing.T) {
 	defer tick.Stop()
 	for n := 0; subscribed(); n++ {
 		if n == 1000 {
-			t.Fatal("the subscription did not end")
+			t.Fatal("the history does not name the suspended subscription")
 		}
 		<-tick.C
 	}
@@ -400,20 +400,26 @@ func TestFailedLoginsHaveToWait(t *testing.T) {
 	for _, path := range []string{"/nacos/v1/auth/login", "/nacos/v1/auth/users/login", "/nacos/v3/auth/user/login", "/rollcall/v1/login", "/nacos/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=1"} {
 		status, body := as(t, s, "", "POST", path, guess)
 		for n := 0; n < 1000 && (status == 401 || status == 403); n++ { // until there were enough within a minute
+			guess.Set("password", path+strconv.Itoa(n))
 			status, body = as(t, s, "", "POST", path, guess)
 		}
 		want(t, path, status, body, 429)
-		if !strings.Contains(body, "the password was not checked, try again in ") {
+		if !strings.Contains(body, "too many failed logins from this address: try again in ") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}
-	resp, err := http.PostForm(s.URL()+"/rollcall/v1/login", guess)
-	if err != nil {
-		t.Fatal(err)
+	retryAfter := ""
+	for n := 0; n < 100 && retryAfter == ""; n++ { // a further attempt may have become possible
+		guess.Set("password", strconv.Itoa(n))
+		resp, err := http.PostForm(s.URL()+"/rollcall/v1/login", guess)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		retryAfter = resp.Header.Get("Retry-After")
 	}
-	defer resp.Body.Close()
-	if wait, err := strconv.Atoi(resp.Header.Get("Retry-After")); err != nil || wait < 1 {
-		t.Errorf("/rollcall/v1/login has Retry-After %q, want the seconds to wait", resp.Header.Get("Retry-After"))
+	if wait, err := strconv.Atoi(retryAfter); err != nil || wait < 1 {
+		t.Errorf("/rollcall/v1/login has Retry-After %q, want the seconds to wait", retryAfter)
 	}
 }
 
@@ -432,9 +438,10 @@ func TestOnlyOwnPassword(t *testing.T) {
 		query url.Values
 		want  int
 	}{
-		{url.Values{"username": {"é"}}, 403},
-		{url.Values{"username": {"é"}, "encoding": {"gbk"}}, 403},
-		{url.Values{"username": {"茅"}}, 200}, // last, because it ends the session
+		{url.Values{"username": {"é"}, "oldPassword": {"password of 茅"}}, 403},
+		{url.Values{"username": {"é"}, "encoding": {"gbk"}, "oldPassword": {"password of 茅"}}, 403},
+		{url.Values{"username": {"茅"}}, 403},
+		{url.Values{"username": {"茅"}, "oldPassword": {"password of 茅"}}, 200}, // last, because it ends the session
 	} {
 		c.query.Set("newPassword", "another long password")
 		status, body := as(t, s, token, "PUT", "/nacos/v1/auth/users?"+c.query.Encode(), nil)

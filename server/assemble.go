@@ -72,6 +72,9 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
 	}
 	p.configs.SetLog(p.log)
 	p.cores = s.newCores(p.host, p.domains, p.log)
+	if p.users, err = s.newAccounts(p.domains, newAccountLog(p.log, p.members), p.clock); err != nil {
+		return nil, err
+	}
 	s.assembleGRPC(p)
 	p.dns = s.newDNS(p.core)
 	p.workers = s.newWorkers(p)
@@ -133,7 +136,6 @@ func (s *Server) newCores(h host, d domains, log *state.Log) cores {
 	c := cores{
 		members: cluster.NewMembership(log, h.clock),
 		pusher:  push.New(s.cfg.Push, d.store, h.clock, pushObserver{h.metrics}, s.log),
-		users:   newAccounts(s.cfg.Auth, d.directory, log, h.clock.Offset),
 	}
 	if log.IsClustered() {
 		c.link = cluster.NewLink(log, d.store, h.clock, s.cfg.Cluster.Expect, s.log)

@@ -36,8 +36,10 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 		services = d.replica
 	}
 	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
-		at := command.Instant{Wall: c.At.Wall, Lease: clock.Now().Lease}
-		events.Emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: c.Cause, Detail: auth.Describe(c.Command)})
+		if detail := auth.Describe(c.Command); detail != "" {
+			at := command.Instant{Wall: c.At.Wall, Lease: clock.Now().Lease}
+			events.Emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: c.Cause, Detail: detail})
+		}
 	}}
 	d.configs = newConfigs(cfg.Configs, clock, logger)
 	d.table = state.Table{

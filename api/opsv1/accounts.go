@@ -109,3 +109,23 @@ type SigningKey struct {
 	ID      string `json:"id"`
 	Created int64  `json:"created"`
 }
+
+// AccountCounts is the answer of GET /rollcall/v1/accounts.
+type AccountCounts struct {
+	Users        int `json:"users"`
+	Permissions  int `json:"permissions"`
+	Tokens       int `json:"tokens"`
+	AccessKeys   int `json:"accessKeys"`
+	Certificates int `json:"certificates"`
+}
+
+// Restored is the answer of POST /rollcall/v1/restore.
+type Restored struct {
+	BackupInfo
+	// Notes say what became of the credentials that were revoked after the backup was made.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// WarnLogin is the kind of a [Warning] about clients that are refused, or about a setting that
+// weakens logins.
+const WarnLogin = "login"

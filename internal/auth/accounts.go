@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -13,6 +14,10 @@ type Log interface {
 	// Propose returns Value and Err of the [command.Result] when the command is stored and
 	// applied, or why it cannot be stored. If ctx ends first, the command may still take effect.
 	Propose(ctx context.Context, data []byte) (any, error)
+	// CheckCommand returns nil if all members of the cluster can apply commands of a name.
+	CheckCommand(name string) error
+	// SyncOthers waits until the other members that answer have applied all commands.
+	SyncOthers(ctx context.Context)
 }
 
 // Accounts has the operations of administrators on users, roles, permissions, keys and tokens,
@@ -29,10 +34,34 @@ func NewAccounts(dir *Directory, log Log, now func() time.Time) *Accounts {
 	return &Accounts{Directory: dir, log: log, now: now}
 }
 
+// Limits in bytes.
+const (
+	maxRole    = 256
+	maxRegion  = 256
+	maxSubject = 4 << 10
+	maxChange  = 256 << 10 // an encoded change that a user requests
+)
+
+// propose makes a change. When it returns, the change applies to requests at all members that answer.
 func (a *Accounts) propose(ctx context.Context, cause command.Cause, c Command) error {
+	if err := a.commit(ctx, cause, c); err != nil {
+		return err
+	}
+	a.log.SyncOthers(ctx)
+	return nil
+}
+
+// allKnow reports whether all members can apply c.
+func (a *Accounts) allKnow(c Command) bool { return a.log.CheckCommand(logCommands.NameOf(c)) == nil }
+
+// commit makes a change on this member; the others follow.
+func (a *Accounts) commit(ctx context.Context, cause command.Cause, c Command) error {
 	data, err := EncodeChange(Change{At: command.Instant{Wall: a.now().UnixMilli()}, Cause: cause, Command: c})
 	if err != nil {
 		return err
+	}
+	if _, internal := c.(*Revoke); !internal && len(data) > maxChange {
+		return refuse(Invalid, "the change has %d bytes; at most %d are possible", len(data), maxChange)
 	}
 	_, err = a.log.Propose(ctx, data)
 	return err
@@ -101,6 +130,15 @@ func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, pa
 	return WeakPassword(name, password), a.propose(ctx, cause, &CreateUser{Name: name, Hash: hash, Generation: a.firstGeneration()})
 }
 
+// ImportUser adds a user with the bcrypt hash of a password, as Nacos stores it.
+func (a *Accounts) ImportUser(ctx context.Context, cause command.Cause, name, hash string) error {
+	name, err := UserName(name)
+	if err = cmp.Or(err, checkHash(hash)); err != nil {
+		return err
+	}
+	return a.propose(ctx, cause, &CreateUser{Name: name, Hash: hash, Generation: a.firstGeneration()})
+}
+
 // firstGeneration returns the generation for a new user; see [User].
 func (a *Accounts) firstGeneration() uint64 { return uint64(max(1, a.now().UnixMilli())) }
 
@@ -113,7 +151,7 @@ func (a *Accounts) SetPassword(ctx context.Context, cause command.Cause, name, p
 	if err != nil {
 		return "", err
 	}
-	return WeakPassword(name, password), a.propose(ctx, cause, &SetPassword{Name: name, Hash: hash})
+	return WeakPassword(name, password), a.revoking(ctx, cause, &SetPassword{Name: name, Hash: hash})
 }
 
 // known returns the stored form of a user name, or an error if there is no such user.
@@ -134,7 +172,10 @@ func (a *Accounts) DeleteUser(ctx context.Context, cause command.Cause, name str
 	if err != nil {
 		return err
 	}
-	return a.propose(ctx, cause, &DeleteUser{Name: name})
+	if c := (&RemoveUser{Name: name}); a.allKnow(c) {
+		return a.revoking(ctx, cause, c)
+	}
+	return a.revoking(ctx, cause, &DeleteUser{Name: name})
 }
 
 // RevokeTokens ends the sessions of a user.
@@ -143,7 +184,7 @@ func (a *Accounts) RevokeTokens(ctx context.Context, cause command.Cause, name s
 	if err != nil {
 		return err
 	}
-	return a.propose(ctx, cause, &RevokeTokens{Name: name})
+	return a.revoking(ctx, cause, &RevokeTokens{Name: name})
 }
 
 // AddRole gives a user a role.
@@ -152,10 +193,13 @@ func (a *Accounts) AddRole(ctx context.Context, cause command.Cause, role, user 
 	if err != nil {
 		return err
 	}
+	if err := checkText("role", role, maxRole); err != nil {
+		return err
+	}
 	return a.propose(ctx, cause, &AddRole{Role: role, User: name})
 }
 
-// DropRole takes a role from a user, or from all users if user is empty.
+// DropRole takes a role from a user. If user is empty, it removes the role with its permissions.
 func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user string) error {
 	if user != "" {
 		name, err := UserName(user)
@@ -163,12 +207,18 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 			return err
 		}
 		user = name
+		if c := (&LeaveRole{Role: role, User: user}); a.allKnow(c) {
+			return a.propose(ctx, cause, c)
+		}
 	}
 	return a.propose(ctx, cause, &DropRole{Role: role, User: user})
 }
 
 // AddPermission adds a permission to a role.
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
+	if err := checkText("resource", p.Resource, maxPattern); err != nil {
+		return err
+	}
 	return a.propose(ctx, cause, &AddPermission{p})
 }
 
@@ -183,13 +233,16 @@ func (a *Accounts) CreateAccessKey(ctx context.Context, cause command.Cause, use
 	if err != nil {
 		return AccessKey{}, err
 	}
+	if err := checkText("region", region, maxRegion); err != nil {
+		return AccessKey{}, err
+	}
 	key := AccessKey{ID: "AK" + NewSecret()[:18], Secret: NewSecret(), User: name, Region: region}
 	return key, a.propose(ctx, cause, &AddAccessKey{key})
 }
 
 // DeleteAccessKey removes an access key.
 func (a *Accounts) DeleteAccessKey(ctx context.Context, cause command.Cause, id string) error {
-	return a.propose(ctx, cause, &DropAccessKey{ID: id})
+	return a.revoking(ctx, cause, &DropAccessKey{ID: id})
 }
 
 // CreateToken creates a machine token. Only this call returns the token itself. With a ttl of 0
@@ -202,6 +255,11 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 	if len(grants) == 0 {
 		return "", MachineToken{}, &Error{Reason: Invalid, Field: "grants", Text: "a token needs at least one permission, such as r on public:*:*"}
 	}
+	for _, g := range grants {
+		if err := checkText("resource", g.Resource, maxPattern); err != nil {
+			return "", MachineToken{}, err
+		}
+	}
 	now := a.now()
 	token = MachinePrefix + NewSecret()
 	t = MachineToken{Name: name, Hash: HashToken(token), Grants: grants, Created: now.UnixMilli()}
@@ -213,7 +271,7 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 
 // DeleteToken removes a machine token.
 func (a *Accounts) DeleteToken(ctx context.Context, cause command.Cause, name string) error {
-	return a.propose(ctx, cause, &DropToken{Name: name})
+	return a.revoking(ctx, cause, &DropToken{Name: name})
 }
 
 // MapCertificate assigns the client certificates with a subject to a user. An empty user removes
@@ -224,13 +282,16 @@ func (a *Accounts) MapCertificate(ctx context.Context, cause command.Cause, subj
 		if err != nil {
 			return err
 		}
+		if err := checkText("subject", subject, maxSubject); err != nil {
+			return err
+		}
 		user = name
 	}
-	return a.propose(ctx, cause, &MapCertificate{Subject: subject, User: user})
+	return a.revoking(ctx, cause, &MapCertificate{Subject: subject, User: user})
 }
 
 // RotateKey creates a new signing key. Sessions that the previous key signed stay valid; those
 // of older keys end.
 func (a *Accounts) RotateKey(ctx context.Context, cause command.Cause) error {
-	return a.propose(ctx, cause, &AddSigningKey{NewSigningKey(a.now())})
+	return a.revoking(ctx, cause, &AddSigningKey{NewSigningKey(a.now())})
 }

@@ -2,6 +2,9 @@ package auth
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,7 +13,7 @@ import (
 
 // slowLog calls other, if set, before it applies the creation of a user.
 type slowLog struct {
-	dir   *Directory
+	directLog
 	other func()
 }
 
@@ -20,7 +23,7 @@ func (l *slowLog) Propose(ctx context.Context, data []byte) (any, error) {
 		l.other = nil
 		other()
 	}
-	return directLog{l.dir}.Propose(ctx, data)
+	return l.directLog.Propose(ctx, data)
 }
 
 // TestMembersCreateOneAdministrator checks that only one of two members that start at the same
@@ -29,7 +32,7 @@ func TestMembersCreateOneAdministrator(t *testing.T) {
 	dir := NewDirectory()
 	initialize := func(other func()) bool {
 		t.Helper()
-		created, err := NewAccounts(dir, &slowLog{dir, other}, time.Now).Initialize(t.Context(), "nacos", "a-long-password")
+		created, err := NewAccounts(dir, &slowLog{directLog{dir}, other}, time.Now).Initialize(t.Context(), "nacos", "a-long-password")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +52,7 @@ func TestResetAdminWithAnotherSpelling(t *testing.T) {
 	if err := dir.Apply(&CreateUser{Name: "über", Hash: "x", Admin: true}); err != nil {
 		t.Fatal(err)
 	}
-	if err := NewAccounts(dir, &slowLog{dir: dir}, time.Now).ResetAdmin(t.Context(), "u\u0308ber", "a-long-password"); err != nil {
+	if err := NewAccounts(dir, directLog{dir}, time.Now).ResetAdmin(t.Context(), "u\u0308ber", "a-long-password"); err != nil {
 		t.Error(err)
 	}
 }
@@ -61,7 +64,127 @@ func TestNameOfAdministratorIsTaken(t *testing.T) {
 	if err := dir.Apply(&CreateUser{Name: "nacos", Hash: "x", Generation: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := NewAccounts(dir, &slowLog{dir: dir}, time.Now).Initialize(t.Context(), "nacos", "a-long-password"); err == nil {
+	if _, err := NewAccounts(dir, directLog{dir}, time.Now).Initialize(t.Context(), "nacos", "a-long-password"); err == nil {
 		t.Error("got no error, but there is no administrator")
+	}
+}
+
+// oldCluster is a log with a member that knows only the commands of the first release.
+type oldCluster struct{ directLog }
+
+func (oldCluster) CheckCommand(name string) error {
+	if slices.Contains([]string{"auth/remove-user", "auth/leave-role", "auth/revoke"}, name) {
+		return errors.New("unknown")
+	}
+	return nil
+}
+
+func (l oldCluster) Propose(ctx context.Context, data []byte) (any, error) {
+	if err := l.CheckCommand(command.Name(data)); err != nil {
+		return nil, err
+	}
+	return l.directLog.Propose(ctx, data)
+}
+
+func TestRoleKeepsItsPermissions(t *testing.T) {
+	var cause command.Cause
+	for name, leave := range map[string]func(*Accounts) error{
+		"role taken":   func(a *Accounts) error { return a.DropRole(t.Context(), cause, "dev", "eve") },
+		"user deleted": func(a *Accounts) error { return a.DeleteUser(t.Context(), cause, "eve") },
+	} {
+		dir := newRig(t).dir
+		a := NewAccounts(dir, directLog{dir}, time.Now)
+		wantOK(t, name, leave(a))
+		if len(a.Permissions()) != 1 || dir.rightsOf("eve").Allow(Read, Resource{Namespace: "dev"}) {
+			t.Errorf("%s: permissions %v, and eve has %v", name, a.Permissions(), dir.rightsOf("eve"))
+		}
+		wantOK(t, "add to a role without users", a.AddPermission(t.Context(), cause, Permission{"dev", "test:*:*", "r"}))
+		wantOK(t, "remove the role", a.DropRole(t.Context(), cause, "dev", ""))
+		if got := a.Permissions(); len(got) > 0 {
+			t.Errorf("%s: the removed role has %v", name, got)
+		}
+
+		// The old commands keep their effect, or members would differ.
+		dir = newRig(t).dir
+		wantOK(t, name+" beside an old member", leave(NewAccounts(dir, oldCluster{directLog{dir}}, time.Now)))
+		if got := dir.Permissions(); len(got) > 0 {
+			t.Errorf("%s beside an old member: %v", name, got)
+		}
+	}
+}
+
+func TestNamesAreChecked(t *testing.T) {
+	dir, ctx, cause := newRig(t).dir, t.Context(), command.Cause{}
+	a := NewAccounts(dir, directLog{dir}, time.Now)
+	for _, bad := range []string{"a\x1b[2J", "a\u202eb", "\xff", strings.Repeat("a", 600_000)} {
+		_, keyErr := a.CreateAccessKey(ctx, cause, "eve", bad)
+		_, _, tokenErr := a.CreateToken(ctx, cause, "ci", []Grant{{bad + ":*", "r"}}, 0)
+		for what, err := range map[string]error{
+			"role": a.AddRole(ctx, cause, bad, "eve"), "resource": a.AddPermission(ctx, cause, Permission{"dev", bad + ":*", "r"}),
+			"subject": a.MapCertificate(ctx, cause, bad, "eve"), "region": keyErr, "grant": tokenErr,
+		} {
+			if wantReason(t, what, err, Invalid); err != nil && len(err.Error()) > 1000 {
+				t.Errorf("%s: the error has %d bytes", what, len(err.Error()))
+			}
+		}
+	}
+	wantReason(t, "a long name to remove", a.DropRole(ctx, cause, strings.Repeat("a", 600_000), ""), Invalid)
+	wantOK(t, "an ordinary role", a.AddRole(ctx, cause, "开发 team-1", "eve"))
+}
+
+func TestImportUser(t *testing.T) {
+	r := newRig(t)
+	a := NewAccounts(r.dir, directLog{r.dir}, time.Now)
+	hash := quickHash(t, "from Nacos")
+	for _, bad := range []string{"", "from Nacos", hash + "x", strings.Replace(hash, "$04$", "$31$", 1)} {
+		wantReason(t, bad, a.ImportUser(t.Context(), command.Cause{}, "bob", bad), Invalid)
+	}
+	wantOK(t, "import", a.ImportUser(t.Context(), command.Cause{}, "bob", hash))
+	r.login(t, "bob", "from Nacos")
+}
+
+func TestRestoreKeepsRevocations(t *testing.T) {
+	r, ctx, cause := newRig(t), t.Context(), command.Cause{}
+	a := NewAccounts(r.dir, directLog{r.dir}, func() time.Time { return r.time })
+	newToken := func(name string) string {
+		token, _, err := a.CreateToken(ctx, cause, name, []Grant{{"*", "r"}}, 0)
+		wantOK(t, "create a token", err)
+		return token
+	}
+	restore := func(backup string) string {
+		install, err := r.dir.Restore(strings.NewReader(backup))
+		if err != nil {
+			t.Fatal(err)
+		}
+		install()
+		notes, err := a.KeepRevoked(ctx, cause)
+		wantOK(t, "KeepRevoked", err)
+		return strings.Join(notes, "\n")
+	}
+	valid := func(token string) bool {
+		_, err := r.Identify(Credentials{Token: token})
+		return err == nil
+	}
+	leaked, kept, session := newToken("leaked"), newToken("kept"), r.login(t, "eve", "eve-password").Token
+	key, keyErr := a.CreateAccessKey(ctx, cause, "root", "")
+	early := snapshot(t, r.dir)
+	later := newToken("later")
+	_, err := a.SetPassword(ctx, cause, "root", "a new password")
+	wantOK(t, "revoke", errors.Join(keyErr, err, a.DeleteToken(ctx, cause, "leaked"), a.DeleteAccessKey(ctx, cause, key.ID), a.DeleteUser(ctx, cause, "eve")))
+	undo := snapshot(t, r.dir)
+
+	for range 2 {
+		notes := restore(early)
+		if valid(leaked) || valid(session) || valid(later) || !valid(kept) || len(a.AccessKeys()) > 0 {
+			t.Errorf("valid after the restore: leaked %t, session %t, later %t, kept %t, keys %v", valid(leaked), valid(session), valid(later), valid(kept), a.AccessKeys())
+		}
+		if !strings.Contains(notes, `token "leaked"`) || !strings.Contains(notes, `user "eve"`) {
+			t.Errorf("notes: %s", notes)
+		}
+		r.login(t, "root", "a new password")
+		r.login(t, "eve", "eve-password")
+	}
+	if restore(undo); !valid(later) {
+		t.Error("a token that only the restore had removed is not back")
 	}
 }

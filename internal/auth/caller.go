@@ -3,6 +3,7 @@ package auth
 import (
 	"errors"
 	"log/slog"
+	"net/netip"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
@@ -23,11 +24,15 @@ type Authorizer struct {
 	guard *Guard
 	audit Audit
 	log   *slog.Logger
+
+	recorded    recorded
+	unknownKeys notice
+	unreported  notice // see [Caller.Report]
 }
 
 // NewAuthorizer returns an Authorizer that checks credentials and permissions with guard.
 func NewAuthorizer(guard *Guard, audit Audit, logger *slog.Logger) *Authorizer {
-	return &Authorizer{guard, audit, logger.With("component", "auth")}
+	return &Authorizer{guard: guard, audit: audit, log: logger.With("component", "auth")}
 }
 
 // Authorize verifies the credentials of a request and checks its permission. If it refuses, it
@@ -56,11 +61,17 @@ func (a *Authorizer) Authorize(c Credentials, need Access) (Caller, *Error) {
 	return caller, refusal
 }
 
-// Record writes a refusal to the history.
-func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
-	if refusal.Reason != Unavailable {
-		a.audit(cause, refusal.Text)
+// Identify returns the caller of a request that needs no credentials, or the zero Caller if it has
+// no valid ones.
+func (a *Authorizer) Identify(c Credentials) Caller {
+	if a == nil {
+		return Unrestricted("")
 	}
+	id, err := a.guard.identify(c)
+	if err != nil {
+		return Caller{}
+	}
+	return Caller{id: id, by: a}
 }
 
 // Caller is the sender of an authorized request. It answers further questions about permissions,
@@ -104,6 +115,8 @@ func (c Caller) Check(action Action, r Resource) *Error {
 		return nil
 	case c.by == nil:
 		return refuse(NoCredentials, "the request has no credentials")
+	case c.Rights() == nil:
+		return refuse(BadToken, "the credentials of user %q were revoked", c.id.Name)
 	}
 	return c.by.guard.forbid(c.id, r, action)
 }
@@ -115,5 +128,30 @@ func (c Caller) Report(cause command.Cause, action Action, r Resource) {
 	if refusal := c.Check(action, r); refusal != nil && c.by != nil {
 		cause.Actor = c.id.Name
 		c.by.Record(cause, refusal)
+		c.by.unreported.note(cause.From, refusal.Text, c.by.guard.now())
 	}
+}
+
+// CheckPasswordChange returns nil if the caller may set the password of a user. Administrators may
+// set any. Other users may set their own after a login, if they know the old one: a client that has
+// only a session or a key must not lock out the other clients of its user.
+func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *Error {
+	admin := Resource{Kind: KindAdmin}
+	if name, _ := UserName(user); name == "" || name != c.id.Name || c.May(Write, admin) {
+		return c.Check(Write, admin)
+	}
+	switch {
+	case c.id.method == byPassword:
+		return nil
+	case c.id.method != bySession:
+		return refuse(Forbidden, "only a user who has logged in with the password, or an administrator, can change it")
+	case oldPassword == "":
+		return refuse(Forbidden, "to change your own password, send the current one as oldPassword")
+	}
+	_, err := c.by.guard.checkPassword(Credentials{User: c.id.Name, Password: oldPassword, Address: from})
+	refusal, _ := errors.AsType[*Error](err)
+	if err != nil && (refusal == nil || refusal.Reason != Throttled) {
+		return refuse(Forbidden, "oldPassword is not the current password")
+	}
+	return refusal
 }

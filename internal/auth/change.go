@@ -23,6 +23,9 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/drop-token", Type: &DropToken{}},
 	{Name: "auth/map-certificate", Type: &MapCertificate{}},
 	{Name: "auth/add-signing-key", Type: &AddSigningKey{}},
+	{Name: "auth/remove-user", Type: &RemoveUser{}},
+	{Name: "auth/leave-role", Type: &LeaveRole{}},
+	{Name: "auth/revoke", Type: &Revoke{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

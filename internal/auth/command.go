@@ -35,10 +35,15 @@ type RevokeTokens struct {
 	Name string `json:"name"`
 }
 
-// DeleteUser removes a user with its roles, access keys and certificates.
-type DeleteUser struct {
+// RemoveUser removes a user with its access keys and certificates. Its roles keep their
+// permissions.
+type RemoveUser struct {
 	Name string `json:"name"`
 }
+
+// DeleteUser is like [RemoveUser], but a role that loses its last user also loses its permissions.
+// It is for old logs, and for clusters with members that do not know RemoveUser.
+type DeleteUser RemoveUser
 
 // AddRole gives a user a role.
 type AddRole struct {
@@ -46,8 +51,11 @@ type AddRole struct {
 	User string `json:"user"`
 }
 
-// DropRole takes a role from a user, or from all users if User is empty. If no user has the role
-// afterwards, its permissions are removed.
+// LeaveRole takes a role from a user. The role keeps its permissions.
+type LeaveRole AddRole
+
+// DropRole removes a role with its permissions. With a User, it is the predecessor of [LeaveRole]:
+// it removes the role only if that was its last user.
 type DropRole struct {
 	Role string `json:"role"`
 	User string `json:"user,omitempty"`
@@ -90,11 +98,7 @@ type AddSigningKey struct{ SigningKey }
 func (d *Directory) Apply(c Command) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := c.apply(d); err != nil {
-		return err
-	}
-	d.version.Add(1)
-	return nil
+	return c.apply(d)
 }
 
 func (c *CreateUser) apply(d *Directory) error {
@@ -128,6 +132,20 @@ func (c *RevokeTokens) apply(d *Directory) error {
 }
 
 func (c *DeleteUser) apply(d *Directory) error {
+	var roles []string
+	for role, users := range d.roles {
+		if users[c.Name] {
+			roles = append(roles, role)
+		}
+	}
+	if err := (*RemoveUser)(c).apply(d); err != nil {
+		return err
+	}
+	d.dropUnused(roles...)
+	return nil
+}
+
+func (c *RemoveUser) apply(d *Directory) error {
 	if d.users[c.Name] == nil {
 		return notFound("user", c.Name)
 	}
@@ -136,7 +154,7 @@ func (c *DeleteUser) apply(d *Directory) error {
 	}
 	delete(d.users, c.Name)
 	for role := range d.roles {
-		d.dropRole(role, c.Name)
+		d.leaveRole(role, c.Name)
 	}
 	maps.DeleteFunc(d.accessKeys, func(_ string, k AccessKey) bool { return k.User == c.Name })
 	maps.DeleteFunc(d.subjects, func(_, user string) bool { return user == c.Name })
@@ -168,37 +186,56 @@ func (c *AddRole) apply(d *Directory) error {
 	return nil
 }
 
-func (c *DropRole) apply(d *Directory) error {
-	members := d.roles[c.Role]
-	if len(members) == 0 {
+func (c *LeaveRole) apply(d *Directory) error {
+	switch {
+	case !d.hasRole(c.Role):
 		return notFound("role", c.Role)
-	}
-	if c.User != "" && !members[c.User] {
+	case !d.roles[c.Role][c.User]:
 		return &Error{Reason: NotFound, Field: "username", Text: fmt.Sprintf("user %q does not have role %q", c.User, c.Role)}
-	}
-	if c.Role == AdminRole && (c.User == "" || d.isLastAdmin(c.User)) {
+	case c.Role == AdminRole && d.isLastAdmin(c.User):
 		return lastAdmin(c.User)
 	}
-	affected := []string{c.User}
-	if c.User == "" {
-		affected = slices.Collect(maps.Keys(members))
-	}
-	for _, user := range affected {
-		d.dropRole(c.Role, user)
-	}
-	d.recompute(affected...)
+	d.leaveRole(c.Role, c.User)
+	d.recompute(c.User)
 	return nil
 }
 
-// dropRole takes a role from a user who may have it. It removes a role without users.
-func (d *Directory) dropRole(role, user string) {
-	if !d.roles[role][user] {
-		return
+func (c *DropRole) apply(d *Directory) error {
+	switch {
+	case c.User != "":
+		if err := (&LeaveRole{c.Role, c.User}).apply(d); err != nil {
+			return err
+		}
+	case !d.hasRole(c.Role):
+		return notFound("role", c.Role)
+	case c.Role == AdminRole:
+		return &Error{Reason: Invalid, Field: "role", Text: "the role " + AdminRole + " cannot be removed; name the user to take it from"}
+	default:
+		users := slices.Collect(maps.Keys(d.roles[c.Role]))
+		delete(d.roles, c.Role)
+		d.recompute(users...)
 	}
+	d.dropUnused(c.Role)
+	return nil
+}
+
+// hasRole reports whether a role has users or permissions.
+func (d *Directory) hasRole(role string) bool { return len(d.roles[role])+len(d.permissions[role]) > 0 }
+
+// leaveRole takes a role from a user who may have it.
+func (d *Directory) leaveRole(role, user string) {
 	delete(d.roles[role], user)
 	if len(d.roles[role]) == 0 {
 		delete(d.roles, role)
-		delete(d.permissions, role)
+	}
+}
+
+// dropUnused removes the permissions of those roles that have no users.
+func (d *Directory) dropUnused(roles ...string) {
+	for _, role := range roles {
+		if len(d.roles[role]) == 0 {
+			delete(d.permissions, role)
+		}
 	}
 }
 
@@ -206,7 +243,7 @@ func (c *AddPermission) apply(d *Directory) error {
 	if _, err := compile(c.Resource, c.Action); err != nil {
 		return err
 	}
-	if len(d.roles[c.Role]) == 0 {
+	if !d.hasRole(c.Role) {
 		return notFound("role", c.Role)
 	}
 	if slices.Contains(d.permissions[c.Role], c.Permission) {

@@ -2,7 +2,8 @@ package auth
 
 import "fmt"
 
-// Describe returns the text for a command in the history. The text contains no secrets.
+// Describe returns the text for a command in the history, or "" if it has no entry there. The text
+// contains no secrets.
 func Describe(c Command) string {
 	switch c := c.(type) {
 	case *CreateUser:
@@ -16,6 +17,12 @@ func Describe(c Command) string {
 		return fmt.Sprintf("sessions of user %q ended", c.Name)
 	case *DeleteUser:
 		return fmt.Sprintf("user %q deleted", c.Name)
+	case *RemoveUser:
+		return Describe((*DeleteUser)(c))
+	case *LeaveRole:
+		return Describe(&DropRole{c.Role, c.User})
+	case *Revoke:
+		return ""
 	case *AddRole:
 		return fmt.Sprintf("role %q given to user %q", c.Role, c.User)
 	case *DropRole:

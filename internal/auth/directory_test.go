@@ -146,6 +146,12 @@ func everything() []Command {
 		&AddSigningKey{SigningKey{ID: "2", Secret: []byte("s2"), Created: 2}},
 		&AddSigningKey{SigningKey{ID: "3", Secret: []byte("s3"), Created: 3}},
 		&DeleteUser{Name: "gone"},
+		&CreateUser{Name: "bob", Hash: "h"},
+		&AddRole{Role: "c", User: "bob"},
+		&AddPermission{Permission{Role: "c", Resource: "c:*:*", Action: "r"}},
+		&LeaveRole{Role: "c", User: "bob"},
+		&RemoveUser{Name: "bob"},
+		&Revoke{Fingerprints: []string{"00"}},
 	}
 }
 

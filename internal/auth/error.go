@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Reason says why a request was refused. Each front-end has a table from reasons to responses.
@@ -67,6 +69,8 @@ type Error struct {
 	Field      string // the parameter at fault, for Invalid, NotFound and Exists
 	Text       string
 	RetryAfter time.Duration // for Throttled
+
+	unknownKey bool // see [errUnknownKey]
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -87,18 +91,46 @@ func refuse(reason Reason, format string, args ...any) *Error {
 	if len(text) > maxText {
 		text = strings.ToValidUTF8(text[:maxText], "") + "…"
 	}
-	return &Error{Reason: reason, Text: text}
+	return &Error{Reason: reason, Text: strings.Map(printable, text)}
+}
+
+// printable replaces characters that a terminal may take for commands.
+func printable(r rune) rune {
+	if unicode.IsGraphic(r) {
+		return r
+	}
+	return unicode.ReplacementChar
+}
+
+// clip shortens a value for an error text.
+func clip(value string) string {
+	const most = 200
+	if len(value) > most {
+		return strings.ToValidUTF8(value[:most], "") + "…"
+	}
+	return value
+}
+
+// checkText returns an error if a new name is longer than limit bytes or has invisible characters.
+func checkText(field, text string, limit int) error {
+	switch {
+	case len(text) > limit:
+		return invalid(field, text, fmt.Sprintf("it is longer than %d bytes", limit))
+	case !utf8.ValidString(text) || strings.Map(printable, text) != text:
+		return invalid(field, text, "it has control characters, or is not UTF-8")
+	}
+	return nil
 }
 
 // invalid returns the error for a bad value of a parameter.
 func invalid(field, value, why string) *Error {
-	return &Error{Reason: Invalid, Field: field, Text: fmt.Sprintf("%s %q is not valid: %s", field, value, why)}
+	return &Error{Reason: Invalid, Field: field, Text: fmt.Sprintf("%s %q is not valid: %s", field, clip(value), why)}
 }
 
 func notFound(field, value string) *Error {
-	return &Error{Reason: NotFound, Field: field, Text: fmt.Sprintf("%s %q does not exist", field, value)}
+	return &Error{Reason: NotFound, Field: field, Text: fmt.Sprintf("%s %q does not exist", field, clip(value))}
 }
 
 func exists(field, value string) *Error {
-	return &Error{Reason: Exists, Field: field, Text: fmt.Sprintf("%s %q exists already", field, value)}
+	return &Error{Reason: Exists, Field: field, Text: fmt.Sprintf("%s %q exists already", field, clip(value))}
 }

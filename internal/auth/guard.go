@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
@@ -13,13 +12,16 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
-	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/sync/singleflight"
 )
 
 // Config has the settings of a [Guard].
 type Config struct {
 	TokenTTL time.Duration `config:"login.token-ttl" help:"How long a login is valid. Clients renew it in time."`
+	// NacosKey, if set, is the signing key of a Nacos server. Its tokens are accepted before
+	// NacosKeyUntil.
+	NacosKey      string    `config:"-"`
+	NacosKeyUntil time.Time `config:"-"`
 }
 
 // DefaultConfig returns the default settings. Sessions last five hours, as in Nacos.
@@ -33,15 +35,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-const (
-	cachedTokens    = 20_000 // a token takes about 300 bytes
-	cachedPasswords = 10_000
-	// hashings is the number of passwords that are hashed concurrently. Each takes about 50 ms
-	// of processor time.
-	hashings = 2
-	// hashQueue is the number of logins that may wait for hashing. Further ones are refused.
-	hashQueue = 200
-)
+const cachedTokens = 20_000 // a token takes about 300 bytes
 
 // MachinePrefix begins every machine token. It distinguishes them from session tokens, and lets
 // secret scanners find leaked ones.
@@ -74,7 +68,7 @@ type Identity struct {
 	method     method
 	machine    *machine // for byToken
 	credential string   // the ID of the access key, or the subject of the certificate
-	generation uint64   // of the user, for byPassword and bySession
+	generation uint64   // of the user, for passwords and sessions
 }
 
 // method is the kind of credential that a caller has used.
@@ -86,6 +80,7 @@ const (
 	byToken // a machine token
 	byAccessKey
 	byCertificate
+	byNacosToken
 )
 
 // Guard verifies credentials and checks permissions. It starts no goroutine.
@@ -95,13 +90,17 @@ type Guard struct {
 	now    func() time.Time
 	parser *jwt.Parser
 
-	tokens    *cache[session]
-	passwords *cache[string] // HMAC of user and password to the bcrypt hash that it matched
-	key       [32]byte       // random key of the HMACs
-	logins    singleflight.Group
-	waiting   chan struct{} // holds a token for each login that hashes or waits for it
-	hashing   chan struct{} // holds a token for each login that hashes
-	throttle  throttle
+	nacos  *nacosTokens
+	tokens *cache[session]
+	// These are sets of the results of [Guard.fingerprint]: for passwords, and for the addresses
+	// from which they have worked.
+	rightPasswords, wrongPasswords, familiar *cache[struct{}]
+
+	key            [32]byte // random key of the fingerprints
+	logins, hashes singleflight.Group
+	waiting        chan struct{} // holds a token for each login that hashes or waits for it
+	hashing        chan struct{} // holds a token for each login that hashes
+	throttle       throttle
 
 	logged, failed atomic.Uint64                // successful and failed logins
 	refused        [Throttled + 1]atomic.Uint64 // requests, by reason
@@ -112,15 +111,17 @@ type session struct {
 	user       string
 	generation uint64
 	expires    time.Time
-	key        string // ID of the signing key
+	key        string // ID of the signing key; empty for a token of Nacos
 }
 
 // NewGuard returns a guard over a directory. now is the wall clock.
 func NewGuard(cfg Config, dir *Directory, now func() time.Time) *Guard {
 	g := &Guard{
-		cfg: cfg, dir: dir, now: now, parser: newParser(now),
-		tokens: newCache[session](cachedTokens), passwords: newCache[string](cachedPasswords),
-		waiting: make(chan struct{}, hashings+hashQueue), hashing: make(chan struct{}, hashings),
+		cfg: cfg, dir: dir, now: now, parser: newParser(),
+		tokens: newCache[session](cachedTokens), nacos: newNacosTokens(cfg.NacosKey, cfg.NacosKeyUntil),
+		rightPasswords: newCache[struct{}](cachedPasswords), wrongPasswords: newCache[struct{}](cachedPasswords),
+		familiar: newCache[struct{}](familiarAddresses),
+		waiting:  make(chan struct{}, hashings+hashQueue), hashing: make(chan struct{}, hashings),
 	}
 	rand.Read(g.key[:])
 	return g
@@ -193,6 +194,9 @@ func (g *Guard) Allow(id Identity, r Resource, action Action) error {
 // forbid counts and returns the refusal for a missing permission.
 func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 	g.refused[Forbidden].Add(1)
+	if r.Kind == KindAdmin && id.method == byNacosToken {
+		return refuse(Forbidden, "a token of Nacos does not allow administration: log in here")
+	}
 	if r.Kind == KindAdmin {
 		return refuse(Forbidden, "user %q is not an administrator", id.Name)
 	}
@@ -213,15 +217,19 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 		g.tokens.put(strings.Clone(token), s)
 	}
 	if _, ok := g.dir.signingKey(s.key); !ok { // removed since the signature was verified
-		return Identity{}, errBadToken()
+		return Identity{}, errUnknownKey()
 	}
-	if !g.now().Before(s.expires.Add(clockLeeway)) {
+	if !g.now().Before(s.expires) {
 		return Identity{}, refuse(TokenExpired, "the token has expired: log in again")
 	}
 	if user, ok := g.dir.user(s.user); !ok || user.Generation != s.generation {
 		return Identity{}, refuse(BadToken, "the token was revoked: log in again")
 	}
-	return Identity{Name: s.user, method: bySession, generation: s.generation}, nil
+	id := Identity{Name: s.user, method: bySession, generation: s.generation}
+	if s.key == "" {
+		id.method = byNacosToken
+	}
+	return id, nil
 }
 
 // machineLength is the length of every machine token, in bytes.
@@ -251,97 +259,4 @@ func (m *machine) expired(now time.Time) bool { return m.Expires != 0 && now.Uni
 func HashToken(token string) []byte {
 	sum := sha256.Sum256([]byte(token))
 	return sum[:]
-}
-
-// Login is the result of a successful login.
-type Login struct {
-	User  string
-	Token string
-	TTL   time.Duration
-	Admin bool
-}
-
-// Login checks a password and issues a session token.
-func (g *Guard) Login(c Credentials) (Login, error) {
-	if c.User == "" || c.Password == "" {
-		g.failed.Add(1)
-		return Login{}, refuse(NoCredentials, "username and password are required")
-	}
-	user, err := g.checkPassword(c)
-	if err != nil {
-		g.failed.Add(1)
-		return Login{}, err
-	}
-	g.logged.Add(1)
-	token, err := g.issue(user, g.now())
-	return Login{User: user.Name, Token: token, TTL: g.cfg.TokenTTL, Admin: g.dir.IsAdmin(user.Name)}, err
-}
-
-// checkPassword returns the user if the password in c is correct. A cached pair of user and
-// password needs no bcrypt hash, because after an outage all clients log in at once.
-func (g *Guard) checkPassword(c Credentials) (User, error) {
-	bad := refuse(BadCredentials, "unknown user or wrong password")
-	name, err := UserName(c.User)
-	if err != nil || len(c.Password) > maxPassword {
-		return User{}, bad
-	}
-	user, known := g.dir.user(name)
-	mac := hmac.New(sha256.New, g.key[:])
-	fmt.Fprintf(mac, "%d:%s%s", len(name), name, c.Password)
-	pair := string(mac.Sum(nil))
-	if hash, ok := g.passwords.get(pair); ok && known && hash == user.Hash {
-		return user, nil
-	}
-	if !known {
-		user = User{Name: name, Hash: decoy}
-	}
-	switch matches, err := g.compare(pair, user, c); {
-	case err != nil:
-		return User{}, err
-	case !matches || !known:
-		return User{}, bad
-	}
-	g.passwords.put(pair, user.Hash)
-	return user, nil
-}
-
-func throttled(wait time.Duration) *Error {
-	return &Error{
-		Reason: Throttled, RetryAfter: wait,
-		Text: fmt.Sprintf("too many failed logins: the password was not checked, try again in %d s", int(wait.Seconds())+1),
-	}
-}
-
-// compare reports whether the password in c matches that of a user, and counts a failure.
-// Concurrent calls with the same user and password share one hash. At most hashings passwords are
-// hashed concurrently, hashQueue further ones wait, and more are refused.
-func (g *Guard) compare(pair string, user User, c Credentials) (bool, error) {
-	matches, err, _ := g.logins.Do(pair+user.Hash, func() (any, error) {
-		if wait := g.throttle.wait(user, c.Address, g.now()); wait > 0 {
-			return false, throttled(wait)
-		}
-		select {
-		case g.waiting <- struct{}{}:
-			defer func() { <-g.waiting }()
-		default:
-			return false, &Error{Reason: Throttled, RetryAfter: time.Second, Text: "too many logins at once: the password was not checked, try again in 1 s"}
-		}
-		g.hashing <- struct{}{}
-		defer func() { <-g.hashing }()
-		// Others may have failed while this login waited.
-		now := g.now()
-		if wait := g.throttle.wait(user, c.Address, now); wait > 0 {
-			return false, throttled(wait)
-		}
-		switch err := bcrypt.CompareHashAndPassword([]byte(user.Hash), []byte(c.Password)); {
-		case err == nil:
-			return true, nil
-		case errors.Is(err, bcrypt.ErrMismatchedHashAndPassword):
-			g.throttle.fail(user, c.Address, now)
-			return false, nil
-		default:
-			return false, fmt.Errorf("check password: %w", err)
-		}
-	})
-	return matches.(bool), err
 }

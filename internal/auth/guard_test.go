@@ -90,7 +90,7 @@ func TestLoginIssuesATokenThatWorksUntilItExpires(t *testing.T) {
 		wantReason(t, "write", r.Allow(id, Resource{Namespace: "dev", Name: "a", Group: "g"}, Write), Forbidden)
 		wantReason(t, "administration", r.Allow(id, Resource{Kind: KindAdmin}, Read), Forbidden)
 	}
-	r.time = r.time.Add(5*time.Hour + 2*time.Minute)
+	r.time = r.time.Add(5 * time.Hour)
 	_, err := r.Identify(Credentials{Token: login.Token})
 	wantReason(t, "expired, from the cache", err, TokenExpired)
 	fresh := r.login(t, "eve", "eve-password")
@@ -199,7 +199,7 @@ func TestUnknownUserAndWrongPasswordLookAlike(t *testing.T) {
 	r := newRig(t)
 	_, unknown := r.Login(Credentials{User: "nobody", Password: "x"})
 	_, wrong := r.Login(Credentials{User: "eve", Password: "x"})
-	if !ValidHash(decoy) {
+	if checkHash(decoy) != nil {
 		t.Error("the decoy is no bcrypt hash")
 	}
 	_, long := r.Login(Credentials{User: "eve", Password: strings.Repeat("x", 1<<20)})
@@ -211,73 +211,6 @@ func TestUnknownUserAndWrongPasswordLookAlike(t *testing.T) {
 	wantReason(t, "no password", err, NoCredentials)
 	_, err = r.Identify(Credentials{})
 	wantReason(t, "nothing", err, NoCredentials)
-}
-
-func TestManyFailedLoginsHaveToWait(t *testing.T) {
-	r := newRig(t)
-	office, away := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
-	attempt := func(user, password string, from netip.Addr) error {
-		_, err := r.Login(Credentials{User: user, Password: password, Address: from})
-		return err
-	}
-	if err := attempt("root", "root-password", office); err != nil {
-		t.Fatal(err)
-	}
-	for range userFailures {
-		wantReason(t, "guess", attempt("eve", "guess", office), BadCredentials)
-	}
-	err := attempt("eve", "eve-password", office)
-	wantReason(t, "one more guess", err, Throttled)
-	var refusal *Error
-	if !errors.As(err, &refusal) || refusal.RetryAfter <= 0 || refusal.RetryAfter > throttleWindow {
-		t.Errorf("RetryAfter = %v", refusal.RetryAfter)
-	}
-	if err := attempt("eve", "eve-password", away); err != nil {
-		t.Errorf("the user from another address: %v", err)
-	}
-	if err := attempt("eve", "eve-password", office); err != nil {
-		t.Errorf("a password that was right before: %v", err)
-	}
-	for range addrFailures { // counted without hashing so many passwords
-		r.throttle.fail(User{Name: "others"}, office, r.time)
-	}
-	wantReason(t, "any user from that address", attempt("another", "guess", office), Throttled)
-	if err := attempt("root", "root-password", office); err != nil {
-		t.Errorf("a user who logged in before: %v", err)
-	}
-	r.time = r.time.Add(2 * throttleWindow)
-	wantReason(t, "two minutes later", attempt("another", "guess", office), BadCredentials)
-}
-
-// Failures with the old password do not delay a login after an administrator has set a new one.
-func TestNewPasswordEndsTheWait(t *testing.T) {
-	r := newRig(t)
-	for range userFailures {
-		_, err := r.Login(Credentials{User: "eve", Password: "forgotten"})
-		wantReason(t, "guess", err, BadCredentials)
-	}
-	_, err := r.Login(Credentials{User: "eve", Password: "eve-password"})
-	wantReason(t, "before the reset", err, Throttled)
-	apply(t, r.dir, &SetPassword{Name: "eve", Hash: quickHash(t, "new-password")})
-	r.login(t, "eve", "new-password")
-}
-
-func TestFullThrottle(t *testing.T) {
-	var limits throttle
-	now := time.Now()
-	addr := netip.MustParseAddr("2001:db8::1")
-	for i := range 2 * maxThrottled {
-		limits.fail(User{Name: strconv.Itoa(i)}, addr, now)
-	}
-	if n := len(limits.current); n > maxThrottled+1 {
-		t.Errorf("%d keys are kept, want at most %d", n, maxThrottled+1)
-	}
-	if limits.wait(User{Name: "new"}, netip.MustParseAddr("2001:db8::2"), now) == 0 {
-		t.Error("another address of the same /64 does not have to wait")
-	}
-	if limits.wait(User{Name: "new"}, netip.MustParseAddr("2001:db8:0:1::2"), now) != 0 {
-		t.Error("an address of another /64 has to wait")
-	}
 }
 
 func TestAccessKeys(t *testing.T) {
@@ -479,6 +412,9 @@ func (l directLog) Propose(_ context.Context, data []byte) (any, error) {
 	return nil, StateMachine{l.dir, func(Change) {}}.Apply(data, 0, 0).Err
 }
 
+func (directLog) CheckCommand(string) error  { return nil }
+func (directLog) SyncOthers(context.Context) {}
+
 // Concurrent failed logins are limited like consecutive ones.
 func TestConcurrentGuessesAreLimited(t *testing.T) {
 	r := newRig(t)
@@ -493,8 +429,8 @@ func TestConcurrentGuessesAreLimited(t *testing.T) {
 		})
 	}
 	guesses.Wait()
-	if n := compared.Load(); n < userFailures || n >= userFailures+hashings {
-		t.Errorf("%d passwords were compared, want about %d", n, userFailures)
+	if n := compared.Load(); n != userFailures {
+		t.Errorf("%d passwords were compared, want %d", n, userFailures)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 
 const (
 	maxUserName = 256 // bytes
+	// maxHashCost limits the time of a login with an imported hash to about a second.
+	maxHashCost = 14
 	// maxPassword is the limit of bcrypt.
 	maxPassword = 72 // bytes
 	// goodPassword is the minimum length of a password that is not weak.
@@ -31,9 +33,22 @@ func UserName(text string) (string, error) {
 	return name, nil
 }
 
+// trimPassword removes the white space at both ends, which is not a part of a password: files,
+// shells and some APIs add or drop it.
+func trimPassword(password string) string { return strings.TrimSpace(password) }
+
+// matchesHash reports whether password has a bcrypt hash. Hashes from Nacos or from earlier versions
+// may include white space at the ends.
+func matchesHash(hash, password string) bool {
+	matches := func(text string) bool { return bcrypt.CompareHashAndPassword([]byte(hash), []byte(text)) == nil }
+	trimmed := trimPassword(password)
+	return matches(trimmed) || trimmed != password && matches(password)
+}
+
 // HashPassword returns the bcrypt hash of a password. It takes about 50 ms of processor time, which
 // makes guessing expensive.
 func HashPassword(password string) (string, error) {
+	password = trimPassword(password)
 	switch {
 	case password == "":
 		return "", &Error{Reason: Invalid, Field: "password", Text: "the password is empty"}
@@ -47,11 +62,17 @@ func HashPassword(password string) (string, error) {
 	return string(hash), nil
 }
 
-// ValidHash reports whether text is a bcrypt hash. Nacos stores such hashes, too, so users can be
-// imported with their passwords.
-func ValidHash(text string) bool {
-	_, err := bcrypt.Cost([]byte(text))
-	return err == nil
+// checkHash returns an error unless text is a bcrypt hash that logins can be checked against.
+func checkHash(text string) error {
+	const hashLength = 60
+	cost, err := bcrypt.Cost([]byte(text))
+	if err != nil || len(text) != hashLength || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return &Error{Reason: Invalid, Field: "passwordHash", Text: "the hash of the password is not a bcrypt hash, such as $2a$10$…"}
+	}
+	if cost > maxHashCost {
+		return &Error{Reason: Invalid, Field: "passwordHash", Text: fmt.Sprintf("the hash of the password has the cost %d; at most %d is possible", cost, maxHashCost)}
+	}
+	return nil
 }
 
 // HasPassword reports whether a user exists and password is correct. It takes about 50 ms of
@@ -59,12 +80,13 @@ func ValidHash(text string) bool {
 func (d *Directory) HasPassword(name, password string) bool {
 	name, err := UserName(name)
 	user, ok := d.user(name)
-	return err == nil && ok && bcrypt.CompareHashAndPassword([]byte(user.Hash), []byte(password)) == nil
+	return err == nil && ok && matchesHash(user.Hash, password)
 }
 
 // WeakPassword returns the reason why a password is weak, or "" if it is not. Weak passwords are
 // accepted with a warning.
 func WeakPassword(user, password string) string {
+	password = trimPassword(password)
 	switch lower := strings.ToLower(password); {
 	case strings.Contains(lower, "nacos"), strings.Contains(lower, "rollcall"):
 		return "it contains a name that everybody tries first"

@@ -10,6 +10,9 @@ type Rights struct {
 // allRights is what callers may do while authentication is off.
 var allRights = &Rights{admin: true}
 
+// allData allows all services and configurations, but no administration.
+var allData = &Rights{grants: []compiled{{pattern{all, all, all, bothKinds}, Read | Write}}}
+
 // compiled is a parsed permission.
 type compiled struct {
 	pattern pattern
@@ -57,4 +60,9 @@ func (r *Rights) AllowSome(action Action, res Resource) bool {
 		}
 	}
 	return r.admin
+}
+
+// InNamespace reports whether the rights include anything in a namespace.
+func (r *Rights) InNamespace(id string) bool {
+	return r.AllowSome(Read|Write, Resource{Namespace: id}) || r.AllowSome(Read|Write, Resource{Kind: KindConfig, Namespace: id})
 }

@@ -1,87 +1,139 @@
 package auth
 
 import (
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
 )
 
-// Failed logins are counted in windows of a minute. The count of a user is separate for each
-// address, so that guesses from elsewhere do not lock the user out. A new password resets it.
+// The limits of failed logins. Each may be used up at once, and comes back evenly within
+// throttleWindow. The count of a user is separate for each address, so that guesses from elsewhere
+// do not lock the user out. A new password resets it.
 const (
 	throttleWindow = time.Minute
 	userFailures   = 10 // for one user from one address
 	addrFailures   = 60 // from one address
-	// maxThrottled is the maximum number of keys in a window. Further keys share one count.
-	maxThrottled = 10_000
+	// reserveFailures are further failures for a user who has logged in from the address before.
+	// So the user's clients keep working beside a few mistakes behind the same NAT, but a
+	// guesser there meets a limit, too.
+	reserveFailures = 60
 )
 
-// throttle counts failed logins. The zero value is ready to use.
+// throttle counts failed logins. It has entries only for the passwords that were compared in the
+// last two windows. The zero value is ready to use.
 type throttle struct {
-	mu       sync.Mutex
-	began    time.Time // of the current window
-	current  map[throttleKey]int
-	previous map[throttleKey]int
+	mu    sync.Mutex
+	swept time.Time
+	// clearAt is when all failures of a limit will have been forgiven.
+	clearAt map[limit]time.Time
 }
 
-// throttleKey is a user at an address, or only an address if user is empty.
-type throttleKey struct {
+// limit is a number of failures in a window, for a user at an address, or for the whole address if
+// user is empty.
+type limit struct {
+	failures   int
 	user       string
 	generation uint64 // of the user's password; 0 for an unknown user
 	addr       netip.Prefix
 }
 
-// keysOf returns the keys for which a failed login is counted. The addresses of an IPv6 /64 are
-// one key, because a host usually has all of them.
-func keysOf(user User, addr netip.Addr) [2]throttleKey {
+// cost is the time in which one failure is forgiven.
+func (l limit) cost() time.Duration { return throttleWindow / time.Duration(l.failures) }
+
+// attempt is a login of a user from an address.
+type attempt struct {
+	user User
+	addr netip.Prefix
+	// familiar is true if the current password of the user has worked from addr.
+	familiar bool
+}
+
+// hostPrefix returns the addresses that count as one client. A host usually has all addresses of
+// an IPv6 /64.
+func hostPrefix(addr netip.Addr) netip.Prefix {
 	addr = addr.Unmap().WithZone("")
 	bits := addr.BitLen()
 	if addr.Is6() {
 		bits = 64
 	}
 	prefix, _ := addr.Prefix(bits) // the zero Prefix for an unknown address
-	return [2]throttleKey{{user.Name, user.Generation, prefix}, {addr: prefix}}
+	return prefix
 }
 
-// wait returns how long a login must wait, or 0 if it is allowed now.
-func (t *throttle) wait(user User, addr netip.Addr, now time.Time) time.Duration {
+func (a attempt) limits() []limit {
+	return []limit{{userFailures, a.user.Name, a.user.Generation, a.addr}, {failures: addrFailures, addr: a.addr}}
+}
+
+func (a attempt) reserve() limit {
+	return limit{reserveFailures, a.user.Name, a.user.Generation, a.addr}
+}
+
+// wait returns how long a login with a password that is known to be correct must wait; 0 if it is
+// allowed now.
+func (t *throttle) wait(a attempt, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.rotate(now)
-	for i, limit := range []int{userFailures, addrFailures} {
-		key := keysOf(user, addr)[i]
-		// The previous window counts in proportion to the part that is less than a minute ago.
-		share := 1 - float64(now.Sub(t.began))/float64(throttleWindow)
-		if float64(t.current[key])+share*float64(t.previous[key]) >= float64(limit) {
-			return throttleWindow - now.Sub(t.began)
-		}
+	wait := t.waitFor(now, a.limits()...)
+	if wait > 0 && a.familiar {
+		return min(wait, t.waitFor(now, a.reserve()))
 	}
-	return 0
+	return wait
 }
 
-// fail counts a failed login.
-func (t *throttle) fail(user User, addr netip.Addr, now time.Time) {
+// take counts a login as failed before its password is compared, so that concurrent guesses cannot
+// exceed the limit. It returns 0 if the password may be compared, and otherwise how long to wait.
+func (t *throttle) take(a attempt, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.rotate(now)
-	for _, key := range keysOf(user, addr) {
-		if _, known := t.current[key]; !known && len(t.current) >= maxThrottled {
-			key = throttleKey{}
+	t.sweep(now)
+	wait := t.waitFor(now, a.limits()...)
+	switch {
+	case wait == 0:
+		t.add(1, now, a.limits()...)
+	case a.familiar && t.waitFor(now, a.reserve()) == 0:
+		// The correct password would have passed, so this refusal tells a guesser something.
+		t.add(1, now, a.reserve())
+	}
+	return wait
+}
+
+// refund undoes [throttle.take] for a login that has not failed.
+func (t *throttle) refund(a attempt, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.add(-1, now, a.limits()...)
+}
+
+// waitFor returns how long it takes until each of the limits allows one more failure. The caller
+// holds mu.
+func (t *throttle) waitFor(now time.Time, limits ...limit) (wait time.Duration) {
+	for _, l := range limits {
+		if at, ok := t.clearAt[l]; ok {
+			wait = max(wait, at.Sub(now)+l.cost()-throttleWindow)
 		}
-		t.current[key]++
+	}
+	return wait
+}
+
+// add counts n failures. The caller holds mu.
+func (t *throttle) add(n time.Duration, now time.Time, limits ...limit) {
+	for _, l := range limits {
+		if at := now.Add(max(t.clearAt[l].Sub(now), 0) + n*l.cost()); at.After(now) {
+			t.clearAt[l] = at
+		} else {
+			delete(t.clearAt, l)
+		}
 	}
 }
 
-// rotate begins a new window if the current one is over. The caller holds mu.
-func (t *throttle) rotate(now time.Time) {
-	age := now.Sub(t.began)
-	if age >= 0 && age < throttleWindow && t.current != nil {
-		return
+// sweep removes the limits without failures, once in a window. The caller holds mu.
+func (t *throttle) sweep(now time.Time) {
+	switch age := now.Sub(t.swept); {
+	case t.clearAt == nil, age < 0: // the clock was set back
+		t.clearAt, t.swept = make(map[limit]time.Time), now
+	case age >= throttleWindow:
+		maps.DeleteFunc(t.clearAt, func(_ limit, at time.Time) bool { return !at.After(now) })
+		t.swept = now
 	}
-	t.previous = nil
-	if age >= 0 && age < 2*throttleWindow {
-		t.previous = t.current
-	}
-	t.current = make(map[throttleKey]int)
-	t.began = now
 }

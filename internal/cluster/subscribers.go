@@ -35,7 +35,7 @@ type udpSubscriber struct {
 func (n *Node) handOverSubscribers(ctx context.Context) {
 	var list []udpSubscriber
 	for _, s := range n.core.Store().FindSubscribers(func(registry.ServiceKey) bool { return true }) {
-		if s.Protocol == registry.ProtocolUDP && s.Refused == "" {
+		if s.Protocol == registry.ProtocolUDP && s.Refused == "" && !s.Revoked() {
 			list = append(list, udpSubscriber{s.Service, s.Addr, s.Agent, s.Clusters, s.App, s.Form})
 		}
 	}

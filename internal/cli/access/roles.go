@@ -30,6 +30,7 @@ func RolesCommand(p *program.Process) *cobra.Command {
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete ROLE USER",
 		Short:   "Take a role from a user",
+		Long:    "Take a role from a user. The role keeps its permissions, also without users.",
 		Example: `  rollcall roles delete dev bob`,
 		Args:    program.Args(2, 2),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -54,8 +55,9 @@ func PermissionsCommand(p *program.Process) *cobra.Command {
 	add := remote.Command(p, &cobra.Command{
 		Use:   "add ROLE r|w|rw RESOURCE",
 		Short: "Give a role a permission",
-		Long: `Give a role a permission. A resource is NAMESPACE:GROUP:naming/SERVICE, with * for any
-characters. NAMESPACE is the ID, not the display name.`,
+		Long: `Give a role a permission. A resource is NAMESPACE:GROUP:naming/SERVICE or
+NAMESPACE:GROUP:config/NAME, with * for any characters. NAMESPACE:*:* covers both kinds.
+NAMESPACE is the ID, not the display name.`,
 		Example: `  rollcall permissions add dev rw 'dev:*:*'
   rollcall permissions add billing r public:DEFAULT_GROUP:naming/orders`,
 		Args: program.Args(3, 3),

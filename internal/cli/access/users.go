@@ -35,11 +35,23 @@ A new user has no permissions; see "rollcall roles add".`,
 		Use:   "password NAME",
 		Short: "Change the password of a user",
 		Long: `Change the password of a user. The new one is asked for on the terminal, or read from
---new-password-file.`,
+--new-password-file. The user's sessions end. Users other than administrators can
+change only their own password, and need the current one.`,
 		Example: `  rollcall users password alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, name, password string) error {
-		return submitChange(ctx, c, http.MethodPut, userPath(name)+"/password", url.Values{"password": {password}}, "changed the password of "+name)
+		form := url.Values{"password": {password}}
+		if c.Login != nil && (c.Login.User == name || c.Login.SessionUser == name) {
+			old := c.Login.Password
+			if old == "" { // a saved session
+				var err error
+				if old, err = p.AskSecret("Current password: "); err != nil && !errors.Is(err, program.ErrNoTerminal) {
+					return err
+				}
+			}
+			form.Set("oldPassword", old)
+		}
+		return submitChange(ctx, c, http.MethodPut, userPath(name)+"/password", form, "changed the password of "+name)
 	})
 	logout := remote.Command(p, &cobra.Command{
 		Use:     "logout NAME",

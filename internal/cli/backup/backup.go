@@ -27,9 +27,12 @@ func BackupCommand(p *program.Process) *cobra.Command {
 		Use:   "backup [FILE|-]",
 		Short: "Copy the durable data of a running server into a file",
 		Long: `Copy the durable data of a running server into a file, or to standard output:
-persistent instances, service and cluster settings, namespaces, switches and
-operators' changes. Checksums let restore detect a damaged
-copy. An existing FILE is replaced once the copy is complete.`,
+persistent instances, service and cluster settings, configurations, namespaces,
+switches, operators' changes and accounts. Checksums let restore detect a damaged
+copy. An existing FILE is replaced once the copy is complete.
+
+Keep the file secret: it has the signing keys, the secrets of access keys and the
+hashes of passwords. Whoever reads it can act as an administrator.`,
 		Args: program.Args(0, 1),
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -65,8 +68,9 @@ func RestoreCommand(p *program.Process) *cobra.Command {
 		Short: "Replace the durable data of a running server with a backup",
 		Long: `Replace the durable data of a running server with a backup. The server first checks
 the whole backup and changes nothing if it is damaged. Ephemeral instances are not
-affected. If the server already has durable data other than switches, --yes is
-required.`,
+affected. Passwords, tokens and keys that this server has revoked since the backup
+stay revoked. If the server has durable data other than switches and its first
+administrator, --yes is required.`,
 		Args: program.Args(1, 1),
 	}
 	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
@@ -155,6 +159,9 @@ func restore(ctx context.Context, c *remote.Client, source string, replace bool)
 		if err := checkEmpty(ctx, c); err != nil {
 			return err
 		}
+		if err := checkNoAccounts(ctx, c); err != nil {
+			return err
+		}
 	}
 	if err := c.Authenticate(ctx); err != nil {
 		return err
@@ -167,7 +174,7 @@ func restore(ctx context.Context, c *remote.Client, source string, replace bool)
 		return err
 	}
 	defer body.Close()
-	var answer opsv1.BackupInfo
+	var answer opsv1.Restored
 	if err := json.NewDecoder(body).Decode(&answer); err != nil {
 		return c.ReadError(ctx, err)
 	}
@@ -175,6 +182,9 @@ func restore(ctx context.Context, c *remote.Client, source string, replace bool)
 		fmt.Fprintf(w, "restored the backup of %s, made by the server %s\n", table.Stamp(answer.Time), answer.ID)
 		if answer.Replaced != "" {
 			fmt.Fprintf(w, "the state before it is kept on the server, as the backup %s\n", answer.Replaced)
+		}
+		for _, note := range answer.Notes {
+			fmt.Fprintln(w, table.Printable(note))
 		}
 	})
 }
@@ -202,6 +212,21 @@ func checkEmpty(ctx context.Context, c *remote.Client) error {
 			records[kind]++
 		}
 	}
+}
+
+// checkNoAccounts returns an error if the server has other accounts than the administrator of its
+// first start.
+func checkNoAccounts(ctx context.Context, c *remote.Client) error {
+	var n opsv1.AccountCounts
+	err := c.Get(ctx, "/accounts", nil, &n)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
+		return nil // an older server cannot tell
+	}
+	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
+		return fmt.Errorf("%s has accounts (users: %d, permissions: %d, tokens, keys and certificates: %d), and a restore replaces them; back them up first, then repeat with --yes",
+			c.Server(), n.Users, n.Permissions, credentials)
+	}
+	return err
 }
 
 // checkNoRecords returns an error if there are records other than switches. records has the

@@ -36,6 +36,7 @@ func (c *client) mayRead(caller auth.Caller, r auth.Resource) bool {
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
 		suspended, resumed := c.recheckWatches()
+		c.reportSuspended()
 		for _, sub := range resumed {
 			a.later(sub, 0, command.Instant{})
 		}
@@ -70,6 +71,24 @@ func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
 		}
 	}
 	return suspended, resumed
+}
+
+// reportSuspended records one suspended subscription of the client, if it has any, so that the
+// server's warnings name the client for as long as that lasts.
+func (c *client) reportSuspended() {
+	var caller auth.Caller
+	var service auth.Resource
+	c.mu.Lock()
+	for key, w := range c.services.watches {
+		// The choice is always the same, so that the history gets one entry a minute.
+		if r := serviceResource(key); w.suspended && (service.Name == "" || r.String() < service.String()) {
+			caller, service = w.caller, r
+		}
+	}
+	c.mu.Unlock()
+	if service.Name != "" {
+		caller.Report(c.cause("push"), auth.Read, service)
+	}
 }
 
 func serviceResource(key registry.ServiceKey) auth.Resource {

@@ -235,7 +235,9 @@ func (s *Sender) handleDatagram(datagram []byte, from netip.AddrPort) {
 		return
 	}
 	s.succeeded.Add(1)
-	u.sub.Renew(s.parts.Clock.Now())
+	if !s.parts.NeedPermit || u.sub.Permit() != nil {
+		u.sub.Renew(s.parts.Clock.Now())
+	}
 	s.finished(Acked, u.delivery)
 }
 

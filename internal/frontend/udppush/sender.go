@@ -64,7 +64,7 @@ type Observer interface {
 // change afterwards.
 type Payload func(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte
 
-// Deps are the dependencies of a [Sender]. All but History are required.
+// Deps are the dependencies of a [Sender]. All but History and NeedPermit are required.
 type Deps struct {
 	Store   Store
 	Clock   Clock
@@ -76,6 +76,9 @@ type Deps struct {
 	// History, if set, receives the end of each push: [registry.PushAcknowledged] or
 	// [registry.PushFailed], at most once per revision and subscriber.
 	History registry.Sink
+	// NeedPermit is true if clients must log in. Acknowledgements then renew only
+	// subscriptions with a [registry.Permit]; those taken over from another member have none.
+	NeedPermit bool
 }
 
 // datagrams is the part of a UDP socket that a [Sender] uses. A closed one returns
@@ -218,6 +221,9 @@ func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*regi
 	}
 	list := make([]delivery, 0, len(subs))
 	for _, sub := range subs {
+		if sub.Revoked() { // without packets and look-ups, it soon expires
+			continue
+		}
 		if since := now.Lease - sub.LastSeen(); since < answerGrace {
 			s.parts.Later(sub, answerGrace-since, changed)
 			continue

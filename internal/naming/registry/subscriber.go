@@ -32,7 +32,7 @@ type SubscriberKey struct {
 }
 
 // Subscriber is a subscription of a client to one service, which need not exist. It is
-// immutable, except for the time of its last renewal and its [Receipt].
+// immutable, except for the time of its last renewal, its [Permit] and its [Receipt].
 type Subscriber struct {
 	SubscriberKey
 	Service  ServiceKey
@@ -47,6 +47,7 @@ type Subscriber struct {
 	Since command.Instant
 	// lastSeen is lease-clock time in nanoseconds.
 	lastSeen atomic.Int64
+	permit   atomic.Pointer[Permit]
 
 	mu      sync.Mutex // guards receipt; no other lock is taken while it is held
 	receipt Receipt
@@ -57,6 +58,29 @@ func (s *Subscriber) LastSeen() time.Duration { return time.Duration(s.lastSeen.
 
 // Renew renews the subscription.
 func (s *Subscriber) Renew(at command.Instant) { s.lastSeen.Store(int64(at.Lease)) }
+
+// Permit stands for the credentials with which a subscription was last renewed.
+type Permit interface {
+	// Allows reports whether they may read a service now. It must not block.
+	Allows(ServiceKey) bool
+}
+
+// Permit returns the permit of the subscription, or nil if it has none.
+func (s *Subscriber) Permit() Permit {
+	if p := s.permit.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// SetPermit replaces the permit of the subscription.
+func (s *Subscriber) SetPermit(p Permit) { s.permit.Store(&p) }
+
+// Revoked reports whether the subscription has a permit that no longer allows it.
+func (s *Subscriber) Revoked() bool {
+	p := s.Permit()
+	return p != nil && !p.Allows(s.Service)
+}
 
 // subscriptions are the subscribers of one service.
 type subscriptions map[SubscriberKey]*Subscriber

@@ -1,23 +1,30 @@
 package httpd
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 )
 
-// FromOtherSite reports whether a browser sends the request on behalf of a web page of
-// another site. The browser says so in Sec-Fetch-Site, or in an Origin that differs
-// from Host. Other programs send neither header.
-func (x *Exchange) FromOtherSite() bool {
-	switch x.Header("Sec-Fetch-Site") {
-	case "", "same-origin", "none": // none: the user typed it
+// CheckOrigin returns an error if a browser sends the request on behalf of a web page of
+// another site. Over HTTPS the browser says so in Sec-Fetch-Site. Otherwise it sends only
+// Origin, which must then match Host. Other programs send neither header.
+func (x *Exchange) CheckOrigin() error {
+	const refused = "a web page of another site may not ask for this"
+	switch site := x.Header("Sec-Fetch-Site"); site {
+	case "same-origin", "none": // none: the user typed it
+		return nil
+	case "":
 	default:
-		return true
+		return fmt.Errorf("%s (Sec-Fetch-Site is %.40q)", refused, site)
 	}
-	origin := x.Header("Origin")
+	origin, host := x.Header("Origin"), alias(x.head.get("Host"))
 	if origin == "" {
-		return false
+		return nil
 	}
-	page, err := url.Parse(origin) // "null" has no host
-	return err != nil || !strings.EqualFold(page.Host, alias(x.head.get("Host")))
+	if page, err := url.Parse(origin); err == nil && strings.EqualFold(page.Host, host) { // "null" has no host
+		return nil
+	}
+	return fmt.Errorf("%s: the page is from %.300q, but the request is for the host %.300q; "+
+		"a proxy must pass on the header Host with its port (nginx: proxy_set_header Host $http_host)", refused, origin, host)
 }

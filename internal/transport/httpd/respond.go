@@ -72,7 +72,7 @@ func (x *Exchange) SetHeader(name, value string) {
 	h := append(x.answer.headers, name...)
 	h = append(h, ": "...)
 	for i := range len(value) {
-		if c := value[i]; c == '\r' || c == '\n' || c == 0 {
+		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
 			h = append(h, ' ')
 		} else {
 			h = append(h, c)

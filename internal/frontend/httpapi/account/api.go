@@ -16,15 +16,15 @@ import (
 
 // API serves the calls for users and their rights. Create it with [New].
 type API struct {
-	accounts *auth.Accounts
-	guard    *auth.Guard
-	audit    auth.Audit
-	log      *slog.Logger
+	accounts   *auth.Accounts
+	guard      *auth.Guard
+	authorizer *auth.Authorizer
+	log        *slog.Logger
 }
 
 // New returns an API.
-func New(accounts *auth.Accounts, guard *auth.Guard, audit auth.Audit, logger *slog.Logger) *API {
-	return &API{accounts, guard, audit, logger.With("component", "auth")}
+func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, logger *slog.Logger) *API {
+	return &API{accounts, guard, authorizer, logger.With("component", "auth")}
 }
 
 const (
@@ -78,14 +78,17 @@ func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
 // login answers every login of Nacos clients, which send user and password in the
 // query, in the form, or one in each.
 func (a nacosAPI) login(x *httpd.Exchange) {
-	p := x.Params()
-	c := auth.Credentials{User: p.Optional("username", ""), Password: p.Optional("password", ""), Address: x.Client()}
+	c := loginCredentials(x)
 	login, err := a.guard.Login(c)
 	if err != nil {
 		a.refuseLogin(x, c, err)
 		return
 	}
 	values.Login(x, values.LoginAnswer{User: login.User, Token: login.Token, TTL: login.TTL, Admin: login.Admin})
+}
+
+func loginCredentials(x *httpd.Exchange) auth.Credentials {
+	return auth.Credentials{User: x.Params().Optional("username", ""), Password: password(x, "password"), Address: x.Client()}
 }
 
 // refuseFirstAdmin answers the call that creates the first administrator of a Nacos server.
@@ -109,7 +112,8 @@ func (a nacosAPI) refuseLogin(x *httpd.Exchange, c auth.Credentials, err error) 
 // auditLogin records a refused login in the history. The user name is quoted: anybody can
 // send one.
 func (a *API) auditLogin(x *httpd.Exchange, api, user string, refusal *auth.Error) {
-	a.audit(command.Cause{Kind: command.CauseRequest, API: api, Op: "login", From: x.Client()}, "login of "+strconv.Quote(clip(user))+": "+refusal.Text)
+	a.authorizer.Record(command.Cause{Kind: command.CauseRequest, API: api, Op: "login", From: x.Client()},
+		&auth.Error{Reason: refusal.Reason, Text: "login of " + strconv.Quote(clip(user)) + ": " + refusal.Text})
 }
 
 // clip returns at most the first 64 bytes of text, with an ellipsis if it is longer.

@@ -12,14 +12,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// resourcePassword is the password of a user. Users may change their own.
+// resourcePassword is the password of a user; see [auth.Caller.CheckPasswordChange].
 const resourcePassword httpd.Resource = "console/user/password"
 
 // Authorize returns the check of HTTP requests.
 func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
-		caller, refusal := authorizer.Authorize(credentials(x, need), need)
-		if refusal == nil || refusal.Reason == auth.Forbidden && x.Route().Resource == resourcePassword && owns(x, caller) {
+		caller, refusal := decide(authorizer, x, need)
+		if refusal == nil {
 			return caller, nil
 		}
 		// The console requests the caller's identity to find out whether it has to show the login
@@ -34,12 +34,27 @@ func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 	}
 }
 
-// owns reports whether a request changes the caller's own account. It must read the account's
-// name as the handlers do: Optional would convert it by the parameter "encoding".
-func owns(x *httpd.Exchange, caller auth.Caller) bool {
+func decide(authorizer *auth.Authorizer, x *httpd.Exchange, need auth.Access) (auth.Caller, *auth.Error) {
+	c := credentials(x, need)
+	if x.Route().Resource == httpd.Public && need.Action == 0 {
+		return authorizer.Identify(c), nil
+	}
+	if x.Route().Resource != resourcePassword {
+		return authorizer.Authorize(c, need)
+	}
+	caller, refusal := authorizer.Authorize(c, auth.Access{})
+	if refusal != nil {
+		return caller, refusal
+	}
+	// The name must be read as the handlers do: Optional would convert it by the parameter "encoding".
 	username, _ := x.Params().Raw("username")
-	name, err := auth.UserName(cmp.Or(x.PathValue("name"), username))
-	return err == nil && name == caller.Name()
+	return caller, caller.CheckPasswordChange(cmp.Or(x.PathValue("name"), username), password(x, "oldPassword"), x.Client())
+}
+
+// password returns a parameter without trimming it: package auth has the rule for white space.
+func password(x *httpd.Exchange, name string) string {
+	value, _ := x.Params().Untrimmed(name)
+	return value
 }
 
 // reasonHeader is the response header with the full reason of a refusal.
@@ -93,14 +108,14 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 	}
 	// Browsers also send the certificate with requests from pages of other sites, which must not
 	// act for the user.
-	if certificate := x.Certificate(); certificate != nil && !x.FromOtherSite() {
+	if certificate := x.Certificate(); certificate != nil && x.CheckOrigin() == nil {
 		c.Certificate = certificate
 		if aboutAccounts(x.Route().Resource) {
 			c.User = "" // the parameter names the account that the request changes
 			return c
 		}
 	}
-	c.Password = p.Optional("password", "")
+	c.Password = password(x, "password")
 	return c
 }
 

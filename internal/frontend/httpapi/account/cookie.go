@@ -65,20 +65,3 @@ func (a *API) logout(x *httpd.Exchange) (any, error) {
 	setCookie(x, "", -time.Second)
 	return opsv1.Done{}, nil
 }
-
-// OpenRoutes returns the account routes of Rollcall's own API for a server without
-// authentication. They answer that it is off, because a 404 would suggest that the server does
-// not know them.
-func OpenRoutes() []httpd.Route {
-	routes := new(API).operatorRoutes()
-	for i := range routes {
-		routes[i].Resource = httpd.Open
-		routes[i].Handler = func(x *httpd.Exchange) {
-			answerJSON(x, 409, opsv1.Error{Error: "authentication is off: start the server with --auth=on to manage users, permissions, tokens and keys"})
-		}
-		if routes[i].Path == selfPath {
-			routes[i].Handler = func(x *httpd.Exchange) { answerJSON(x, 200, opsv1.Self{Admin: true, HidesCopies: true}) }
-		}
-	}
-	return routes
-}

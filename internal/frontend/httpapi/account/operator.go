@@ -13,7 +13,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-const selfPath = operatorAPI + "self"
+const (
+	selfPath  = operatorAPI + "self"
+	countPath = operatorAPI + "accounts"
+)
 
 // resourceAccounts is the resource of routes for administrators.
 const resourceAccounts httpd.Resource = "rollcall/accounts"
@@ -33,6 +36,8 @@ func (a *API) operatorRoutes() []httpd.Route {
 		login,
 		httpd.Change("POST", base+"/logout", httpd.Open, a.answer(a.logout)),
 		httpd.Get(selfPath, httpd.LoggedIn, a.self),
+
+		httpd.Get(countPath, httpd.Secrets, a.count),
 
 		get("/users", a.listUsers),
 		change("POST", "/users", a.newUser),
@@ -68,8 +73,8 @@ func (a *API) operatorRoutes() []httpd.Route {
 // from web pages of other sites, because browsers add the user's certificate to them.
 func (a *API) answer(change func(x *httpd.Exchange) (any, error)) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		if x.FromOtherSite() {
-			answerJSON(x, 403, opsv1.Error{Error: "a web page of another site may not ask for this"})
+		if err := x.CheckOrigin(); err != nil {
+			answerJSON(x, 403, opsv1.Error{Error: err.Error()})
 			return
 		}
 		v, err := change(x)
@@ -120,7 +125,7 @@ func pathValue(x *httpd.Exchange, name string) string { return strings.Clone(x.P
 // operatorLogin answers POST /rollcall/v1/login. With cookie=true, for browsers, it sends the
 // token as a cookie and not in the body.
 func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
-	c := auth.Credentials{User: param(x, "username"), Password: param(x, "password"), Address: x.Client()}
+	c := loginCredentials(x)
 	login, err := a.guard.Login(c)
 	if err != nil {
 		if refusal, ok := errors.AsType[*auth.Error](err); ok {
@@ -161,6 +166,15 @@ func (a *API) selfOf(name string) opsv1.Self {
 	return self
 }
 
+// count answers GET /rollcall/v1/accounts with the numbers of what a restore would replace.
+func (a *API) count(x *httpd.Exchange) {
+	d := a.accounts
+	answerJSON(x, 200, opsv1.AccountCounts{
+		Users: len(d.Users()), Permissions: len(d.Permissions()), Tokens: len(d.MachineTokens()),
+		AccessKeys: len(d.AccessKeys()), Certificates: len(d.Certificates()),
+	})
+}
+
 func (a *API) listUsers(x *httpd.Exchange) {
 	roles := map[string][]string{}
 	for _, m := range a.accounts.Roles() {
@@ -175,13 +189,20 @@ func (a *API) listUsers(x *httpd.Exchange) {
 	answerJSON(x, 200, list)
 }
 
+// newUser answers POST /rollcall/v1/users. Parameters: name, and password or passwordHash (bcrypt).
 func (a *API) newUser(x *httpd.Exchange) (any, error) {
-	warning, err := a.accounts.CreateUser(x.Context(), cause(x, "create user"), param(x, "name"), param(x, "password"))
+	if hash := param(x, "passwordHash"); hash != "" {
+		if password(x, "password") != "" {
+			return nil, &auth.Error{Reason: auth.Invalid, Text: "send either password or passwordHash"}
+		}
+		return opsv1.Done{}, a.accounts.ImportUser(x.Context(), cause(x, "import user"), param(x, "name"), hash)
+	}
+	warning, err := a.accounts.CreateUser(x.Context(), cause(x, "create user"), param(x, "name"), password(x, "password"))
 	return opsv1.Done{Warning: warning}, err
 }
 
 func (a *API) newPassword(x *httpd.Exchange) (any, error) {
-	warning, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), pathValue(x, "name"), param(x, "password"))
+	warning, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), pathValue(x, "name"), password(x, "password"))
 	return opsv1.Done{Warning: warning}, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -73,10 +74,13 @@ func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 	if !verdict.Subscribe {
 		return Polls, nil
 	}
+	key := registry.SubscriberKey{Addr: verdict.Target, Agent: x.UserAgent(), Clusters: q.Clusters}
 	err := core.Subscribe(x.Context(), cause, &registry.Subscriber{
-		SubscriberKey: registry.SubscriberKey{Addr: verdict.Target, Agent: x.UserAgent(), Clusters: q.Clusters},
-		Service:       q.Key, Protocol: registry.ProtocolUDP, App: q.App, Form: form, Refused: verdict.Refused,
+		SubscriberKey: key, Service: q.Key, Protocol: registry.ProtocolUDP, App: q.App, Form: form, Refused: verdict.Refused,
 	})
+	if x.User() != "" {
+		permitFor(core.Store().Subscriber(q.Key, key), x.Caller())
+	}
 	switch {
 	case beyondLimit(err):
 		return Polls, nil // the look-up itself succeeds
@@ -86,6 +90,23 @@ func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 		return Refused, nil
 	default:
 		return Pushed, nil
+	}
+}
+
+// permit is the caller of the last look-up of a subscriber.
+type permit struct{ caller auth.Caller }
+
+func (p permit) Allows(key registry.ServiceKey) bool {
+	return p.caller.May(auth.Read, auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name})
+}
+
+// permitFor ties a subscription, which may be nil, to the rights of caller.
+func permitFor(sub *registry.Subscriber, caller auth.Caller) {
+	if sub == nil {
+		return
+	}
+	if known, _ := sub.Permit().(permit); known.caller != caller { // a repeated look-up allocates nothing
+		sub.SetPermit(permit{caller})
 	}
 }
 

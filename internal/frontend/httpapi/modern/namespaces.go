@@ -26,12 +26,16 @@ const (
 	namespaceQuota    = 200
 )
 
-// NamespaceList answers with all namespaces, the default one first.
+// NamespaceList answers with all namespaces, the default one first. Only callers with a
+// permission in a namespace get its description.
 func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		b := append(result.Begin(x.Scratch[:0]), '[')
 		b = s.appendPublic(b, s.PublicID)
 		for _, n := range a.Core.Store().Namespaces() {
+			if !x.Caller().Rights().InNamespace(n.ID) {
+				n.Description = nil
+			}
 			b = s.append(append(b, ','), n)
 		}
 		a.Data(x, append(b, ']'))

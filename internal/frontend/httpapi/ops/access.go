@@ -6,8 +6,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// resourceBackup is the resource of backups, restores and exports.
-const resourceBackup httpd.Resource = "rollcall/backup"
+// resourceExport is the durable data without the accounts.
+const resourceExport httpd.Resource = "rollcall/export"
 
 // on returns r with a target: the part of the registry for which the caller needs a permission.
 func on(target httpd.TargetFunc, r httpd.Route) httpd.Route {

@@ -1,9 +1,11 @@
 package ops
 
 import (
+	"context"
 	"errors"
 	"io"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -47,7 +49,7 @@ func (a *API) restore(x *httpd.Exchange) {
 	if err == nil {
 		a.log.Warn("durable state restored from a backup",
 			"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
-		a.answer(x, info)
+		a.answer(x, opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)})
 		return
 	}
 	status, text, cut := httpd.BodyFault(err)
@@ -66,6 +68,19 @@ func (a *API) restore(x *httpd.Exchange) {
 	default:
 		a.fail(x, "restore", err)
 	}
+}
+
+// keepRevoked revokes again what a restore has brought back, even if the client has gone.
+func (a *API) keepRevoked(x *httpd.Exchange) (notes []string) {
+	if a.cfg.KeepRevoked == nil {
+		return nil
+	}
+	notes, err := a.cfg.KeepRevoked(context.WithoutCancel(x.Context()), cause(x, "restore"))
+	if err != nil {
+		a.log.Error("credentials that were revoked after the backup are valid again", "err", err)
+		return []string{"credentials that were revoked after the backup are valid again; revoke them once more: " + err.Error()}
+	}
+	return notes
 }
 
 // counted counts the bytes read from r and keeps its last error.

@@ -14,9 +14,6 @@ import (
 )
 
 const (
-	// maxFollowers limits the readers of the event stream. Each occupies a connection and a
-	// goroutine.
-	maxFollowers = 256
 	// eventsIdle is the time without events after which the stream sends a comment, so that
 	// proxies do not close the connection, and the server notices when the reader has gone.
 	eventsIdle = 10 * time.Second
@@ -44,13 +41,12 @@ func (a *API) events(x *httpd.Exchange) {
 		refuse(x, 400, err.Error())
 		return
 	}
-	select {
-	case a.following <- struct{}{}:
-		defer func() { <-a.following }()
-	default:
-		refuse(x, 503, fmt.Sprintf("too many readers of the event stream; at most %d are possible", maxFollowers))
+	leave, err := a.following.join(x.Caller())
+	if err != nil {
+		refuse(x, 503, err.Error())
 		return
 	}
+	defer leave()
 	x.SetHeader("Cache-Control", "no-store")
 	x.SetHeader("X-Accel-Buffering", "no") // nginx would delay the events
 	var gone error                         // why the stream ended, if the reader is the reason

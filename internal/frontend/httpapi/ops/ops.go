@@ -5,10 +5,12 @@ package ops
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"log/slog"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -32,6 +34,8 @@ type Config struct {
 	Naming    *naming.Core // makes the changes
 	Durable   Durable
 	Members   Members
+	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].
+	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// Ready returns the reason why the server is not ready for requests, or nil.
 	Ready func() error
 	// Metrics writes the Prometheus text form.
@@ -46,13 +50,13 @@ type API struct {
 	// restoring holds a token during a restore. Only one runs at a time, because each needs
 	// disk space for a copy of the backup.
 	restoring chan struct{}
-	// following holds a token for each reader of the event stream.
-	following chan struct{}
+	// following counts the readers of the event stream.
+	following followers
 }
 
 // New returns the API.
 func New(cfg Config) *API {
-	return &API{cfg: cfg, log: cfg.Log.With("component", "ops"), restoring: make(chan struct{}, 1), following: make(chan struct{}, maxFollowers)}
+	return &API{cfg: cfg, log: cfg.Log.With("component", "ops"), restoring: make(chan struct{}, 1)}
 }
 
 // maxBackup is the largest backup that can be restored, in bytes.
@@ -74,7 +78,7 @@ func (a *API) Groups() []httpd.Group {
 func (a *API) Routes() []httpd.Route {
 	routes := a.routes()
 	for i := range routes {
-		if r := &routes[i]; r.Action == httpd.Write || r.Resource == resourceBackup {
+		if r := &routes[i]; r.Action == httpd.Write || r.Resource == httpd.Secrets || r.Resource == resourceExport {
 			r.Handler = sameSite(r.Handler)
 		}
 	}
@@ -85,8 +89,8 @@ func (a *API) Routes() []httpd.Route {
 // all others.
 func sameSite(h httpd.Handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		if x.FromOtherSite() {
-			refuse(x, 403, "a web page of another site may not ask for this")
+		if err := x.CheckOrigin(); err != nil {
+			refuse(x, 403, err.Error())
 			return
 		}
 		h(x)
@@ -124,10 +128,10 @@ func (a *API) routes() []httpd.Route {
 		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.deleteNamespace),
 		httpd.Get(base+"/switches", resourceSwitches, a.switches),
 		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.setSwitch),
-		httpd.Get(base+"/backup", resourceBackup, a.backup),
-		httpd.Get(base+"/export", resourceBackup, a.export),
+		httpd.Get(base+"/backup", httpd.Secrets, a.backup),
+		httpd.Get(base+"/export", resourceExport, a.export),
 		{
-			Methods: []string{"POST"}, Path: base + "/restore", Resource: resourceBackup, Action: httpd.Write,
+			Methods: []string{"POST"}, Path: base + "/restore", Resource: httpd.Secrets, Action: httpd.Write,
 			Handler: a.restore, MaxBodyBytes: maxBackup,
 		},
 	}

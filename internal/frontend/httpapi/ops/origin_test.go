@@ -23,6 +23,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 		{"a program", nil, false},
 		{"a page of ours", []string{"Origin", r.URL(), "Sec-Fetch-Site", "same-origin"}, false},
 		{"a page of ours in an old browser", []string{"Origin", strings.ToUpper(r.URL())}, false},
+		{"a page of ours behind a proxy", []string{"Origin", "https://proxy.example:8849", "Sec-Fetch-Site", "same-origin"}, false},
 		{"a user", []string{"Sec-Fetch-Site", "none"}, false},
 		{"another site", []string{"Origin", "http://a.example"}, true},
 		{"another port", []string{"Origin", "http://127.0.0.1:1"}, true},
@@ -46,8 +47,12 @@ func TestPagesOfOtherSites(t *testing.T) {
 			if tt.refused && !call.open {
 				want = 403
 			}
-			if status, body := r.do(call.method, call.target, http.NoBody, tt.headers...); status != want {
+			status, body := r.do(call.method, call.target, http.NoBody, tt.headers...)
+			if status != want {
 				t.Errorf("%s: %s %s: %d %s, want %d", tt.who, call.method, call.target, status, body, want)
+			}
+			if tt.who == "another site" && call.method == "POST" && !(strings.Contains(body, "a.example") && strings.Contains(body, "$http_host")) {
+				t.Errorf("the refusal does not name the origin and the setting of a proxy: %s", body)
 			}
 		}
 	}

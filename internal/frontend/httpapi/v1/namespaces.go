@@ -50,7 +50,8 @@ func (a *API) namespaceList(x *httpd.Exchange) {
 	x.JSON(200, x.Scratch)
 }
 
-// namespaceView answers with one namespace and its description.
+// namespaceView answers with one namespace, and with its description if the caller has a
+// permission in it.
 func (a *API) namespaceView(x *httpd.Exchange) {
 	id, err := x.Params().Bound("namespaceId")
 	if err != nil {
@@ -71,7 +72,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 	}
 	b := appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
 	b = append(b, `,"namespaceDesc":`...)
-	if n.Description == nil {
+	if n.Description == nil || !x.Caller().Rights().InNamespace(n.ID) {
 		b = append(b, "null"...)
 	} else {
 		b = registry.AppendJSONString(b, *n.Description)

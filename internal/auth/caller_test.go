@@ -1,0 +1,102 @@
+package auth
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+func (r *rig) authorizer() *Authorizer {
+	return NewAuthorizer(r.Guard, func(command.Cause, string) {}, slog.New(slog.DiscardHandler))
+}
+
+func TestZeroCallerMayDoNothing(t *testing.T) {
+	dev := Resource{Namespace: "dev"}
+	if c := (Caller{}); c.May(Read, dev) || c.Check(Read, dev) == nil || c.Rights().InNamespace("dev") {
+		t.Error("the zero Caller has rights")
+	}
+}
+
+func TestPasswordChange(t *testing.T) {
+	r := newRig(t)
+	apply(t, r.dir, &MapCertificate{Subject: "CN=eve", User: "eve"})
+	session := Credentials{Token: r.login(t, "eve", "eve-password").Token}
+	for name, tt := range map[string]struct {
+		c         Credentials
+		user, old string
+		ok        bool
+	}{
+		"administrator":        {Credentials{Token: r.login(t, "root", "root-password").Token}, "eve", "", true},
+		"session":              {session, "eve", "eve-password", true},
+		"password":             {Credentials{User: "eve", Password: "eve-password"}, "eve", "", true},
+		"without the old one":  {session, "eve", "", false},
+		"with a wrong old one": {session, "eve", "guess", false},
+		"of another user":      {session, "root", "root-password", false},
+		"certificate":          {Credentials{Certificate: &x509.Certificate{Subject: pkix.Name{CommonName: "eve"}}}, "eve", "eve-password", false},
+	} {
+		caller, refusal := r.authorizer().Authorize(tt.c, Access{})
+		if refusal != nil {
+			t.Fatal(refusal)
+		}
+		if refusal := caller.CheckPasswordChange(tt.user, tt.old, netip.Addr{}); (refusal == nil) != tt.ok {
+			t.Errorf("%s: %v", name, refusal)
+		}
+	}
+}
+
+func TestTokensOfNacos(t *testing.T) {
+	// The Base64 form of secret, and a character that Nacos ignores.
+	const key, secret = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDEy3", "012345678901234567890123456789012"
+	r := newRig(t)
+	token := func(method jwt.SigningMethod, secret, user string) Credentials {
+		text, err := jwt.NewWithClaims(method, jwt.MapClaims{"sub": user, "exp": r.time.Add(5 * time.Hour).Unix()}).SignedString([]byte(secret))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return Credentials{Token: text}
+	}
+	eve, root := token(jwt.SigningMethodHS256, secret, "eve"), token(jwt.SigningMethodHS384, key, "root")
+	readDev := Access{Read, Resource{Namespace: "dev"}}
+
+	a := r.authorizer()
+	_, refusal := a.Authorize(eve, readDev)
+	a.Record(command.Cause{From: netip.MustParseAddr(office)}, refusal)
+	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], office) || !strings.Contains(got[0], "login.nacos-key-file") {
+		t.Errorf("warnings without the key: %q", got)
+	}
+	r.time = r.time.Add(noticeTime)
+	if got := a.Warnings(); len(got) > 0 {
+		t.Errorf("warnings after the clients have gone: %q", got)
+	}
+
+	r.nacos = newNacosTokens(key, r.time.Add(time.Hour))
+	check := func(what string, c Credentials, need Access, want Reason) {
+		t.Helper()
+		var got Reason
+		if _, refusal := a.Authorize(c, need); refusal != nil {
+			got = refusal.Reason
+		}
+		if got != want {
+			t.Errorf("%s: %v, want %v", what, got, want)
+		}
+	}
+	check("a user", eve, readDev, 0)
+	check("beyond the user's rights", eve, Access{Write, readDev.Resource}, Forbidden)
+	check("an administrator", root, Access{Write, Resource{Kind: KindConfig}}, 0)
+	check("administration", root, Access{Read, Resource{Kind: KindAdmin}}, Forbidden)
+	check("an unknown user", token(jwt.SigningMethodHS256, secret, "bob"), readDev, BadToken)
+	check("another key", token(jwt.SigningMethodHS256, "other", "eve"), readDev, BadToken)
+	apply(t, r.dir, &RevokeTokens{Name: "eve"})
+	check("after a logout", eve, readDev, BadToken)
+	r.time = r.time.Add(time.Hour)
+	check("at the end, cached", root, readDev, TokenExpired)
+	check("at the end", token(jwt.SigningMethodHS512, secret, "root"), readDev, BadToken)
+}

@@ -1,0 +1,130 @@
+package auth
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"time"
+)
+
+const (
+	cachedPasswords = 10_000
+	// familiarAddresses is the number of pairs of user and address that are remembered.
+	familiarAddresses = 100_000
+	// hashings is the number of passwords that are hashed concurrently. Each takes about 50 ms
+	// of processor time.
+	hashings = 2
+	// hashQueue is the number of logins that may wait for hashing. Further ones are refused.
+	hashQueue = 200
+)
+
+// Login is the result of a successful login.
+type Login struct {
+	User  string
+	Token string
+	TTL   time.Duration
+	Admin bool
+}
+
+// Login checks a password and issues a session token.
+func (g *Guard) Login(c Credentials) (Login, error) {
+	if c.User == "" || trimPassword(c.Password) == "" {
+		g.failed.Add(1)
+		return Login{}, refuse(NoCredentials, "username and password are required")
+	}
+	user, err := g.checkPassword(c)
+	if err != nil {
+		g.failed.Add(1)
+		return Login{}, err
+	}
+	g.logged.Add(1)
+	token, err := g.issue(user, g.now())
+	return Login{User: user.Name, Token: token, TTL: g.cfg.TokenTTL, Admin: g.dir.IsAdmin(user.Name)}, err
+}
+
+// checkPassword returns the user if the password in c is correct. Results are cached: after an
+// outage all clients log in at once, and clients with an outdated password repeat it for ever. So
+// a wrong password counts as one failure, however often it is sent.
+func (g *Guard) checkPassword(c Credentials) (User, error) {
+	bad := refuse(BadCredentials, "unknown user or wrong password")
+	name, err := UserName(c.User)
+	if err != nil || len(trimPassword(c.Password)) > maxPassword {
+		return User{}, bad
+	}
+	user, known := g.dir.user(name)
+	if !known {
+		user = User{Name: name, Hash: decoy}
+	}
+	pair := g.fingerprint(user, c.Password)
+	if _, wrong := g.wrongPasswords.get(pair); wrong {
+		return User{}, bad
+	}
+	a := attempt{user: user, addr: hostPrefix(c.Address)}
+	place := g.fingerprint(user, a.addr.String())
+	_, a.familiar = g.familiar.get(place)
+	if _, right := g.rightPasswords.get(pair); right {
+		if wait := g.throttle.wait(a, g.now()); wait > 0 {
+			return User{}, throttled(wait)
+		}
+	} else if right, err := g.compare(pair, a, c.Password, known); err != nil {
+		return User{}, err
+	} else if !right {
+		return User{}, bad
+	}
+	if !a.familiar {
+		g.familiar.put(place, struct{}{})
+	}
+	return user, nil
+}
+
+// fingerprint returns a cache key for a text and a user with the current password.
+func (g *Guard) fingerprint(user User, text string) string {
+	mac := hmac.New(sha256.New, g.key[:])
+	fmt.Fprintf(mac, "%s %s %s", user.Name, user.Hash, text) // names and hashes have no spaces
+	return string(mac.Sum(nil))
+}
+
+func throttled(wait time.Duration) *Error {
+	return &Error{
+		Reason: Throttled, RetryAfter: wait,
+		Text: fmt.Sprintf("too many failed logins from this address: try again in %d s", int(wait.Seconds())+1),
+	}
+}
+
+// compare reports whether a password is that of a known user, caches the result under pair, and
+// counts a failure. Concurrent calls for one pair and address share one hash.
+func (g *Guard) compare(pair string, a attempt, password string, known bool) (bool, error) {
+	right, err, _ := g.logins.Do(pair+a.addr.String(), func() (any, error) {
+		if wait := g.throttle.take(a, g.now()); wait > 0 {
+			return false, throttled(wait)
+		}
+		right, err := g.hash(pair, a.user.Hash, password, known)
+		if right || err != nil {
+			g.throttle.refund(a, g.now())
+		}
+		return right, err
+	})
+	return right.(bool), err
+}
+
+// hash does the work of [Guard.compare]. Concurrent calls for one pair share it. At most hashings
+// passwords are hashed concurrently, hashQueue further ones wait, and more are refused.
+func (g *Guard) hash(pair, hash, password string, known bool) (bool, error) {
+	right, err, _ := g.hashes.Do(pair, func() (any, error) {
+		select {
+		case g.waiting <- struct{}{}:
+			defer func() { <-g.waiting }()
+		default:
+			return false, &Error{Reason: Throttled, RetryAfter: time.Second, Text: "too many logins at once: try again in 1 s"}
+		}
+		g.hashing <- struct{}{}
+		defer func() { <-g.hashing }()
+		if matchesHash(hash, password) && known {
+			g.rightPasswords.put(pair, struct{}{})
+			return true, nil
+		}
+		g.wrongPasswords.put(pair, struct{}{})
+		return false, nil
+	})
+	return right.(bool), err
+}

@@ -1,0 +1,148 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// A backup has the credentials of its time, and some of them may have been revoked since because
+// they leaked. So the directory remembers fingerprints of revoked credentials, and after a restore
+// [Accounts.KeepRevoked] revokes them again.
+
+// maxRevoked is the number of fingerprints that are kept. They must fit into one command.
+const maxRevoked = 10_000
+
+// Revoke records credentials as revoked, and removes the machine tokens, access keys and
+// certificates among them.
+type Revoke struct {
+	Fingerprints []string `json:"fingerprints"`
+	// Users replace existing users of the same name.
+	Users []User `json:"users,omitempty"`
+	// Signing, if not empty, replaces the signing keys.
+	Signing []SigningKey `json:"signing,omitempty"`
+}
+
+func (c *Revoke) apply(d *Directory) error {
+	added := setOf(c.Fingerprints)
+	all := slices.DeleteFunc(slices.Clone(d.revoked), func(f string) bool { return added[f] })
+	all = append(all, c.Fingerprints...)
+	d.revoked = all[max(0, len(all)-maxRevoked):]
+	for name, t := range d.tokens {
+		if added[t.fingerprint()] {
+			delete(d.tokens, name)
+			delete(d.tokenHashes, string(t.Hash))
+		}
+	}
+	maps.DeleteFunc(d.accessKeys, func(_ string, k AccessKey) bool { return added[k.fingerprint()] })
+	maps.DeleteFunc(d.subjects, func(subject, user string) bool { return added[certificateFingerprint(subject, user)] })
+	for _, u := range c.Users {
+		if d.users[u.Name] != nil {
+			d.users[u.Name] = &u
+		}
+	}
+	if len(c.Signing) > 0 {
+		d.signing = c.Signing
+	}
+	return nil
+}
+
+func setOf(list []string) map[string]bool {
+	set := make(map[string]bool, len(list))
+	for _, text := range list {
+		set[text] = true
+	}
+	return set
+}
+
+func fingerprintOf(kind string, parts ...any) string {
+	sum := sha256.Sum256(fmt.Appendln([]byte(kind), parts...))
+	return hex.EncodeToString(sum[:8])
+}
+
+func (u User) fingerprint() string         { return fingerprintOf("user", u.Name, u.Generation) }
+func (k AccessKey) fingerprint() string    { return fingerprintOf("access key", k.ID) }
+func (t MachineToken) fingerprint() string { return fingerprintOf("token", t.Hash) }
+func (k SigningKey) fingerprint() string   { return fingerprintOf("signing key", k.ID) }
+
+func certificateFingerprint(subject, user string) string {
+	return fingerprintOf("certificate", user, subject)
+}
+
+// credentials returns the descriptions of the credentials in doc, by fingerprint.
+func (doc *document) credentials() map[string]string {
+	all := map[string]string{}
+	for _, u := range doc.Users {
+		all[u.fingerprint()] = fmt.Sprintf("the password and sessions of user %q", u.Name)
+	}
+	for _, k := range doc.AccessKeys {
+		all[k.fingerprint()] = fmt.Sprintf("access key %q", k.ID)
+	}
+	for _, t := range doc.Tokens {
+		all[t.fingerprint()] = fmt.Sprintf("token %q", t.Name)
+	}
+	for _, k := range doc.Signing {
+		all[k.fingerprint()] = fmt.Sprintf("signing key %q", k.ID)
+	}
+	for subject, user := range doc.Certificates {
+		all[certificateFingerprint(subject, user)] = fmt.Sprintf("certificate %q", subject)
+	}
+	return all
+}
+
+// revoking makes a change that may revoke credentials, and records those that it has revoked.
+func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command) error {
+	gone := a.document().credentials()
+	if err := a.propose(ctx, cause, c); err != nil {
+		return err
+	}
+	for fingerprint := range a.document().credentials() {
+		delete(gone, fingerprint)
+	}
+	if record := (&Revoke{Fingerprints: slices.Sorted(maps.Keys(gone))}); len(gone) > 0 && a.allKnow(record) {
+		_ = a.commit(ctx, cause, record) // the change itself has succeeded, and the log reports its failures
+	}
+	return nil
+}
+
+// KeepRevoked must be called after a backup was restored. It revokes again the credentials of the
+// backup that were revoked since, and returns a sentence about each. Users who were deleted since
+// come back with their passwords, because that is a reason to restore.
+func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes []string, err error) {
+	before, restored := a.takeReplaced(), a.document()
+	if before == nil {
+		return nil, nil
+	}
+	valid := before.credentials() // a certificate may have been assigned again
+	c := &Revoke{Fingerprints: slices.DeleteFunc(before.Revoked, func(f string) bool { return valid[f] != "" })}
+	if len(c.Fingerprints) == 0 {
+		return nil, nil
+	}
+	revoked, stale := setOf(c.Fingerprints), restored.credentials()
+	maps.DeleteFunc(stale, func(f, _ string) bool { return !revoked[f] })
+	for _, u := range restored.Users {
+		if !revoked[u.fingerprint()] {
+			continue
+		}
+		if at := slices.IndexFunc(before.Users, func(b User) bool { return b.Name == u.Name }); at >= 0 {
+			c.Users = append(c.Users, before.Users[at])
+			continue
+		}
+		delete(stale, u.fingerprint())
+		notes = append(notes, fmt.Sprintf("user %q was deleted after the backup, and can log in again", u.Name))
+		u.Generation = max(u.Generation+1, a.firstGeneration()) // the old sessions stay ended
+		c.Users = append(c.Users, u)
+	}
+	if slices.ContainsFunc(restored.Signing, func(k SigningKey) bool { return revoked[k.fingerprint()] }) {
+		c.Signing = before.Signing
+	}
+	for _, what := range slices.Sorted(maps.Values(stale)) {
+		notes = append(notes, "not restored, because revoked after the backup: "+what)
+	}
+	return notes, a.commit(ctx, cause, c)
+}
