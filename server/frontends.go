@@ -53,7 +53,7 @@ func (s *Server) assembleGRPC(p *parts) {
 		servers = p.members.Addresses
 	}
 	p.grpc = grpcapi.New(s.cfg.GRPC, grpcapi.Deps{
-		Core: p.core, Encoder: p.encoder, Later: p.pusher.Schedule, Observer: newGRPCObserver(p),
+		Core: p.core, Configs: p.configs, Encoder: p.encoder, Later: p.pusher.Schedule, Observer: newGRPCObserver(p),
 		History: p.pushes.sink(), Servers: servers, Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime, Limit: limitGRPC(p.rate), Authorize: s.authorizeGRPC(p), Log: s.log,
 	})
 	p.conns = h2.New(s.cfg.GRPCConn, p.grpc, s.log)

@@ -27,53 +27,19 @@ type ConfigRequest struct {
 	ConfigKey
 	// Tag selects a gray version.
 	Tag string
-	// Headers are those that SDKs repeat in the body.
-	Headers BodyHeaders
 }
 
 // DecodeConfigRequest reads a ConfigQueryRequest or a ConfigRemoveRequest.
 func DecodeConfigRequest(body []byte) (q ConfigRequest, err error) {
 	r := &reader{data: body}
 	err = r.decode(func(name string) bool {
-		switch name {
-		case "tag":
-			q.Tag, _ = r.text()
-		case "headers":
-			q.Headers = r.headers()
-		default:
+		if name != "tag" {
 			return q.member(r, name)
 		}
+		q.Tag, _ = r.text()
 		return true
 	})
 	return q, err
-}
-
-// BodyHeaders is the member "headers" of a request, as valid JSON. It is read on demand, because
-// SDKs send about ten headers and most requests need none of them.
-type BodyHeaders []byte
-
-func (r *reader) headers() BodyHeaders {
-	r.peek()
-	from := r.at
-	if !r.members(func(string) bool { r.text(); return true }) || r.err != nil {
-		return nil
-	}
-	return r.data[from:r.at]
-}
-
-// Get returns the value of a header, the last one if it is repeated; empty if it is absent.
-func (h BodyHeaders) Get(header string) (value string) {
-	if len(h) == 0 {
-		return ""
-	}
-	r := &reader{data: h}
-	r.members(func(name string) bool {
-		if name == header {
-			value, _ = r.text()
-		}
-		return name == header
-	})
-	return value
 }
 
 // ConfigPublishRequest creates or changes a configuration or one of its gray versions.
@@ -81,8 +47,7 @@ type ConfigPublishRequest struct {
 	ConfigKey
 	Content Optional
 	// CasMD5 is the md5 that the content must have now; empty means any.
-	CasMD5  string
-	Headers BodyHeaders
+	CasMD5 string
 
 	// The members of additionMap. The Go SDK sends an empty text for each that is not set.
 	Type, App, User, Description, Tags, Use, Effect, Schema string
@@ -98,8 +63,6 @@ func DecodeConfigPublish(body []byte) (q ConfigPublishRequest, err error) {
 			q.Content = r.optional()
 		case "casMd5":
 			q.CasMD5, _ = r.text()
-		case "headers":
-			q.Headers = r.headers()
 		case "additionMap":
 			r.members(func(name string) bool {
 				field := q.addition(name)
@@ -151,7 +114,6 @@ func (q *ConfigPublishRequest) addition(name string) *string {
 type ConfigListenRequest struct {
 	Listen  bool
 	Entries []ConfigListenEntry
-	Headers BodyHeaders
 }
 
 // ConfigListenEntry is a configuration and the md5 of the content that the client has; empty if
@@ -177,8 +139,6 @@ func DecodeConfigListen(body []byte) (q ConfigListenRequest, err error) {
 			r.boolean(&q.Listen)
 		case "configListenContexts":
 			q.Entries = r.listenEntries()
-		case "headers":
-			q.Headers = r.headers()
 		default:
 			return false
 		}

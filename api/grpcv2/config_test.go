@@ -20,10 +20,6 @@ func TestDecodeConfigPublish(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := q.Headers.Get("accessToken") + q.Headers.Get("n") + q.Headers.Get("absent"); got != "té" {
-		t.Errorf("headers: got %q, want té", got)
-	}
-	q.Headers = nil
 	want := ConfigPublishRequest{
 		ConfigKey: configKey(Optional{}, "g", "d"), Content: Optional{"a=1\r\n<😀", true}, Type: "yaml", App: "shop", User: "ann",
 		Description: "d", Tags: "a,b", Use: "u", Effect: "e", Schema: "s", EncryptedDataKey: "k", BetaIPs: "1,2",
@@ -54,7 +50,7 @@ func TestDecodeConfigListen(t *testing.T) {
 func TestDecodeConfigRequestAllocations(t *testing.T) {
 	body := []byte(`{"headers":{"notify":"false","accessToken":"t"},"dataId":"d","group":"g","tenant":"n","module":"config"}`)
 	n := testing.AllocsPerRun(100, func() {
-		if q, err := DecodeConfigRequest(body); err != nil || q.Headers.Get("accessToken") != "t" {
+		if q, err := DecodeConfigRequest(body); err != nil || q.DataID.Value != "d" {
 			t.Fatalf("got %+v, %v", q, err)
 		}
 	})
@@ -86,9 +82,7 @@ func FuzzConfigRequests(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		PeekType(body)
-		if q, err := DecodeConfigRequest(body); err == nil {
-			q.Headers.Get("a")
-		}
+		_, _ = DecodeConfigRequest(body)
 		if q, err := DecodeConfigListen(body); err == nil {
 			for _, e := range q.Entries {
 				var got struct{ DataID, Group, Tenant string }

@@ -49,12 +49,13 @@ func Sum(content string) MD5 {
 }
 
 // ParseMD5 reads the text that a client sent. The empty text gives the zero value. Any other
-// text that is not 32 hexadecimal digits gives a value that differs from that of every content.
+// text that is not 32 lower-case hexadecimal digits gives a value that differs from that of every
+// content.
 func ParseMD5(text string) (sum MD5) {
 	if text == "" {
 		return sum
 	}
-	if len(text) == hex.EncodedLen(len(sum)) {
+	if len(text) == hex.EncodedLen(len(sum)) && !strings.ContainsAny(text, "ABCDEF") {
 		if _, err := hex.Decode(sum[:], []byte(text)); err == nil && sum != (MD5{}) {
 			return sum
 		}

@@ -35,6 +35,7 @@ func (c *client) mayRead(caller auth.Caller, r auth.Resource) bool {
 // recheckAccess suspends and resumes subscriptions by the current permissions.
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
+		c.recheckListens()
 		suspended, resumed := c.recheckWatches()
 		c.reportSuspended()
 		for _, sub := range resumed {
@@ -48,7 +49,7 @@ func (a *API) recheckAccess() {
 			a.log.Info("subscriptions resumed", "client_id", c.id, "count", len(resumed))
 		}
 	}
-	for _, f := range a.fuzzies.all(func(*pattern) bool { return true }) {
+	for _, f := range a.fuzzies.all(anyPattern) {
 		suspended := !f.client.mayRead(f.caller, f.pattern.resource())
 		f.update(func(*fuzzyState) { f.suspended = suspended })
 	}

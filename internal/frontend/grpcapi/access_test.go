@@ -85,7 +85,7 @@ func TestAuthorization(t *testing.T) {
 		if _, last := r.history.count(registry.InstanceRegistered); last.Cause.Actor != "alice" {
 			t.Errorf("the history has %+v, want alice", last.Cause)
 		}
-		for _, kind := range []string{grpcv2.HealthCheck, grpcv2.ConfigListen, grpcv2.ServerCheck} {
+		for _, kind := range []string{grpcv2.HealthCheck, grpcv2.ServerCheck} {
 			if got := c.call(kind, "{}"); got.code() != 0 {
 				t.Errorf("%s needs no permission: %v", kind, got)
 			}

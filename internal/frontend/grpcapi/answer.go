@@ -80,7 +80,7 @@ func (x *call) dispatch() (kind string) {
 	if err != nil {
 		x.fault(err)
 	}
-	if n, most := messageLen(x.answer), x.who.maxMessage(); n > most {
+	if n, most := messageLen(x.answer), x.who.maxMessage(); n > most && !x.route.anySize {
 		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError,
 			fmt.Sprintf("the answer has %d bytes, and this client takes no more than %d", n, most))
 	}
@@ -106,7 +106,7 @@ func messageLen(m *grpcconn.Message) int { return len(m.Buf) + len(m.Tail) }
 // find returns the route of the call, nil if the type is not served. Fuzzy watches are served
 // only for clients with abilities of 3.x; for others the server behaves like 2.x.
 func (x *call) find() *route {
-	if x.Type == grpcv2.FuzzyWatch && (x.who == nil || !x.who.newer) {
+	if (x.Type == grpcv2.FuzzyWatch || x.Type == grpcv2.ConfigFuzzyWatch) && (x.who == nil || !x.who.newer) {
 		return nil
 	}
 	return routeOf(x.Type)

@@ -103,8 +103,8 @@ func TestAnswers(t *testing.T) {
 
 			{"config query", config, grpcv2.ConfigQuery, `{"dataId":"a"}`, grpcv2.ConfigQueryResponse, 500, 300, `"config data not exist","lastModified":0`},
 			{"config listen", config, grpcv2.ConfigListen, `{"listen":true}`, grpcv2.ConfigListenResponse, 200, 0, `"changedConfigs":[]`},
-			{"config publish", config, grpcv2.ConfigPublish, `{}`, grpcv2.ConfigPublishResponse, 500, 501, "Rollcall"},
-			{"config remove", config, grpcv2.ConfigRemove, `{}`, grpcv2.ConfigRemoveResponse, 500, 501, "Rollcall"},
+			{"config publish", config, grpcv2.ConfigPublish, `{}`, grpcv2.ConfigPublishResponse, 500, 400, "invalid dataId : null"},
+			{"config remove", config, grpcv2.ConfigRemove, `{}`, grpcv2.ConfigRemoveResponse, 500, 0, "invalid dataId : null"},
 
 			{"deregister", c, grpcv2.InstanceType, inOrders(`,"type":"deregisterInstance","instance":{"ip":"9.9.9.9","weight":0}`), grpcv2.InstanceResponse, 200, 0, `"type":"deregisterInstance"`},
 			{"deregister once more", c, grpcv2.InstanceType, inOrders(`,"type":"deregisterInstance"`), grpcv2.InstanceResponse, 200, 0, ""},

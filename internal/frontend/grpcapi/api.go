@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -25,6 +26,7 @@ var ErrStopping = errors.New("stopping")
 type Deps struct {
 	Core    *naming.Core
 	Encoder *naming.Encoder
+	Configs *configs.Store
 	// Later pushes the state of a service to one subscriber after a delay. It is
 	// push.Pusher.Schedule.
 	Later    func(sub *registry.Subscriber, delay time.Duration, changed command.Instant)
@@ -76,6 +78,7 @@ type API struct {
 	cfg      Config
 	core     *naming.Core
 	encoder  *naming.Encoder
+	configs  *configs.Store
 	later    func(*registry.Subscriber, time.Duration, command.Instant)
 	observer Observer
 	history  registry.Sink
@@ -86,10 +89,11 @@ type API struct {
 	limit      func(netip.Addr) string // nil allows everything
 	authorizer *auth.Authorizer        // nil allows everything
 
-	requests atomic.Uint64 // the last ID of a request to a client
-	fuzzies  fuzzies
-	shedding chan shed // holds the latest call of Shed that has not begun
-	calls    sync.Pool // *call; zero while nobody uses it
+	requests      atomic.Uint64 // the last ID of a request to a client
+	fuzzies       fuzzies       // of services
+	configFuzzies fuzzies
+	shedding      chan shed // holds the latest call of Shed that has not begun
+	calls         sync.Pool // *call; zero while nobody uses it
 	// Pushes allocate nothing: a garbage collection would delay thousands of them.
 	deliveries sync.Pool // *delivery
 	events     sync.Pool // *registry.Event
@@ -106,14 +110,15 @@ type API struct {
 // New returns an API without clients. It starts nothing; cfg must be valid.
 func New(cfg Config, p Deps) *API {
 	a := &API{
-		cfg: cfg, core: p.Core, encoder: p.Encoder, later: p.Later, observer: p.Observer,
+		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		history: p.History, ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }
 	a.events.New = func() any { return new(registry.Event) }
-	a.fuzzies.init()
+	a.fuzzies.init(a.serviceFuzzyModule())
+	a.configFuzzies.init(a.configFuzzyModule())
 	if a.history == nil {
 		a.history = naming.Sinks{}
 	}
@@ -125,9 +130,6 @@ func New(cfg Config, p Deps) *API {
 
 // Accept implements grpcconn.Handler.
 func (a *API) Accept(conn grpcconn.Conn) grpcconn.Session { return a.newClient(conn) }
-
-// LargeCall implements grpcconn.Handler.
-func (*API) LargeCall() (requestType string, maxBytes int) { return "", 0 }
 
 // newClient adds a client that uses a connection.
 func (a *API) newClient(conn grpcconn.Conn) *client {
@@ -181,7 +183,8 @@ func (a *API) snapshot() []*client {
 // and moves clients to other servers. It returns nil when ctx ends.
 func (a *API) Run(ctx context.Context) error {
 	var others sync.WaitGroup
-	others.Go(func() { a.watchServices(ctx) })
+	others.Go(func() { a.fuzzies.run(ctx) })
+	others.Go(func() { a.watchConfigs(ctx) })
 	others.Go(func() { a.shedClients(ctx) })
 	defer others.Wait()
 	ticker := time.NewTicker(tick)
@@ -202,9 +205,6 @@ func (a *API) Run(ctx context.Context) error {
 			for _, c := range a.snapshot() {
 				c.expireRequests(now)
 				c.checkSilence(now)
-			}
-			for _, f := range a.fuzzies.all(func(*pattern) bool { return true }) {
-				f.resume()
 			}
 		}
 	}

@@ -50,6 +50,7 @@ type client struct {
 	streams  []*clientStream  // those on which it sent a setup, oldest first
 	requests []*serverRequest // requests to the client that have not been sent
 	services serviceWatches
+	configs  configListens
 	pending  map[uint64]pendingAnswer
 	// taken is the time when the transport last asked for a message, or when a message began
 	// to wait, on the lease clock.
@@ -104,10 +105,12 @@ func (c *client) leave(why string) bool {
 	pending := c.pending
 	c.pending, c.requests = nil, nil
 	c.services.clear()
+	c.configs.close()
 	c.mu.Unlock()
 	c.api.forget(c)
 	c.leaveConnection()
 	c.api.fuzzies.dropAll(c)
+	c.api.configFuzzies.dropAll(c)
 	if who != nil && who.naming {
 		c.release(command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
 	}
@@ -199,8 +202,15 @@ func (c *client) hasStream() bool {
 	return len(c.streams) > 0
 }
 
-// unsent returns the number of messages that wait for the transport. The caller holds c.mu.
-func (c *client) unsent() int { return len(c.requests) + len(c.services.pushes) }
+// unsent returns the number of messages that wait for the transport. All notices count as one. The
+// caller holds c.mu.
+func (c *client) unsent() int {
+	n := len(c.requests) + len(c.services.pushes)
+	if c.configs.waiting {
+		n++
+	}
+	return n
+}
 
 // queued tells the transport that a message has been queued. The caller holds c.mu.
 func (c *client) queued() {

@@ -2,45 +2,66 @@ package grpcapi
 
 import (
 	"context"
-	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 )
 
-// maxPatterns bounds the different patterns that are watched on a server, as in Nacos.
-const maxPatterns = 20
-
-// maxLarge is how many watches may match more services than Nacos allows. A watch keeps the
-// names of all services that its client knows, about 100 bytes each.
+// maxLarge is how many watches of a module may have more matches than Nacos allows. A watch keeps
+// the names that its client knows, about 100 bytes each.
 const maxLarge = 16
 
-// fuzzies are the fuzzy watches of all clients.
+// fuzzyModule has what differs between fuzzy watches of services and of configurations.
+type fuzzyModule struct {
+	syncType, changeType string
+	appendSync           func([]byte, uint64, *grpcv2.FuzzySync) []byte
+	appendChange         func([]byte, uint64, grpcv2.FuzzyChange) []byte
+	// batch is the number of names in one message of the initial list.
+	batch int
+	// serverPatterns bounds the different patterns of all clients, clientPatterns those of one.
+	serverPatterns, clientPatterns int
+
+	// key returns a name as the messages spell it.
+	key    func(auth.Resource) string
+	exists func(auth.Resource) bool
+	// visible reports whether a watch may learn that a match exists.
+	visible func(*fuzzy, auth.Resource) bool
+	// matching returns the visible matches of a watch, at most one more than largeMatches.
+	matching func(context.Context, *fuzzy) ([]auth.Resource, error)
+}
+
+// fuzzies are the fuzzy watches of one module, of all clients.
 type fuzzies struct {
-	// active counts the patterns. While it is 0, events are not looked at.
+	fuzzyModule
+	// active counts the patterns. While it is 0, changes are not looked at.
 	active atomic.Int32
-	// large counts the watches that match more than maxMatches services.
+	// large counts the watches that have more than maxMatches matches.
 	large atomic.Int32
 
 	mu        sync.Mutex
 	byPattern map[string]map[*client]*fuzzy // none is empty
+	byClient  map[*client][]string          // the patterns; none is empty
 
-	// changed are the services whose instances changed. signal holds a token while there
-	// are any.
+	// changed has what may have been created or removed, and replaced says that anything may have
+	// been. signal holds a token while there is either.
 	changing sync.Mutex
-	changed  map[registry.ServiceKey]struct{}
+	changed  map[auth.Resource]struct{}
+	replaced atomic.Bool
 	signal   chan struct{}
 }
 
-func (fs *fuzzies) init() {
-	fs.byPattern = map[string]map[*client]*fuzzy{}
-	fs.changed = map[registry.ServiceKey]struct{}{}
+func (fs *fuzzies) init(m fuzzyModule) {
+	fs.fuzzyModule = m
+	fs.byPattern, fs.byClient = map[string]map[*client]*fuzzy{}, map[*client][]string{}
+	fs.changed = map[auth.Resource]struct{}{}
 	fs.signal = make(chan struct{}, 1)
 }
 
-// enlarge reports whether one more watch may match more than maxMatches services, and counts
-// it.
+// enlarge reports whether one more watch may have more than maxMatches matches, and counts it.
 func (fs *fuzzies) enlarge() bool {
 	if fs.large.Add(1) <= maxLarge {
 		return true
@@ -54,19 +75,22 @@ func (fs *fuzzies) enlarge() bool {
 func (fs *fuzzies) add(f *fuzzy) bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	watches := fs.byPattern[f.pattern.text]
-	if watches == nil {
-		if len(fs.byPattern) >= maxPatterns {
-			return false
-		}
-		watches = map[*client]*fuzzy{}
-		fs.byPattern[f.pattern.text] = watches
-		fs.active.Add(1)
-	}
+	text := f.pattern.text
+	watches := fs.byPattern[text]
 	if earlier := watches[f.client]; earlier != nil {
 		earlier.stop()
+		watches[f.client] = f
+		return true
 	}
-	watches[f.client] = f
+	if len(fs.byClient[f.client]) >= fs.clientPatterns || watches == nil && len(fs.byPattern) >= fs.serverPatterns {
+		return false
+	}
+	if watches == nil {
+		watches = map[*client]*fuzzy{}
+		fs.byPattern[text] = watches
+		fs.active.Add(1)
+	}
+	watches[f.client], fs.byClient[f.client] = f, append(fs.byClient[f.client], text)
 	return true
 }
 
@@ -85,6 +109,9 @@ func (fs *fuzzies) drop(text string, c *client) {
 		delete(fs.byPattern, text)
 		fs.active.Add(-1)
 	}
+	if fs.byClient[c] = slices.DeleteFunc(fs.byClient[c], func(s string) bool { return s == text }); len(fs.byClient[c]) == 0 {
+		delete(fs.byClient, c)
+	}
 }
 
 // dropAll ends all watches of a client.
@@ -93,9 +120,9 @@ func (fs *fuzzies) dropAll(c *client) {
 		return
 	}
 	fs.mu.Lock()
-	texts := maps.Keys(maps.Clone(fs.byPattern))
+	texts := slices.Clone(fs.byClient[c])
 	fs.mu.Unlock()
-	for text := range texts {
+	for _, text := range texts {
 		fs.drop(text, c)
 	}
 }
@@ -115,44 +142,76 @@ func (fs *fuzzies) all(match func(*pattern) bool) (list []*fuzzy) {
 	return list
 }
 
-// Emit implements registry.Sink. It notes services that may have got their first instance
-// or lost their last one.
-func (a *API) Emit(e *registry.Event) {
-	fs := &a.fuzzies
-	if fs.active.Load() == 0 || e.Kind != registry.InstanceRegistered && e.Kind != registry.InstanceRemoved {
+func anyPattern(*pattern) bool { return true }
+
+// note records that something may have been created or removed. It does not block.
+func (fs *fuzzies) note(r auth.Resource) {
+	if fs.active.Load() == 0 {
 		return
 	}
 	fs.changing.Lock()
-	fs.changed[e.Service] = struct{}{}
+	fs.changed[r] = struct{}{}
 	fs.changing.Unlock()
+	fs.wake()
+}
+
+// noteAll records that anything may have been created or removed. It does not block.
+func (fs *fuzzies) noteAll() {
+	fs.replaced.Store(true)
+	fs.wake()
+}
+
+func (fs *fuzzies) wake() {
 	select {
 	case fs.signal <- struct{}{}:
 	default:
 	}
 }
 
-// take returns the changed services and clears the list.
-func (fs *fuzzies) take() map[registry.ServiceKey]struct{} {
+// take returns the changes and clears the list.
+func (fs *fuzzies) take() map[auth.Resource]struct{} {
 	fs.changing.Lock()
 	defer fs.changing.Unlock()
 	changed := fs.changed
-	fs.changed = map[registry.ServiceKey]struct{}{}
+	fs.changed = map[auth.Resource]struct{}{}
 	return changed
 }
 
-// watchServices passes changes on to the fuzzy watches until ctx ends.
-func (a *API) watchServices(ctx context.Context) {
+// run passes changes on to the watches, and repeats messages that were refused, until ctx ends.
+func (fs *fuzzies) run(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-a.fuzzies.signal:
+		case <-ticker.C:
+			for _, f := range fs.all(anyPattern) {
+				f.resume()
+			}
+		case <-fs.signal:
 		}
-		for key := range a.fuzzies.take() {
-			exists := a.exists(key)
-			for _, f := range a.fuzzies.all(func(p *pattern) bool { return p.matches(key) }) {
-				f.update(func(s *fuzzyState) { s.note(fuzzyKey(key), exists) })
+		if fs.replaced.Swap(false) && !fs.compareAll(ctx) {
+			fs.replaced.Store(true) // for the next tick
+		}
+		for r := range fs.take() {
+			key, exists := fs.key(r), fs.exists(r)
+			for _, f := range fs.all(func(p *pattern) bool { return p.matches(r) }) {
+				visible := exists && fs.visible(f, r)
+				f.update(func(s *fuzzyState) { s.note(key, visible) })
 			}
 		}
 	}
+}
+
+// compareAll compares what each client knows with what exists. It reports whether it could.
+func (fs *fuzzies) compareAll(ctx context.Context) bool {
+	for _, f := range fs.all(anyPattern) {
+		keys, err := f.matchingKeys(ctx)
+		if err != nil {
+			return false
+		}
+		f.update(func(s *fuzzyState) { s.replace(keys) })
+	}
+	return true
 }

@@ -1,19 +1,19 @@
 package grpcapi
 
 import (
+	"context"
 	"strings"
 	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// fuzzy is one fuzzy watch of a client. It notifies the client which services that
-// match a pattern exist, not about their instances. A service exists while it has an
-// instance.
+// fuzzy is one fuzzy watch of a client. It tells the client which services or configurations that
+// match a pattern exist, but not their instances or contents.
 type fuzzy struct {
+	of      *fuzzies
 	client  *client
 	pattern pattern
 	caller  auth.Caller
@@ -22,12 +22,6 @@ type fuzzy struct {
 	state fuzzyState
 	// suspended is true while the caller may not read the pattern. Changes wait in state.
 	suspended bool
-}
-
-func newFuzzy(c *client, text string) *fuzzy {
-	f := &fuzzy{client: c, pattern: parsePattern(strings.Clone(text))}
-	f.state.enlarge = c.api.fuzzies.enlarge
-	return f
 }
 
 // update changes the state, then sends the next message if there is one.
@@ -50,7 +44,7 @@ func (f *fuzzy) start() { f.update(func(s *fuzzyState) { s.active = true }) }
 func (f *fuzzy) stop() {
 	f.update(func(s *fuzzyState) {
 		if s.large {
-			f.client.api.fuzzies.large.Add(-1)
+			f.of.large.Add(-1)
 		}
 		s.active, s.large, s.enlarge = false, false, nil
 	})
@@ -65,43 +59,39 @@ func (f *fuzzy) request(m fuzzyMessage) *serverRequest {
 		f.update(func(s *fuzzyState) { s.finished(m, how) })
 	}}
 	if !m.isSync {
-		r.kind = grpcv2.FuzzyWatchChange
-		r.write = func(b []byte, id uint64) []byte { return grpcv2.AppendFuzzyNotify(b, id, m.change) }
+		r.kind = f.of.changeType
+		r.write = func(b []byte, id uint64) []byte { return f.of.appendChange(b, id, m.change) }
 		return r
 	}
 	message := m.sync
 	message.Pattern = f.pattern.text
-	r.kind = grpcv2.FuzzyWatchSync
-	r.write = func(b []byte, id uint64) []byte { return grpcv2.AppendFuzzySync(b, id, &message) }
+	r.kind = f.of.syncType
+	r.write = func(b []byte, id uint64) []byte { return f.of.appendSync(b, id, &message) }
 	return r
 }
 
-// fuzzyWatch answers NamingFuzzyWatchRequest (3.x).
-func (x *call) fuzzyWatch() error {
-	q, err := grpcv2.DecodeFuzzyWatch(x.Body)
-	if err != nil {
-		return decoded(err)
+// matchingKeys returns the matches of the watch as the messages spell them.
+func (f *fuzzy) matchingKeys(ctx context.Context) ([]string, error) {
+	if f.pattern.broken {
+		return nil, nil
 	}
-	watches := &x.client.api.fuzzies
-	switch q.WatchType {
-	case grpcv2.Watch:
-		return x.startFuzzy(watches, &q)
-	case grpcv2.CancelWatch:
-		watches.drop(q.Pattern, x.client)
-		x.succeed()
-		return nil
-	default:
-		return command.Refuse(command.InvalidArgument, "watchType", "", "Unsupported request type %.64s", q.WatchType)
+	matches, err := f.of.matching(ctx, f)
+	keys := make([]string, len(matches))
+	for n, r := range matches {
+		keys[n] = f.of.key(r)
 	}
+	return keys, err
 }
 
+// startFuzzy begins or renews a watch, and answers the call unless it returns an error.
 func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 	if len(q.Pattern) > maxPattern {
 		return command.Refuse(command.InvalidArgument, "groupKeyPattern", "",
 			"Param 'groupKeyPattern' is illegal, the param length should not exceed %d.", maxPattern)
 	}
-	f := newFuzzy(x.client, q.Pattern)
-	f.caller = x.caller
+	f := &fuzzy{of: watches, client: x.client, pattern: parsePattern(strings.Clone(q.Pattern)), caller: x.caller}
+	f.state.enlarge, f.state.batch = watches.enlarge, watches.batch
+	f.state.singleRemovals = x.Type == grpcv2.FuzzyWatch && x.who.isSDK("Java")
 	if !watches.add(f) {
 		x.refuse(grpcv2.CodePatternLimit, "fuzzy watch pattern over limit")
 		return nil
@@ -110,9 +100,13 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 		watches.drop(q.Pattern, x.client)
 		return x.client.closed()
 	}
+	matching, err := f.matchingKeys(x.ctx)
+	if err != nil {
+		watches.drop(q.Pattern, x.client)
+		return err
+	}
 	x.answer.Written = f.start
 	var tooMany bool
-	matching := x.client.api.matching(&f.pattern)
 	f.update(func(s *fuzzyState) { tooMany = s.begin(matching, q.Received, q.Initializing) })
 	if tooMany {
 		x.refuse(grpcv2.CodeMatchLimit, "fuzzy watch pattern match service count over limit")
@@ -120,27 +114,4 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 	}
 	x.succeed()
 	return nil
-}
-
-// matching returns the services that exist and match, at most one more than largeMatches.
-func (a *API) matching(p *pattern) (keys []string) {
-	if p.broken {
-		return nil
-	}
-	store := a.core.Store()
-	services, _ := store.Services(p.namespace, p.exactGroup(), 0, -1)
-	for _, key := range services {
-		if p.matches(key) && a.exists(key) {
-			if keys = append(keys, fuzzyKey(key)); len(keys) > largeMatches {
-				return keys
-			}
-		}
-	}
-	return keys
-}
-
-// exists reports whether a service has an instance.
-func (a *API) exists(key registry.ServiceKey) bool {
-	view := a.core.Store().View(key)
-	return view != nil && len(view.Instances) > 0
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 )
 
 func TestPatterns(t *testing.T) {
@@ -21,7 +21,7 @@ func TestPatterns(t *testing.T) {
 		p := parsePattern(text)
 		var got []string
 		for _, name := range []string{"orders", "order-items", "items"} {
-			if p.matches(registry.ServiceKey{Namespace: "public", Group: "g", Name: name}) {
+			if p.matches(auth.Resource{Namespace: "public", Group: "g", Name: name}) {
 				got = append(got, name)
 			}
 		}
@@ -137,7 +137,7 @@ func TestFuzzyWatchAgain(t *testing.T) {
 		provider.inhabit("b", true)
 		c, s := r.newer()
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@gone")
-		if got := s.tell(); !slices.Equal(got, []string{"FUZZY_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b public@@g@@gone"}) {
+		if got := s.tell(); !slices.Equal(got, []string{"FUZZY_WATCH_DIFF_SYNC_NOTIFY 1/1 public@@g@@b public@@g@@gone", "DELETE_SERVICE public@@g@@gone"}) {
 			t.Errorf("got %q", got)
 		}
 		c.watchFuzzily("public>>g>>*", grpcv2.Watch, false, "public@@g@@a", "public@@g@@b", "public@@g@@gone")
@@ -146,6 +146,7 @@ func TestFuzzyWatchAgain(t *testing.T) {
 			t.Errorf("got %s, want the contexts %s", diff, want)
 		}
 		s.ack(diff)
+		s.ack(s.one(grpcv2.FuzzyWatchChange)) // the Java SDK ignores removals in a sync
 		if got := c.watchFuzzily("public>>g>>*", "PEEK", false); got.body["message"] != "Unsupported request type PEEK" {
 			t.Errorf("an unknown watchType: got %s", got)
 		}

@@ -3,11 +3,12 @@ package grpcapi
 import (
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// pattern selects the services of a fuzzy watch. Its text is
-// namespace>>group>>service, where group and service may begin and end with *.
+// pattern selects the services or configurations of a fuzzy watch. Its text is
+// namespace>>group>>name, where group and name may begin and end with *.
 type pattern struct {
 	text                      string
 	namespace, group, service string
@@ -28,7 +29,7 @@ func parsePattern(text string) pattern {
 	return pattern{text: text, namespace: registry.NamespaceID(parts[0]), group: parts[1], service: parts[2]}
 }
 
-func (p *pattern) matches(key registry.ServiceKey) bool {
+func (p *pattern) matches(key auth.Resource) bool {
 	return !p.broken && key.Namespace == p.namespace && matchItem(p.group, key.Group) && matchItem(p.service, key.Name)
 }
 
@@ -57,9 +58,4 @@ func (p *pattern) exactGroup() string {
 		return ""
 	}
 	return p.group
-}
-
-// fuzzyKey returns namespace@@group@@service, the key of a service in fuzzy watches.
-func fuzzyKey(key registry.ServiceKey) string {
-	return key.Namespace + registry.GroupSeparator + key.Group + registry.GroupSeparator + key.Name
 }

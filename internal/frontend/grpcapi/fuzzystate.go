@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -19,8 +20,8 @@ const (
 	largeMatches = 100_000
 )
 
-// fuzzyState decides what a fuzzy watcher is sent next. It compares the services that
-// the client knows with those that exist, so it stays small however often they change.
+// fuzzyState decides what a fuzzy watcher is sent next. It compares the services (or
+// configurations) that the client knows with those that exist, so it stays small however often they change.
 // One message is in flight at a time. The state sends nothing itself and is not safe for
 // concurrent use. The zero value is a watch that has not begun.
 type fuzzyState struct {
@@ -39,6 +40,9 @@ type fuzzyState struct {
 	// watch may have the limits of a large one; nil means no.
 	enlarge func() bool
 	large   bool // enlarge has agreed
+	batch   int  // names in one initial message of a watch that is not large; 0 means fuzzyBatch
+	// singleRemovals: the client ignores removals in a batch, so each is repeated as a change.
+	singleRemovals bool
 }
 
 // fuzzyMessage is one message to a fuzzy watcher: a part of the initial list, or one
@@ -89,7 +93,7 @@ func (s *fuzzyState) setInitial(difference []grpcv2.FuzzyChange, initializing bo
 	if initializing {
 		kind = grpcv2.SyncInit
 	}
-	size := fuzzyBatch
+	size := cmp.Or(s.batch, fuzzyBatch)
 	if s.large {
 		size = largeBatch
 	}
@@ -126,6 +130,25 @@ func (s *fuzzyState) init() {
 func (s *fuzzyState) note(key string, exists bool) {
 	s.init()
 	s.changed[key] = exists
+}
+
+// replace records that exactly these exist now.
+func (s *fuzzyState) replace(keys []string) {
+	s.init()
+	for key := range s.changed {
+		s.changed[key] = false
+	}
+	for key := range s.known {
+		s.changed[key] = false
+	}
+	for _, m := range s.initial {
+		for _, c := range m.sync.Changes {
+			s.changed[c.Service] = false
+		}
+	}
+	for _, key := range keys {
+		s.changed[key] = true
+	}
 }
 
 // next returns the message to send now; ok is false if there is none. The caller must
@@ -190,7 +213,11 @@ func (s *fuzzyState) finished(m fuzzyMessage, how outcome) {
 	case how != accepted:
 	case m.isSync:
 		for _, c := range m.sync.Changes {
-			s.learn(c)
+			if c.Change == grpcv2.AddService || !s.singleRemovals {
+				s.learn(c)
+			} else if _, noted := s.changed[c.Service]; !noted {
+				s.changed[c.Service] = false
+			}
 		}
 		if len(s.initial) > 0 {
 			s.initial = s.initial[1:]

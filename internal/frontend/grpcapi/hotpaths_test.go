@@ -7,12 +7,15 @@ import (
 	"log/slog"
 	"net/netip"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -57,7 +60,9 @@ func newCounted(t testing.TB) *counted {
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
 	log := slog.New(slog.DiscardHandler)
 	c := &counted{t: t, store: store, message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, 64<<10)}}
+	configStore, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
 	c.api = New(DefaultConfig(), Deps{
+		Configs: configStore,
 		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, log),
 		Encoder: naming.NewEncoder(1 << 20), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
 		Observer: unobserved{}, Log: log,
@@ -144,6 +149,11 @@ func hotPaths() []hotPath {
 		{"query of 10", 0, func(c *counted, runs int) func(int) {
 			c.fill()
 			return func(int) { c.call(query) }
+		}},
+		{"query of a configuration", 0, func(c *counted, runs int) func(int) {
+			configstest.Publish(c.t, c.api.configs, parseKey("n/g/d"), strings.Repeat("a=1\n", 256))
+			request := encoded(grpcv2.ConfigQuery, "{"+keyMembers("n/g/d")+"}")
+			return func(int) { c.call(request) }
 		}},
 		// The instance with new metadata, the view, and its two encodings.
 		{"query of 10 after a change", 8, func(c *counted, runs int) func(int) {

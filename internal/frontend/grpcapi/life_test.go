@@ -277,7 +277,7 @@ func TestSetup(t *testing.T) {
 		"empty table":     {`{"labels":{"module":"naming"},"abilityTable":{}}`, `{"supportPersistentInstanceByGrpc":true}`},
 		"3.x":             {`{"labels":{"module":"naming"},"abilityTable":{"fuzzyWatch":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
 		"3.x, Python":     {`{"labels":{"module":"naming"},"abilityTable":{"mcp":true,"agent":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
-		"3.x, config":     {`{"labels":{"module":"config"},"abilityTable":{"fuzzyWatch":true}}`, `{"supportPersistentInstanceByGrpc":true}`},
+		"3.x, config":     {`{"labels":{"module":"config"},"abilityTable":{"fuzzyWatch":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
 		"no labels":       {`{"abilityTable":{}}`, `{"supportPersistentInstanceByGrpc":true}`},
 		"nothing":         {`{}`, ""},
 	} {

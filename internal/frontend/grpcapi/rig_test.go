@@ -16,6 +16,8 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -104,12 +106,14 @@ func (noPushes) Pushed(int, time.Duration, bool) {}
 // rig is an API with a real core and pusher. The test acts as the transport.
 type rig struct {
 	*API
-	t        testing.TB
-	store    *registry.Store
-	history  *history
-	observed *counter
-	notReady error
-	peers    uint16
+	t         testing.TB
+	store     *registry.Store
+	history   *history
+	observed  *counter
+	configs   *configs.Store
+	configLog *configstest.Log
+	notReady  error
+	peers     uint16
 }
 
 // newRig returns a rig that runs until the end of the test.
@@ -124,8 +128,10 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	log := slog.New(slog.DiscardHandler)
 	core := naming.New(naming.DefaultConfig(), r.store, commandtest.Log(naming.NewStateMachine(r.store, clock).Apply), clock, log)
 	pusher := push.New(push.DefaultConfig(), r.store, clock, noPushes{}, log)
+	r.configs, r.configLog = configstest.Start(t, configs.DefaultConfig(), configs.Options{})
 	parts := Deps{
-		Core: core, Encoder: naming.NewEncoder(1 << 20), Later: pusher.Schedule, Observer: r.observed, History: r.history,
+		Configs: r.configs,
+		Core:    core, Encoder: naming.NewEncoder(1 << 20), Later: pusher.Schedule, Observer: r.observed, History: r.history,
 		Ready: func() error { return r.notReady }, ReconnectTime: 45 * time.Second, Log: log,
 	}
 	for _, f := range change {

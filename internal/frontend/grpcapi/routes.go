@@ -24,6 +24,9 @@ type route struct {
 	// blocks reports whether serve may wait for the disk or for other members; nil means
 	// never. A call that does not block is answered by the goroutine that reads the connection.
 	blocks func(*API, *grpcv2.Payload) bool
+	// anySize sends an answer even if it exceeds the default limit of the client's SDK. Users of
+	// large configurations raise that limit.
+	anySize bool
 }
 
 // routes has every request type that is served. Other types are answered with an error;
@@ -58,10 +61,26 @@ var routes = []*route{
 		request: grpcv2.FuzzyWatch, response: grpcv2.FuzzyWatchResponse, serve: (*call).fuzzyWatch, refuse: grpcv2.AppendFailure,
 		target: patternTarget, action: auth.Read,
 	},
-	{request: grpcv2.ConfigQuery, response: grpcv2.ConfigQueryResponse, serve: (*call).configQuery, refuse: grpcv2.AppendConfigMissing},
-	{request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendFailure},
-	{request: grpcv2.ConfigPublish, response: grpcv2.ConfigPublishResponse, serve: (*call).configWrite, refuse: grpcv2.AppendFailure},
-	{request: grpcv2.ConfigRemove, response: grpcv2.ConfigRemoveResponse, serve: (*call).configWrite, refuse: grpcv2.AppendFailure},
+	{
+		request: grpcv2.ConfigQuery, response: grpcv2.ConfigQueryResponse, serve: (*call).configQuery, refuse: grpcv2.AppendConfigMissing,
+		target: loggedIn, blocks: readsWait, anySize: true,
+	},
+	{
+		request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendListenRefused,
+		target: loggedIn, blocks: always,
+	},
+	{
+		request: grpcv2.ConfigPublish, response: grpcv2.ConfigPublishResponse, serve: (*call).configPublish, refuse: grpcv2.AppendFailure,
+		target: loggedIn, blocks: always,
+	},
+	{
+		request: grpcv2.ConfigRemove, response: grpcv2.ConfigRemoveResponse, serve: (*call).configRemove, refuse: grpcv2.AppendFailure,
+		target: loggedIn, blocks: always,
+	},
+	{
+		request: grpcv2.ConfigFuzzyWatch, response: grpcv2.ConfigFuzzyWatchResponse, serve: (*call).configFuzzyWatch, refuse: grpcv2.AppendFailure,
+		target: loggedIn, blocks: always,
+	},
 }
 
 // routeOf returns the route of a request type, nil if the type is not served.

@@ -37,12 +37,19 @@ const (
 	pythonMessage = 100 << 20
 )
 
+// isSDK reports whether the client is the official SDK for a language, such as "Java".
+func (who *identity) isSDK(language string) bool {
+	rest, official := strings.CutPrefix(who.version, "Nacos-")
+	rest, named := strings.CutPrefix(rest, language)
+	return official && named && strings.HasPrefix(rest, "-Client")
+}
+
 // maxMessage returns the largest message that the client accepts, in bytes.
 func (who *identity) maxMessage() int {
 	switch {
-	case strings.HasPrefix(who.version, "Nacos-Rust-Client"):
+	case who.isSDK("Rust"):
 		return rustMessage
-	case strings.HasPrefix(who.version, "Nacos-Python-Client"):
+	case who.isSDK("Python"):
 		return pythonMessage
 	default:
 		return otherMessage
@@ -151,7 +158,7 @@ func (c *client) register(who *identity) bool {
 func (c *client) ackSetup(m *grpcconn.Message) {
 	m.Type, m.ClientIP = grpcv2.SetupAck, c.local
 	who := c.identity.Load()
-	if who != nil && who.newer && who.module != configModule {
+	if who != nil && who.newer {
 		m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)
 	} else {
 		m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent)

@@ -20,7 +20,9 @@ type clientStream struct {
 	client *client // changed by [clientStream.setUp] alone, before the stream has a setup
 	setups int     // setups that have not been acknowledged yet
 	ready  bool    // a setup has come, and the stream is in client.streams
-	copies []*watch
+	// copies and notices wait to be sent on a stream other than the main one.
+	copies  []*watch
+	notices keySet
 }
 
 // Open implements grpcconn.Session.
@@ -78,7 +80,7 @@ func (s *clientStream) isMain() bool {
 }
 
 // Next implements grpcconn.Frames: first the acknowledgement of a setup, then
-// requests, then pushes.
+// requests, notices and pushes.
 func (s *clientStream) Next(m *grpcconn.Message) bool {
 	c := s.client
 	c.mu.Lock()
@@ -86,6 +88,11 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		s.setups--
 		c.mu.Unlock()
 		c.ackSetup(m)
+		return true
+	}
+	if key, found := s.notices.take(); found {
+		c.mu.Unlock()
+		c.writeNotice(m, key)
 		return true
 	}
 	if !s.isMain() {
@@ -100,6 +107,11 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		c.mu.Unlock()
 		m.Type, m.ClientIP = r.kind, c.local
 		m.Buf = r.write(m.Buf, id)
+		return true
+	}
+	if key, found := c.nextNotice(); found {
+		c.mu.Unlock()
+		c.writeNotice(m, key)
 		return true
 	}
 	d, found := c.nextPush(now)

@@ -13,7 +13,7 @@ import (
 )
 
 // unordered are the members whose elements have no order.
-var unordered = []string{"hosts", "serviceNames", "contexts", "data"}
+var unordered = []string{"hosts", "serviceNames", "contexts", "data", "changedConfigs"}
 
 // comparison compares JSON values by the rules of the recordings.
 type comparison struct {

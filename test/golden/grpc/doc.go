@@ -13,4 +13,6 @@
 //   - A push that is not acknowledged must be repeated once within 10 s.
 //   - The server may send a ClientDetectionRequest 15 to 30 s after the last message of the client.
 //   - Where the recording has no message of the server, it may only repeat its last push.
+//   - A notice about a configuration may be missing if it is marked as optional, and must not be
+//     repeated within a recording once it was acknowledged.
 package grpc

@@ -59,7 +59,7 @@ func statusName(f *frame) string {
 // with a subject other than wanted for later calls. An empty wanted matches all.
 func (r *replay) next(c *connection, until time.Time, wanted string) *frame {
 	suits := func(f *frame) bool {
-		return f.Type != grpcv2.NotifySubscriber || wanted == "" || subject(f.Type, f.body) == wanted
+		return f.Type != grpcv2.NotifySubscriber && f.Type != grpcv2.ConfigNotify || wanted == "" || subject(f.Type, f.body) == wanted
 	}
 	if n := slices.IndexFunc(c.held, suits); n >= 0 {
 		f := c.held[n]
@@ -144,6 +144,9 @@ func (r *replay) accept(m *Message, f *frame, c *connection, topic string) []str
 
 // mayBeMissing reports whether the server may omit a frame that did not arrive.
 func (r *replay) mayBeMissing(n int, m *Message, topic, before string, known bool) bool {
+	if m.Optional {
+		return true
+	}
 	if again, ok := r.repeats[n]; ok || m.Type != grpcv2.NotifySubscriber {
 		return ok && !again.first
 	}
@@ -170,6 +173,9 @@ func (r *replay) mayBeMissing(n int, m *Message, topic, before string, known boo
 
 // deadline returns the time by which a frame must arrive.
 func (r *replay) deadline(n int, m *Message) time.Time {
+	if m.Optional {
+		return r.due(m)
+	}
 	until := r.due(m).Add(late)
 	later := func(t time.Time) {
 		if t.After(until) {
@@ -203,6 +209,9 @@ func (r *replay) deadline(n int, m *Message) time.Time {
 // harmless reports whether an unexpected frame is allowed: it repeats the last push, or checks a
 // client that sent nothing. It acknowledges such frames.
 func (r *replay) harmless(c *connection, f *frame) bool {
+	if f.Type == grpcv2.ConfigNotify && c.acking {
+		return false
+	}
 	topic := subject(f.Type, f.body)
 	if state, known := c.state[topic]; slices.Contains(repeated, f.Type) && known && state == r.compare.content(f.body) {
 		if c.acking && f.Type == grpcv2.NotifySubscriber {

@@ -8,7 +8,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +30,7 @@ const (
 )
 
 // repeated are the requests that the server repeats if they are not acknowledged.
-var repeated = []string{grpcv2.NotifySubscriber, grpcv2.FuzzyWatchSync, grpcv2.FuzzyWatchChange}
+var repeated = []string{grpcv2.NotifySubscriber, grpcv2.FuzzyWatchSync, grpcv2.FuzzyWatchChange, grpcv2.ConfigNotify}
 
 // frame is a message that arrived on a stream.
 type frame struct {
@@ -77,6 +79,7 @@ type replay struct {
 	repeats     map[int]repeat     // by index of the message
 	start       time.Time          // moves when the server is late
 	differences []string
+	background  []chan []string // the differences of each background request
 }
 
 // repeat marks a recorded frame that repeats another one.
@@ -89,7 +92,7 @@ type repeat struct {
 func (p Player) Play(t testing.TB, script *Transcript) []string {
 	t.Helper()
 	r := &replay{
-		player: p, t: t, script: script, compare: newComparison(script.Volatile), fill: freshNames(),
+		player: p, t: t, script: script, compare: newComparison(script.Volatile), fill: freshNames(script),
 		connections: map[string]*connection{}, received: map[string]receipt{}, acked: map[string]bool{},
 	}
 	for _, m := range script.Messages {
@@ -109,6 +112,9 @@ func (p Player) Play(t testing.TB, script *Transcript) []string {
 		}
 	}
 	r.checkRest()
+	for _, done := range r.background {
+		r.differences = append(r.differences, <-done...)
+	}
 	return r.differences
 }
 
@@ -126,18 +132,28 @@ func (r *replay) step(n int, m *Message) []string {
 func (r *replay) due(m *Message) time.Time { return r.start.Add(m.at()) }
 
 // freshNames returns the placeholders with their values, which are different in each replay.
-func freshNames() map[string]string {
+func freshNames(script *Transcript) map[string]string {
 	letters := make([]byte, 10)
 	for i := range letters {
 		letters[i] = byte('a' + rand.IntN(26))
 	}
 	octet := func() int { return 100 + rand.IntN(151) }
 	tail := string(letters)
-	return map[string]string{
+	names := map[string]string{
+		"{cfg}": "cfg-" + tail, "{cfg2}": "cftwo-" + tail, "{cfg3}": "cfthree-" + tail,
 		"{svc}": "svc-" + tail, "{svc2}": "svtwo-" + tail, "{svc3}": "svthree-" + tail, "{grp}": "grp-" + tail, "{ns}": "ns-" + tail,
 		"{ip}": fmt.Sprintf("10.%d.%d.%d", octet(), octet(), octet()),
 	}
+	all, _ := json.Marshal(script) // of decoded JSON
+	for _, m := range longText.FindAllStringSubmatch(string(all), -1) {
+		n, _ := strconv.Atoi(m[1])
+		names[m[0]] = m[1] + "-" + strings.Repeat("x", n-len(m[1])-1)
+	}
+	return names
 }
+
+// longText matches the placeholder for a text of a given length.
+var longText = regexp.MustCompile(`\{text-(\d+)\}`)
 
 func (r *replay) filled(s string) string {
 	for from, to := range r.fill {
@@ -174,7 +190,7 @@ func subject(messageType string, body any) string {
 		m = info
 	}
 	parts := []string{messageType}
-	for _, name := range []string{"groupName", "name", "serviceKey", "groupKeyPattern", "syncType"} {
+	for _, name := range []string{"groupName", "name", "serviceKey", "groupKeyPattern", "syncType", "tenant", "group", "dataId"} {
 		parts = append(parts, fmt.Sprint(m[name]))
 	}
 	return strings.Join(parts, "|")
@@ -226,7 +242,12 @@ func (r *replay) act(m *Message) []string {
 	case "new-stream":
 		c.stream = nil
 	case "http":
-		return r.http(m)
+		if !m.Background {
+			return r.http(m)
+		}
+		done, other := make(chan []string, 1), replay{player: r.player, t: r.t, compare: r.compare, fill: maps.Clone(r.fill)}
+		r.background = append(r.background, done)
+		go func() { done <- other.http(m) }()
 	case "wait":
 	default:
 		r.send(c, m)
@@ -249,7 +270,7 @@ func (c *connection) close(how string) {
 // send sends a message, and stores the answer of a unary call.
 func (r *replay) send(c *connection, m *Message) {
 	out := grpctest.Message{
-		Head: grpcv2.Head{Type: r.filled(m.Type), ClientIP: m.ClientIP, Headers: maps.Clone(m.Headers)},
+		Head: grpcv2.Head{Type: r.filled(m.Type), ClientIP: r.filled(m.ClientIP), Headers: maps.Clone(m.Headers)},
 		Bare: m.NoMetadata, NoBody: m.NoBody,
 	}
 	for k, v := range out.Headers {
@@ -327,6 +348,9 @@ func (r *replay) httpCall(m *Message) (status int, body []byte, err error) {
 	}
 	if len(m.Form) > 0 {
 		q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	for name, value := range m.Headers {
+		q.Header.Set(name, r.filled(value))
 	}
 	answer, err := http.DefaultClient.Do(q)
 	if err != nil {

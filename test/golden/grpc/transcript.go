@@ -19,7 +19,9 @@ type Transcript struct {
 	Volatile []string `json:"volatile"`
 	// Loose recordings are documentation only. They are not replayed, because the messages of
 	// the server depend on time or chance.
-	Loose    bool       `json:"loose"`
+	Loose bool `json:"loose"`
+	// Alone recordings would delay others.
+	Alone    bool       `json:"alone"`
 	Messages []*Message `json:"messages"`
 }
 
@@ -40,13 +42,17 @@ type Message struct {
 	Event      string            `json:"event"`
 	How        string            `json:"how"`
 	Status     string            `json:"status"`
+	// Optional marks a notice to a listener whose content has not changed.
+	Optional bool `json:"optional"`
 
 	// These describe an HTTP request of the client and its answer.
 	Method string            `json:"method"`
 	Path   string            `json:"path"`
 	Query  map[string]string `json:"query"`
 	Form   map[string]string `json:"form"`
-	Expect *struct {
+	// Background requests do not delay later steps.
+	Background bool `json:"background"`
+	Expect     *struct {
 		Status int     `json:"status"`
 		JSON   any     `json:"json"`
 		Body   *string `json:"body"`
@@ -95,7 +101,7 @@ func (t *Transcript) Replayable() bool {
 
 // Disturbs reports whether the transcript affects other clients of the server.
 func (t *Transcript) Disturbs() bool {
-	return slices.ContainsFunc(t.Messages, func(m *Message) bool { return strings.Contains(m.Path, "reloadCurrent") })
+	return t.Alone || slices.ContainsFunc(t.Messages, func(m *Message) bool { return strings.Contains(m.Path, "reloadCurrent") })
 }
 
 // Length returns the recorded duration.

@@ -1,0 +1,235 @@
+package grpcapi
+
+import (
+	"cmp"
+	"crypto/md5" //nolint:gosec // only for the size of a sum
+	"net/netip"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// tagHeader selects the gray version with a tag, as the connection label "app_Vipserver-Tag".
+const tagHeader = "Vipserver-Tag"
+
+// LargeCall implements grpcconn.Handler. A publish must carry the largest content however the SDK
+// encodes it: JSON may spend six bytes on one, and the attributes come on top.
+func (a *API) LargeCall() (requestType string, maxBytes int) {
+	return grpcv2.ConfigPublish, int(6*a.configs.Config().MaxContent) + 1<<20
+}
+
+func readsWait(a *API, _ *grpcv2.Payload) bool { return a.configs.ReadsWait() }
+
+// reader returns how the client appears to gray rules and to operators. The result is shared.
+func (x *call) reader() *catalog.Client {
+	c, who := x.client, x.who
+	if r := c.configs.reader.Load(); r != nil {
+		return r
+	}
+	r := &catalog.Client{
+		Address: cmp.Or(who.ip, c.peer.Addr().String()), GRPC: true, Labels: make(map[string]string, len(who.labels)),
+		ID: string(c.id), Program: who.version, User: x.caller.Name(),
+	}
+	if who.app != noApp {
+		r.App = who.app
+	}
+	for _, l := range who.labels {
+		r.Labels[l.name] = l.value
+	}
+	r.Tag = r.Labels["app_"+tagHeader]
+	c.configs.reader.Store(r)
+	return r
+}
+
+// configKey returns the key in a request. Its strings are parts of the request.
+func configKey(k *grpcv2.ConfigKey) catalog.Key {
+	return catalog.Key{Namespace: trimBlank(k.Tenant.Value), Group: k.Group.Value, DataID: k.DataID.Value}
+}
+
+func configResource(key catalog.Key) auth.Resource {
+	return auth.Resource{Kind: auth.KindConfig, Namespace: key.Canonical().Namespace, Group: key.Group, Name: key.DataID}
+}
+
+// checkConfigKey checks the names in a request. Nacos 2.x allows fewer namespaces than 1.x did.
+// Its rule applies, except to namespaces that have configurations already.
+func (a *API) checkConfigKey(key catalog.Key) error {
+	if err := registry.CheckNamespaceV2(key.Namespace); err != nil && a.configs.Count(key.Namespace) == 0 {
+		return err
+	}
+	return configs.CheckKey(key)
+}
+
+// configQuery answers ConfigQueryRequest.
+func (x *call) configQuery() error {
+	q, err := grpcv2.DecodeConfigRequest(x.Body)
+	if err != nil {
+		return decoded(err)
+	}
+	a, key, reader := x.client.api, configKey(&q.ConfigKey), x.reader()
+	if err := a.checkConfigKey(key); isMissing(err) {
+		x.configMissing(q.Tag)
+		return nil
+	} else if err != nil {
+		return x.refuseConfig(&q.ConfigKey, err)
+	}
+	if !x.caller.May(auth.Read, configResource(key)) {
+		return x.queryForbidden(&q, key)
+	}
+	if !isBlank(q.Tag) {
+		tagged := *reader
+		tagged.Tag, tagged.TagRequired = q.Tag, true
+		reader = &tagged
+	}
+	found, err := a.configs.Read(x.ctx, key, reader)
+	if err != nil {
+		return x.refuseConfig(&q.ConfigKey, err)
+	}
+	if l := x.client.configs.listener.Load(); l != nil && !reader.TagRequired {
+		if notify, _ := x.Header("notify"); strings.EqualFold(notify, "true") {
+			l.Fetched(key, found.Version)
+		}
+	}
+	if found.Version == nil {
+		x.configMissing(q.Tag)
+	} else {
+		x.configFound(found)
+	}
+	return nil
+}
+
+// queryForbidden answers a query without the permission. Frameworks ask for many configurations
+// that do not exist and do not start after a refusal, so only an existing one is refused.
+func (x *call) queryForbidden(q *grpcv2.ConfigRequest, key catalog.Key) error {
+	stored, err := x.client.api.configs.Get(x.ctx, key)
+	if err != nil {
+		return x.refuseConfig(&q.ConfigKey, err)
+	}
+	if !stored.Exists() {
+		x.configMissing(q.Tag)
+		return nil
+	}
+	x.noteRefusal(key)
+	if x.require(auth.Read, configResource(key)) {
+		return x.configQuery() // it was granted just now
+	}
+	return nil
+}
+
+// noteRefusal tells operators that the caller may not read a configuration.
+func (x *call) noteRefusal(key catalog.Key) {
+	x.client.api.configs.NoteRefusal(key, &catalog.Client{User: x.caller.Name(), Address: x.reader().Address})
+}
+
+// configFound answers a query with a version. The content is encoded once for all readers.
+func (x *call) configFound(found configs.Answer) {
+	v := found.Version
+	var sum [2 * md5.Size]byte
+	head := grpcv2.ConfigHead{
+		MD5: text(v.MD5.Append(sum[:0])), ContentType: found.Type, ModifiedMillis: v.At,
+		EncryptedDataKey: grpcv2.Optional{Value: v.DataKey, Given: v.Gray == nil || v.DataKey != ""},
+	}
+	if v.Gray != nil {
+		head.Beta, head.Tag = v.Gray.Addresses != "", x.who.readableTag(v.Gray.Tag)
+		if head.ContentType == "" && x.who.isSDK("Rust") { // it panics without a type
+			head.ContentType = "text"
+		}
+	}
+	x.answer.Type = x.route.response
+	x.answer.Buf = grpcv2.AppendConfigHead(x.answer.Buf, &head)
+	x.answer.Tail = v.Encoded("grpc", func() []byte {
+		return grpcv2.AppendConfigContent(make([]byte, 0, len(v.Content)+len(v.Content)/16+32), v.Content)
+	})
+}
+
+// configMissing answers a query with "not found". SDKs then delete their local copy.
+func (x *call) configMissing(tag string) {
+	x.code, x.answer.Type = grpcv2.CodeConfigNotFound, x.route.response
+	f := grpcv2.Failure{Result: grpcv2.ResultFailure, Code: x.code, Message: "config data not exist"}
+	x.answer.Buf = grpcv2.AppendTagMissing(x.answer.Buf, &f, shorten(x.who.readableTag(tag)))
+}
+
+// readableTag returns the tag for an answer to a query. It is empty for the Go and Python SDKs,
+// which declare that member as a boolean and cannot decode an answer that has it.
+func (who *identity) readableTag(tag string) string {
+	if who.isSDK("Go") || who.isSDK("Python") {
+		return ""
+	}
+	return tag
+}
+
+// configPublish answers ConfigPublishRequest.
+func (x *call) configPublish() error {
+	q, err := grpcv2.DecodeConfigPublish(x.Body)
+	if err != nil {
+		return decoded(err)
+	}
+	// An empty attribute counts as not sent, because the Go SDK sends all of them.
+	sent := func(s string) *string {
+		if s == "" {
+			return nil
+		}
+		return &s
+	}
+	change := catalog.Change{
+		Key: configKey(&q.ConfigKey), Content: q.Content.Value, DataKey: q.EncryptedDataKey, IfMD5: trimBlank(q.CasMD5),
+		Patch: catalog.Patch{
+			Type: sent(q.Type), App: sent(q.App), Description: sent(q.Description), Tags: sent(q.Tags),
+			Use: sent(q.Use), Effect: sent(q.Effect), Schema: sent(q.Schema),
+		},
+	}
+	if !isBlank(q.BetaIPs) {
+		change.Gray = &catalog.Rule{Addresses: q.BetaIPs}
+	} else if !isBlank(q.Tag) {
+		change.Gray = &catalog.Rule{Tag: q.Tag}
+	}
+	err = x.writeConfig(change, q.User)
+	if e, ok := refusalOf(err); ok && isMissing(e) && e.Param == "content" {
+		x.refuse(grpcv2.CodeInvalid, "content is blank : "+shorten(orNull(q.Content)))
+		return nil
+	}
+	return x.refuseConfig(&q.ConfigKey, err)
+}
+
+// configRemove answers ConfigRemoveRequest. With a tag it ends only a gray release. Nacos takes
+// the name of the release, "beta" or "tag_TAG"; the bare tag works here, too.
+func (x *call) configRemove() error {
+	q, err := grpcv2.DecodeConfigRequest(x.Body)
+	if err != nil {
+		return decoded(err)
+	}
+	change := catalog.Change{Action: catalog.Delete, Key: configKey(&q.ConfigKey), GrayName: trimBlank(q.Tag)}
+	if change.GrayName != "" && change.GrayName != "beta" {
+		rule := catalog.Rule{Tag: strings.TrimPrefix(q.Tag, "tag_")}
+		change.GrayName, err = rule.Name(), configs.CheckTag(rule.Tag)
+	}
+	if err == nil {
+		err = x.writeConfig(change, "")
+	}
+	return x.refuseConfig(&q.ConfigKey, err)
+}
+
+// writeConfig stores a change and answers the call, unless it returns an error. stated is the user
+// that the request names.
+func (x *call) writeConfig(change catalog.Change, stated string) error {
+	a := x.client.api
+	if err := a.checkConfigKey(change.Key); err != nil {
+		return err
+	}
+	if !x.require(auth.Write, configResource(change.Key)) {
+		return nil
+	}
+	author := catalog.Author{User: x.caller.Name(), Stated: stated, From: x.client.peer.Addr(), API: "grpc"}
+	// A loopback address, as behind a sidecar, says less than the one that the client states.
+	if own, err := netip.ParseAddr(x.who.ip); err == nil && author.From.IsLoopback() {
+		author.From = own.WithZone("")
+	}
+	if _, err := a.configs.WriteOne(x.ctx, change, author); err != nil {
+		return err
+	}
+	x.succeed()
+	return nil
+}

@@ -1,0 +1,279 @@
+package grpcapi
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// configListens is the part of a client that belongs to the configuration module. The client's
+// mutex guards the fields that are not atomic.
+//
+// The listener has the pending notices, at most one for each key, and repeats them until the
+// client has the content. So acknowledgements are not tracked.
+type configListens struct {
+	reader   atomic.Pointer[catalog.Client]   // see [call.reader]
+	listener atomic.Pointer[configs.Listener] // nil before the first listen
+
+	// waiting is true from the listener's signal until it has no more notices.
+	waiting bool
+	// caller made the last listen. prompted is set when the client was sent a notice because the
+	// credentials of caller were revoked.
+	caller   auth.Caller
+	prompted bool
+	// forbidden has keys that the client listens to without the permission. They are not in the
+	// listener. prompts has keys that get a notice only to make the client listen again.
+	forbidden, prompts keySet
+}
+
+// keySet is a set of keys. The zero value is empty.
+type keySet map[catalog.Key]struct{}
+
+func (s *keySet) add(key catalog.Key) {
+	if *s == nil {
+		*s = keySet{}
+	}
+	(*s)[key] = struct{}{}
+}
+
+// take removes and returns any key.
+func (s *keySet) take() (key catalog.Key, ok bool) {
+	for key := range *s {
+		delete(*s, key)
+		return key, true
+	}
+	*s = nil
+	return key, false
+}
+
+const (
+	// maxForbidden bounds configListens.forbidden. The client learns of a permission for further
+	// keys when it renews all its listens, which SDKs do every few minutes.
+	maxForbidden = 256
+	// lossyRepeat is the pause before a notice is repeated to the Go and Python SDKs, which lose
+	// those that arrive while they handle another one.
+	lossyRepeat = 2 * time.Second
+)
+
+// configListen answers ConfigBatchListenRequest. One invalid name fails the whole request. An entry
+// without the permission counts as unchanged.
+func (x *call) configListen() error {
+	q, err := grpcv2.DecodeConfigListen(x.Body)
+	if errors.Is(err, grpcv2.ErrTooManyEntries) {
+		x.refuse(grpcv2.CodeInvalid, grpcv2.ErrTooManyEntries.Error())
+		return nil
+	} else if err != nil {
+		return decoded(err)
+	}
+	// The header selects nothing: queries do not send it, so the client would loop.
+	if tag, _ := x.Header(tagHeader); !isBlank(tag) && configs.CheckTag(tag) != nil {
+		x.fail(grpcv2.ResultFailure, grpcv2.CodeServerError, "invalid tag : "+shorten(tag))
+		return nil
+	}
+	held := make([]configs.Held, len(q.Entries))
+	for n := range q.Entries {
+		e := &q.Entries[n]
+		held[n] = configs.Held{Key: configKey(&e.ConfigKey), MD5: catalog.ParseMD5(e.MD5)}
+		if err := x.client.api.checkConfigKey(held[n].Key); err != nil && !isMissing(err) {
+			return x.refuseConfig(&e.ConfigKey, err)
+		}
+	}
+	l, err := x.listener()
+	var changed []catalog.Key
+	switch {
+	case err != nil:
+	case q.Listen:
+		changed, err = l.Listen(x.ctx, x.permitted(l, held))
+	default:
+		x.client.unlisten(l, held)
+	}
+	if err != nil {
+		return x.refuseConfig(&grpcv2.ConfigKey{}, err)
+	}
+	x.answer.Type = x.route.response
+	x.answer.Buf = grpcv2.AppendConfigsChanged(x.answer.Buf, asRequested(q.Entries, changed))
+	return nil
+}
+
+// asRequested returns keys as the entries spell them. The keys are in the order of the entries.
+func asRequested(entries []grpcv2.ConfigListenEntry, keys []catalog.Key) []grpcv2.ConfigKey {
+	list := make([]grpcv2.ConfigKey, 0, len(keys))
+	for n := 0; n < len(entries) && len(list) < len(keys); n++ {
+		if k := &entries[n].ConfigKey; configKey(k) == keys[len(list)] {
+			list = append(list, *k)
+		}
+	}
+	return list
+}
+
+// listener returns the client's listener, a new one for its first listen.
+func (x *call) listener() (*configs.Listener, error) {
+	c := x.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.gone {
+		return nil, c.closed()
+	}
+	c.configs.caller, c.configs.prompted = x.caller, false
+	l := c.configs.listener.Load()
+	if l == nil {
+		repeat := configs.DefaultRepeat
+		if x.who.isSDK("Go") || x.who.isSDK("Python") {
+			repeat = lossyRepeat
+		}
+		l = c.api.configs.NewListener(*x.reader(), repeat, c.noticesWaiting)
+		c.configs.listener.Store(l)
+	}
+	return l, nil
+}
+
+// permitted removes the entries that the caller may not read from held and from l.
+func (x *call) permitted(l *configs.Listener, held []configs.Held) []configs.Held {
+	c, rights := x.client, x.caller.Rights()
+	var forbidden []catalog.Key
+	held = slices.DeleteFunc(held, func(h configs.Held) bool {
+		allowed := rights.Allow(auth.Read, configResource(h.Key))
+		if !allowed {
+			forbidden = append(forbidden, h.Key)
+		}
+		return !allowed
+	})
+	exists := func(key catalog.Key) bool { return c.api.configs.Peek(key).Exists() }
+	if n := slices.IndexFunc(forbidden, exists); n >= 0 {
+		x.caller.Report(x.cause("listen"), auth.Read, configResource(forbidden[n]))
+		for _, key := range forbidden[n:] {
+			x.noteRefusal(key)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forbid(l, forbidden...)
+	if len(c.configs.forbidden) > 0 {
+		for _, h := range held {
+			delete(c.configs.forbidden, h.Key)
+		}
+	}
+	return held
+}
+
+// forbid suspends listens until [client.recheckListens] finds the permission. The caller holds
+// c.mu.
+func (c *client) forbid(l *configs.Listener, keys ...catalog.Key) {
+	if len(keys) == 0 {
+		return
+	}
+	l.Unlisten(keys...)
+	for _, k := range keys {
+		if len(c.configs.forbidden) < maxForbidden {
+			c.configs.forbidden.add(catalog.Key{Namespace: strings.Clone(k.Namespace), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)})
+		}
+	}
+}
+
+func (c *client) unlisten(l *configs.Listener, held []configs.Held) {
+	keys := make([]catalog.Key, len(held))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for n, h := range held {
+		keys[n] = h.Key
+		delete(c.configs.forbidden, h.Key)
+	}
+	l.Unlisten(keys...)
+}
+
+// recheckListens makes the client listen again to the keys that it has got the permission for.
+// If its credentials were revoked, one notice makes it show its current ones or log in again;
+// otherwise it would miss changes until it renews its listens.
+func (c *client) recheckListens() {
+	l := c.configs.listener.Load()
+	if l == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := &c.configs
+	maps.DeleteFunc(m.forbidden, func(key catalog.Key, _ struct{}) bool {
+		allowed := c.mayRead(m.caller, configResource(key))
+		if allowed {
+			m.prompts.add(key)
+		}
+		return allowed
+	})
+	if !m.prompted && m.caller.Rights() == nil {
+		m.prompted = true
+		if keys := slices.AppendSeq(l.Keys(), maps.Keys(m.forbidden)); len(keys) > 0 {
+			m.prompts.add(keys[0])
+		}
+	}
+	if len(m.prompts) > 0 {
+		c.queueNotices()
+	}
+}
+
+// noticesWaiting is called by the listener when it has notices.
+func (c *client) noticesWaiting() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queueNotices()
+}
+
+// queueNotices is called with c.mu held.
+func (c *client) queueNotices() {
+	if c.configs.waiting {
+		c.wake()
+		return
+	}
+	c.configs.waiting = true
+	c.queued()
+}
+
+// nextNotice returns the key of the next notice, and has the client's further streams repeat it.
+// The caller holds c.mu.
+func (c *client) nextNotice() (key catalog.Key, found bool) {
+	m, l := &c.configs, c.configs.listener.Load()
+	if !m.waiting || l == nil {
+		return key, false
+	}
+	for key, found = m.prompts.take(); !found; {
+		var one [1]catalog.Key
+		if len(l.Take(one[:0], 1)) == 0 {
+			m.waiting = false
+			return key, false
+		}
+		key = one[0]
+		if found = c.mayRead(m.caller, configResource(key)); !found {
+			c.forbid(l, key)
+		}
+	}
+	for _, s := range c.streams[1:] {
+		s.notices.add(key)
+		s.stream.Wake()
+	}
+	return key, true
+}
+
+// writeNotice writes a ConfigChangeNotifyRequest.
+func (c *client) writeNotice(m *grpcconn.Message, key catalog.Key) {
+	m.Type, m.ClientIP = grpcv2.ConfigNotify, c.local
+	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &grpcv2.ConfigKey{
+		Tenant: grpcv2.Optional{Value: key.Namespace, Given: key.Namespace != ""},
+		Group:  grpcv2.Optional{Value: key.Group}, DataID: grpcv2.Optional{Value: key.DataID},
+	})
+}
+
+// close ends all listens. The caller holds the client's mutex.
+func (m *configListens) close() {
+	if l := m.listener.Swap(nil); l != nil {
+		l.Close()
+	}
+	m.waiting, m.forbidden, m.prompts = false, nil, nil
+}
