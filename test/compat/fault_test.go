@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/test/faulttest"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
@@ -30,8 +32,7 @@ func (b *bench) stage(t *testing.T, name string, latency time.Duration, piece in
 	st := &stage{server: s, place: b.driver.place(name), stable: withoutHeartbeats(9001)}
 	st.inst = b.driver.fullInstance(st.place, 8080)
 	st.toProvider, st.toSub = between(t, s), between(t, s)
-	st.toProvider.slowDown(latency, piece)
-	st.toSub.slowDown(latency, piece)
+	st.proxies(func(p *faulttest.Proxy) { p.Delay(latency, piece) })
 	s.register(st.place, st.stable)
 	st.obs = b.subscribe(t, s, st.place, st.stable.addr())
 	st.sub = b.subscribeAt(t, s, st.toSub.addr, st.place, st.stable.addr())
@@ -96,7 +97,7 @@ func cut(t *testing.T, b *bench) {
 	st := b.stage(t, "cut", 0, 0)
 	for range 3 {
 		start := time.Now()
-		st.toProvider.cut()
+		st.toProvider.each((*faulttest.Proxy).Reset)
 		gone := st.obs.awaitChange(st.service, start, pushWithin, "it is gone", only(st.stable.addr()))
 		back := st.obs.awaitChange(st.service, gone.at, b.driver.recoveryTime(), "it is back", st.both())
 		t.Logf("removed %s after its connection was reset, back %s later",
@@ -105,7 +106,7 @@ func cut(t *testing.T, b *bench) {
 	for i := range 3 {
 		other := withoutHeartbeats(9100 + i)
 		start := time.Now()
-		st.toSub.cut()
+		st.toSub.each((*faulttest.Proxy).Reset)
 		st.register(st.place, other)
 		got := st.sub.awaitChange(st.service, start, b.driver.recoveryTime(), "the change during the reset", with(other.addr(), st.inst.addr()))
 		t.Logf("a subscriber whose connection was reset received a change after %s", got.at.Sub(start).Round(time.Millisecond))
@@ -118,15 +119,12 @@ func cut(t *testing.T, b *bench) {
 func refused(t *testing.T, b *bench) {
 	st := b.stage(t, "refused", 0, 0)
 	start := time.Now()
-	for _, p := range []*proxy{st.toProvider, st.toSub} {
-		p.close()
-		p.cut()
-	}
+	st.proxies((*faulttest.Proxy).Close)
+	st.proxies((*faulttest.Proxy).Reset)
 	st.obs.awaitChange(st.service, start, pushWithin, "it is gone", only(st.stable.addr()))
 	throughout(t, 20*time.Second, "it cannot come back", func() bool { return !st.there() })
 	start = time.Now()
-	st.toProvider.open(t)
-	st.toSub.open(t)
+	st.proxies(func(p *faulttest.Proxy) { p.Open(t) })
 	back := st.obs.awaitChange(st.service, start, 2*b.driver.recoveryTime(), "it is back", st.both())
 	t.Logf("back %s after the server could be reached", back.at.Sub(start).Round(time.Millisecond))
 	st.awaitStable(t, 2*b.driver.recoveryTime())
@@ -139,8 +137,7 @@ func halfOpen(t *testing.T, b *bench) {
 	st := b.stage(t, "half-open", 0, 0)
 	old := st.connections()
 	start := time.Now()
-	st.toProvider.freeze()
-	st.toSub.freeze()
+	st.proxies((*faulttest.Proxy).Freeze)
 	eventually(t, evictedWithin+b.driver.recoveryTime(), "the end of the old connections, and new ones", func() bool {
 		now := st.connections()
 		stale := slices.DeleteFunc(slices.Clone(now), func(id string) bool { return !slices.Contains(old, id) })
@@ -172,8 +169,7 @@ func (st *stage) logAbsences(t *testing.T, since time.Time) {
 func partition(t *testing.T, b *bench) {
 	st := b.stage(t, "partition", 0, 0)
 	start := time.Now()
-	st.toProvider.setHeld(true)
-	st.toSub.setHeld(true)
+	st.proxies(func(p *faulttest.Proxy) { p.Set(faulttest.BlackHole) })
 	gone := st.obs.awaitChange(st.service, start, evictedWithin, "it is gone", only(st.stable.addr()))
 	t.Logf("removed after %s", gone.at.Sub(start).Round(time.Millisecond))
 	other := withoutHeartbeats(9100)
@@ -181,8 +177,7 @@ func partition(t *testing.T, b *bench) {
 	throughout(t, 15*time.Second, "it cannot come back", func() bool { return !st.there() })
 
 	start = time.Now()
-	st.toProvider.setHeld(false)
-	st.toSub.setHeld(false)
+	st.proxies(func(p *faulttest.Proxy) { p.Set(faulttest.Healthy) })
 	back := st.obs.awaitChange(st.service, start, 2*b.driver.recoveryTime(), "it is back", st.both())
 	t.Logf("back %s after the end of the partition", back.at.Sub(start).Round(time.Millisecond))
 	got := st.sub.awaitChange(st.service, start, 2*b.driver.recoveryTime(), "what changed meanwhile", with(other.addr(), st.inst.addr()))

@@ -7,11 +7,15 @@
 package faulttest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -36,6 +40,8 @@ type route struct {
 	mu      sync.Mutex
 	fault   Fault
 	delay   time.Duration // of each chunk from the server
+	latency time.Duration // of each direction
+	piece   int           // how many bytes are written at once; 0 means no limit
 	changed chan struct{} // closed when fault changes
 	open    map[*connection]struct{}
 	dials   int
@@ -51,16 +57,18 @@ func (r *route) set(f Fault) {
 	r.fault = f
 	close(r.changed)
 	r.changed = make(chan struct{})
-	var broken []*connection
+	r.mu.Unlock()
 	if f == Refused {
-		for c := range r.open {
-			broken = append(broken, c)
+		for _, c := range r.connections() {
+			c.close()
 		}
 	}
-	r.mu.Unlock()
-	for _, c := range broken {
-		c.close()
-	}
+}
+
+func (r *route) connections() []*connection {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Keys(r.open))
 }
 
 // state returns the current fault and delay, and a channel that is closed when the fault changes.
@@ -75,8 +83,11 @@ func (r *route) state() (fault Fault, delay time.Duration, changed <-chan struct
 type connection struct {
 	route          *route
 	client, server net.Conn
+	latency        time.Duration
+	piece          int
 	once           sync.Once
 	closed         chan struct{}
+	frozen         atomic.Bool // it delivers nothing, whatever the fault of the route
 }
 
 func (c *connection) close() {
@@ -100,6 +111,7 @@ func (r *route) join(client, server net.Conn) {
 		return
 	}
 	r.open[c] = struct{}{}
+	c.latency, c.piece = r.latency, r.piece
 	r.relays.Go(func() { c.relay(server, client, func(f Fault) bool { return f == BlackHole }, false) })
 	r.relays.Go(func() { c.relay(client, server, func(f Fault) bool { return f != Healthy }, true) })
 }
@@ -107,10 +119,15 @@ func (r *route) join(client, server net.Conn) {
 // buffered is how many chunks are buffered per direction before the sender has to wait.
 const buffered = 64
 
+type chunk struct {
+	data    []byte
+	arrival time.Time
+}
+
 // relay forwards data in one direction. held reports whether a fault stops that direction, slow
 // whether it has the delay of the route.
 func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) {
-	chunks := make(chan []byte, buffered)
+	chunks := make(chan chunk, buffered)
 	c.route.relays.Go(func() {
 		defer close(chunks)
 		for {
@@ -118,7 +135,7 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 			n, err := from.Read(b)
 			if n > 0 {
 				select {
-				case chunks <- b[:n]:
+				case chunks <- chunk{b[:n], time.Now().Add(c.latency)}:
 				case <-c.closed:
 					return
 				}
@@ -129,12 +146,14 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 		}
 	})
 	defer c.close()
-	for b := range chunks {
-		if !c.pass(held, slow) {
+	for next := range chunks {
+		if !c.sleep(time.Until(next.arrival)) || !c.pass(held, slow) {
 			return
 		}
-		if _, err := to.Write(b); err != nil {
-			return
+		for piece := range slices.Chunk(next.data, cmp.Or(c.piece, len(next.data))) {
+			if _, err := to.Write(piece); err != nil {
+				return
+			}
 		}
 	}
 	c.pass(held, false) // during a black hole, the other end does not notice the close
@@ -144,22 +163,27 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 func (c *connection) pass(held func(Fault) bool, slow bool) bool {
 	for {
 		fault, delay, changed := c.route.state()
-		if !held(fault) {
-			if !slow || delay == 0 {
-				return true
-			}
-			select {
-			case <-time.After(delay):
-				return true
-			case <-c.closed:
-				return false
-			}
+		if !held(fault) && !c.frozen.Load() {
+			return !slow || c.sleep(delay)
 		}
 		select {
 		case <-changed:
 		case <-c.closed:
 			return false
 		}
+	}
+}
+
+// sleep waits for d. It returns false if the connection was closed.
+func (c *connection) sleep(d time.Duration) bool {
+	if d <= 0 {
+		return true
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-c.closed:
+		return false
 	}
 }
 
@@ -313,87 +337,3 @@ func (l *listener) Close() error {
 }
 
 func (l *listener) Addr() net.Addr { return address(l.address) }
-
-// Proxy forwards connections to a server on loopback.
-type Proxy struct {
-	route  *route
-	listen net.Listener
-
-	mu     sync.Mutex
-	target string
-}
-
-// NewProxy starts a proxy for a target, host:port. It stops at the end of the test.
-func NewProxy(t testing.TB, target string) *Proxy {
-	t.Helper()
-	return NewProxyAt(t, "127.0.0.1:0", target)
-}
-
-// NewProxyAt is like [NewProxy], but listens on the given address.
-func NewProxyAt(t testing.TB, address, target string) *Proxy {
-	t.Helper()
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &Proxy{route: newRoute(), listen: l, target: target}
-	p.route.relays.Go(p.accept)
-	t.Cleanup(func() {
-		_ = l.Close()
-		p.route.set(Refused)
-		p.route.relays.Wait()
-	})
-	return p
-}
-
-// Addr returns host:port of the proxy.
-func (p *Proxy) Addr() string { return p.listen.Addr().String() }
-
-// Target changes the target of new connections.
-func (p *Proxy) Target(address string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.target = address
-}
-
-// Set sets the fault. With Refused, the proxy accepts connections and closes them at once.
-func (p *Proxy) Set(f Fault) { p.route.set(f) }
-
-// Slow delays each chunk of data from the server.
-func (p *Proxy) Slow(d time.Duration) {
-	p.route.mu.Lock()
-	defer p.route.mu.Unlock()
-	p.route.delay = d
-}
-
-// Dials returns the number of connections to the proxy.
-func (p *Proxy) Dials() int {
-	p.route.mu.Lock()
-	defer p.route.mu.Unlock()
-	return p.route.dials
-}
-
-func (p *Proxy) accept() {
-	for {
-		client, err := p.listen.Accept()
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		target := p.target
-		p.mu.Unlock()
-		p.route.mu.Lock()
-		p.route.dials++
-		fault := p.route.fault
-		p.route.mu.Unlock()
-		server, err := net.Dial("tcp", target)
-		if err != nil || fault == Refused {
-			_ = client.Close()
-			if err == nil {
-				_ = server.Close()
-			}
-			continue
-		}
-		p.route.join(client, server)
-	}
-}
