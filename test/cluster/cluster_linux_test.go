@@ -52,16 +52,16 @@ func TestMembersInTurn(t *testing.T) {
 	members := newCluster(t, 3)
 	l := startLoad(t, members)
 	start := func(m *member) {
-		m.start(t)
-		m.await(t)
+		m.start()
+		m.Await()
 	}
 	for i, fault := range []struct {
 		name      string
 		end, back func(m *member)
 	}{
-		{"kill", func(m *member) { m.stop(t, syscall.SIGKILL) }, start},
-		{"stop", func(m *member) { m.stop(t, syscall.SIGTERM) }, start},
-		{"pause", func(m *member) { m.signal(t, syscall.SIGSTOP) }, func(m *member) { m.signal(t, syscall.SIGCONT) }},
+		{"kill", func(m *member) { m.Stop(syscall.SIGKILL) }, start},
+		{"stop", func(m *member) { m.Stop(syscall.SIGTERM) }, start},
+		{"pause", func(m *member) { m.Signal(syscall.SIGSTOP) }, func(m *member) { m.Signal(syscall.SIGCONT) }},
 	} {
 		fault.end(members[i])
 		l.awaitStored("after " + fault.name)
@@ -70,13 +70,13 @@ func TestMembersInTurn(t *testing.T) {
 		l.awaitStored("after the end of " + fault.name)
 	}
 	for _, m := range members {
-		m.stop(t, syscall.SIGKILL)
+		m.Stop(syscall.SIGKILL)
 	}
 	for _, m := range members {
-		m.start(t)
+		m.start()
 	}
 	for _, m := range members {
-		m.await(t)
+		m.Await()
 	}
 	l.awaitStored("after a restart of all members")
 	l.finish()
@@ -144,8 +144,8 @@ func TestWithoutMajority(t *testing.T) {
 		return list.Len() == 1 && list.At(0).Weight == 2 && list.At(0).Metadata["v"] == "9"
 	})
 
-	members[0].stop(t, syscall.SIGKILL)
-	members[1].stop(t, syscall.SIGKILL)
+	members[0].Stop(syscall.SIGKILL)
+	members[1].Stop(syscall.SIGKILL)
 	last := members[2]
 	until(t, "a durable change is refused", func() bool { return last.namesMissingLeader("refused") })
 	instance := "/nacos/v1/ns/instance?serviceName=islands&port=80&ip=" + last.neighbour(21)
@@ -157,7 +157,7 @@ func TestWithoutMajority(t *testing.T) {
 			t.Errorf("after %s the member lists %v, %v", method, hosts, err)
 		}
 	}
-	members[0].start(t)
-	members[0].await(t)
+	members[0].start()
+	members[0].Await()
 	until(t, "a durable change is stored by two of three members", func() bool { return last.createNamespace("stored") })
 }

@@ -29,8 +29,8 @@ func prepareJoin(t *testing.T) (first, second *member) {
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	first, late := prepareJoin(t)
-	first.run(t)
-	first.await(t)
+	first.start()
+	first.Await()
 	l := startLoad(t, []*member{first})
 	l.awaitStored("before the join")
 	l.running.Go(func() { l.look(late) })
@@ -39,18 +39,18 @@ func TestJoin(t *testing.T) {
 	if err := os.WriteFile(late.Secret, bytes.Repeat([]byte("wrong"), 8), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	late.run(t)
+	late.start()
 	until(t, "the refusal is counted and explained", func() bool {
-		return first.metric("rollcall_cluster_refused_connections_total") > 0 && late.hasLogged("secret")
+		return first.metric("rollcall_cluster_refused_connections_total") > 0 && late.HasLogged("secret")
 	})
 	if hosts, err := late.hosts("orders"); err == nil || first.metric("rollcall_cluster_members") != 1 {
 		t.Errorf("the server with a wrong secret is a member, or lists %v", hosts)
 	}
-	late.stop(t, syscall.SIGKILL)
+	late.Stop(syscall.SIGKILL)
 
 	late.Secret = first.Secret
-	late.start(t)
-	late.await(t)
+	late.start()
+	late.Await()
 	until(t, "an answer of the new member", func() bool {
 		hosts, err := late.hosts("orders")
 		if err == nil && !slices.Equal(hosts, l.live) {
@@ -67,9 +67,9 @@ func TestJoin(t *testing.T) {
 func TestDeadJoinList(t *testing.T) {
 	t.Parallel()
 	first, early := prepareJoin(t)
-	early.run(t)
+	early.start()
 	until(t, "the wait is in the metrics and the log", func() bool {
-		return early.metric("rollcall_cluster_joining") == 1 && early.hasLogged("cannot be reached")
+		return early.metric("rollcall_cluster_joining") == 1 && early.HasLogged("cannot be reached")
 	})
 	if status, body := early.call(http.MethodGet, "/livez"); status != http.StatusOK {
 		t.Errorf("/livez while waiting: status %d, %s", status, body)
@@ -81,8 +81,8 @@ func TestDeadJoinList(t *testing.T) {
 		}
 	}
 
-	first.run(t)
-	early.await(t)
+	first.start()
+	early.Await()
 	for _, path := range paths {
 		if status, body := early.call(http.MethodGet, path); status != http.StatusOK {
 			t.Errorf("%s after the join: status %d, %s", path, status, body)
@@ -98,15 +98,15 @@ func TestDeadJoinList(t *testing.T) {
 func TestPortInUse(t *testing.T) {
 	t.Parallel()
 	first, late := prepareJoin(t)
-	first.run(t)
-	first.await(t)
+	first.start()
+	first.Await()
 	taken, err := net.Listen("tcp", late.address())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	late.run(t)
-	if err := <-late.ready; err == nil || !late.hasLogged("address already in use") {
+	late.start()
+	if _, err := late.Ready(); err == nil || !late.HasLogged("address already in use") {
 		t.Error("the server did not fail because of its port")
 	}
 	if n := first.metric("rollcall_cluster_members"); n != 1 {
@@ -196,10 +196,4 @@ func (m *member) metric(series string) (value float64) {
 		return -1
 	}
 	return value
-}
-
-// hasLogged reports whether the log of the member contains a text.
-func (m *member) hasLogged(text string) bool {
-	log, _ := os.ReadFile(m.log)
-	return bytes.Contains(log, []byte(text))
 }

@@ -36,14 +36,14 @@ func TestLinearizable(t *testing.T) {
 		}
 		leader := leaderOf(t, members)
 		others := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m == leader })
-		leader.stop(t, syscall.SIGKILL)
+		leader.Stop(syscall.SIGKILL)
 		begun := time.Now()
 		until(t, "a change is stored after the crash of the leader", func() bool {
 			return others[round%2].createNamespace(fmt.Sprint("after-crash-", round))
 		})
 		t.Logf("%v from the crash of the leader to the next change", time.Since(begun).Round(time.Millisecond))
-		leader.start(t)
-		leader.await(t)
+		leader.start()
+		leader.Await()
 		cancel()
 		running.Wait()
 	}

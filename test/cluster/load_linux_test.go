@@ -181,6 +181,7 @@ func (m *member) send(method, path string) (status int, body []byte, err error) 
 	if err != nil {
 		return 0, nil, err
 	}
+	m.authorize(request)
 	answer, err := caller.Do(request)
 	if err != nil {
 		return 0, nil, err
@@ -188,6 +189,13 @@ func (m *member) send(method, path string) (status int, body []byte, err error) 
 	defer answer.Body.Close()
 	body, err = io.ReadAll(answer.Body)
 	return answer.StatusCode, body, err
+}
+
+// authorize adds the administrator's access token to a request, if the member needs one.
+func (m *member) authorize(request *http.Request) {
+	if m.token != "" {
+		request.Header.Set("Authorization", "Bearer "+m.token)
+	}
 }
 
 // call is like send, but the status is 0 if there is no complete answer.
@@ -260,7 +268,11 @@ func connect(t *testing.T, protocol rollcall.Protocol, members ...*member) *roll
 	for _, m := range members {
 		servers = append(servers, m.address())
 	}
-	c, err := rollcall.New(rollcall.WithServers(servers...), rollcall.WithProtocol(protocol), rollcall.WithLogger(slog.New(slog.DiscardHandler)))
+	options := []rollcall.Option{rollcall.WithServers(servers...), rollcall.WithProtocol(protocol), rollcall.WithLogger(slog.New(slog.DiscardHandler))}
+	if password := members[0].Password; password != "" {
+		options = append(options, rollcall.WithUserPassword("nacos", password))
+	}
+	c, err := rollcall.New(options...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,96 +1,50 @@
 package cluster
 
 import (
-	"bufio"
 	"cmp"
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
-// memberConfig is the environment variable that makes the test binary a member: its
-// settings as JSON.
-const memberConfig = "ROLLCALL_TEST_MEMBER"
+// ownIP is the environment variable with the address to which a member resolves all names; see
+// [links].
+const ownIP = "RESOLVE_NAMES_TO"
 
 func TestMain(m *testing.M) {
-	if text := os.Getenv(memberConfig); text != "" {
-		os.Exit(serve(text))
+	if ip := os.Getenv(ownIP); ip != "" {
+		net.DefaultResolver = fixedResolver(net.ParseIP(ip))
 	}
+	processtest.Main()
 	os.Exit(m.Run())
-}
-
-// settings are those of one member.
-type settings struct {
-	IP, Dir, Secret string
-	Port            int    // for clients
-	Advertise       string // the address for other members; empty for clusterAddress
-	Join            []string
-	Expect          int
-}
-
-// address is where clients reach the member. SDKs add 1000 to the port for gRPC.
-func (s *settings) address() string { return net.JoinHostPort(s.IP, strconv.Itoa(s.Port)) }
-
-// clusterAddress is where other members reach the member.
-func (s *settings) clusterAddress() string { return net.JoinHostPort(s.IP, strconv.Itoa(s.Port+2000)) }
-
-// serve runs a member until SIGTERM or the end of the parent. It writes a line when the
-// member is ready.
-func serve(text string) int {
-	var own settings
-	if err := json.Unmarshal([]byte(text), &own); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	net.DefaultResolver = fixedResolver(net.ParseIP(own.IP)) // see links
-	cfg := server.DefaultConfig()
-	cfg.Listen, cfg.UDP.Host, cfg.DataDir = []string{own.address()}, own.IP, own.Dir
-	cfg.Cluster = server.ClusterConfig{
-		Listen: own.clusterAddress(), Advertise: own.Advertise, Secret: own.Secret, Join: own.Join, Expect: own.Expect,
-	}
-	s, err := server.New(cfg, slog.New(slog.NewTextHandler(os.Stderr, nil)).With("ip", own.IP))
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer cancel()
-	go func() { // its end is that of the process
-		<-s.Ready()
-		fmt.Println("ready")
-		_, _ = io.Copy(io.Discard, os.Stdin) // ends with the parent
-		cancel()
-	}()
-	if err := s.Run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
 }
 
 // member is one server of a cluster, in a process of its own. Its address and its data
 // directory outlive the process.
 type member struct {
-	settings
-	log   string // the file with what it logs
-	cmd   *exec.Cmd
-	alive io.Closer // its standard input
-	ready chan error
+	*processtest.Process
+	IP, Dir, Secret string
+	Port            int    // for clients
+	Advertise       string // the address for other members; empty for clusterAddress
+	Join            []string
+	Expect          int
+	Settings        []string // further flags
+	// Password is that of the administrator; empty if clients need not log in. token is an access token of that user.
+	Password, token string
 }
+
+// address is where clients reach the member. SDKs add 1000 to the port for gRPC.
+func (m *member) address() string { return net.JoinHostPort(m.IP, strconv.Itoa(m.Port)) }
+
+// clusterAddress is where other members reach the member.
+func (m *member) clusterAddress() string { return net.JoinHostPort(m.IP, strconv.Itoa(m.Port+2000)) }
 
 // newCluster starts a cluster of n members and waits until all are ready. They are
 // killed with the test; if it fails, their logs are shown.
@@ -111,8 +65,8 @@ func prepareMembers(t *testing.T, n int) []*member {
 	network, port := freeNetwork(t)
 	var members []*member
 	for i := range n {
-		m := &member{settings: settings{IP: fmt.Sprint(network, i+1), Port: port, Dir: t.TempDir(), Secret: secret, Expect: n}}
-		m.log = filepath.Join(t.TempDir(), "log")
+		m := &member{IP: fmt.Sprint(network, i+1), Port: port, Dir: t.TempDir(), Secret: secret, Expect: n}
+		m.Process = processtest.New(t)
 		members = append(members, m)
 	}
 	return members
@@ -126,24 +80,11 @@ func startCluster(t *testing.T, members []*member) {
 	}
 	for _, m := range members {
 		m.Join = join
-		m.run(t)
+		m.start()
 	}
 	for _, m := range members {
-		m.await(t)
+		m.Await()
 	}
-}
-
-// run starts a member for the first time. It is killed at the end of the test.
-func (m *member) run(t *testing.T) {
-	t.Helper()
-	m.start(t)
-	t.Cleanup(func() {
-		m.stop(t, syscall.SIGKILL)
-		if t.Failed() {
-			text, err := os.ReadFile(m.log)
-			t.Logf("log of %s (%v):\n%s", m.IP, err, text)
-		}
-	})
 }
 
 // freeNetwork returns the first three numbers of loopback addresses that nobody uses, and
@@ -162,67 +103,22 @@ func freeNetwork(t *testing.T) (network string, port int) {
 	return "", 0
 }
 
-// start starts the process. [member.await] waits until it is ready.
-func (m *member) start(t *testing.T) {
-	t.Helper()
-	text, err := json.Marshal(m.settings)
-	if err != nil {
-		t.Fatal(err)
+// start starts the process. Await waits until it is ready.
+func (m *member) start() {
+	m.Env = []string{ownIP + "=" + m.IP}
+	m.Flags = []string{
+		"--listen", m.address(), "--udp-host", m.IP, "--data-dir", m.Dir, "--cluster-listen", m.clusterAddress(),
+		"--cluster-secret-file", m.Secret, "--bootstrap-expect", strconv.Itoa(m.Expect),
 	}
-	log, err := os.OpenFile(m.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		t.Fatal(err)
+	if m.Advertise != "" {
+		m.Flags = append(m.Flags, "--cluster-advertise", m.Advertise)
 	}
-	defer log.Close()
-	m.cmd = exec.Command(os.Args[0])
-	m.cmd.Env = append(os.Environ(), memberConfig+"="+string(text))
-	m.cmd.Stderr = log
-	if m.alive, err = m.cmd.StdinPipe(); err != nil {
-		t.Fatal(err)
+	for _, address := range m.Join {
+		m.Flags = append(m.Flags, "--join", address)
 	}
-	stdout, err := m.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
+	if m.Password != "" {
+		m.Flags, m.Env = append(m.Flags, "--auth", "on"), append(m.Env, "ROLLCALL_ADMIN_PASSWORD="+m.Password)
 	}
-	if err := m.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ready := make(chan error, 1)
-	m.ready = ready
-	go func() {
-		_, err := bufio.NewReader(stdout).ReadString('\n')
-		ready <- err
-	}()
-}
-
-// await waits until the member is ready.
-func (m *member) await(t *testing.T) {
-	t.Helper()
-	if err := <-m.ready; err != nil {
-		t.Fatalf("member %s did not start: %v", m.IP, err)
-	}
-}
-
-// signal sends a signal to the process.
-func (m *member) signal(t *testing.T, s os.Signal) {
-	t.Helper()
-	if err := m.cmd.Process.Signal(s); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// stop ends the process with a signal and waits for it.
-func (m *member) stop(t *testing.T, s syscall.Signal) {
-	t.Helper()
-	if m.cmd == nil {
-		return
-	}
-	if err := m.cmd.Process.Signal(s); err != nil {
-		t.Error(err)
-	}
-	if err := m.cmd.Wait(); err != nil && s != syscall.SIGKILL {
-		t.Errorf("member %s ended with %v", m.IP, err)
-	}
-	_ = m.alive.Close()
-	m.cmd = nil
+	m.Flags = append(m.Flags, m.Settings...)
+	m.Start()
 }

@@ -51,10 +51,10 @@ func TestRandomFaults(t *testing.T) {
 		m, pause := random.IntN(len(members)), time.Duration(1+random.IntN(5))*time.Second
 		switch random.IntN(3) {
 		case 0:
-			members[m].stop(t, syscall.SIGKILL)
+			members[m].Stop(syscall.SIGKILL)
 			<-time.After(pause)
-			members[m].start(t)
-			members[m].await(t)
+			members[m].start()
+			members[m].Await()
 		case 1:
 			links.isolate(m, true)
 			<-time.After(pause)

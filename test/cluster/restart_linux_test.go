@@ -28,9 +28,9 @@ func TestRollingRestart(t *testing.T) {
 	for n := range restarts {
 		m := members[n%len(members)]
 		m.drain(t)
-		m.stop(t, syscall.SIGTERM)
-		m.start(t)
-		m.await(t)
+		m.Stop(syscall.SIGTERM)
+		m.start()
+		m.Await()
 		l.awaitStored("after the restart of " + m.IP)
 	}
 	l.finish()
@@ -46,7 +46,12 @@ func (m *member) drain(t *testing.T) {
 			continue
 		}
 		patient := http.Client{Timeout: patience} // it waits until all clients have left
-		answer, err := patient.Post("http://"+m.address()+"/rollcall/v1/members/"+one.ID+"/drain", "", http.NoBody)
+		request, err := http.NewRequest(http.MethodPost, "http://"+m.address()+"/rollcall/v1/members/"+one.ID+"/drain", http.NoBody)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.authorize(request)
+		answer, err := patient.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,11 +3,12 @@ package compat
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
 var (
@@ -163,9 +164,5 @@ func rollcall(t *testing.T) string {
 	if *binary != "" {
 		return *binary
 	}
-	bin := filepath.Join(t.TempDir(), "rollcall")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "./cmd/rollcall")
-	cmd.Dir = filepath.Join("..", "..")
-	output(t, cmd)
-	return bin
+	return processtest.Build(t)
 }

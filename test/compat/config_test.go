@@ -42,7 +42,7 @@ func config(t *testing.T, b *bench) {
 	// requests of the start are over after the first poll
 	throughout(t, pollWait, "the instance is there", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })
 
-	before, lines, logged := s.requests(), c.lines(), s.logged.Load()
+	before, lines, logged := s.requests(), c.lines(), s.logged()
 	start := time.Now()
 	events := len(s.history(p, inst.addr()))
 	throughout(t, *configFor, "the instance is healthy", func() bool {
@@ -58,7 +58,7 @@ func config(t *testing.T, b *bench) {
 		}
 	}
 	written := c.lines() - lines
-	logged = s.logged.Load() - logged
+	logged = s.logged() - logged
 	t.Logf("%.1f requests/s, %.1f lines a minute, after %d lines at the start; the server wrote %d",
 		float64(asked)/minutes/60, float64(written)/minutes, lines, logged)
 	if float64(asked)/minutes > requestsAMinute {

@@ -3,13 +3,14 @@ package compat
 import (
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
@@ -137,12 +138,10 @@ func (n known) failover(t *testing.T, b *bench) {
 // joining gives the SDK two servers. The first cannot join its cluster and answers with status 503.
 func joining(t *testing.T, b *bench) {
 	waiting := freeAddr(t)
-	cmd := exec.CommandContext(t.Context(), b.bin, "serve", "--listen", waiting, "--data-dir", t.TempDir(),
+	joiner := processtest.New(t, "--listen", waiting, "--data-dir", t.TempDir(),
 		"--cluster-secret-file", secretFile(t), "--cluster-listen", freeAddr(t), "--join", freeAddr(t))
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // returns an error, since the process was killed
+	joiner.Binary = b.bin
+	joiner.Start()
 	eventually(t, time.Minute, "the port of the waiting server", func() bool {
 		conn, err := net.Dial("tcp", waiting)
 		return err == nil && conn.Close() == nil

@@ -1,7 +1,7 @@
 package compat
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"io"
 	"math/rand/v2"
@@ -9,30 +9,29 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
 // server is a process of the binary, on loopback.
 type server struct {
-	t    *testing.T
-	bin  string
-	dir  string // data directory
-	addr string // the same after a restart
-	cmd  *exec.Cmd
+	t       *testing.T
+	bin     string
+	dir     string // data directory
+	addr    string // the same after a restart
+	process *processtest.Process
 
 	flags []string // additional flags
 	env   []string // additional environment variables
 	token string   // access token for calls
-
-	logged atomic.Int64 // log lines since the server was ready
 }
 
 // serve runs a server with an empty data directory until the test ends.
@@ -45,8 +44,8 @@ func serve(t *testing.T, bin string) *server {
 func serveWith(t *testing.T, s *server) *server {
 	t.Helper()
 	s.t, s.dir, s.addr = t, filepath.Join(t.TempDir(), "data"), freeAddr(t)
+	s.process = processtest.New(t)
 	s.start()
-	t.Cleanup(s.kill)
 	return s
 }
 
@@ -85,43 +84,21 @@ func isFree(port int) bool {
 	return err == nil && l.Close() == nil
 }
 
-// readyLine matches the line that a server prints when it is ready, with its address.
-var readyLine = regexp.MustCompile(`^ready http=(\S+)`)
-
 // start starts the server and waits until it is ready. After a restart it has the same address.
 func (s *server) start() {
 	s.t.Helper()
-	s.cmd = exec.Command(s.bin, append([]string{"serve", "--listen", s.addr, "--udp-host", "127.0.0.1", "--data-dir", s.dir}, s.flags...)...)
-	s.cmd.Env = append(os.Environ(), s.env...)
-	stderr, err := s.cmd.StderrPipe()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	lines := bufio.NewScanner(stderr)
-	var said []string
-	for lines.Scan() {
-		if m := readyLine.FindStringSubmatch(lines.Text()); m != nil {
-			s.addr = m[1]
-			go func() { // ends with the process
-				for lines.Scan() {
-					s.logged.Add(1)
-				}
-			}()
-			return
-		}
-		said = append(said, lines.Text())
-	}
-	s.t.Fatalf("the server did not start:\n%s", strings.Join(said, "\n"))
+	p := s.process
+	p.Binary, p.Env = s.bin, s.env
+	p.Flags = append([]string{"--listen", s.addr, "--udp-host", "127.0.0.1", "--data-dir", s.dir}, s.flags...)
+	p.Start()
+	p.Await()
 }
 
 // kill ends the server with SIGKILL.
-func (s *server) kill() {
-	_ = s.cmd.Process.Kill()
-	_ = s.cmd.Wait() // returns an error, since the process was killed
-}
+func (s *server) kill() { s.process.Stop(syscall.SIGKILL) }
+
+// logged returns the number of lines that the server has logged.
+func (s *server) logged() int { return bytes.Count(s.process.Output(), []byte("\n")) }
 
 // deleteData deletes the data directory. The server must not be running.
 func (s *server) deleteData() {

@@ -135,9 +135,9 @@ func (f *fleet) kill(signal syscall.Signal, since, away time.Duration) {
 	} else {
 		pause(since)
 	}
-	f.server.stop(f.T, signal)
+	f.server.Stop(signal)
 	pause(away)
-	f.server.start(f.T)
+	f.server.start()
 	f.seen()
 	for _, c := range f.clients {
 		await(f, c, "its registrations", func(st rollcall.Status) bool {
@@ -190,7 +190,7 @@ func TestDeregisterWhileTheServerIsAway(t *testing.T) {
 
 		restart := func(end func() error) {
 			t.Helper()
-			server.stop(t, syscall.SIGKILL)
+			server.Stop(syscall.SIGKILL)
 			await(t, c, "the loss", func(st rollcall.Status) bool { return st.State == rollcall.Connecting })
 			short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			defer cancel()
@@ -199,7 +199,7 @@ func TestDeregisterWhileTheServerIsAway(t *testing.T) {
 			}
 			ended := make(chan error, 1)
 			go func() { ended <- end() }()
-			server.start(t)
+			server.start()
 			if err := <-ended; err != nil {
 				t.Error(err)
 			}

@@ -1,80 +1,39 @@
 package sdk
 
 import (
-	"bufio"
-	"context"
 	"fmt"
-	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/test/processtest"
+
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
-// These environment variables make the test binary run a server with a data directory and an
-// address.
-const (
-	serverDir     = "ROLLCALL_TEST_SERVER_DIR"
-	serverAddress = "ROLLCALL_TEST_SERVER_ADDRESS"
-)
-
 func TestMain(m *testing.M) {
-	if dir := os.Getenv(serverDir); dir != "" {
-		os.Exit(serve(dir, os.Getenv(serverAddress)))
-	}
+	processtest.Main()
 	os.Exit(m.Run())
-}
-
-// serve runs a server until SIGTERM or the end of the parent process. It prints a line when the
-// server is ready.
-func serve(dir, address string) int {
-	cfg := server.DefaultConfig()
-	cfg.Listen, cfg.UDP.Host, cfg.DataDir = []string{address}, "127.0.0.1", dir
-	s, err := server.New(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer cancel()
-	go func() { // runs until the process ends
-		<-s.Ready()
-		fmt.Println("ready")
-		_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent ends
-		cancel()
-	}()
-	if err := s.Run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
 }
 
 // process is a server in another process. It can be restarted with the same data directory and
 // address.
 type process struct {
+	*processtest.Process
 	dir, addr string
-	cmd       *exec.Cmd
-	alive     io.Closer // standard input; closing it ends the server
 }
 
 // newProcess starts a server that is killed at the end of the test.
 func newProcess(t testing.TB) *process {
 	t.Helper()
 	p := &process{dir: t.TempDir(), addr: freeAddress()}
-	p.start(t)
-	t.Cleanup(func() { p.stop(t, syscall.SIGKILL) })
+	p.Process = processtest.New(t, "--listen", p.addr, "--udp-host", "127.0.0.1", "--data-dir", p.dir)
+	p.start()
 	return p
 }
 
@@ -85,42 +44,9 @@ func freeAddress() string {
 }
 
 // start starts the server and waits until it is ready.
-func (p *process) start(t testing.TB) {
-	t.Helper()
-	p.cmd = exec.Command(os.Args[0])
-	p.cmd.Env = append(os.Environ(), serverDir+"="+p.dir, serverAddress+"="+p.addr)
-	p.cmd.Stderr = os.Stderr
-	stdin, err := p.cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.alive = stdin
-	stdout, err := p.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if line, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
-		p.stop(t, syscall.SIGKILL)
-		t.Fatalf("the server did not start: %q, %v", line, err)
-	}
-}
-
-// stop ends the server with a signal and waits for it.
-func (p *process) stop(t testing.TB, signal syscall.Signal) {
-	if p.cmd == nil {
-		return
-	}
-	if err := p.cmd.Process.Signal(signal); err != nil {
-		t.Error(err)
-	}
-	if err := p.cmd.Wait(); err != nil && signal != syscall.SIGKILL {
-		t.Errorf("the server ended with %v", err)
-	}
-	_ = p.alive.Close()
-	p.cmd = nil
+func (p *process) start() {
+	p.Start()
+	p.Await()
 }
 
 // hasRecorded waits until the history on disk has an event of an instance. From then on the event

@@ -1,0 +1,62 @@
+package processtest
+
+import (
+	"archive/zip"
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// released is the commit of the latest release.
+const released = "4f0830c29aa6c93ed56fa9085185ed89e45a3b99"
+
+// Build builds rollcall from the working tree and returns the path of the binary.
+func Build(t testing.TB) string {
+	t.Helper()
+	return build(t, moduleRoot(t))
+}
+
+// BuildReleased builds the latest release from the history of the repository and returns the path
+// of the binary. It skips the test if that commit is missing, as in a shallow clone.
+func BuildReleased(t testing.TB) string {
+	t.Helper()
+	git := exec.CommandContext(t.Context(), "git", "-C", moduleRoot(t), "archive", "--format=zip", "-0", released)
+	var message bytes.Buffer
+	git.Stderr = &message
+	archive, err := git.Output()
+	if err != nil {
+		t.Skipf("the released commit is not available; in a shallow clone, run git fetch --unshallow: %v: %s", err, &message)
+	}
+	source := t.TempDir()
+	files, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
+	if err == nil {
+		err = os.CopyFS(source, files)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return build(t, source)
+}
+
+func moduleRoot(t testing.TB) string {
+	t.Helper()
+	path, err := exec.CommandContext(t.Context(), "go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Skipf("the Go toolchain is not available: %v", err)
+	}
+	return filepath.Dir(string(bytes.TrimSpace(path)))
+}
+
+func build(t testing.TB, source string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "rollcall")
+	// With -trimpath, the build cache does not depend on the temporary folder.
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/rollcall")
+	cmd.Dir = source
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("build rollcall: %v\n%s", err, out)
+	}
+	return binary
+}
