@@ -28,7 +28,7 @@ var errJoining = errors.New("the server is not ready while it loads its data or 
 // startJoinStatus serves probes and metrics if a member takes longer than joinStatusAfter to join
 // its cluster. When stop returns, the ports are closed again.
 func (s *Server) startJoinStatus(ctx context.Context, p *parts) (stop func()) {
-	if p.node == nil {
+	if p.node == nil || s.simulation != nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
@@ -32,8 +33,18 @@ type Server struct {
 	showPassword func(user, password string)
 	// network connects members within one process, for simulations; nil for TCP.
 	network peer.Network
+	// simulation is nil outside of simulations.
+	simulation *simulation
 	// parts is set once the server is ready.
 	parts atomic.Pointer[parts]
+}
+
+// simulation replaces the machine of a server that runs in virtual time. Such a server opens no
+// sockets for clients, because they would stop that time.
+type simulation struct {
+	diskFault func() error  // see [consensus.Config]
+	sink      registry.Sink // gets all events
+	adapt     func(*parts)  // is called before the parts start
 }
 
 // Option changes a server before it runs.
@@ -110,7 +121,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if p.node != nil {
+	sinks := p.sinks()
+	if s.simulation != nil {
+		s.simulation.adapt(p)
+		sinks = append(sinks, s.simulation.sink)
+	} else if p.node != nil {
 		if err := s.checkPorts(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}
@@ -132,7 +147,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := p.pushes.open(); err != nil {
 		return err
 	}
-	p.events.Open(p.sinks()...)
+	p.events.Open(sinks...)
 	if err := s.createAdmin(ctx, p); err != nil {
 		return err
 	}
@@ -171,18 +186,11 @@ func (s *Server) load(ctx context.Context, group *partGroup, p *parts) error {
 
 // serve opens the listeners and starts all parts that need the complete state.
 func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
-	ports, err := s.listen(ctx)
-	if err != nil {
-		return err
-	}
-	if err := p.udp.Listen(clientHosts(ports.addrs().HTTP)); err != nil {
-		ports.close()
-		return err
-	}
-	if p.dns != nil {
-		if err := p.dns.Listen(ctx); err != nil {
-			ports.close()
-			group.start(part{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
+	var addrs Addrs
+	var clients []part
+	if s.simulation == nil {
+		var err error
+		if addrs, clients, err = s.openSockets(ctx, group, p); err != nil {
 			return err
 		}
 	}
@@ -196,32 +204,55 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		{"snapshots of ephemeral instances", p.saveEphemeral()},
 		{"expiry", p.expirer.Run},
 		{"probes", p.checker.Run},
-		{"UDP push", p.udp.Run},
+	} {
+		group.start(part)
+	}
+	if s.simulation == nil {
+		group.start(part{"UDP push", p.udp.Run})
+	}
+	for _, part := range append([]part{
 		{"configurations", p.configs.Run},
 		{"gRPC clients", p.grpc.Run},
 		{"gRPC connections", p.conns.Run},
 		{"push", p.pusher.Run},
-		{"clients", func(ctx context.Context) error {
-			return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
-		}},
-	} {
+	}, clients...) {
 		group.start(part)
 	}
 	if p.node != nil {
 		group.start(part{"cluster", p.node.Run})
 	}
-	addrs := ports.addrs()
-	if p.dns != nil {
-		group.start(part{"DNS", p.dns.Run})
-		addrs.DNS = p.dns.Addr()
-	}
-	addrs.UDP = p.udp.Addr()
 	s.addrs.Store(&addrs)
-	p.members.SetAddress(s.cfg.advertised(addrs.HTTP[0]))
+	p.members.SetAddress(s.cfg.advertised(addrs.HTTP))
 	s.parts.Store(p)
 	s.setState(nil)
 	close(s.ready)
 	return nil
+}
+
+// openSockets opens the sockets for clients, and returns the parts that accept their requests.
+func (s *Server) openSockets(ctx context.Context, group *partGroup, p *parts) (addrs Addrs, clients []part, err error) {
+	ports, err := s.listen(ctx)
+	if err != nil {
+		return addrs, nil, err
+	}
+	addrs = ports.addrs()
+	if err := p.udp.Listen(clientHosts(addrs.HTTP)); err != nil {
+		ports.close()
+		return addrs, nil, err
+	}
+	addrs.UDP = p.udp.Addr()
+	clients = []part{{"clients", func(ctx context.Context) error {
+		return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
+	}}}
+	if p.dns != nil {
+		if err := p.dns.Listen(ctx); err != nil {
+			ports.close()
+			group.start(part{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
+			return addrs, nil, err
+		}
+		addrs.DNS, clients = p.dns.Addr(), append(clients, part{"DNS", p.dns.Run})
+	}
+	return addrs, clients, nil
 }
 
 // Reload applies the settings of cfg that can change while the server runs: the
@@ -251,12 +282,12 @@ func clientHosts(listeners []net.Addr) (hosts []netip.Addr) {
 	return hosts
 }
 
-// advertised returns the address at which clients reach the server. first is its first
-// listener. The configuration has been validated.
-func (c Config) advertised(first net.Addr) (string, int) {
+// advertised returns the address at which clients reach the server. By default it is that of
+// the first listener. The configuration has been validated.
+func (c Config) advertised(listeners []net.Addr) (string, int) {
 	host, text, err := net.SplitHostPort(c.Advertise)
 	if err != nil {
-		return hostPort(first)
+		return hostPort(listeners[0])
 	}
 	port, _ := strconv.Atoi(text)
 	return host, port

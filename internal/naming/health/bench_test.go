@@ -19,7 +19,7 @@ func BenchmarkRound(b *testing.B) {
 		apply(b, store, persistent(fmt.Sprint("svc-", n/10), n))
 	}
 	c := NewChecker(DefaultConfig(), store, nil, slog.New(slog.DiscardHandler))
-	c.prober = ready{}
+	c.Prober = ready{}
 	c.cfg.ProbeRate = 1_000_000
 	p := newScheduler(c)
 	p.readAll(b.Context())

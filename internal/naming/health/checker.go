@@ -54,11 +54,12 @@ type Checker struct {
 	// Owns, if set before Run, reports whether this server probes an instance, or another
 	// member of the cluster does. Call Reassign when its results change.
 	Owns func(registry.ServiceKey, registry.InstanceKey) bool
+	// Prober makes the probes. Simulations replace it before Run.
+	Prober Prober
 
 	cfg     Config
 	source  Source
 	report  Reporter
-	prober  Prober
 	log     *slog.Logger
 	random  func() float64 // at least 0, below 1
 	changes *changes
@@ -74,7 +75,7 @@ type Checker struct {
 func NewChecker(cfg Config, source Source, report Reporter, logger *slog.Logger) *Checker {
 	return &Checker{
 		cfg: cfg, source: source, report: report,
-		prober: probe.New(probe.Config{
+		Prober: probe.New(probe.Config{
 			Timeout: cfg.ProbeTimeout, AnswerTimeout: cfg.AnswerTimeout, Allow: cfg.ProbeAllow, Deny: cfg.ProbeDeny,
 		}),
 		log:     logger.With("component", "probes"),

@@ -27,6 +27,8 @@ const (
 // The lease clock advances only while [Clock.Run] runs. Now can be called concurrently; it
 // takes no lock and does not allocate.
 type Clock struct {
+	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
+	BeforeTick func()
 	// OnPause, if set before Run, is called after each pause with its length, on the
 	// goroutine of Run. It must not block.
 	OnPause func(time.Duration)
@@ -122,6 +124,9 @@ func (c *Clock) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
+			if c.BeforeTick != nil {
+				c.BeforeTick()
+			}
 			c.tick()
 		}
 	}

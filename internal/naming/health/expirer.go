@@ -31,6 +31,9 @@ var ErrNoLeader = errors.New("the cluster has no leader")
 // Expirer calls the expiry of the registry four times a second. As a sink of the store it
 // also counts expired instances and logs actions of the brake.
 type Expirer struct {
+	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
+	BeforeTick func()
+
 	// Timeout, if set before Run, replaces the time limit of one second for each call.
 	Timeout time.Duration
 
@@ -69,6 +72,9 @@ func (e *Expirer) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
+			if e.BeforeTick != nil {
+				e.BeforeTick()
+			}
 			e.tick(ctx)
 		}
 	}

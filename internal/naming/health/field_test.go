@@ -40,7 +40,7 @@ func newField(t *testing.T) *field {
 	}
 	f.store = registry.NewStore(registry.DefaultConfig(), f.out)
 	f.checker = NewChecker(DefaultConfig(), f.store, f, slog.New(slog.DiscardHandler))
-	f.checker.prober = f
+	f.checker.Prober = f
 	f.out.set(f.checker)
 	return f
 }

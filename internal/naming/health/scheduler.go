@@ -94,7 +94,7 @@ func (p *scheduler) startProbe(ctx context.Context, t *target) {
 	p.workers.Go(func() {
 		defer cancel()
 		start := time.Now()
-		f.result = p.prober.Probe(ctx, f.probe)
+		f.result = p.Prober.Probe(ctx, f.probe)
 		f.took = time.Since(start)
 		p.finished <- f
 	})
