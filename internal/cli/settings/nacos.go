@@ -57,12 +57,12 @@ var nacosSettings = []nacosSetting{
 
 // nacosSettingOf returns the entry for a key or a variable, or nil.
 func nacosSettingOf(name string) *nacosSetting {
-	for i := range nacosSettings {
-		if slices.ContainsFunc(nacosSettings[i].names, func(pattern string) bool {
+	for _, n := range nacosSettings {
+		if slices.ContainsFunc(n.names, func(pattern string) bool {
 			prefix, isPrefix := strings.CutSuffix(pattern, "*")
 			return name == pattern || isPrefix && strings.HasPrefix(name, prefix)
 		}) {
-			return &nacosSettings[i]
+			return &n
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ var property = regexp.MustCompile(`^\s*([\w.\[\]-]+)\s*=`)
 // explainProperties returns advice for a text that has lines of the form key=value, or nil.
 func explainProperties(text string) error {
 	var advice []string
-	var last *nacosSetting
+	var last string
 	number, first, ofNacos := 0, 0, false
 	for line := range strings.Lines(text) {
 		number++
@@ -106,8 +106,8 @@ func explainProperties(text string) error {
 		}
 		n := nacosSettingOf(m[1])
 		ofNacos = ofNacos || n != nil || strings.HasPrefix(m[1], "nacos.")
-		if n != nil && n != last {
-			advice, last = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, m[1], n.advice)), n
+		if n != nil && n.advice != last {
+			advice, last = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, m[1], n.advice)), n.advice
 		}
 	}
 	switch {
