@@ -69,7 +69,7 @@ func TestAccountCommands(t *testing.T) {
 		t.Errorf("a user of one namespace drains: code %d, %s", drained.code, drained.stderr)
 	}
 
-	token := strings.TrimSpace(as("nacos", root, 0, "rollcall_", "tokens", "add", "ci", "--allow", "r dev:*:*", "--ttl", "1h"))
+	token := strings.TrimSpace(as("nacos", root, 0, "rollcall_", "tokens", "add", "ci", "--allow", "r dev:*:*", "--ttl", "30d"))
 	if listed := as("nacos", root, 0, "r dev:*:*", "tokens"); strings.Contains(listed, token) {
 		t.Errorf("the list shows the token:\n%s", listed)
 	}

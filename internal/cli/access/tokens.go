@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
 // TokensCommand returns `rollcall tokens`.
@@ -45,7 +46,11 @@ send it as accessToken or in the header "Authorization: Bearer TOKEN".`,
 		Args:    program.Args(1, 1),
 	}
 	allow := cmd.Flags().StringArray("allow", nil, "A permission of the token: `'ACTION RESOURCE'`, such as 'rw dev:*:*'. May be repeated.")
-	ttl := cmd.Flags().Duration("ttl", 0, "How long the token is valid; 0 means forever.")
+	ttl := new(time.Duration)
+	cmd.Flags().Func("ttl", "How long the token is valid, a `duration` such as 12h or 30d; 0 means forever.", func(text string) (err error) {
+		*ttl, err = textvalue.ParseDuration(text)
+		return err
+	})
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		form := url.Values{"name": {args[0]}, "grant": *allow}
 		if *ttl != 0 {
