@@ -1,0 +1,313 @@
+package opsv1
+
+// ConfigKey names a configuration.
+type ConfigKey struct {
+	Namespace string `json:"namespace"`
+	Group     string `json:"group"`
+	DataID    string `json:"dataId"`
+}
+
+// String returns "namespace/group/dataId".
+func (k ConfigKey) String() string { return k.Namespace + "/" + k.Group + "/" + k.DataID }
+
+// ConfigAttributes describe a configuration.
+type ConfigAttributes struct {
+	// Type is text, json, xml, yaml, html, properties, toml or unset.
+	Type        string `json:"type,omitempty"`
+	App         string `json:"app,omitempty"`
+	Description string `json:"description,omitempty"`
+	// Tags are labels for searches, separated by commas.
+	Tags string `json:"tags,omitempty"`
+	// Use, Effect and Schema are free texts of the Nacos API.
+	Use    string `json:"use,omitempty"`
+	Effect string `json:"effect,omitempty"`
+	Schema string `json:"schema,omitempty"`
+}
+
+// GrayRule selects the clients of a gray release. Exactly one field is set.
+type GrayRule struct {
+	Addresses string `json:"addresses,omitempty"` // separated by commas
+	Tag       string `json:"tag,omitempty"`
+	Label     string `json:"label,omitempty"`   // key=value, of gRPC connections
+	Percent   int    `json:"percent,omitempty"` // of the gRPC clients, from 1 to 100
+}
+
+// GrayRelease is a rule with the name of its release: beta, tag_TAG, label_KEY=VALUE or percent.
+type GrayRelease struct {
+	Name string `json:"name"`
+	GrayRule
+}
+
+// ConfigAuthor says who made a version.
+type ConfigAuthor struct {
+	User string `json:"user,omitempty"` // who was logged in
+	// Stated is the name that the client gave, or the original author of an imported version. It
+	// is not verified.
+	Stated string `json:"stated,omitempty"`
+	From   string `json:"from,omitempty"` // the client's address
+	API    string `json:"api,omitempty"`
+	Source string `json:"source,omitempty"` // see [ConfigApply.Source]
+}
+
+// The effects of a change. Only the first three make a version.
+const (
+	ConfigCreated   = "created"
+	ConfigUpdated   = "updated"
+	ConfigDeleted   = "deleted"
+	ConfigUnchanged = "unchanged"
+	ConfigSkipped   = "skipped"
+)
+
+// ConfigVersion is one state of a configuration, or of one of its gray releases.
+type ConfigVersion struct {
+	// Version counts the versions of a key from 1, gray ones and deletions included.
+	Version int64 `json:"version"`
+	Time    int64 `json:"time"`
+	// Change is [ConfigCreated], [ConfigUpdated] or [ConfigDeleted].
+	Change string `json:"change"`
+	// Gray is set if the version belongs to a gray release.
+	Gray *GrayRelease `json:"gray,omitempty"`
+	// Live is set if clients get this version now.
+	Live bool   `json:"live,omitempty"`
+	MD5  string `json:"md5,omitempty"`
+	Size int    `json:"size"`
+	ConfigAttributes
+	Author  ConfigAuthor `json:"author"`
+	Message string       `json:"message,omitempty"`
+	// Warning describes a syntax error in the content.
+	Warning string `json:"warning,omitempty"`
+	// CopyOf is the version that was rolled back to or promoted.
+	CopyOf int64 `json:"copyOf,omitempty"`
+
+	// Content and DataKey (the encryptedDataKey of Nacos) are in the answer of GET
+	// /rollcall/v1/config, and in lists if they are requested.
+	Content string `json:"content,omitempty"`
+	DataKey string `json:"dataKey,omitempty"`
+}
+
+// Config is the answer of GET /rollcall/v1/config, and a row of [Configs].
+type Config struct {
+	ConfigKey
+	// ConfigVersion is the requested version. By default it is the normal one, or else the newest
+	// gray one, or else the deletion.
+	ConfigVersion
+	Created int64 `json:"created"`
+	// Source is the label of the apply that created the configuration.
+	Source string `json:"source,omitempty"`
+	// Releases are the current versions of the gray releases, in order of precedence.
+	Releases []ConfigVersion `json:"releases,omitempty"`
+	// Writable says whether the caller may change the configuration.
+	Writable bool `json:"writable"`
+	// Matches are the first lines that contain the text of a search.
+	Matches []ConfigMatch `json:"matches,omitempty"`
+}
+
+// ConfigMatch is a line of a content. Long lines are cut to the part around the match.
+type ConfigMatch struct {
+	Line int    `json:"line"`
+	Text string `json:"text"`
+}
+
+// Configs is the answer of GET /rollcall/v1/configs.
+type Configs struct {
+	Configs []Config `json:"configs"`
+	Total   int      `json:"total"` // on all pages
+	// Next is set if another page follows in the order by name. Send it as after.
+	Next string `json:"next,omitempty"`
+	// Stale is set if the member has no contact with a leader, so that recent changes may be
+	// missing.
+	Stale bool `json:"stale,omitempty"`
+}
+
+// ConfigVersions is the answer of GET /rollcall/v1/config/versions.
+type ConfigVersions struct {
+	ConfigKey
+	Versions []ConfigVersion `json:"versions"` // newest first
+	Total    int             `json:"total"`
+}
+
+// ConfigDiff is the answer of GET /rollcall/v1/config/diff.
+type ConfigDiff struct {
+	ConfigKey
+	// From is missing if nothing came before To.
+	From *ConfigVersion `json:"from,omitempty"`
+	To   ConfigVersion  `json:"to"`
+	// Diff is a unified difference. It is empty if the contents are equal.
+	Diff string `json:"diff"`
+}
+
+// ConfigOutcome is the answer to a change of one configuration.
+type ConfigOutcome struct {
+	ConfigKey
+	// Change is one of the constants from [ConfigCreated] to [ConfigSkipped].
+	Change string `json:"change"`
+	// Gray names the gray release that was changed.
+	Gray string `json:"gray,omitempty"`
+	// Version is the new version, or the current one if there is no new one. Before is the one
+	// that was current until then.
+	Version int64  `json:"version,omitempty"`
+	Before  int64  `json:"before,omitempty"`
+	Warning string `json:"warning,omitempty"`
+	// Attributes names the attributes that an update changed.
+	Attributes []string `json:"attributes,omitempty"`
+	// Diff is the unified difference of the contents, if it was requested and the caller may read
+	// the configuration. DiffOmitted is set if the answer had no room for it.
+	Diff        string `json:"diff,omitempty"`
+	DiffOmitted bool   `json:"diffOmitted,omitempty"`
+}
+
+// ConfigApply is the body of POST /rollcall/v1/configs/apply.
+type ConfigApply struct {
+	// Namespace is the namespace of changes that name none, and the one that Prune cleans.
+	Namespace string         `json:"namespace,omitempty"`
+	Changes   []ConfigChange `json:"changes"`
+	Message   string         `json:"message,omitempty"`
+	// Source is a label for where the changes come from, such as a folder in a repository. It is
+	// recorded on every new version, and on the configurations that the request creates.
+	Source string `json:"source,omitempty"`
+	// Prune deletes the configurations of Namespace that were created with the same Source and
+	// are not in Changes.
+	Prune bool `json:"prune,omitempty"`
+	// Force stores content with syntax errors.
+	Force  bool `json:"force,omitempty"`
+	DryRun bool `json:"dryRun,omitempty"`
+	// Diff asks for [ConfigOutcome.Diff].
+	Diff bool `json:"diff,omitempty"`
+}
+
+// ConfigChange publishes or deletes one configuration. The group is DEFAULT_GROUP by default.
+type ConfigChange struct {
+	ConfigKey
+	// Delete deletes the configuration, or with Gray ends that release.
+	Delete bool `json:"delete,omitempty"`
+	// Content must be valid UTF-8. Check that first: encoding/json replaces invalid bytes.
+	Content string `json:"content,omitempty"`
+	DataKey string `json:"dataKey,omitempty"`
+	// Attributes that are nil keep their values. A new configuration without a type gets the one
+	// that the ending of its data ID suggests.
+	Type        *string `json:"type,omitempty"`
+	App         *string `json:"app,omitempty"`
+	Description *string `json:"description,omitempty"`
+	Tags        *string `json:"tags,omitempty"`
+	Use         *string `json:"use,omitempty"`
+	Effect      *string `json:"effect,omitempty"`
+	Schema      *string `json:"schema,omitempty"`
+
+	Gray *GrayRule `json:"gray,omitempty"`
+	// IfVersion refuses the whole request unless this is the current version. 0 means that there
+	// must be none.
+	IfVersion *int64 `json:"ifVersion,omitempty"`
+	// KeepExisting skips the change if the configuration or gray release exists.
+	KeepExisting bool `json:"keepExisting,omitempty"`
+
+	// Original has the time and author of an imported version.
+	Original *ConfigOriginal `json:"original,omitempty"`
+	// Past are imported old versions, oldest first. They are stored only if the key has no
+	// versions yet. Their keys and conditions are ignored.
+	Past []ConfigChange `json:"past,omitempty"`
+}
+
+// ConfigOriginal describes a version on the server that it is imported from.
+type ConfigOriginal struct {
+	Time    int64  `json:"time,omitempty"`
+	By      string `json:"by,omitempty"`
+	From    string `json:"from,omitempty"` // an IP address
+	Message string `json:"message,omitempty"`
+}
+
+// ConfigOutcomes is the answer of an apply or import.
+type ConfigOutcomes struct {
+	// Outcomes has an entry for each change in order, and then those of pruning.
+	Outcomes []ConfigOutcome `json:"outcomes"`
+	// Counts has the number of outcomes for each value of [ConfigOutcome.Change].
+	Counts map[string]int `json:"counts"`
+	DryRun bool           `json:"dryRun,omitempty"`
+	// LeftOut lists the entries of an archive that are no configurations.
+	LeftOut []LeftOut `json:"leftOut,omitempty"`
+}
+
+// LeftOut is an entry of an archive that was not imported.
+type LeftOut struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// ConfigProblem has the details of an [Error] about configurations.
+type ConfigProblem struct {
+	// Key is the configuration that the error is about, if it is known.
+	Key *ConfigKey `json:"key,omitempty"`
+	// Syntax is set if the content does not parse. Line and Column count from 1, and are 0 if
+	// they are unknown.
+	Syntax bool `json:"syntax,omitempty"`
+	Line   int  `json:"line,omitempty"`
+	Column int  `json:"column,omitempty"`
+	// Current is the version that made ifVersion fail, without its content.
+	Current *ConfigVersion `json:"current,omitempty"`
+	// Elsewhere has configurations with the same data ID, if the requested one does not exist.
+	Elsewhere []ConfigKey `json:"elsewhere,omitempty"`
+}
+
+// ConfigListener is one listened configuration of one client. The server knows what a client has
+// fetched, not what its application has applied.
+type ConfigListener struct {
+	ConfigKey
+	Address string `json:"address"`
+	App     string `json:"app,omitempty"`
+	Agent   string `json:"agent,omitempty"` // as the client names itself
+	// Protocol is grpc or http. Client is the ID of a gRPC connection.
+	Protocol string `json:"protocol"`
+	Client   string `json:"client,omitempty"`
+	// Member is the member of the cluster that the client uses, as host:port.
+	Member string `json:"member,omitempty"`
+	// MD5 identifies the content that the client holds, and is empty if it holds none. Version is
+	// missing then, and also if the server has no version with that content.
+	MD5     string `json:"md5,omitempty"`
+	Version int64  `json:"version,omitempty"`
+	// Since is when the member first saw the client with this content.
+	Since int64 `json:"since"`
+	// Wanted is the version that the client gets, and Gray the name of its gray release. Current
+	// says whether the client holds that content.
+	Wanted  int64  `json:"wanted,omitempty"`
+	Gray    string `json:"gray,omitempty"`
+	Current bool   `json:"current"`
+	// Looping is set if the client fetches the same version again and again.
+	Looping bool `json:"looping,omitempty"`
+}
+
+// ConfigCount counts listeners, and those of them that hold the content that they get.
+type ConfigCount struct {
+	Total   int `json:"total"`
+	Current int `json:"current"`
+}
+
+// ConfigStatus is the answer of GET /rollcall/v1/config/status and /configs/listeners.
+type ConfigStatus struct {
+	// Config is the configuration without contents. It is missing if the key has no versions, and
+	// in a list of listeners of several keys.
+	Config *Config `json:"config,omitempty"`
+	// Listeners has those that are behind or loop first. It may have fewer than Total.
+	Listeners []ConfigListener `json:"listeners"`
+	ConfigCount
+	// Apps has the counts for each application, and Releases for each gray release. The empty name
+	// stands for unnamed applications, and for the normal version.
+	Apps     map[string]ConfigCount `json:"apps,omitempty"`
+	Releases map[string]ConfigCount `json:"releases,omitempty"`
+	// Unanswered lists the members whose listeners are missing. A change has reached everybody if
+	// this is empty and Current equals Total.
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
+}
+
+// ConfigEvent is the data of the event [EventsChange] in GET /rollcall/v1/configs/events. It has
+// no content.
+type ConfigEvent struct {
+	ConfigKey
+	Version int64        `json:"version"`
+	Time    int64        `json:"time"`
+	Change  string       `json:"change"`
+	Gray    *GrayRelease `json:"gray,omitempty"`
+	Size    int          `json:"size"`
+	Author  ConfigAuthor `json:"author"`
+	Message string       `json:"message,omitempty"`
+	Warning string       `json:"warning,omitempty"`
+	CopyOf  int64        `json:"copyOf,omitempty"`
+}
