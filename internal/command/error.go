@@ -80,7 +80,8 @@ const (
 	InvalidSyntax
 	// ConfigNotFound: there is no such configuration, or no such Param ("version" or "gray").
 	ConfigNotFound
-	// ConfigConflict: the condition of a compare-and-set on the key Value does not hold.
+	// ConfigConflict: the condition of a compare-and-set on the key Value does not hold. Param
+	// names the gray release, if it concerns one.
 	ConfigConflict
 )
 

@@ -36,10 +36,13 @@ type Holder struct {
 	Looping bool `json:"looping,omitempty"`
 	// Idle is set for a client whose last poll has ended in the last few seconds.
 	Idle bool `json:"idle,omitempty"`
+	// Member is set by [Store.Report] in a cluster: the address that the client uses.
+	Member string `json:"-"`
 }
 
 // HolderQuery selects listens. Empty fields select everything.
 type HolderQuery struct {
+	// Key selects one configuration, or without a data ID one namespace.
 	Key     catalog.Key `json:"key,omitzero"`
 	Address string      `json:"address,omitempty"`
 	Looping bool        `json:"looping,omitempty"`
@@ -49,36 +52,50 @@ type HolderQuery struct {
 
 // Holders returns the listens on this member, ordered by key and address. It does not sync.
 func (s *Store) Holders(q HolderQuery) []Holder {
-	t := &s.table
 	var holders []Holder
+	s.eachHolder(q, func(h Holder) {
+		if q.Limit == 0 || len(holders) < q.Limit {
+			holders = append(holders, h)
+		}
+	})
+	slices.SortFunc(holders, compareHolders)
+	return holders
+}
+
+func compareHolders(a, b Holder) int {
+	return cmp.Or(a.Key.Compare(b.Key), strings.Compare(a.Address, b.Address), strings.Compare(a.ClientID, b.ClientID))
+}
+
+// eachHolder calls visit, with the table's lock, for the listens that q selects.
+func (s *Store) eachHolder(q HolderQuery, visit func(Holder)) {
+	t := &s.table
+	selects := func(l *Listener) bool {
+		return (q.Address == "" || q.Address == l.client.Address) && (!q.Looping || t.looping > 0)
+	}
 	add := func(e *entry) {
-		if (q.Limit == 0 || len(holders) < q.Limit) && (q.Address == "" || q.Address == e.listener.client.Address) && (!q.Looping || e.reports == loopReports) {
-			holders = append(holders, s.holder(e))
+		if selects(e.listener) && (!q.Looping || e.reports == loopReports) && (q.Key.Namespace == "" || q.Key.Namespace == e.topic.key().Canonical().Namespace) {
+			visit(s.holder(e))
 		}
 	}
 	if q.Key.DataID != "" {
 		t.mu.Lock()
+		defer t.mu.Unlock()
 		for _, tp := range t.spellings(q.Key.Canonical()) {
 			for e := cmp.Or(tp, &topic{}).first; e != nil; e = e.next {
 				add(e)
 			}
 		}
-		t.mu.Unlock()
-	} else {
-		for _, l := range t.allListeners() {
-			t.mu.Lock()
-			if (q.Address == "" || q.Address == l.client.Address) && (!q.Looping || t.looping > 0) {
-				for _, e := range l.entries {
-					add(e)
-				}
-			}
-			t.mu.Unlock()
-		}
+		return
 	}
-	slices.SortFunc(holders, func(a, b Holder) int {
-		return cmp.Or(a.Key.Compare(b.Key), strings.Compare(a.Address, b.Address), strings.Compare(a.ClientID, b.ClientID))
-	})
-	return holders
+	for _, l := range t.allListeners() {
+		t.mu.Lock()
+		if selects(l) {
+			for _, e := range l.entries {
+				add(e)
+			}
+		}
+		t.mu.Unlock()
+	}
 }
 
 func (s *Store) holder(e *entry) Holder {

@@ -45,6 +45,7 @@ type Store struct {
 	cfg     Config
 	opts    Options
 	log     Log
+	members Members
 	catalog *catalog.Catalog
 	table   table
 	seed    maphash.Seed

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +48,7 @@ type Request struct {
 // Write stores changes, and returns an outcome for each when a quorum has them on disk. It
 // blocks, and may modify r.Changes.
 //
-// Errors are of type [*command.Error] unless ctx has ended. Besides those of
+// Errors wrap a [*command.Error] unless ctx has ended. Besides those of
 // [Store.CheckChange], the codes are InvalidSyntax, ConfigConflict, ConfigNotFound (rollback and
 // promote), LimitExceeded and Unavailable. No error quotes content.
 func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error) {
@@ -103,21 +104,38 @@ func (s *Store) prepare(r *Request) error {
 	refuse := r.Syntax == SyntaxRefuse || r.Syntax == SyntaxAsConfigured && s.cfg.RefuseBadSyntax
 	for i := range r.Changes {
 		c := &r.Changes[i]
+		var cause error
 		err := s.CheckChange(c)
 		if err == nil {
 			correctTypes(c)
-			if c.Warning = s.syntaxWarning(c); c.Warning != "" && refuse {
-				err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
+			if cause = s.checkSyntax(c); cause != nil {
+				if c.Warning = cause.Error(); refuse {
+					err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
+				}
 			}
 		}
-		if refused, ok := errors.AsType[*command.Error](err); ok && len(r.Changes) > 1 {
-			return command.Refuse(refused.Code, refused.Param, refused.Value, "%.600s: %s", c.Key, refused.Msg)
-		} else if err != nil {
-			return err
+		if refusal, ok := errors.AsType[*command.Error](err); ok {
+			if len(r.Changes) > 1 {
+				refusal.Msg = fmt.Sprintf("%.600s: %s", c.Key, refusal.Msg)
+			}
+			return &InvalidChange{Index: i, Refusal: refusal, Syntax: cause}
 		}
 	}
 	return nil
 }
+
+// InvalidChange is the error for a change that fails the checks of [Store.Write].
+type InvalidChange struct {
+	Index   int // in Request.Changes
+	Refusal *command.Error
+	Syntax  error // from Options.CheckSyntax, or nil
+}
+
+// Error returns the text of the refusal.
+func (e *InvalidChange) Error() string { return e.Refusal.Msg }
+
+// Unwrap returns the refusal.
+func (e *InvalidChange) Unwrap() error { return e.Refusal }
 
 func correctTypes(c *catalog.Change) {
 	if c.Patch.Type != nil && !IsType(*c.Patch.Type) {
@@ -128,12 +146,12 @@ func correctTypes(c *catalog.Change) {
 	}
 }
 
-// syntaxWarning returns what is wrong with the content of a publish, or "". Encrypted content is
+// checkSyntax returns what is wrong with the content of a publish, or nil. Encrypted content is
 // not checked. Neither is content that is stored already, so one forced version does not block
 // later applies of its folder.
-func (s *Store) syntaxWarning(c *catalog.Change) string {
+func (s *Store) checkSyntax(c *catalog.Change) error {
 	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || strings.HasPrefix(c.Key.DataID, "cipher-") {
-		return ""
+		return nil
 	}
 	typ := "text"
 	stored := s.catalog.Get(c.Key)
@@ -144,12 +162,9 @@ func (s *Store) syntaxWarning(c *catalog.Change) string {
 		typ = *c.Patch.Type
 	}
 	if v := stored.Live(c.Gray.Name()); v != nil && (c.KeepExisting || v.Content == c.Content && v.Attributes().Type == typ) {
-		return ""
+		return nil
 	}
-	if err := s.opts.CheckSyntax(typ, c.Key.DataID, c.Content); err != nil {
-		return err.Error()
-	}
-	return ""
+	return s.opts.CheckSyntax(typ, c.Key.DataID, c.Content)
 }
 
 // stage stores an encoded write in parts and commits it. It waits for each part, so that other

@@ -219,7 +219,7 @@ func (l Limits) check(before, after Usage) error {
 func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	gray := cmp.Or(change.Gray.Name(), change.GrayName)
 	if change.Action == Promote {
-		v, err := c.grayToPromote(gray)
+		v, err := c.Release(gray)
 		if err != nil {
 			return Outcome{}, err
 		}
@@ -229,7 +229,7 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	if change.KeepExisting && current != nil {
 		return Outcome{Key: c.Key, Op: Skipped, Version: current, Before: current}, nil
 	}
-	if err := change.checkConditions(c.Key, current); err != nil {
+	if err := change.checkConditions(c.Key, gray, current); err != nil {
 		return Outcome{}, err
 	}
 	target := gray
@@ -262,9 +262,9 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	return outcome, nil
 }
 
-func (change *Change) checkConditions(key Key, current *Version) error {
+func (change *Change) checkConditions(key Key, gray string, current *Version) error {
 	conflict := func(format string, args ...any) error {
-		return command.Refuse(command.ConfigConflict, "", key.String(), "%s %s", key, fmt.Sprintf(format, args...))
+		return command.Refuse(command.ConfigConflict, gray, key.String(), "%s %s", key, fmt.Sprintf(format, args...))
 	}
 	switch want := change.IfVersion; {
 	case change.IfMD5 != "" && current != nil && change.IfMD5 != current.MD5.String():
@@ -280,7 +280,9 @@ func (change *Change) checkConditions(key Key, current *Version) error {
 	}
 }
 
-func (c *Config) grayToPromote(name string) (*Version, error) {
+// Release returns the current version of a gray release. The name may be empty if there is only
+// one. The error lists the names.
+func (c *Config) Release(name string) (*Version, error) {
 	var names []string
 	for _, v := range c.Gray {
 		if v.GrayName() == name || name == "" && len(c.Gray) == 1 {

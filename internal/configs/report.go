@@ -1,0 +1,156 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+)
+
+const (
+	// MaxReported is the largest number of holders in a [Report]. They must fit in one answer of a
+	// member.
+	MaxReported = 10_000
+	// maxCounted limits the applications and gray releases that a member counts one by one.
+	maxCounted = 1000
+	// reportSyncWait is half of the time that members have to answer.
+	reportSyncWait = time.Second
+)
+
+// Members reaches the other members of a cluster.
+type Members interface {
+	// Self returns the address of this member for clients.
+	Self() string
+	// Ask returns what [Store.AnswerReport] returned at each other member.
+	Ask(ctx context.Context, question []byte) []Reply
+}
+
+// Reply is the answer of a member, or why there is none.
+type Reply struct {
+	ID, Server string
+	Answer     []byte
+	Err        error
+}
+
+// SetMembers connects the store to a cluster. It must be called before any request.
+func (s *Store) SetMembers(m Members) { s.members = m }
+
+// Count counts listens, and those of them whose client holds the content that it gets.
+type Count struct {
+	Total   int `json:"total"`
+	Current int `json:"current"`
+}
+
+func (c Count) plus(o Count) Count { return Count{c.Total + o.Total, c.Current + o.Current} }
+
+// Report describes the listens on all members.
+type Report struct {
+	// Holders has those that loop or are behind first. It may have fewer than Total.
+	Holders []Holder `json:"holders"`
+	Count
+	// Apps and Releases split the count by Holder.App and Holder.Gray.
+	Apps     map[string]Count `json:"apps"`
+	Releases map[string]Count `json:"releases"`
+	// Missing has the members that did not answer or could not sync.
+	Missing []Reply `json:"-"`
+}
+
+var errReportBehind = errors.New("it has no contact with a leader, so it may not know the newest version")
+
+// Report syncs and returns the listens on all members. q.Limit is at most [MaxReported].
+func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
+	q.Limit = min(cmp.Or(q.Limit, MaxReported), MaxReported)
+	current := s.Sync(ctx)
+	r := s.localReport(q)
+	if s.members == nil {
+		return r
+	}
+	self := s.members.Self()
+	for i := range r.Holders {
+		r.Holders[i].Member = self
+	}
+	if !current {
+		r.Missing = append(r.Missing, Reply{Server: self, Err: errReportBehind})
+	}
+	question, _ := json.Marshal(q) // it has only strings and numbers
+	for _, reply := range s.members.Ask(ctx, question) {
+		var other Report
+		if reply.Err == nil {
+			reply.Err = json.Unmarshal(reply.Answer, &other)
+		}
+		if reply.Err != nil {
+			r.Missing = append(r.Missing, reply)
+			continue
+		}
+		for _, h := range other.Holders {
+			h.Member = reply.Server
+			r.Holders = append(r.Holders, h)
+		}
+		r.Count = r.plus(other.Count)
+		for name, n := range other.Apps {
+			r.Apps[name] = r.Apps[name].plus(n)
+		}
+		for name, n := range other.Releases {
+			r.Releases[name] = r.Releases[name].plus(n)
+		}
+	}
+	r.keepFirst(q.Limit)
+	return r
+}
+
+// AnswerReport answers the question of another member's [Store.Report].
+func (s *Store) AnswerReport(ctx context.Context, question []byte) ([]byte, error) {
+	var q HolderQuery
+	if err := json.Unmarshal(question, &q); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportSyncWait)
+	defer cancel()
+	if !s.Sync(ctx) {
+		return nil, errReportBehind
+	}
+	q.Limit = min(max(q.Limit, 1), MaxReported)
+	return json.Marshal(s.localReport(q))
+}
+
+func (s *Store) localReport(q HolderQuery) Report {
+	r := Report{Apps: map[string]Count{}, Releases: map[string]Count{}}
+	count := func(counts map[string]Count, name string, n Count) {
+		if _, known := counts[name]; known || len(counts) < maxCounted {
+			counts[name] = counts[name].plus(n)
+		}
+	}
+	var listed [3]int
+	s.eachHolder(q, func(h Holder) {
+		n := Count{Total: 1}
+		if h.Current {
+			n.Current = 1
+		}
+		r.Count = r.plus(n)
+		count(r.Apps, h.App, n)
+		count(r.Releases, h.Gray, n)
+		if listed[h.rank()]++; listed[h.rank()] <= q.Limit {
+			r.Holders = append(r.Holders, h)
+		}
+	})
+	r.keepFirst(q.Limit)
+	return r
+}
+
+// rank orders holders by how much they need attention.
+func (h *Holder) rank() int {
+	switch {
+	case h.Looping:
+		return 0
+	case !h.Current:
+		return 1
+	}
+	return 2
+}
+
+func (r *Report) keepFirst(limit int) {
+	slices.SortFunc(r.Holders, func(a, b Holder) int { return cmp.Or(cmp.Compare(a.rank(), b.rank()), compareHolders(a, b)) })
+	r.Holders = r.Holders[:min(len(r.Holders), limit)]
+}

@@ -1,0 +1,174 @@
+// Package configops serves the calls of the operator API, /rollcall/v1, that concern
+// configurations. It reads parameters, checks permissions for each key and writes JSON; package
+// configs has the rules. An [API] is safe for concurrent use.
+package configops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+const (
+	base = "/rollcall/v1"
+	// maxBody limits the JSON of an apply and an archive, and all bodies that are handled at once.
+	maxBody = configs.MaxWriteSize
+	// maxContents limits the contents or differences in one answer.
+	maxContents = 16 << 20
+	// maxFollowers limits the readers of the event stream.
+	maxFollowers = 256
+)
+
+// API serves /rollcall/v1/config and /rollcall/v1/configs.
+type API struct {
+	store *configs.Store
+	log   *slog.Logger
+
+	bodies    *semaphore.Weighted // bytes of the request bodies in memory
+	scanning  *semaphore.Weighted // searches in contents and comparisons, which use a processor
+	following *semaphore.Weighted // readers of the event stream
+}
+
+// New returns the API.
+func New(store *configs.Store, logger *slog.Logger) *API {
+	return &API{
+		store: store, log: logger.With("component", "ops"),
+		bodies: semaphore.NewWeighted(2 * maxBody), scanning: semaphore.NewWeighted(2), following: semaphore.NewWeighted(maxFollowers),
+	}
+}
+
+// handler returns the answer, or nil if it has answered itself.
+type handler func(x *httpd.Exchange) (any, error)
+
+// Routes returns the routes. They belong to the group of package ops.
+func (a *API) Routes() []httpd.Route {
+	one := func(method, path string, action auth.Action, h handler) httpd.Route {
+		return httpd.Route{Methods: []string{method}, Path: base + path, Resource: httpd.Configs, Action: action, Target: keyTarget, Handler: a.serve(h)}
+	}
+	// These check a permission for each key themselves.
+	many := func(method, path string, action auth.Action, h handler) httpd.Route {
+		return httpd.Route{Methods: []string{method}, Path: base + path, Resource: httpd.LoggedIn, Action: action, Handler: a.serve(h)}
+	}
+	withBody := func(r httpd.Route) httpd.Route {
+		r.MaxBodyBytes = 1 << 40 // [API.withBody] has the limits, and names them
+		return r
+	}
+	return []httpd.Route{
+		one("GET", "/config", auth.Read, a.get),
+		withBody(one("PUT", "/config", auth.Write, a.publish)),
+		one("DELETE", "/config", auth.Write, a.delete),
+		one("GET", "/config/versions", auth.Read, a.versions),
+		one("GET", "/config/diff", auth.Read, a.diff),
+		one("POST", "/config/rollback", auth.Write, a.rollback),
+		withBody(one("PUT", "/config/gray", auth.Write, a.publishGray)),
+		one("DELETE", "/config/gray", auth.Write, a.abort),
+		one("POST", "/config/promote", auth.Write, a.promote),
+		one("GET", "/config/status", auth.Read, a.status),
+
+		many("GET", "/configs", auth.Read, a.list),
+		withBody(many("POST", "/configs/apply", auth.Write, a.apply)),
+		many("GET", "/configs/listeners", auth.Read, a.listeners),
+		many("GET", "/configs/events", auth.Read, a.events),
+	}
+}
+
+func (a *API) serve(h handler) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		// A browser sends such requests even if the page cannot read the answer.
+		if x.FromOtherSite() {
+			a.fail(x, refuse(403, "a web page of another site may not ask for this"))
+			return
+		}
+		x.SetHeader("Cache-Control", "no-store") // contents are secrets
+		switch answer, err := h(x); {
+		case err != nil:
+			a.fail(x, err)
+		case answer != nil:
+			a.answer(x, 200, answer)
+		}
+	}
+}
+
+func (a *API) answer(x *httpd.Exchange, status int, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic("configops: the types of the API must encode: " + err.Error())
+	}
+	x.JSON(status, body)
+}
+
+// refusal is an error with its answer.
+type refusal struct {
+	status  int
+	text    string
+	details *opsv1.ConfigProblem
+}
+
+func (r *refusal) Error() string { return r.text }
+
+func refuse(status int, format string, args ...any) *refusal {
+	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
+}
+
+// refusalOf converts an error that the caller may see. It returns nil for all others.
+func refusalOf(err error) *refusal {
+	if r, ok := errors.AsType[*refusal](err); ok {
+		return r
+	}
+	if status, text, ok := httpd.BodyFault(err); ok {
+		return refuse(status, "%s", text)
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return refuse(503, "the server is stopping, or the request took too long; try again")
+	}
+	refused, ok := errors.AsType[*command.Error](err)
+	if !ok {
+		return nil
+	}
+	r := refuse(400, "%s", refused.Msg)
+	switch refused.Code {
+	case command.ConfigNotFound:
+		r.status = 404
+	case command.ConfigConflict:
+		r.status = 409
+	case command.ContentTooLarge:
+		r.status = 413
+	case command.InvalidSyntax:
+		r.status = 422
+	case command.Unavailable:
+		r.status = 503
+	default:
+	}
+	return r
+}
+
+func (a *API) fail(x *httpd.Exchange, err error) {
+	r := refusalOf(err)
+	if r == nil {
+		a.log.Error("request failed", "path", x.Route().Path, "err", err)
+		r = refuse(500, "the request failed; the server's log says why")
+	}
+	a.answer(x, r.status, opsv1.Error{Error: r.text, Config: r.details})
+}
+
+func resource(key catalog.Key) auth.Resource {
+	return auth.Resource{Kind: auth.KindConfig, Namespace: key.Canonical().Namespace, Group: key.Group, Name: key.DataID}
+}
+
+func keyTarget(x *httpd.Exchange) auth.Resource { return resource(keyOf(x.Params())) }
+
+// requireSome is like [httpd.Exchange.Require], but a permission on a part of r is enough.
+func requireSome(x *httpd.Exchange, action auth.Action, r auth.Resource) bool {
+	return x.Caller().Rights().AllowSome(action, r) || x.Require(action, r)
+}

@@ -1,0 +1,126 @@
+package configops
+
+import (
+	"cmp"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+const (
+	defaultGroup = "DEFAULT_GROUP"
+	defaultPage  = 100
+	maxPage      = 10_000
+)
+
+func keyOf(p *httpd.Params) catalog.Key {
+	return catalog.Key{Namespace: p.Optional("namespace", ""), Group: p.Optional("group", defaultGroup), DataID: p.Optional("dataId", "")}.Canonical()
+}
+
+// params reads parameters, and keeps the first error.
+type params struct {
+	*httpd.Params
+	err error
+}
+
+func paramsOf(x *httpd.Exchange) *params { return &params{Params: x.Params()} }
+
+func (p *params) fail(format string, args ...any) {
+	if p.err == nil {
+		p.err = refuse(400, format, args...)
+	}
+}
+
+func (p *params) text(name string) string { return p.Optional(name, "") }
+
+// sent returns nil for a parameter that is missing, but not for an empty one.
+func (p *params) sent(name string) *string {
+	if value, sent := p.Get(name); sent {
+		return &value
+	}
+	return nil
+}
+
+func (p *params) key() catalog.Key {
+	key := keyOf(p.Params)
+	p.err = cmp.Or(p.err, configs.CheckKey(key))
+	return key
+}
+
+// scope returns the namespace of a list, or "" for all namespaces.
+func (p *params) scope() string {
+	if namespace := keyOf(p.Params).Namespace; namespace != "*" {
+		return namespace
+	}
+	return ""
+}
+
+func (p *params) list(name string) []string {
+	return strings.FieldsFunc(p.text(name), func(r rune) bool { return r == ',' })
+}
+
+func (p *params) boolean(name string) bool {
+	b, err := strconv.ParseBool(p.Optional(name, "false"))
+	if err != nil {
+		p.fail("%s: %.64q is neither true nor false", name, p.text(name))
+	}
+	return b
+}
+
+// number returns a whole number from 0 to most, or 0 if the parameter is missing.
+func (p *params) number(name string, most int64) int64 {
+	n, err := strconv.ParseInt(p.Optional(name, "0"), 10, 64)
+	if err != nil || n < 0 || n > most {
+		p.fail("%s: %.64q is not a whole number from 0 to %d", name, p.text(name), most)
+		return 0
+	}
+	return n
+}
+
+func (p *params) version(name string) int64 { return p.number(name, 1<<53) }
+
+func (p *params) ifVersion() *int64 {
+	if p.text("ifVersion") == "" {
+		return nil
+	}
+	return new(p.version("ifVersion"))
+}
+
+func (p *params) limit() int { return int(cmp.Or(p.number("limit", maxPage), defaultPage)) }
+
+func (p *params) offset() int { return int(p.number("offset", math.MaxInt32)) }
+
+func page[T any](all []T, offset, limit int) []T {
+	all = all[min(offset, len(all)):]
+	return all[:min(limit, len(all))]
+}
+
+// withBody reads a body of up to limit bytes and calls use. what names the body in errors.
+func (a *API) withBody(x *httpd.Exchange, what string, limit int64, use func(body string) (any, error)) (any, error) {
+	size, err := strconv.ParseInt(x.Header("Content-Length"), 10, 64)
+	if err != nil {
+		size = limit
+	}
+	if size > limit {
+		return nil, refuse(413, "%s has %d bytes, and the limit is %d", what, size, limit)
+	}
+	if !a.bodies.TryAcquire(size) {
+		return nil, refuse(503, "the server is receiving too many large requests; try again")
+	}
+	defer a.bodies.Release(size)
+	var body strings.Builder
+	if err == nil {
+		body.Grow(int(min(size, 1<<20))) // more only when it has arrived
+	}
+	if n, err := io.Copy(&body, io.LimitReader(x.BodyReader(), limit+1)); err != nil {
+		return nil, err
+	} else if n > limit {
+		return nil, refuse(413, "%s has more than the limit of %d bytes", what, limit)
+	}
+	return use(body.String())
+}

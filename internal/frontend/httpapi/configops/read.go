@@ -1,0 +1,165 @@
+package configops
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// find returns the configuration that the parameters name, which may be a deleted one. The caller
+// reads its other parameters first.
+func (a *API) find(x *httpd.Exchange, p *params) (*catalog.Config, error) {
+	key := p.key()
+	if p.err != nil {
+		return nil, p.err
+	}
+	c, err := a.store.Get(x.Context(), key)
+	if err == nil && c == nil {
+		return nil, a.notFound(x, key)
+	}
+	return c, err
+}
+
+// notFound names the configurations with the same data ID that the caller may read.
+func (a *API) notFound(x *httpd.Exchange, key catalog.Key) error {
+	r := refuse(404, "there is no configuration %s in group %s of namespace %s", key.DataID, key.Group, key.Namespace)
+	r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
+	rights := x.Caller().Rights()
+	found, _ := a.store.Search(x.Context(), configs.Query{AllNamespaces: true, DataID: key.DataID, Filter: func(c *catalog.Config) bool {
+		return rights.Allow(auth.Read, resource(c.Key))
+	}})
+	for _, c := range page(found.Configs, 0, 10) {
+		r.details.Elsewhere = append(r.details.Elsewhere, opsv1.ConfigKey(c.Key))
+	}
+	return r
+}
+
+func numbered(c *catalog.Config, number int64) (*catalog.Version, error) {
+	if v := c.Version(number); v != nil {
+		return v, nil
+	}
+	return nil, refuse(404, "%s has no version %d; its oldest is %d and its newest %d", c.Key, number, c.Versions[0].Number, c.Versions[len(c.Versions)-1].Number)
+}
+
+// get answers GET /config.
+func (a *API) get(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	number, gray, raw := p.version("version"), p.text("gray"), p.boolean("raw")
+	c, err := a.find(x, p)
+	if err != nil {
+		return nil, err
+	}
+	v := shown(c)
+	switch {
+	case number != 0:
+		if v, err = numbered(c, number); err != nil {
+			return nil, err
+		}
+	case gray != "":
+		if v = c.Live(gray); v == nil {
+			return nil, refuse(404, "%s has no gray release %.64q", c.Key, gray)
+		}
+	}
+	if v.Op == catalog.Deleted && (number == 0 || raw) {
+		return nil, refuse(404, "%s was deleted with version %d; a rollback brings it back", c.Key, v.Number)
+	}
+	if !raw {
+		return wireConfig(c, v, x.Caller().Rights(), true), nil
+	}
+	x.SetHeader("X-Content-Type-Options", "nosniff")
+	x.Answer(200, "text/plain; charset=utf-8", v.Encoded("content", func() []byte { return []byte(v.Content) }))
+	return nil, nil
+}
+
+// versions answers GET /config/versions.
+func (a *API) versions(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	offset, limit := p.offset(), p.limit()
+	c, err := a.find(x, p)
+	if err != nil {
+		return nil, err
+	}
+	newestFirst := slices.Clone(c.Versions)
+	slices.Reverse(newestFirst)
+	answer := opsv1.ConfigVersions{ConfigKey: opsv1.ConfigKey(c.Key), Versions: []opsv1.ConfigVersion{}, Total: len(c.Versions)}
+	for _, v := range page(newestFirst, offset, limit) {
+		answer.Versions = append(answer.Versions, wireVersion(c, v, false))
+	}
+	return answer, nil
+}
+
+// diff answers GET /config/diff.
+func (a *API) diff(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	fromNumber, toNumber := p.version("from"), p.version("to")
+	c, err := a.find(x, p)
+	if err != nil {
+		return nil, err
+	}
+	to, err := numbered(c, cmp.Or(toNumber, shown(c).Number))
+	if err != nil {
+		return nil, err
+	}
+	from := replacedBy(c, to)
+	if fromNumber != 0 {
+		if from, err = numbered(c, fromNumber); err != nil {
+			return nil, err
+		}
+	} else if from == nil && to.Op != catalog.Created {
+		return nil, refuse(404, "the version before version %d of %s is no longer kept", to.Number, c.Key)
+	}
+	answer := opsv1.ConfigDiff{ConfigKey: opsv1.ConfigKey(c.Key), To: wireVersion(c, to, false)}
+	if from != nil {
+		answer.From = new(wireVersion(c, from, false))
+	}
+	answer.Diff, err = a.unified(x, c.Key, from, to)
+	return answer, err
+}
+
+// replacedBy returns the version that the clients of v had before it, or nil.
+func replacedBy(c *catalog.Config, v *catalog.Version) *catalog.Version {
+	if v.Gray == nil || v.Op != catalog.Created {
+		return c.Before(v)
+	}
+	for _, normal := range slices.Backward(c.Versions) {
+		if normal.Number < v.Number && normal.Gray == nil {
+			return normal
+		}
+	}
+	return nil
+}
+
+// maxDiffLines bounds the memory of a comparison, which needs about 100 bytes for each line.
+const maxDiffLines = 1_000_000
+
+// unified returns the difference between two versions, which may be nil.
+func (a *API) unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Version) (string, error) {
+	side := func(v *catalog.Version) (label, content string) {
+		if v == nil || v.Op == catalog.Deleted {
+			return "/dev/null", ""
+		}
+		return fmt.Sprintf("%s version %d", key, v.Number), v.Content
+	}
+	fromLabel, before := side(from)
+	toLabel, after := side(to)
+	if before == after {
+		return "", nil
+	}
+	if lines := strings.Count(before, "\n") + strings.Count(after, "\n"); lines > maxDiffLines {
+		return "", refuse(413, "the two versions have %d lines, and the server compares at most %d", lines, maxDiffLines)
+	}
+	if err := a.scanning.Acquire(x.Context(), 1); err != nil {
+		return "", err
+	}
+	defer a.scanning.Release(1)
+	return udiff.ToUnified(fromLabel, toLabel, before, udiff.Lines(before, after), udiff.DefaultContextLines)
+}

@@ -1,0 +1,61 @@
+package configops
+
+import (
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// status answers GET /config/status. A key that does not exist can have listeners too.
+func (a *API) status(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	q := configs.HolderQuery{Key: p.key(), Address: p.text("address"), Limit: p.limit()}
+	if p.err != nil {
+		return nil, p.err
+	}
+	answer := wireReport(a.store.Report(x.Context(), q))
+	if c := a.store.Peek(q.Key); c != nil {
+		answer.Config = new(wireConfig(c, shown(c), x.Caller().Rights(), false))
+	}
+	return answer, nil
+}
+
+// listeners answers GET /configs/listeners. Its counts cover a whole namespace, so the permission
+// must too.
+func (a *API) listeners(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	q := configs.HolderQuery{Key: catalog.Key{Namespace: p.scope()}, Address: p.text("address"), Looping: p.boolean("looping"), Limit: p.limit()}
+	if p.err != nil || !x.Require(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: p.scope()}) {
+		return nil, p.err
+	}
+	return wireReport(a.store.Report(x.Context(), q)), nil
+}
+
+func wireReport(r configs.Report) opsv1.ConfigStatus {
+	status := opsv1.ConfigStatus{Listeners: []opsv1.ConfigListener{}, ConfigCount: opsv1.ConfigCount(r.Count), Apps: wireCounts(r.Apps), Releases: wireCounts(r.Releases)}
+	for i := range r.Holders {
+		h := &r.Holders[i]
+		l := opsv1.ConfigListener{
+			ConfigKey: opsv1.ConfigKey(h.Key), Address: h.Address, App: h.App, Agent: h.Program, Protocol: "http", Client: h.ClientID, Member: h.Member,
+			MD5: h.MD5, Version: h.Version, Since: h.Since, Wanted: h.Wanted, Gray: h.Gray, Current: h.Current, Looping: h.Looping,
+		}
+		if h.GRPC {
+			l.Protocol = "grpc"
+		}
+		status.Listeners = append(status.Listeners, l)
+	}
+	for _, m := range r.Missing {
+		status.Unanswered = append(status.Unanswered, opsv1.Unanswered{ID: m.ID, Server: m.Server, Problem: m.Err.Error()})
+	}
+	return status
+}
+
+func wireCounts(counts map[string]configs.Count) map[string]opsv1.ConfigCount {
+	wire := make(map[string]opsv1.ConfigCount, len(counts))
+	for name, n := range counts {
+		wire[name] = opsv1.ConfigCount(n)
+	}
+	return wire
+}

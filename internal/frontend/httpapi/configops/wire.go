@@ -1,0 +1,92 @@
+package configops
+
+import (
+	"cmp"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// The functions in this file convert the catalog's types to those of the API.
+
+func wireGray(r *catalog.Rule) *opsv1.GrayRelease {
+	if r == nil {
+		return nil
+	}
+	return &opsv1.GrayRelease{Name: r.Name(), GrayRule: opsv1.GrayRule(*r)}
+}
+
+func wireAuthor(a catalog.Author) opsv1.ConfigAuthor {
+	author := opsv1.ConfigAuthor{User: a.User, Stated: a.Stated, API: a.API, Source: a.Source}
+	if a.From.IsValid() {
+		author.From = a.From.String()
+	}
+	return author
+}
+
+func wireVersion(c *catalog.Config, v *catalog.Version, content bool) opsv1.ConfigVersion {
+	version := opsv1.ConfigVersion{
+		Version: v.Number, Time: v.At, Change: string(v.Op), Gray: wireGray(v.Gray), Live: c.Live(v.GrayName()) == v, MD5: v.MD5.String(), Size: len(v.Content),
+		ConfigAttributes: opsv1.ConfigAttributes(v.Attributes()), Author: wireAuthor(v.Author()), Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf,
+	}
+	if content {
+		version.Content, version.DataKey = v.Content, v.DataKey
+	}
+	return version
+}
+
+// shown returns the version that stands for a configuration; see [opsv1.Config].
+func shown(c *catalog.Config) *catalog.Version {
+	v := c.Current
+	for _, gray := range c.Gray {
+		if v == nil || v.Gray != nil && v.Number < gray.Number {
+			v = gray
+		}
+	}
+	return cmp.Or(v, c.Versions[len(c.Versions)-1])
+}
+
+func wireConfig(c *catalog.Config, v *catalog.Version, rights *auth.Rights, content bool) opsv1.Config {
+	config := opsv1.Config{
+		ConfigKey: opsv1.ConfigKey(c.Key), ConfigVersion: wireVersion(c, v, content), Created: c.Created, Source: c.Source,
+		Writable: rights.Allow(auth.Write, resource(c.Key)),
+	}
+	for _, gray := range c.Gray {
+		config.Releases = append(config.Releases, wireVersion(c, gray, content))
+	}
+	return config
+}
+
+func wireEvent(e *catalog.Event) opsv1.ConfigEvent {
+	return opsv1.ConfigEvent{
+		ConfigKey: opsv1.ConfigKey(e.Key), Version: e.Number, Time: e.At, Change: string(e.Op), Gray: wireGray(e.Gray), Size: e.Size,
+		Author: wireAuthor(e.Author), Message: e.Message, Warning: e.Warning, CopyOf: e.CopyOf,
+	}
+}
+
+func wireOutcome(o *catalog.Outcome) opsv1.ConfigOutcome {
+	outcome := opsv1.ConfigOutcome{ConfigKey: opsv1.ConfigKey(o.Key), Change: string(o.Op)}
+	if o.Version != nil {
+		outcome.Version, outcome.Gray = o.Version.Number, o.Version.GrayName()
+	}
+	if o.Before != nil {
+		outcome.Before = o.Before.Number
+	}
+	if o.Op == catalog.Created || o.Op == catalog.Updated {
+		outcome.Warning = o.Version.Warning
+	}
+	if o.Op != catalog.Updated {
+		return outcome
+	}
+	a, b := o.Before.Attributes(), o.Version.Attributes()
+	for _, attribute := range [][3]string{
+		{"type", a.Type, b.Type}, {"app", a.App, b.App}, {"description", a.Description, b.Description}, {"tags", a.Tags, b.Tags},
+		{"use", a.Use, b.Use}, {"effect", a.Effect, b.Effect}, {"schema", a.Schema, b.Schema}, {"dataKey", o.Before.DataKey, o.Version.DataKey},
+	} {
+		if attribute[1] != attribute[2] {
+			outcome.Attributes = append(outcome.Attributes, attribute[0])
+		}
+	}
+	return outcome
+}
