@@ -163,7 +163,7 @@ func (s *Server) assembleHTTP(p *parts) error {
 	}
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), a.ops.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, a.v1.Routes(), a.legacy.Routes(),
-		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), pages.Routes(), accounts)
+		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), s.configRoutes(p), pages.Routes(), accounts)
 	if err != nil {
 		return err
 	}

@@ -311,3 +311,9 @@ type ConfigEvent struct {
 	Warning string       `json:"warning,omitempty"`
 	CopyOf  int64        `json:"copyOf,omitempty"`
 }
+
+// ConfigError is an [Error] with details.
+type ConfigError struct {
+	Error  string         `json:"error"`
+	Config *ConfigProblem `json:"config,omitempty"`
+}

@@ -86,8 +86,8 @@ func (a *API) Routes() []httpd.Route {
 func (a *API) serve(h handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		// A browser sends such requests even if the page cannot read the answer.
-		if x.FromOtherSite() {
-			a.fail(x, refuse(403, "a web page of another site may not ask for this"))
+		if err := x.CheckOrigin(); err != nil {
+			a.fail(x, refuse(403, "%v", err))
 			return
 		}
 		x.SetHeader("Cache-Control", "no-store") // contents are secrets
@@ -159,7 +159,7 @@ func (a *API) fail(x *httpd.Exchange, err error) {
 		a.log.Error("request failed", "path", x.Route().Path, "err", err)
 		r = refuse(500, "the request failed; the server's log says why")
 	}
-	a.answer(x, r.status, opsv1.Error{Error: r.text, Config: r.details})
+	a.answer(x, r.status, opsv1.ConfigError{Error: r.text, Config: r.details})
 }
 
 func resource(key catalog.Key) auth.Resource {
