@@ -31,9 +31,10 @@ type client struct {
 	mu          sync.Mutex
 	lastID      int
 	answers     map[int]line
-	changes     []change // in the order of the SDK's calls
-	output      []string // the last lines that are not part of the protocol
-	outputLines int      // the number of such lines
+	changes     []change            // in the order of the SDK's calls
+	contents    map[string][]string // what the listener of each configuration got, in order
+	output      []string            // the last lines that are not part of the protocol
+	outputLines int                 // the number of such lines
 	ready       bool
 	stopped     bool
 }
@@ -55,9 +56,10 @@ func startClient(t *testing.T, name string, command []string, addr, namespace st
 	last := strings.LastIndexByte(addr, ':')
 	host, port := addr[:last], addr[last+1:]
 	args := append(slices.Clone(command[1:]), host, port, namespace)
-	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}}
+	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, contents: map[string][]string{}}
 	c.cmd.Dir = t.TempDir() // for caches and logs of the SDK
 	c.cmd.Env = append(append(os.Environ(), "HOME="+c.cmd.Dir), env...)
+	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // some SDKs start processes
 	var err error
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
@@ -100,6 +102,8 @@ func (c *client) handleLine(text []byte) {
 		c.addOutput(string(text))
 	case l.Ready != "":
 		c.sdk, c.ready = l.Ready, true
+	case l.DataID != "":
+		c.contents[l.DataID] = append(c.contents[l.DataID], l.Text)
 	case l.Service != "":
 		c.changes = append(c.changes, change{at: now, service: l.Service, hosts: l.Hosts})
 	default:
@@ -134,7 +138,7 @@ func (c *client) stop() {
 		return
 	}
 	c.stopped = true
-	_ = c.cmd.Process.Kill()
+	_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL)
 	_ = c.cmd.Wait() // returns an error, since the process was killed
 	if closer, ok := c.cmd.Stdout.(io.Closer); ok {
 		_ = closer.Close()

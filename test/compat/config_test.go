@@ -25,8 +25,8 @@ const (
 	serverLinesAMinute = 2
 )
 
-// config uses the configuration client of the SDK. Rollcall has no configurations. Its answers must
-// not cause frequent requests, many log lines, or an effect on the registered instance.
+// config uses the naming and configuration clients of the SDK together. While they are idle, they
+// must make few requests and write few log lines, and the registered instance must stay.
 func config(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
 	p := b.driver.place("config")
@@ -36,8 +36,8 @@ func config(t *testing.T, b *bench) {
 	c.do("subscribe", Instance{Service: p.service, Group: p.group})
 	answer := c.do("config", Instance{Service: "app.yaml", Group: "g1"})
 	t.Logf("config: %s", answer.Text)
-	if strings.Contains(strings.ToLower(answer.Text), "publish: true") {
-		t.Error("the SDK reports that the configuration was published")
+	if !strings.Contains(strings.ToLower(answer.Text), "publish: true") {
+		t.Error("the SDK reports that the configuration was not published")
 	}
 	// requests of the start are over after the first poll
 	throughout(t, pollWait, "the instance is there", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })

@@ -44,6 +44,10 @@ type driver struct {
 	lines int
 	// noClusters: the SDK does not support clusters other than DEFAULT.
 	noClusters bool
+	// labels: the SDK sends labels of the application in the setup of a configuration connection.
+	labels bool
+	// missesRemoval: the SDK does not tell a listener that its configuration was removed.
+	missesRemoval bool
 }
 
 // drivers returns all drivers, each with the version of its SDK.
@@ -87,20 +91,20 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
-			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), keepsLast: true,
+			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
 			// Does not notice the end of its stream. Its gRPC library reconnects by itself, and the
 			// second health check after that, 5 to 10 s later, tells the SDK that it is not
 			// registered. It checks every 30 s what it must register again.
-			name: "python-2.0", tools: []string{"python3"}, prepare: preparePython("2.0.11", "driver2.py"), keepsLast: true,
+			name: "python-2.0", tools: []string{"python3"}, prepare: preparePython("2.0.11", "driver2.py"), labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 			redo: 45 * time.Second,
 		},
 		{
 			// Checks every 30 s what it must register again.
-			name: "python-3.2", tools: []string{"python3"}, prepare: preparePython("3.2.0", "driver2.py"), keepsLast: true,
+			name: "python-3.2", tools: []string{"python3"}, prepare: preparePython("3.2.0", "driver2.py"), labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 			redo: 40 * time.Second,
 		},
@@ -109,15 +113,15 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "java-2.5", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.5.1", "v2"),
+			name: "java-2.5", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.5.1", "v2"), labels: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "java-3.0", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.0.3", "v2"),
+			name: "java-3.0", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.0.3", "v2"), labels: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "java-3.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.1.1", "v2"),
+			name: "java-3.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.1.1", "v2"), labels: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{

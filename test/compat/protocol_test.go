@@ -9,10 +9,14 @@ import (
 // order is a command for a driver, sent as one line.
 type order struct {
 	ID int    `json:"id"`
-	Op string `json:"op"` // register, deregister, update, batch, lookup, subscribe, status, config
+	Op string `json:"op"` // register, deregister, update, batch, lookup, subscribe, status, config, config_*
 	Instance
 	// Batch contains the instances of a batch command.
 	Batch []Instance `json:"batch,omitempty"`
+	// These belong to config_get, config_publish, config_remove, config_listen and config_watch.
+	DataID  string `json:"dataId,omitempty"`
+	Content string `json:"content,omitempty"`
+	CasMD5  string `json:"casMd5,omitempty"`
 }
 
 // Instance is an instance in a command or in a list of an SDK. Service and Group are set only in
@@ -35,7 +39,7 @@ type Instance struct {
 func (i Instance) addr() string { return i.IP + ":" + strconv.Itoa(i.Port) }
 
 // line is a line that a driver writes. The first one has Ready set. Then there is a line for the
-// answer to each command, with its ID, and one with Service set for each call of a listener. Lines
+// answer to each command, with its ID, and one with Service or DataID set for each call of a listener. Lines
 // that are not JSON are output of the SDK.
 type line struct {
 	Ready string     `json:"ready"` // name and version of the SDK
@@ -45,6 +49,8 @@ type line struct {
 	Hosts []Instance `json:"hosts"`
 	// Service is the service of the listener that was called with Hosts.
 	Service string `json:"service"`
+	// DataID is the configuration of the listener that was called with Text.
+	DataID string `json:"dataId"`
 }
 
 // addrs returns the sorted addresses of hosts.

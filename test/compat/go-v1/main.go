@@ -38,6 +38,7 @@ type order struct {
 	ID int    `json:"id"`
 	Op string `json:"op"`
 	instance
+	configOrder
 }
 
 type answer struct {
@@ -87,6 +88,7 @@ func main() {
 		fatal(err)
 	}
 	out.print(map[string]string{"ready": "nacos-sdk-go " + version()})
+	configs := &configs{param: param, out: out}
 	orders := bufio.NewScanner(os.Stdin)
 	orders.Buffer(nil, 1<<20)
 	for orders.Scan() {
@@ -95,7 +97,12 @@ func main() {
 			fatal(err)
 		}
 		a := answer{ID: o.ID}
-		if err := obey(client, param, &o, &a, out); err != nil {
+		if strings.HasPrefix(o.Op, "config_") {
+			err = configs.obey(&o, &a)
+		} else {
+			err = obey(client, param, &o, &a, out)
+		}
+		if err != nil {
 			a.Error = err.Error()
 		}
 		out.print(a)

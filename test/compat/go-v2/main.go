@@ -39,6 +39,7 @@ type order struct {
 	ID int    `json:"id"`
 	Op string `json:"op"`
 	instance
+	configOrder
 	Batch []instance `json:"batch"`
 }
 
@@ -82,6 +83,8 @@ type driver struct {
 	param  vo.NacosClientParam
 	naming naming_client.INamingClient
 	out    *printer
+
+	configs *configs
 }
 
 func main() {
@@ -130,6 +133,7 @@ func (d *driver) connect(host, port, namespace string) error {
 		},
 		ServerConfigs: servers,
 	}
+	d.configs = &configs{param: d.param, out: d.out}
 	d.naming, err = clients.NewNamingClient(d.param)
 	return err
 }
@@ -164,7 +168,7 @@ func (d *driver) obey(o *order, a *answer) error {
 		a.Text = text
 		return err
 	}
-	return fmt.Errorf("no order %q", o.Op)
+	return d.configs.obey(o, a)
 }
 
 // wanted is an instance of the order's service as the SDK registers it.

@@ -48,6 +48,19 @@ async function config(dataId, group) {
   return `get: ${got}; publish: ${published}`;
 }
 
+// The client for the commands config_*. The first one creates it.
+let configClient;
+function configs() {
+  if (!configClient) {
+    const { NacosConfigClient } = require(path.join(prefix, 'node_modules', 'nacos'));
+    const { SDK_USERNAME: username, SDK_PASSWORD: password, SDK_ACCESS_KEY: accessKey, SDK_SECRET_KEY: secretKey } = process.env;
+    const credentials = { ...(username && { username, password }), ...(accessKey && { accessKey, secretKey }) };
+    configClient = new NacosConfigClient({ serverAddr: `${host}:${port}`, namespace, ...credentials });
+    configClient.on('error', talk);
+  }
+  return configClient;
+}
+
 // 1.x has neither groups nor namespaces.
 const orders1 = {
   register: (c, o) => c.registerInstance(o.service, wanted(o)),
@@ -64,6 +77,10 @@ const orders2 = {
   subscribe: (c, o, told) => c.subscribe({ serviceName: o.service, groupName: o.group || undefined }, told),
   status: c => c.getServerStatus(),
   config: (c, o) => config(o.service, o.group),
+  config_get: (c, o) => configs().getConfig(o.dataId, o.group),
+  config_publish: (c, o) => configs().publishSingle(o.dataId, o.group, o.content),
+  config_remove: (c, o) => configs().remove(o.dataId, o.group),
+  config_listen: (c, { dataId, group }) => { configs().subscribe({ dataId, group }, text => print({ dataId, text })); },
 };
 
 async function main() {
@@ -86,7 +103,7 @@ async function main() {
       print({
         id: o.id,
         hosts: o.op === 'lookup' ? result.map(shown) : [],
-        text: o.op === 'status' || o.op === 'config' ? result : '',
+        text: o.op === 'status' || o.op === 'config' || o.op === 'config_get' ? result : '',
       });
     } catch (err) {
       print({ id: o.id, error: String(err) });

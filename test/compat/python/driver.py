@@ -108,6 +108,20 @@ class Driver:
             published = repr(e)
         return {"text": f"{text}; publish: {published}"}
 
+    def config_get(self, o):
+        return {"text": self.client.get_config(o["dataId"], o["group"])}
+
+    def config_publish(self, o):
+        return self.done(self.client.publish_config(o["dataId"], o["group"], o["content"]))
+
+    def config_remove(self, o):
+        return self.done(self.client.remove_config(o["dataId"], o["group"]))
+
+    def config_listen(self, o):
+        self.client.add_config_watcher(
+            o["dataId"], o["group"], lambda told: write({"dataId": o["dataId"], "text": told["content"]}))
+        return {}
+
     @staticmethod
     def done(ok):
         return {} if ok else {"error": "the SDK answered " + repr(ok)}

@@ -107,6 +107,35 @@ class Driver:
             published = repr(e)
         return {"text": f"{text}; publish: {published}"}
 
+    async def config_client(self):
+        if self.configs is None:
+            settings = self.client_config()
+            if label := os.environ.get("SDK_LABEL"):
+                settings.app_conn_labels = dict([label.split("=")])
+            self.configs = await NacosConfigService.create_config_service(settings)
+        return self.configs
+
+    async def config_get(self, o):
+        client = await self.config_client()
+        return {"text": await client.get_config(ConfigParam(data_id=o["dataId"], group=o["group"]))}
+
+    async def config_publish(self, o):
+        client = await self.config_client()
+        return self.done(await client.publish_config(ConfigParam(
+            data_id=o["dataId"], group=o["group"], content=o["content"], cas_md5=o.get("casMd5", ""))))
+
+    async def config_remove(self, o):
+        client = await self.config_client()
+        return self.done(await client.remove_config(ConfigParam(data_id=o["dataId"], group=o["group"])))
+
+    async def config_listen(self, o):
+        async def told(_tenant, _group, _data_id, content):
+            write({"dataId": o["dataId"], "text": content})
+
+        client = await self.config_client()
+        await client.add_listener(o["dataId"], o["group"], told)
+        return {}
+
     @staticmethod
     def done(ok):
         return {} if ok else {"error": "the SDK answered " + repr(ok)}

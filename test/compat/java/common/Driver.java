@@ -22,9 +22,12 @@ public final class Driver {
     private final PrintStream out;
     private final Properties properties = new Properties();
     private final NamingService naming;
+    private final String namespace;
+    private Configs configs;
 
     private Driver(PrintStream out, String server, String namespace) throws Exception {
         this.out = out;
+        this.namespace = namespace;
         properties.setProperty("serverAddr", server);
         properties.setProperty("namespace", namespace.isEmpty() ? "public" : namespace);
         set("username", "SDK_USERNAME");
@@ -43,7 +46,7 @@ public final class Driver {
     }
 
     public static void main(String[] args) throws Exception {
-        PrintStream out = System.out;
+        PrintStream out = new PrintStream(System.out, false, "UTF-8");
         System.setOut(System.err); // standard output is only for the protocol
         Driver driver = new Driver(out, args[1] + ":" + args[2], args[3]);
         Wire.Line ready = new Wire.Line();
@@ -100,7 +103,10 @@ public final class Driver {
                 answer.text = naming.getServerStatus();
                 break;
             default:
-                throw new IllegalArgumentException("no order " + order.op);
+                if (configs == null) {
+                    configs = new Configs(properties, namespace, this::print);
+                }
+                answer.text = configs.run(order);
         }
     }
 

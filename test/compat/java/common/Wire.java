@@ -19,6 +19,9 @@ final class Wire {
         boolean persistent;
         Map<String, String> metadata;
         List<Order> batch;
+        String dataId;
+        String content;
+        String casMd5;
 
         String clusterOrDefault() {
             return cluster == null || cluster.isEmpty() ? "DEFAULT" : cluster;
@@ -74,6 +77,7 @@ final class Wire {
         String error;
         String text;
         String service;
+        String dataId;
         List<Host> hosts;
     }
 

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/nacos-group/nacos-sdk-go/clients"
+	"github.com/nacos-group/nacos-sdk-go/clients/config_client"
+	"github.com/nacos-group/nacos-sdk-go/vo"
+)
+
+// configOrder has the members of the commands for configurations.
+type configOrder struct {
+	DataID  string `json:"dataId"`
+	Content string `json:"content"`
+	CasMD5  string `json:"casMd5"`
+}
+
+// configs runs the commands for configurations. The first one creates the client.
+type configs struct {
+	param  vo.NacosClientParam
+	out    *printer
+	client config_client.IConfigClient
+}
+
+func (c *configs) obey(o *order, a *answer) (err error) {
+	if c.client == nil {
+		if c.client, err = clients.NewConfigClient(c.param); err != nil {
+			return err
+		}
+	}
+	param := vo.ConfigParam{DataId: o.DataID, Group: o.Group, Content: o.Content}
+	switch o.Op {
+	case "config_get":
+		a.Text, err = c.client.GetConfig(param)
+		return err
+	case "config_publish":
+		return done(c.client.PublishConfig(param))
+	case "config_remove":
+		return done(c.client.DeleteConfig(param))
+	case "config_listen":
+		param.OnChange = func(_, _, dataID, content string) {
+			c.out.print(map[string]string{"dataId": dataID, "text": content})
+		}
+		return c.client.ListenConfig(param)
+	}
+	return fmt.Errorf("no order %q", o.Op)
+}
