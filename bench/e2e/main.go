@@ -68,7 +68,7 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&o.loadCPU, "load-cpu", "1", "core of the load; empty pins nothing")
 	flags.StringVar(&o.only, "only", usualParts(), "parts to run; soak runs only when it is named")
 	flags.StringVar(&o.request, "request", "", "the only call that the part requests measures: beat, query, register or deregister")
-	flags.Func("against", "a running server of another kind, `NAME=host:port`, to measure beside ours in the part requests; may be repeated", func(text string) error {
+	flags.Func("against", "a running server of another kind, `NAME=host:port`, to measure beside ours in the parts requests and configs; may be repeated", func(text string) error {
 		t, err := otherServer(text)
 		o.against = append(o.against, t)
 		return err
@@ -81,7 +81,7 @@ func run(ctx context.Context, args []string) error {
 	flags.DurationVar(&o.hold, "hold", 75*time.Second, "how long a large registry is held")
 	flags.DurationVar(&o.soak, "soak", 5*time.Minute, "how long each soak lasts")
 	flags.IntVar(&o.conns, "conns", 64, "keep-alive connections, each with one request under way")
-	flags.IntVar(&o.instances, "instances", 100_000, "instances of a large registry, a multiple of 10")
+	flags.IntVar(&o.instances, "instances", 100_000, "instances or configurations of a large server, a multiple of 10")
 	flags.BoolVar(&o.profiles, "profiles", false, "let the members of a cluster serve profiles, and print the addresses")
 	flags.IntVar(&o.churn, "churn", 1_000_000, "registrations and removals after which memory is measured again")
 	if err := flags.Parse(args); err != nil {
@@ -116,6 +116,7 @@ func parts() []part {
 		{name: "durable", run: measureDurable},
 		{name: "start", run: measureStart},
 		{name: "push", run: measurePush},
+		{name: "configs", run: measureConfigs},
 		{name: "cluster", run: measureCluster},
 		{name: "members", run: measureMembers},
 		{name: "soak", run: measureSoak, long: true},
