@@ -199,6 +199,3 @@ func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Rou
 	}
 	return api.Routes(), account.Authorize(p.users.authorizer)
 }
-
-// authorizeGRPC returns the check of requests; nil if authentication is off.
-func (s *Server) authorizeGRPC(p *parts) *auth.Authorizer { return p.users.required }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
@@ -54,7 +55,7 @@ func (s *Server) assembleGRPC(p *parts) {
 	}
 	p.grpc = grpcapi.New(s.cfg.GRPC, grpcapi.Deps{
 		Core: p.core, Configs: p.configs, Encoder: p.encoder, Later: p.pusher.Schedule, Observer: newGRPCObserver(p),
-		History: p.pushes.sink(), Servers: servers, Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime, Limit: limitGRPC(p.rate), Authorize: s.authorizeGRPC(p), Log: s.log,
+		History: p.pushes.sink(), Servers: servers, Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime, Limit: limitGRPC(p.rate), Authorize: p.users.required, Log: s.log,
 	})
 	p.conns = h2.New(s.cfg.GRPCConn, p.grpc, s.log)
 }
@@ -84,8 +85,9 @@ const callInspect = "inspect"
 func (p *parts) newInspector() *inspect.Inspector {
 	cfg := inspect.Config{
 		Naming: p.core, Roster: naming.NewRoster(p.core, p.grpc, p.waiting),
-		Changes: p.history, Pushes: p.pushes.reader(), Feed: p.feed, Activity: p.activity, Agents: p.grpc.Agents, Warnings: p.warnings, Members: func() int { return len(p.members.Members()) },
-		Self: func() inspect.PeerName { return inspect.PeerName{ID: p.dir.ID(), Server: p.members.Self().Address()} },
+		Changes: p.history, Pushes: p.pushes.reader(), Feed: p.feed, Activity: p.activity, Agents: p.grpc.Agents, Members: func() int { return len(p.members.Members()) },
+		Warnings: func() []opsv1.Warning { return append(p.warnings(), p.users.warnings()...) },
+		Self:     func() inspect.PeerName { return inspect.PeerName{ID: p.dir.ID(), Server: p.members.Self().Address()} },
 	}
 	if !p.log.IsClustered() {
 		return inspect.New(cfg)
@@ -113,7 +115,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 			Connections: p.grpc, Ready: s.readiness, Levels: s.levels, Log: s.log,
 		}),
 		ops: ops.New(ops.Config{
-			Inspector: p.newInspector(), Naming: p.core, Durable: backups{p.log}, Members: members, Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
+			Inspector: p.newInspector(), Naming: p.core, Durable: backups{p.log}, KeepRevoked: p.users.service.KeepRevoked, Members: members, Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
 		}),
 		integration: integration.New(integration.Deps{Core: p.core, Servers: p.members.Addresses}),
 	}
@@ -153,7 +155,7 @@ func (s *Server) assembleHTTP(p *parts) error {
 	a := s.assembleAPIs(p)
 	p.udp = udppush.New(s.cfg.UDP, udppush.Deps{
 		Store: p.store, Clock: p.clock, Payload: a.payload, Later: p.pusher.Schedule,
-		Observer: udpObserver{p.metrics, p.activity}, History: p.pushes.sink(),
+		Observer: udpObserver{p.metrics, p.activity}, History: p.pushes.sink(), NeedPermit: s.cfg.Auth.Enabled,
 	}, s.log)
 	accounts, authorize := s.authRoutes(p, a.v1, a.v3)
 	hooks := httpd.Hooks{Authorize: limitHTTP(p.rate, authorize), Observe: metrics.Requests(p.metrics, httpLabels)}

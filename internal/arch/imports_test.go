@@ -18,7 +18,7 @@ type row struct {
 // registry.
 var rows = []row{
 	{"cmd", []string{"internal/cli"}, "main only starts the command line"},
-	{"internal/cli", []string{"server", "client", "api", "internal/tools/bench", "internal/tools/login", "internal/tools/mirror", "internal/textfile", "internal/textvalue", "internal/transport/certs"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
+	{"internal/cli", []string{"server", "internal/cmdline", "client", "api", "internal/tools/bench", "internal/tools/login", "internal/tools/mirror", "internal/textfile", "internal/textvalue", "internal/transport/certs"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
 	{"server", []string{"internal", "api"}, "it creates and connects all parts"},
 	{"servertest", []string{"server", "client", "api", "internal"}, "it starts whole servers"},
 	{"client", []string{"api"}, "the SDK must build without the server"},
@@ -53,11 +53,12 @@ var rows = []row{
 	{"internal/transport/grpcconn", []string{"internal/transport/grpctest", "api"}, "it has the interfaces between the gRPC transport and its front-end"},
 	{"internal/transport/grpctest", []string{"api"}, "it is a client for tests"},
 	{"internal/frontend/httpapi", []string{"internal/configs", "internal/command", "internal/transport/httpd", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/frontend/inspect", []string{"internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
+	{"internal/frontend/inspect", []string{"internal/cmdline", "internal/auth", "internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
 	{"internal/frontend/httpapi/ops", []string{"internal/configs", "internal/textvalue", "internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/frontend/inspect", "internal/naming", "internal/naming/registry", "internal/auth", "internal/storage/history", "api"}, "the operator API also reads the history"},
 	{"internal/frontend/grpcapi", []string{"internal/configs", "internal/command", "internal/transport/grpcconn", "internal/transport/admission", "internal/transport/socket", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/frontend/dnsapi", []string{"internal/command", "internal/naming/registry"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/textvalue", nil, "it parses values without knowing their use"},
+	{"internal/cmdline", nil, "it only quotes words"},
 	{"internal/textfile", nil, "it reads files without knowing their content"},
 	{"internal/transport/certs", []string{"internal/textfile"}, "it loads certificates for any use"},
 	{"internal/transport/socket", nil, "it does not depend on the protocol of a connection"},

@@ -13,6 +13,9 @@ import (
 type Access struct {
 	Action   Action
 	Resource Resource
+	// Partial is true if a permission for a part of Resource is enough, because the answer has only
+	// that part.
+	Partial bool
 }
 
 // Audit records a refused request or login in the history. It must not block.
@@ -46,7 +49,7 @@ func (a *Authorizer) Authorize(c Credentials, need Access) (Caller, *Error) {
 	var caller Caller
 	if err == nil {
 		caller = Caller{id: id, by: a}
-		if need.Action != 0 {
+		if need.Action != 0 && !(need.Partial && caller.Rights().AllowSome(need.Action, need.Resource)) {
 			err = a.guard.Allow(id, need.Resource, need.Action)
 		}
 	}

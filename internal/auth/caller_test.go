@@ -64,7 +64,7 @@ func TestTokensOfNacos(t *testing.T) {
 		return Credentials{Token: text}
 	}
 	eve, root := token(jwt.SigningMethodHS256, secret, "eve"), token(jwt.SigningMethodHS384, key, "root")
-	readDev := Access{Read, Resource{Namespace: "dev"}}
+	readDev := Access{Action: Read, Resource: Resource{Namespace: "dev"}}
 
 	a := r.authorizer()
 	_, refusal := a.Authorize(eve, readDev)
@@ -89,9 +89,9 @@ func TestTokensOfNacos(t *testing.T) {
 		}
 	}
 	check("a user", eve, readDev, 0)
-	check("beyond the user's rights", eve, Access{Write, readDev.Resource}, Forbidden)
-	check("an administrator", root, Access{Write, Resource{Kind: KindConfig}}, 0)
-	check("administration", root, Access{Read, Resource{Kind: KindAdmin}}, Forbidden)
+	check("beyond the user's rights", eve, Access{Action: Write, Resource: readDev.Resource}, Forbidden)
+	check("an administrator", root, Access{Action: Write, Resource: Resource{Kind: KindConfig}}, 0)
+	check("administration", root, Access{Action: Read, Resource: Resource{Kind: KindAdmin}}, Forbidden)
 	check("an unknown user", token(jwt.SigningMethodHS256, secret, "bob"), readDev, BadToken)
 	check("another key", token(jwt.SigningMethodHS256, "other", "eve"), readDev, BadToken)
 	apply(t, r.dir, &RevokeTokens{Name: "eve"})

@@ -101,19 +101,12 @@ func NewDirectory() *Directory {
 type machine struct {
 	MachineToken
 	identity string // the name of callers with the token; see [Identity]
-	rights   Rights
+	rights   *Rights
 }
 
 func newMachine(t MachineToken) (*machine, error) {
-	m := &machine{MachineToken: t, identity: machineIdentity + t.Name}
-	for _, grant := range t.Grants {
-		c, err := compile(grant.Resource, grant.Action)
-		if err != nil {
-			return nil, err
-		}
-		m.rights.grants = append(m.rights.grants, c)
-	}
-	return m, nil
+	rights, err := NewRights(t.Grants)
+	return &machine{MachineToken: t, identity: machineIdentity + t.Name, rights: rights}, err
 }
 
 // addToken adds a machine token. The caller holds mu.
@@ -136,7 +129,7 @@ func (d *Directory) currentRights(id Identity) *Rights {
 	switch id.method {
 	case byToken:
 		if m := d.tokenHashes[string(id.machine.Hash)]; m != nil {
-			return &m.rights
+			return m.rights
 		}
 	case byAccessKey:
 		valid = d.accessKeys[id.credential].User == id.Name

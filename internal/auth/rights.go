@@ -11,12 +11,13 @@ type Rights struct {
 var allRights = &Rights{admin: true}
 
 // allData allows all services and configurations, but no administration.
-var allData = &Rights{grants: []compiled{{pattern{all, all, all, bothKinds}, Read | Write}}}
+var allData = &Rights{grants: []compiled{{pattern{all, all, all, bothKinds}, Read | Write, all}}}
 
 // compiled is a parsed permission.
 type compiled struct {
 	pattern pattern
 	action  Action
+	text    string // of pattern
 }
 
 func compile(resource, action string) (compiled, error) {
@@ -25,7 +26,31 @@ func compile(resource, action string) (compiled, error) {
 		return compiled{}, err
 	}
 	p, err := parsePattern(resource)
-	return compiled{p, a}, err
+	return compiled{p, a, resource}, err
+}
+
+// NewRights returns the rights that consist of grants.
+func NewRights(grants []Grant) (*Rights, error) {
+	r := &Rights{}
+	for _, g := range grants {
+		c, err := compile(g.Resource, g.Action)
+		if err != nil {
+			return nil, err
+		}
+		r.grants = append(r.grants, c)
+	}
+	return r, nil
+}
+
+// Grants returns the permissions, without those of an administrator.
+func (r *Rights) Grants() (list []Grant) {
+	if r == nil {
+		return nil
+	}
+	for _, g := range r.grants {
+		list = append(list, Grant{Resource: g.text, Action: g.action.String()})
+	}
+	return list
 }
 
 // Allow reports whether the rights include an action on all of a resource.

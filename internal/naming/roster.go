@@ -109,6 +109,8 @@ type ClientFilter struct {
 	// Namespace, Group and Service match the instances and subscriptions of a client.
 	// Namespace also matches the one that a client named when it connected.
 	Namespace, Group, Service string
+	// Visible, if set, must also accept the service, or the whole namespace of an idle client.
+	Visible func(registry.ServiceKey) bool `json:"-"`
 }
 
 // OtherSDK stands for all unknown client libraries.
@@ -116,12 +118,12 @@ const OtherSDK = "other"
 
 func (f *ClientFilter) covers(k registry.ServiceKey) bool {
 	return (f.Namespace == "" || f.Namespace == k.Namespace) && (f.Group == "" || f.Group == k.Group) &&
-		(f.Service == "" || f.Service == k.Name)
+		(f.Service == "" || f.Service == k.Name) && (f.Visible == nil || f.Visible(k))
 }
 
 // coversIdle reports whether a connection without instances and subscriptions matches.
 func (f *ClientFilter) coversIdle(tenant string) bool {
-	if f.Group != "" || f.Service != "" {
+	if f.Group != "" || f.Service != "" || f.Visible != nil && (tenant == "" || !f.Visible(registry.ServiceKey{Namespace: registry.NamespaceID(tenant)})) {
 		return false
 	}
 	return f.Namespace == "" || tenant != "" && f.Namespace == registry.NamespaceID(tenant)

@@ -2,12 +2,12 @@ package program
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
 )
 
 // Args checks the number of arguments of a command.
@@ -85,27 +85,7 @@ func AliasFlag(flags *pflag.FlagSet, name, old string) {
 	flags.AddFlag(&alias)
 }
 
-// CommandLine returns a command for users to paste into a shell. name has the words after
-// "rollcall". Flags come first, and -- precedes the operands if one begins with a dash.
+// CommandLine is [cmdline.Format].
 func CommandLine(name string, flags []string, operands ...string) string {
-	words := slices.Clone(flags)
-	if slices.ContainsFunc(operands, func(operand string) bool { return strings.HasPrefix(operand, "-") }) {
-		words = append(words, "--")
-	}
-	line := "rollcall " + name
-	for _, word := range append(words, operands...) {
-		line += " " + quote(word)
-	}
-	return line
-}
-
-// quote returns a word as POSIX shells read it literally.
-func quote(word string) string {
-	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("@%+:,./_-", r)
-	}
-	if word != "" && !strings.ContainsFunc(word, special) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return cmdline.Format(name, flags, operands...)
 }

@@ -102,15 +102,16 @@ func (h *Activity) read(now int64) []opsv1.Minute {
 // Overview returns the present totals and what happened in the last hour. In a cluster, the
 // numbers of clients, subscribers and pushes are those of all members.
 func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
+	if visible := in.visibility(); !visible.all() {
+		return in.partialOverview(ctx, visible)
+	}
 	reader, now := in.cfg.Naming.Store(), in.cfg.Naming.Now().Wall
 	counts := reader.Counts()
 	out := opsv1.Overview{
 		Time: now, Namespaces: len(reader.ServiceNamespaces()), Services: counts.Services,
 		Instances: counts.Ephemeral + counts.Persistent, Healthy: counts.Healthy, Subscribers: counts.Subscribers,
 		Clients: []opsv1.ClientCount{}, Minutes: in.cfg.Activity.read(now), Warnings: in.warnings(),
-	}
-	if out.Members = 1; in.cfg.Members != nil {
-		out.Members = in.cfg.Members()
+		Members: in.members(),
 	}
 	for _, c := range naming.CountSDKs(in.cfg.Agents()) {
 		out.Clients = append(out.Clients, opsv1.ClientCount{SDK: c.Name, Version: c.Series, Clients: c.Clients})
@@ -120,7 +121,18 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 		addOverview(&out, &parts[i].answer, parts[i].Server)
 	}
 	out.Unanswered = missing
+	if !in.isAdmin() { // they name users and their permissions
+		out.Warnings = slices.DeleteFunc(out.Warnings, func(w opsv1.Warning) bool { return w.Kind == opsv1.WarnLogin })
+	}
 	return out
+}
+
+// members returns the number of servers.
+func (in *Inspector) members() int {
+	if in.cfg.Members == nil {
+		return 1
+	}
+	return in.cfg.Members()
 }
 
 // addOverview adds what another member alone counts: its clients and pushes, and what is wrong
@@ -149,7 +161,7 @@ func addOverview(out, other *opsv1.Overview, server string) {
 		m.SlowestPush = max(m.SlowestPush, o.SlowestPush)
 	}
 	for _, w := range other.Warnings {
-		if w.Kind == opsv1.WarnDurable || w.Kind == opsv1.WarnDisk || w.Kind == opsv1.WarnCertificate {
+		if w.Kind == opsv1.WarnDurable || w.Kind == opsv1.WarnDisk || w.Kind == opsv1.WarnCertificate || w.Kind == opsv1.WarnLogin {
 			w.Text = "member " + server + ": " + w.Text
 			out.Warnings = append(out.Warnings, w)
 		}

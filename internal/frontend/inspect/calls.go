@@ -17,8 +17,6 @@ const callerServices = 10
 type CallsQuery struct {
 	// Service asks for the callers and callees of one service if it has a name.
 	Service registry.ServiceKey
-	// Within is the only namespace that the answer may tell of.
-	Within string
 	// Search is a part of the name or the group, in any case.
 	Search        string
 	Offset, Limit int
@@ -35,9 +33,7 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 	if len(parts) > 0 {
 		calls = addCalls(calls, parts)
 	}
-	if q.Within != "" {
-		calls = slices.DeleteFunc(calls, func(c naming.Call) bool { return c.Service.Namespace != q.Within })
-	}
+	calls = in.visibility().visibleCalls(calls)
 	var out opsv1.Calls
 	if q.Service.Name != "" {
 		out = in.neighbours(calls, q)
@@ -86,9 +82,7 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 		if c.Service == q.Service {
 			caller := opsv1.Caller{Name: c.Caller.Name, Clients: c.Clients}
 			for _, s := range c.Caller.Services[:min(len(c.Caller.Services), callerServices)] {
-				if q.Within == "" || s.Namespace == q.Within {
-					caller.Services = append(caller.Services, wireService(s))
-				}
+				caller.Services = append(caller.Services, wireService(s))
 			}
 			out.Callers = append(out.Callers, caller)
 		}

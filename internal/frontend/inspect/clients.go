@@ -16,18 +16,65 @@ const clientParts = 10
 // Clients returns a page of the clients that f selects, each with its first ten
 // instances and subscriptions.
 func (in *Inspector) Clients(ctx context.Context, f naming.ClientFilter, offset, limit int) (opsv1.Clients, error) {
+	f = in.limitClients(f)
 	if in.cfg.Ask != nil {
 		return in.clientsInCluster(ctx, f, offset, limit)
 	}
-	page, total, err := in.cfg.Roster.List(ctx, f, offset, limit, clientParts)
+	page, total, err := in.cfg.Roster.List(ctx, f, offset, limit, in.partsToRead())
 	return opsv1.Clients{Clients: in.wireClients(page), Total: total}, err
 }
 
+// searchedParts is among how many of its instances, and of its subscriptions, the visible ones of
+// a client are searched.
+const searchedParts = 10_000
+
+func (in *Inspector) partsToRead() int {
+	if in.visibility().all() {
+		return clientParts
+	}
+	return searchedParts
+}
+
+// limitClients returns f for clients that have something visible.
+func (in *Inspector) limitClients(f naming.ClientFilter) naming.ClientFilter {
+	if visible := in.visibility(); !visible.all() {
+		f.Visible = visible
+	}
+	return f
+}
+
+// visiblePage leaves a page of the visible instances and one of the visible subscriptions in c.
+func (v visibility) visiblePage(c *opsv1.Client, offset, limit int) {
+	v.hideParts(c)
+	c.Instances, c.Subscriptions = page(c.Instances, offset, limit), page(c.Subscriptions, offset, limit)
+}
+
+// ownClient is [Inspector.Client] for this server alone.
+func (in *Inspector) ownClient(ctx context.Context, id string, offset, limit int) (out opsv1.Client, ok bool, err error) {
+	visible := in.visibility()
+	from, count := offset, limit
+	if visible.all() {
+		offset = 0
+	} else {
+		from, count = 0, searchedParts
+	}
+	c, ok, err := in.cfg.Roster.Client(ctx, id, from, count)
+	if !ok || err != nil {
+		return out, false, err
+	}
+	out = wireClient(&c, in.cfg.Naming.Now().Wall)
+	if visible.visiblePage(&out, offset, limit); !visible.showsClient(&out) {
+		return opsv1.Client{}, false, nil
+	}
+	return out, true, nil
+}
+
 func (in *Inspector) wireClients(list []naming.Client) []opsv1.Client {
-	now := in.cfg.Naming.Now().Wall
+	now, visible := in.cfg.Naming.Now().Wall, in.visibility()
 	out := make([]opsv1.Client, len(list))
 	for i := range list {
 		out[i] = wireClient(&list[i], now)
+		visible.visiblePage(&out[i], 0, clientParts)
 	}
 	return out
 }
@@ -35,20 +82,16 @@ func (in *Inspector) wireClients(list []naming.Client) []opsv1.Client {
 // Client returns one client with a page of its instances and one of its
 // subscriptions; ok is false when there is no such client.
 func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (out opsv1.Client, ok bool, err error) {
-	c, ok, err := in.cfg.Roster.Client(ctx, id, offset, limit)
-	if err != nil {
-		return opsv1.Client{}, false, err
+	out, ok, err = in.ownClient(ctx, id, offset, limit)
+	if err != nil || in.cfg.Ask == nil {
+		return out, ok, err
 	}
-	if ok {
-		out = wireClient(&c, in.cfg.Naming.Now().Wall)
-	}
-	if in.cfg.Ask == nil {
-		return out, ok, nil
-	}
+	visible := in.visibility()
 	out.Member = in.self().Server
 	parts, missing := askOthers[opsv1.Client](ctx, in, &question{Client: &clientQuestion{ID: id, Offset: offset, Limit: limit}})
 	for i := range parts {
-		if p := &parts[i]; p.answer.ID != "" && (!ok || p.answer.LastSeen > out.LastSeen) {
+		p := &parts[i]
+		if visible.hideParts(&p.answer); p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
 			out, ok = p.answer, true
 			out.Member = p.Server
 		}
@@ -59,7 +102,7 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 
 // clientsByID returns those of the named clients that are here.
 func (in *Inspector) clientsByID(ctx context.Context, ids []string) ([]opsv1.Client, error) {
-	list, err := in.cfg.Roster.Find(ctx, ids, clientParts)
+	list, err := in.cfg.Roster.Find(ctx, ids, in.partsToRead())
 	return in.wireClients(list), err
 }
 
@@ -115,9 +158,12 @@ func (in *Inspector) describeClients(ctx context.Context, ids []string, except [
 	for _, p := range parts {
 		add(p.answer, p.Server)
 	}
+	visible := in.visibility()
 	for _, id := range ids {
 		if c := latest[id]; c != nil {
-			list = append(list, *c)
+			if visible.hideParts(c); visible.showsClient(c) {
+				list = append(list, *c)
+			}
 		}
 	}
 	return list, missing, nil

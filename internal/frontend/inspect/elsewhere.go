@@ -37,8 +37,9 @@ func (in *Inspector) elsewhere(ctx context.Context, q *Question) ([]opsv1.Servic
 	}
 	seen := map[registry.ServiceKey]bool{q.Service: true}
 	var found []opsv1.Service
+	visible := in.visibility()
 	for _, key := range keys {
-		if !seen[key] && len(found) < maxElsewhere && in.hasAddress(key, q) {
+		if !seen[key] && visible(key) && len(found) < maxElsewhere && in.hasAddress(key, q) {
 			found = append(found, wireService(key))
 		}
 		seen[key] = true
@@ -67,11 +68,11 @@ func (in *Inspector) hasAddress(key registry.ServiceKey, q *Question) bool {
 // namesakes is [Inspector.Namesakes] without a bound on the result.
 func (in *Inspector) namesakes(key registry.ServiceKey) []registry.ServiceKey {
 	var found []registry.ServiceKey
-	reader := in.cfg.Naming.Store()
+	reader, visible := in.cfg.Naming.Store(), in.visibility()
 	for _, namespace := range reader.ServiceNamespaces() {
 		keys, _ := reader.Services(namespace, "", 0, maxNamesakes)
 		for _, k := range keys {
-			if strings.EqualFold(k.Name, key.Name) && k != key {
+			if strings.EqualFold(k.Name, key.Name) && k != key && visible(k) {
 				found = append(found, k)
 			}
 		}

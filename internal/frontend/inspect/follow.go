@@ -101,6 +101,7 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 		if in.cfg.Ask != nil {
 			u.Position = position.with(in.self().ID, u.Seq, u.Events)
 		}
+		u.Events = in.visibleEvents(u.Events)
 		return deliver(u)
 	}
 	if err := send(Update{Seq: at, Ready: true, Missed: missed}); err != nil {
@@ -125,7 +126,7 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 				return err
 			}
 		}
-		filter.After = update.Seq
+		filter.After, filter.Visible = update.Seq, in.entryFilter()
 		page, err := in.cfg.Changes.Query(ctx, filter)
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	return opsv1.History{
-		Events: emptyIfNil(all.entries), Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
+		Events: emptyIfNil(in.visibleEvents(all.entries)), Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
 }
 
@@ -43,6 +43,7 @@ func (in *Inspector) Pushes(ctx context.Context, f history.Filter, from Position
 		return opsv1.Pushes{Pushes: page.Entries, Next: page.next(), Damaged: page.Damaged}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
+	all.entries = visibleEntries(in, all.entries, func(p *opsv1.Push) (string, opsv1.Service) { return p.Kind, p.Service })
 	return opsv1.Pushes{
 		Pushes: emptyIfNil(all.entries), Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err

@@ -10,6 +10,7 @@ import (
 	"context"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -52,7 +53,12 @@ type Config struct {
 // Inspector answers questions about one server, or about all members of a cluster. Only
 // the member that a client is connected to knows what was pushed to it and when it was
 // last heard from, so the others are asked. It is safe for concurrent use.
-type Inspector struct{ cfg Config }
+type Inspector struct {
+	cfg Config
+	// rights and within limit the answers; see [Inspector.For] and [Inspector.Within].
+	rights func() *auth.Rights
+	within string
+}
 
 // New returns an inspector.
 func New(cfg Config) *Inspector { return &Inspector{cfg: cfg} }

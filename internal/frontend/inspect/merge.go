@@ -23,6 +23,7 @@ type historyPage[E any] struct {
 // historyKind is one of the two kinds of histories.
 type historyKind[E any] struct {
 	history History
+	visible func(registry.EventKind, registry.ServiceKey) bool // see [history.Filter]
 	wire    func([]history.Record) []E
 	mark    func(*E) mark
 	ask     func(*pageQuestion) *question
@@ -52,7 +53,7 @@ type change struct {
 func (in *Inspector) changes() historyKind[opsv1.Event] {
 	local := localKinds()
 	return historyKind[opsv1.Event]{
-		history: in.cfg.Changes, wire: wireEvents,
+		history: in.cfg.Changes, visible: in.entryFilter(), wire: wireEvents,
 		ask: func(q *pageQuestion) *question { return &question{History: q} },
 		mark: func(e *opsv1.Event) mark {
 			m := mark{seq: e.Seq, time: e.Time, members: &e.Members}
@@ -81,7 +82,7 @@ func localKinds() []registry.EventKind {
 
 func (in *Inspector) pushes() historyKind[opsv1.Push] {
 	return historyKind[opsv1.Push]{
-		history: in.cfg.Pushes, wire: wirePushes,
+		history: in.cfg.Pushes, visible: in.entryFilter(), wire: wirePushes,
 		ask:  func(q *pageQuestion) *question { return &question{Pushes: q} },
 		mark: func(p *opsv1.Push) mark { return mark{seq: p.Seq, time: p.Time, members: &p.Members} },
 	}
@@ -93,6 +94,7 @@ func (c *historyKind[E]) read(ctx context.Context, q pageQuestion, self string) 
 		return c.end(ctx)
 	}
 	q.Position.narrow(&q.Filter, self)
+	q.Filter.Visible = c.visible
 	page, err := c.history.Query(ctx, q.Filter)
 	return historyPage[E]{Entries: c.wire(page.Records), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
 }

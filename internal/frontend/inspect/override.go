@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -42,13 +43,14 @@ func (s *sentences) overrides(q *Question, e *opsv1.Explanation) {
 		if c.Override == nil {
 			continue
 		}
-		command := "rollcall reset " + q.Service.Grouped() + " " + hostPort(c.IP, c.Port)
+		var flags []string
 		if c.Cluster != registry.DefaultCluster {
-			command += " --cluster " + c.Cluster
+			flags = append(flags, "--cluster", c.Cluster)
 		}
 		if q.Service.Namespace != registry.DefaultNamespace {
-			command += " --namespace " + q.Service.Namespace
+			flags = append(flags, "--namespace", q.Service.Namespace)
 		}
+		command := cmdline.Format("reset", flags, q.Service.Grouped(), hostPort(c.IP, c.Port))
 		s.add("An operator overrides what its client registers: %s; `%s` ends that.", overridden(c.Override), command)
 	}
 }

@@ -28,8 +28,10 @@ type Reply struct {
 // maxAnswer limits the answer of one member, in bytes. Members hold all answers in memory.
 const maxAnswer = 4 << 20
 
-// question is what members ask each other. One of its fields is set.
+// question is what members ask each other. One of its fields is set, besides Reader.
 type question struct {
+	Reader *reader `json:"reader,omitempty"`
+
 	History     *pageQuestion         `json:"history,omitempty"`
 	Pushes      *pageQuestion         `json:"pushes,omitempty"`
 	Explain     *serviceQuestion      `json:"explain,omitempty"`
@@ -92,7 +94,9 @@ func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ..
 	if in.cfg.Ask == nil {
 		return nil, nil
 	}
-	body, err := json.Marshal(q)
+	asked := *q
+	asked.Reader = in.reader()
+	body, err := json.Marshal(&asked)
 	if err != nil {
 		panic("inspect: questions must encode: " + err.Error())
 	}
@@ -122,7 +126,11 @@ func (in *Inspector) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, fmt.Errorf("the question cannot be read: %w", err)
 	}
-	answer, err := in.Local().answer(ctx, &q)
+	in, err := in.Local().forReader(q.Reader)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := in.answer(ctx, &q)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +158,7 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 	case q.Counts != nil:
 		return in.countSubscribers(q.Counts), nil
 	case q.ClientIDs != nil:
-		return in.cfg.Roster.IDs(ctx, *q.ClientIDs)
+		return in.cfg.Roster.IDs(ctx, in.limitClients(*q.ClientIDs))
 	case q.Clients != nil:
 		return in.clientsByID(ctx, q.Clients)
 	case q.Calls:

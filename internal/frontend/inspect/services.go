@@ -38,13 +38,13 @@ type ServiceQuery struct {
 // all members.
 func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Services {
 	byName := q.Order == "" || q.Order == ByName
-	if q.Search == "" && !q.Problems && byName {
+	if q.Search == "" && !q.Problems && byName && in.visibility()(registry.ServiceKey{Namespace: q.Namespace, Group: q.Group}) {
 		keys, total := in.servicesByName(q)
 		return in.servicePage(ctx, in.summaries(keys), total)
 	}
 	reader := in.cfg.Naming.Store()
 	var found []registry.ServiceKey
-	selected := searchFor(q.Search)
+	selected := in.selector(q.Search)
 	for _, namespace := range in.namespacesOf(q.Namespace) {
 		keys, _ := reader.Services(namespace, q.Group, 0, -1)
 		for _, key := range keys {

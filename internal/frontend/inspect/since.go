@@ -150,7 +150,7 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 	}
 	traces, seed := map[uint64]*traced{}, maphash.MakeSeed()
 	services := map[registry.ServiceKey]*pastOf{}
-	selected := searchFor(q.Search)
+	selected := in.selector(q.Search)
 	var err error
 	out.Lost, err = changes.eachSince(ctx, q, func(c pastChange) error {
 		e := &c.record.Event

@@ -32,6 +32,8 @@ type Filter struct {
 	Actor                     string            // the user who caused it
 	Kinds                     []registry.EventKind
 	Since, Until              time.Time // by the wall clock, both included, to the millisecond
+	// Visible, if set, must also accept the kind and the service of a record.
+	Visible func(registry.EventKind, registry.ServiceKey) bool `json:"-"`
 	// After and Before limit the sequence numbers, both exclusive.
 	After, Before uint64
 	// OldestFirst returns the oldest records first. The default is newest first.
@@ -116,7 +118,7 @@ func (f *Filter) matches(r *Record) bool {
 		(f.ClientID == "" || f.ClientID == e.Owner.Client) &&
 		(!f.Subscriber.IsValid() || e.Subscriber != nil && f.Subscriber == e.Subscriber.Addr) &&
 		(len(f.Kinds) == 0 || slices.Contains(f.Kinds, e.Kind)) &&
-		f.matchesInstance(e.Instance)
+		f.matchesInstance(e.Instance) && (f.Visible == nil || f.Visible(e.Kind, e.Service))
 }
 
 func (f *Filter) matchesInstance(i *registry.Instance) bool {

@@ -77,7 +77,7 @@ func (x *Exchange) access() auth.Access {
 	if r.Resource == Configs && target.Kind == auth.KindNaming {
 		target.Kind = auth.KindConfig
 	}
-	return auth.Access{Action: r.Action, Resource: target}
+	return auth.Access{Action: r.Action, Resource: target, Partial: r.Partial}
 }
 
 // authorize reports whether the handler of x may run. If not, it answers x.

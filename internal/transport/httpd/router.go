@@ -29,7 +29,10 @@ type Route struct {
 	Action   auth.Action
 	// Target returns the services or configurations that a request touches. It is required
 	// if Resource is Naming or Configs; see WithTarget.
-	Target  TargetFunc
+	Target TargetFunc
+	// Partial accepts callers who have the permission for only a part of the target. The
+	// handler must leave the rest out of its answer.
+	Partial bool
 	Handler Handler
 	// MaxBodyBytes, if not 0, replaces the server's limit for the request body. The
 	// body is then not kept in memory: the handler reads it from [Exchange.BodyReader]

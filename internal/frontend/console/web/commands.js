@@ -3,18 +3,21 @@
 import { endpoint } from './ui.js'
 
 function quote(word) {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+  return /^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
 // rollcall returns a command line. options are flags; those that are undefined, false or
-// empty are left out.
+// empty are left out. Words that begin with "-" come after the flags and "--": anybody who may
+// register could otherwise name a service like a flag, and have the password sent elsewhere.
 export function rollcall(words, options = {}) {
-  const all = ['rollcall', ...words]
+  const dashed = words.findIndex((word) => String(word).startsWith('-'))
+  const all = ['rollcall', ...(dashed < 0 ? words : words.slice(0, dashed))]
   const local = ['127.0.0.1:8848', 'localhost:8848']
   for (const [flag, value] of Object.entries({ ...options, server: local.includes(location.host) ? '' : location.origin })) {
     if (value === true) all.push(`--${flag}`)
     else if (value !== undefined && value !== null && value !== false && value !== '') all.push(`--${flag}`, String(value))
   }
+  if (dashed >= 0) all.push('--', ...words.slice(dashed))
   return all.map(quote).join(' ')
 }
 

@@ -15,6 +15,13 @@ func on(target httpd.TargetFunc, r httpd.Route) httpd.Route {
 	return r
 }
 
+// listOf returns a GET route whose answer has the part of target that the caller may read.
+func listOf(target httpd.TargetFunc, path string, h httpd.Handler) httpd.Route {
+	r := on(target, httpd.Get(base+path, httpd.Naming, h))
+	r.Partial = true
+	return r
+}
+
 // serviceTarget returns the service in the parameters of a request.
 func serviceTarget(x *httpd.Exchange) auth.Resource {
 	key := service(x.Params())
@@ -29,16 +36,12 @@ func groupTarget(x *httpd.Exchange) auth.Resource {
 }
 
 // historyTarget returns the service, group or namespace whose history a request reads, by the
-// rules of [API.commonFilter]. The history of all namespaces is for administrators, because it
-// contains refused logins and changes of users.
+// rules of [API.commonFilter].
 func historyTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
 	key := service(p)
 	if key.Name == "" {
 		key.Namespace = p.Optional("namespace", "")
-	}
-	if key.Namespace == "" {
-		return auth.Resource{Kind: auth.KindAdmin}
 	}
 	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }

@@ -50,7 +50,7 @@ func unanswered(members []opsv1.Unanswered) string {
 // groups and namespaces.
 func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
 	refuseWith(x, 404, opsv1.Error{
-		Error: "there is no service " + key.Grouped() + " in namespace " + key.Namespace, Elsewhere: a.cfg.Inspector.Namesakes(key),
+		Error: "there is no service " + key.Grouped() + " in namespace " + key.Namespace, Elsewhere: a.cfg.Inspector.For(x.Caller().Rights).Namesakes(key),
 	})
 }
 

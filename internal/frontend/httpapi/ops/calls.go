@@ -16,17 +16,15 @@ func (a *API) calls(x *httpd.Exchange) {
 	if q.Service.Name == "" {
 		q.Service.Namespace = p.Optional("namespace", "")
 	}
-	if q.Within = within(p); q.Within != "" {
-		q.Service.Namespace = q.Within
-	}
+	q.Service.Namespace = cmp.Or(within(p), q.Service.Namespace)
 	var err error
 	q.Offset, q.Limit, err = window(p)
-	in, localErr := a.inspector(p)
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
 	}
-	out, err := in.Calls(x.Context(), &q)
+	out, err := in.Within(within(p)).Calls(x.Context(), &q)
 	if err != nil {
 		a.fail(x, "list the clients", err)
 		return

@@ -3,10 +3,8 @@ package ops
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -22,30 +20,17 @@ func (a *API) clients(x *httpd.Exchange) {
 	if err == nil {
 		offset, limit, err = window(p)
 	}
-	in, localErr := a.inspector(p)
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
 	}
-	out, err := in.Clients(x.Context(), f, offset, limit)
+	out, err := in.Within(within(p)).Clients(x.Context(), f, offset, limit)
 	if err != nil {
 		a.fail(x, "list the clients", err)
 		return
 	}
-	if namespace := within(p); namespace != "" {
-		for i := range out.Clients {
-			limitTo(namespace, &out.Clients[i])
-		}
-	}
 	a.answer(x, out)
-}
-
-// limitTo removes from a client what it has in other namespaces than the given one, but for the
-// counts.
-func limitTo(namespace string, c *opsv1.Client) {
-	c.Namespaces = slices.DeleteFunc(c.Namespaces, func(other string) bool { return other != namespace })
-	c.Instances = slices.DeleteFunc(c.Instances, func(i opsv1.ClientInstance) bool { return i.Namespace != namespace })
-	c.Subscriptions = slices.DeleteFunc(c.Subscriptions, func(s opsv1.ClientSubscription) bool { return s.Namespace != namespace })
 }
 
 func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
@@ -73,7 +58,7 @@ func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
 // instances and one of its subscriptions. Parameters: offset, limit.
 func (a *API) client(x *httpd.Exchange) {
 	offset, limit, err := window(x.Params())
-	in, localErr := a.inspector(x.Params())
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return

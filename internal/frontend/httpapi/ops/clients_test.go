@@ -100,7 +100,7 @@ func TestClients(t *testing.T) {
 		{"version=v1.4.2", []string{udp}},
 		{"sdk=python", nil},
 		{"namespace=dev", []string{rust, beats}},
-		{"namespace=public within=dev", []string{rust, "http go 1.1.6 2/0 [dev] +g@@stock 10.0.0.1:80"}},
+		{"namespace=public within=dev", []string{rust, "http go 1.1.6 1/0 [dev] +g@@stock 10.0.0.1:80"}},
 		{"namespace=public protocol=grpc", []string{java}},
 		{"service=orders", []string{java, beats, udp}},
 		{"service=orders namespace=dev", nil},

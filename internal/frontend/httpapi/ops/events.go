@@ -35,7 +35,7 @@ func (a *API) events(x *httpd.Exchange) {
 	f, err := readFollow(x)
 	var in *inspect.Inspector
 	if err == nil {
-		in, err = a.inspector(x.Params())
+		in, err = a.inspector(x)
 	}
 	if err != nil {
 		refuse(x, 400, err.Error())

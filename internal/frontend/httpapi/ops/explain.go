@@ -15,7 +15,7 @@ import (
 // port and cluster to ask about one instance; limit, the number of candidates.
 func (a *API) explain(x *httpd.Exchange) {
 	q, err := readQuestion(x.Params())
-	in, localErr := a.inspector(x.Params())
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return

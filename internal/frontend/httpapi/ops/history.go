@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -22,7 +21,7 @@ import (
 // next.
 func (a *API) history(x *httpd.Exchange) {
 	p := x.Params()
-	f, in, from, err := a.commonFilter(p, x.Received())
+	f, in, from, err := a.commonFilter(x)
 	if err == nil {
 		err = changeFilter(p, &f)
 	}
@@ -43,7 +42,7 @@ func (a *API) history(x *httpd.Exchange) {
 // history of changes.
 func (a *API) pushes(x *httpd.Exchange) {
 	p := x.Params()
-	f, in, from, err := a.commonFilter(p, x.Received())
+	f, in, from, err := a.commonFilter(x)
 	if err == nil {
 		f.Subscriber, err = endpoint(p, "subscriber")
 	}
@@ -67,7 +66,8 @@ func (a *API) pushes(x *httpd.Exchange) {
 
 // commonFilter reads the parameters that history and pushes share. It also returns the inspector
 // to ask, and the position in the histories of a cluster where the page begins.
-func (a *API) commonFilter(p *httpd.Params, now time.Time) (f history.Filter, in *inspect.Inspector, from inspect.Position, err error) {
+func (a *API) commonFilter(x *httpd.Exchange) (f history.Filter, in *inspect.Inspector, from inspect.Position, err error) {
+	p, now := x.Params(), x.Received()
 	key := service(p)
 	f = history.Filter{Namespace: p.Optional("namespace", ""), Group: key.Group, Service: key.Name}
 	if f.Service != "" {
@@ -84,7 +84,7 @@ func (a *API) commonFilter(p *httpd.Params, now time.Time) (f history.Filter, in
 		return f, nil, from, err
 	}
 	f.Limit = int(limit)
-	if in, err = a.inspector(p); err != nil {
+	if in, err = a.inspector(x); err != nil {
 		return f, nil, from, err
 	}
 	from, err = order(p, &f)

@@ -16,7 +16,7 @@ func (a *API) past(x *httpd.Exchange) {
 	q, err := readPast(x)
 	var in *inspect.Inspector
 	if err == nil {
-		in, err = a.inspector(x.Params())
+		in, err = a.inspector(x)
 	}
 	if err != nil {
 		refuse(x, 400, err.Error())

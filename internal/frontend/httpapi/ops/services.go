@@ -17,14 +17,15 @@ const (
 	maxPage     = 10_000
 )
 
-// inspector returns the inspector that answers a request: for the whole cluster or, with
-// local=true, for this server only.
-func (a *API) inspector(p *httpd.Params) (*inspect.Inspector, error) {
-	local, err := boolean(p, "local")
+// inspector returns the inspector that answers a request with what its caller may read: for the
+// whole cluster or, with local=true, for this server only.
+func (a *API) inspector(x *httpd.Exchange) (*inspect.Inspector, error) {
+	in := a.cfg.Inspector.For(x.Caller().Rights)
+	local, err := boolean(x.Params(), "local")
 	if local {
-		return a.cfg.Inspector.Local(), err
+		return in.Local(), err
 	}
-	return a.cfg.Inspector, err
+	return in, err
 }
 
 // services answers GET /rollcall/v1/services. Parameters: namespace (* for all), group
@@ -45,7 +46,7 @@ func (a *API) services(x *httpd.Exchange) {
 		return
 	}
 	q.Problems, err = boolean(p, "problems")
-	in, localErr := a.inspector(p)
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
@@ -74,7 +75,7 @@ func (a *API) subscribers(x *httpd.Exchange) {
 		return
 	}
 	offset, limit, err := window(x.Params())
-	in, localErr := a.inspector(x.Params())
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
@@ -89,7 +90,7 @@ func (a *API) subscribers(x *httpd.Exchange) {
 
 // overview answers GET /rollcall/v1/overview.
 func (a *API) overview(x *httpd.Exchange) {
-	in, err := a.inspector(x.Params())
+	in, err := a.inspector(x)
 	if err != nil {
 		refuse(x, 400, err.Error())
 		return
@@ -112,7 +113,7 @@ func (a *API) instances(x *httpd.Exchange) {
 	if q.Offset, q.Limit, err = window(p); err == nil {
 		q.Problems, err = boolean(p, "problems")
 	}
-	in, localErr := a.inspector(p)
+	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return

@@ -1,0 +1,136 @@
+package ops_test
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/server"
+)
+
+// guardedRig is a server with authentication. It has the service payment-eu, which billing may read,
+// and others whose names contain "secret". All of them are provided by one client, which subscribes
+// to them, too.
+type guardedRig struct {
+	*rig
+	admin, billing string // parameters with tokens
+}
+
+func newGuardedRig(t *testing.T) *guardedRig {
+	t.Helper()
+	const password = "a long password"
+	r := &guardedRig{rig: newRig(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })}
+	token := func(path string, params ...string) string {
+		var answer opsv1.Login
+		if err := json.Unmarshal([]byte(r.must("POST", "/rollcall/v1"+path+"?"+query(params...))), &answer); err != nil {
+			t.Fatal(err)
+		}
+		return "accessToken=" + answer.Token
+	}
+	r.admin = token("/login", "username=nacos", "password="+password)
+	r.billing = token("/tokens", r.admin, "name=billing", "grant=r prod:FINANCE:naming/payment-*")
+	r.add("prod", "FINANCE@@payment-eu")
+	r.add("prod", "FINANCE@@a-secret")
+	r.add("prod", "secret@@payment-eu")
+	r.add("secret", "FINANCE@@payment-us")
+	return r
+}
+
+func (r *guardedRig) add(namespace, service string) {
+	r.register(r.admin, "namespaceId="+namespace, "serviceName="+service, "ip=127.0.0.1", "port=80")
+	r.subscribe(service, r.admin, "namespaceId="+namespace, "udpPort=9", "clientIP=192.0.2.1") // listed, but gets no packets
+}
+
+func TestAnswersShowWhatTheUserMayRead(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	r.subscribe("FINANCE@@payment-eu", r.admin, "namespaceId=prod", "udpPort=9", "clientIP=192.0.2.2")
+	r.register(r.admin, "namespaceId=prod", "serviceName=secret-caller", "ip=192.0.2.2", "port=80")
+	for _, tt := range []struct{ target, shows string }{
+		{"services?namespace=prod", `"total":1`},
+		{"services?namespace=*&order=instances", `"total":1`},
+		{"history?", "payment-eu"},
+		{"history?namespace=prod&limit=1", "payment-eu"},
+		{"clients?", "payment-eu"},
+		{"clients?within=prod", `"total":3`},
+		{"clients/127.0.0.1:80%23true?", `"registered":1`},
+		{"calls?", "payment-eu"},
+		{"calls?namespace=prod&service=FINANCE@@payment-eu", "(another application)"},
+		{"overview?", `"services":1,"instances":1`},
+		{"explain?namespace=prod&service=FINANCE@@payment-us&ip=127.0.0.1", "payment-eu"},
+		{"instances?namespace=prod&service=FINANCE@@payment-us", "there is no service"},
+		{"service?namespace=prod&service=FINANCE@@payment-us", "there is no service"},
+	} {
+		_, all := r.do("GET", "/rollcall/v1/"+tt.target+"&"+r.admin, http.NoBody)
+		status, got := r.do("GET", "/rollcall/v1/"+tt.target+"&"+r.billing, http.NoBody)
+		if status == 403 || !strings.Contains(got, tt.shows) || strings.Contains(got, "secret") || strings.Contains(got, "created\\\"") || got == all {
+			t.Errorf("%s: %d %s, want %s and nothing secret", tt.target, status, got, tt.shows)
+		}
+	}
+	for target, want := range map[string]int{
+		"services?namespace=secret": 403, "history?namespace=prod&service=FINANCE@@a-secret": 403, "clients/192.0.2.2:80%23true?": 404,
+	} {
+		if status, body := r.do("GET", "/rollcall/v1/"+target+"&"+r.billing, http.NoBody); status != want {
+			t.Errorf("%s: %d %s, want %d", target, status, body, want)
+		}
+	}
+}
+
+// follow opens an event stream until the test ends.
+func (r *guardedRig) follow(token string) (status int, lines *bufio.Scanner) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	req, err := http.NewRequestWithContext(ctx, "GET", r.URL()+"/rollcall/v1/events?"+token, http.NoBody)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	resp, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by Cleanup
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() {
+		cancel()
+		_ = resp.Body.Close()
+	})
+	return resp.StatusCode, bufio.NewScanner(resp.Body)
+}
+
+func TestEventsShowWhatTheUserMayRead(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	_, lines := r.follow(r.billing)
+	r.add("prod", "FINANCE@@new-secret")
+	r.must("POST", "/rollcall/v1/roles?role=secret&user=nacos&"+r.admin)
+	r.add("prod", "FINANCE@@payment-new")
+	for lines.Scan() && !strings.Contains(lines.Text(), "payment-new") {
+		if strings.Contains(lines.Text(), "secret") {
+			t.Error(lines.Text())
+		}
+	}
+	if lines.Text() == "" {
+		t.Error("the stream ended without the visible change")
+	}
+}
+
+func TestOneUserCannotTakeAllEventStreams(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	var statuses []int
+	for len(statuses) < 256 && !slices.Contains(statuses, 503) {
+		status, _ := r.follow(r.billing)
+		statuses = append(statuses, status)
+	}
+	var other opsv1.Token
+	if err := json.Unmarshal([]byte(r.must("POST", "/rollcall/v1/tokens?name=other&grant=r+*&"+r.admin)), &other); err != nil {
+		t.Fatal(err)
+	}
+	for _, token := range []string{r.admin, "accessToken=" + other.Token} {
+		if status, _ := r.follow(token); status != 200 || len(statuses) < 100 {
+			t.Errorf("status %d after %d streams of another user", status, len(statuses))
+		}
+	}
+}
