@@ -154,12 +154,12 @@ func (s *Server) newWorkers(p *parts) workers {
 	w := workers{snapshotter: recovery.New(s.cfg.Recovery, p.dir.Path("ephemeral"), p.store, p.history, p.clock, p.grpc.Away, s.log)}
 	expire := p.core.Expire
 	if p.log.IsClustered() {
-		w.node = cluster.NewNode(cluster.Deps{
-			ID: p.dir.ID(), Membership: p.members, Link: p.link, Store: p.store, Core: p.core, Replica: p.replica, Clock: p.clock,
-			Clients: grpcClients{p.grpc}, ReassignProbes: p.checker.Reassign, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		}, s.log)
+		w.node = s.newNode(p)
 		expire, p.checker.Owns = w.node.Expire, w.node.Probes
 	}
 	w.expirer = health.NewExpirer(expire, s.log)
+	if w.node != nil {
+		w.expirer.Timeout = cluster.ExpireTimeout
+	}
 	return w
 }

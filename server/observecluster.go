@@ -1,6 +1,9 @@
 package server
 
-import "github.com/rollcall-registry/rollcall/internal/metrics"
+import (
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
+)
 
 // exposeCluster adds the metrics of a member of a cluster.
 func (p *parts) exposeCluster() {
@@ -33,18 +36,36 @@ func (p *parts) exposeCluster() {
 		asked, renewed := p.node.Tasks.Questions()
 		return float64(asked - renewed)
 	}, label("outcome", "silent"))
-	p.metrics.Gauge("cluster_members_up", "Members that recently reported to the leader, including this one.", func() float64 {
+	p.metrics.Gauge("cluster_members_up", "Members that report to the leader or answer this one, including this one.", func() float64 {
 		up := 0
-		for _, m := range p.node.List().Members {
+		for _, m := range p.node.Known().Members {
 			if m.State == "up" {
 				up++
 			}
 		}
 		return float64(up)
 	})
+	p.metrics.Gauge("cluster_tolerated_failures", "Further voters that may fail before the cluster loses its majority.",
+		func() float64 { return float64(p.node.Known().Tolerates) })
+	p.metrics.Gauges("cluster_member_problem", "1 for each problem that this member knows of, by the member that has it and its kind.",
+		[]string{"member", "kind"}, p.memberProblems)
 	p.metrics.Gauge("cluster_members", "Members of the cluster.", func() float64 { return float64(len(p.log.Members())) })
 	p.metrics.Gauge("cluster_provisional_changes", "Changes on this member that are not committed to the log yet.",
 		func() float64 { return float64(p.replica.Pending()) })
+}
+
+// memberProblems returns a sample for each problem of a member. The kind down is always there, so
+// that the metric exists when all is well.
+func (p *parts) memberProblems() (samples []metrics.Sample) {
+	for _, m := range p.node.Known().Members {
+		samples = append(samples, metrics.Sample{Labels: []string{m.Address, opsv1.ProblemDown}, Value: oneIf(m.State != "up")})
+		for _, problem := range m.Problems {
+			if problem.Kind != opsv1.ProblemDown {
+				samples = append(samples, metrics.Sample{Labels: []string{m.Address, problem.Kind}, Value: 1})
+			}
+		}
+	}
+	return samples
 }
 
 // exposeMembership registers the metrics that a server also has while it joins its cluster.

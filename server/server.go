@@ -31,6 +31,7 @@ type Server struct {
 	levels v1.LogLevels
 	// showPassword reports the random password of the first administrator; may be nil.
 	showPassword func(user, password string)
+	version      string // see [WithVersion]
 	// network connects members within one process, for simulations; nil for TCP.
 	network peer.Network
 	// simulation is nil outside of simulations.
@@ -72,7 +73,7 @@ func New(cfg Config, logger *slog.Logger, options ...Option) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, log: logger, ready: make(chan struct{})}
+	s := &Server{cfg: cfg, log: logger, ready: make(chan struct{}), version: "unknown"}
 	s.setState(errStarting)
 	for _, option := range options {
 		option(s)

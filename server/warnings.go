@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 )
 
 // certificateNotice is how long before its expiry a certificate causes a warning.
@@ -24,11 +23,7 @@ func (p *parts) warnings() []opsv1.Warning {
 			Text: fmt.Sprintf("%d MiB are free on the disk of the data directory; persistent changes are refused when it is full", space.Free>>20),
 		})
 	}
-	for _, m := range p.members.Members() {
-		if m.State == naming.MemberDown {
-			list = append(list, opsv1.Warning{Kind: opsv1.WarnMember, Text: "the member " + m.Address() + " does not answer"})
-		}
-	}
+	list = append(list, p.memberWarnings()...)
 	if p.certs == nil {
 		return list
 	}
@@ -36,6 +31,22 @@ func (p *parts) warnings() []opsv1.Warning {
 		list = append(list, opsv1.Warning{
 			Kind: opsv1.WarnCertificate, Time: end.UnixMilli(), Text: "the certificate of the server is valid until " + end.UTC().Format(time.RFC3339),
 		})
+	}
+	return list
+}
+
+// memberWarnings returns the problems of the members of the cluster.
+func (p *parts) memberWarnings() (list []opsv1.Warning) {
+	if p.node == nil {
+		return nil
+	}
+	for _, m := range p.node.Known().Members {
+		for _, problem := range m.Problems {
+			if problem.Kind == opsv1.ProblemDiskSpace {
+				continue // it has a warning of its own
+			}
+			list = append(list, opsv1.Warning{Kind: opsv1.WarnMember, Text: "member " + cmp.Or(m.Server, m.Address) + ": " + problem.Text})
+		}
 	}
 	return list
 }

@@ -6,8 +6,10 @@ type Members struct {
 	Leader string `json:"leader"`
 	// Provisional is the number of changes that the answering member has applied without the
 	// others. It proposes them until they are in the log.
-	Provisional int      `json:"provisional"`
-	Members     []Member `json:"members"`
+	Provisional int `json:"provisional"`
+	// Tolerates is the number of further voters that may fail before the cluster loses its majority.
+	Tolerates int      `json:"tolerates"`
+	Members   []Member `json:"members"`
 }
 
 // Member is one server of a cluster.
@@ -24,13 +26,44 @@ type Member struct {
 	// Drained is true for a member that has moved its clients to other members. It accepts
 	// clients again after a restart, or after ten minutes.
 	Drained bool `json:"drained,omitempty"`
-	// Lag is the number of log entries that the member had not applied at its last report. Seen
-	// is the time of that report, in milliseconds since the epoch.
+	// Lag is the number of log entries that the member had not applied at the last contact. Seen
+	// is the time of that contact, in milliseconds since the epoch.
 	Lag  uint64 `json:"lag"`
 	Seen int64  `json:"seen"`
+	// Version is the version of Rollcall, Auth whether clients must log in, and Clients the number of
+	// gRPC connections. They are missing if the member has not reported them.
+	Version string `json:"version,omitempty"`
+	Auth    *bool  `json:"auth,omitempty"`
+	Clients *int   `json:"clients,omitempty"`
+	// Problems are the states that need an operator's attention, the most serious first.
+	Problems []MemberProblem `json:"problems,omitempty"`
 }
+
+// MemberProblem is a state of a member that needs an operator's attention.
+type MemberProblem struct {
+	// Kind is one of the constants below, or a problem with the replicated log: disk, apply, log,
+	// digest, join, other-cluster, link or replaced. Later versions may add others.
+	Kind   string `json:"kind"`
+	Text   string `json:"text"`             // a sentence for people that does not name the member
+	Advice string `json:"advice,omitempty"` // what to do, unless Text says it
+}
+
+// Kinds of problems of members.
+const (
+	ProblemDown        = "down"        // it neither reports nor answers
+	ProblemUnreachable = "unreachable" // it reports to the leader, but cannot be called
+	ProblemNoLeader    = "no-leader"   // it has no contact with a leader
+	ProblemDistant     = "distant"     // its answers take long
+	ProblemLag         = "lag"         // it applies the log late
+	ProblemAuth        = "auth"        // authentication is off on it, and on for others
+	ProblemVersion     = "version"     // it runs another version than most
+	ProblemClock       = "clock"       // its clock differs from the time of the cluster
+	ProblemDiskSpace   = "disk-space"  // its disk is nearly full
+)
 
 // MemberDrained is the answer of POST /rollcall/v1/members/{id}/drain.
 type MemberDrained struct {
 	Clients int `json:"clients"` // that were asked to reconnect to other members
+	// Remaining is the number of clients that are connected to the member afterwards.
+	Remaining int `json:"remaining"`
 }

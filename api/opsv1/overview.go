@@ -25,7 +25,7 @@ const (
 	WarnDisk        = "disk"        // little free space, in Free
 	WarnCertificate = "certificate" // it expires soon or has expired, at Time
 	WarnExpiryHeld  = "expiry held" // the brake holds the expiry of Service
-	WarnMember      = "member"      // a member of the cluster does not answer
+	WarnMember      = "member"      // a member of the cluster has a problem; see [Member]
 )
 
 // Warning is a state that needs an operator's attention.

@@ -104,9 +104,10 @@ spec:
             - {name: http, containerPort: 8848}
             - {name: grpc, containerPort: 9848}
             - {name: members, containerPort: 7848}
-          # Reading a large data directory and joining the cluster may take a while.
+          # Reading a large data directory and joining the cluster may take a while. With strict, a
+          # member that finds no leader does not count as started, so a faulty rollout stops at it.
           startupProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: '/readyz?strict', port: http}
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:

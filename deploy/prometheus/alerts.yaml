@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} refuses persistent changes'
-          description: 'The disk does not take writes of durable data. Look-ups, heartbeats, ephemeral registrations and pushes go on.'
+          description: 'The disk does not take writes of durable data. A standalone server goes on with ephemeral instances; a member of a cluster sends its clients to the others.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcalldurablewritesfail
       - alert: RollcallDiskNearlyFull
         expr: 'rollcall_disk_free_bytes < 256e6'
@@ -138,6 +138,30 @@ groups:
           summary: '{{ $labels.instance }} has no contact with a leader'
           description: 'The member refuses changes of persistent data, and its lists lack the changes of other members.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmembercutoff
+      - alert: RollcallMemberBroken
+        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"auth|digest|other-cluster|replaced|log|apply|disk|join"}) == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'the member at {{ $labels.member }} has the problem "{{ $labels.kind }}"'
+          description: 'The member endangers data or serves outdated data. `rollcall members` has the cause and the remedy.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmemberbroken
+      - alert: RollcallMemberDegraded
+        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"down|link|unreachable|distant|lag"}) == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'the member at {{ $labels.member }} has the problem "{{ $labels.kind }}"'
+          description: 'Changes or expiry may be late, and the cluster may tolerate fewer failures. `rollcall members` has the cause and the remedy.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallmemberdegraded
+      - alert: RollcallVersionsDiffer
+        expr: 'max by (job) (rollcall_cluster_member_problem{kind="version"}) == 1'
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: 'the members of the cluster run different versions'
+          description: 'Changes that only the newer version can store are refused until all members run it.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallversionsdiffer
       - alert: RollcallMemberCannotJoin
         expr: 'rollcall_cluster_joining == 1'
         for: 2m

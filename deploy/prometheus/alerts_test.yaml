@@ -61,6 +61,22 @@ tests:
           - {labels: '{alertname="RollcallMemberRefused"}', value: 1}
           - {labels: '{alertname="RollcallClockDiffers"}', value: 1}
 
+  - name: two members report the problems of a third
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_cluster_member_problem{job="rollcall", instance="a:8848", member="c:7848", kind="auth"}', values: '1x70'}
+      - {series: 'rollcall_cluster_member_problem{job="rollcall", instance="b:8848", member="c:7848", kind="auth"}', values: '1x70'}
+      - {series: 'rollcall_cluster_member_problem{job="rollcall", instance="a:8848", member="c:7848", kind="distant"}', values: '1x70'}
+      - {series: 'rollcall_cluster_member_problem{job="rollcall", instance="a:8848", member="c:7848", kind="version"}', values: '1x70'}
+      - {series: 'rollcall_cluster_member_problem{job="rollcall", instance="a:8848", member="b:7848", kind="down"}', values: '0x70'}
+    promql_expr_test:
+      - expr: count by (alertname, member) (ALERTS{alertstate="firing", alertname=~"RollcallMember.*|RollcallVersionsDiffer"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="RollcallMemberBroken", member="c:7848"}', value: 1}
+          - {labels: '{alertname="RollcallMemberDegraded", member="c:7848"}', value: 1}
+          - {labels: '{alertname="RollcallVersionsDiffer"}', value: 1}
+
   - name: a server cannot join
     interval: 1m
     input_series:

@@ -117,7 +117,7 @@ func TestDoctorReportsMembers(t *testing.T) {
 	t.Parallel()
 	for state, want := range map[string]string{
 		"up":   "ok       members: all 3 are up\n",
-		"down": "action   members: 1 of 3 down: c at 127.0.0.3:7848\n",
+		"down": "action   members: member c at 127.0.0.3:7848 is down\n",
 	} {
 		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: "a", Members: []opsv1.Member{

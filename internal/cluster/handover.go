@@ -4,23 +4,27 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
 const (
-	// A member without a leader refuses heartbeats after refuseBeatsAfter, for refuseBeatsFor in
-	// every refuseBeatsEvery. Clients send one every five seconds, and the leader takes those
-	// whose heartbeats it misses for 15 s for unhealthy.
-	refuseBeatsAfter = 5 * time.Second
-	refuseBeatsFor   = 6 * time.Second
-	refuseBeatsEvery = 30 * time.Second
-	// RedirectAfter is how long a member is without a leader before it asks its gRPC clients to
-	// move to a member that has one.
-	RedirectAfter = 15 * time.Second
-	// offerSeconds is how many seconds it takes to ask all of them.
-	offerSeconds = 20
+	// RedirectAfter is how long a member is without a leader before it sends its clients to members
+	// that may have one. Most elections are faster.
+	RedirectAfter = 3 * time.Second
+	// redirectSeconds is how many seconds it takes to ask all gRPC clients, so that they have
+	// registered elsewhere before [unreachableAfter].
+	redirectSeconds = 10
+	// A client that connects again is asked again, after a pause that doubles from firstRedirectPause
+	// to maxRedirectPause. It may be unable to reach other members.
+	firstRedirectPause = 4 * time.Second
+	maxRedirectPause   = 10 * time.Minute
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
 	// callHasLeader is the path of the call that asks another member whether it has a leader.
@@ -34,57 +38,95 @@ func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
 	return json.Marshal(n.log.HasLeader())
 }
 
-// redirectClients asks each gRPC client once to move to a member that has a leader, when this
-// member has had none for [RedirectAfter]. It stops when there is a leader again.
-func (n *Node) redirectClients(ctx context.Context) error {
+// whileLeaderless calls f every second until ctx ends. If this member has had no leader for
+// [RedirectAfter], f gets the members to which its clients should go; otherwise none.
+func (n *Node) whileLeaderless(ctx context.Context, f func(servers []string)) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	lost, asked := time.Now(), false
-	for {
+	for led := time.Now(); ; {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-ticker.C:
 		}
 		if n.log.HasLeader() {
-			lost, asked = time.Now(), false
-			continue
+			led = time.Now()
 		}
-		if asked || time.Since(lost) < RedirectAfter {
-			continue
-		}
-		if servers := n.membersWithLeader(ctx); len(servers) > 0 {
-			asked = true
-			n.handOverWhile(ctx, servers)
-		}
-	}
-}
-
-// refuseBeats refuses some heartbeats of HTTP clients while this member has no leader but
-// others may have one. The clients then use another member. Without this, one that always uses
-// the same member would be removed by the others.
-func (n *Node) refuseBeats(ctx context.Context) error {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
-	for lost, refuses := time.Now(), false; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
+		var servers []string
+		if time.Since(led) >= RedirectAfter {
+			servers = n.membersWithLeader(ctx)
 		}
 		if n.log.HasLeader() {
-			lost = time.Now()
+			servers = nil
 		}
-		without := time.Since(lost) - refuseBeatsAfter
-		due := without >= 0 && without%refuseBeatsEvery < refuseBeatsFor
-		refuses = due && (refuses || len(n.membersWithLeader(ctx)) > 0)
-		n.replica.SendBeatsElsewhere(refuses)
+		f(servers)
 	}
 }
 
-// handOverWhile asks the clients to move to servers, until all were asked or there is a
+// refuseBeats refuses the heartbeats of HTTP clients while this member has no leader but others may
+// have one. The clients then use another member, whose heartbeats the leader can ask for.
+func (n *Node) refuseBeats(ctx context.Context) {
+	n.whileLeaderless(ctx, func(servers []string) { n.replica.SendBeatsElsewhere(len(servers) > 0) })
+}
+
+// redirectClients asks gRPC clients to move while this member has no leader but others may have one.
+func (n *Node) redirectClients(ctx context.Context) {
+	var asked redirects
+	n.whileLeaderless(ctx, func(servers []string) {
+		if n.log.HasLeader() {
+			asked = redirects{}
+		}
+		if len(servers) == 0 {
+			return
+		}
+		if due := asked.due(n.clients.Connections()); len(due) > 0 {
+			n.handOverWhile(ctx, Handover{
+				Servers: servers, PerSecond: max(len(due)/redirectSeconds, drainPace),
+				Select: func(c *naming.Connection) bool { return due[c.ID] },
+			})
+		}
+	})
+}
+
+// redirects remembers which clients were asked to move since this member lost its leader.
+type redirects struct {
+	connections map[registry.ClientID]bool // the open ones that were asked
+	// programs stands in for the clients, which get a new ID with each connection.
+	programs map[program]redirectPause
+}
+
+type program struct{ ip, app string }
+
+type redirectPause struct {
+	length time.Duration
+	end    time.Time
+}
+
+// due returns the connections that should be asked now, and records that they are.
+func (r *redirects) due(open []naming.Connection) map[registry.ClientID]bool {
+	now := time.Now()
+	maps.DeleteFunc(r.programs, func(_ program, p redirectPause) bool { return now.Sub(p.end) > maxRedirectPause })
+	asked, due, pauses := map[registry.ClientID]bool{}, map[registry.ClientID]bool{}, map[program]redirectPause{}
+	for _, c := range open {
+		key := program{c.IP, c.App}
+		if last := r.programs[key]; r.connections[c.ID] {
+			asked[c.ID] = true
+		} else if !now.Before(last.end) {
+			asked[c.ID], due[c.ID] = true, true
+			length := min(max(2*last.length, firstRedirectPause), maxRedirectPause)
+			pauses[key] = redirectPause{length, now.Add(length)}
+		}
+	}
+	if r.connections = asked; r.programs == nil {
+		r.programs = map[program]redirectPause{}
+	}
+	maps.Copy(r.programs, pauses)
+	return due
+}
+
+// handOverWhile asks clients to move, until all were asked or there is a
 // leader again.
-func (n *Node) handOverWhile(ctx context.Context, servers []string) {
+func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var watching sync.WaitGroup
@@ -103,19 +145,23 @@ func (n *Node) handOverWhile(ctx context.Context, servers []string) {
 		}
 		cancel()
 	})
-	n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: len(n.clients.Connections())/offerSeconds + 1})
+	n.clients.HandOver(ctx, h)
 }
 
-// membersWithLeader returns the client addresses of the members that have a leader. If there are
-// none, it returns those of the members that did not answer, because clients may still
-// reach them. Members that refuse connections are left out.
+// membersWithLeader returns the client addresses of the members that have a leader and are not
+// drained. If there are none and this member reaches no majority, it returns those of the members
+// that did not answer, because clients may still reach them. Members that refuse connections are
+// left out.
 func (n *Node) membersWithLeader(ctx context.Context) []string {
 	var led, unknown []string
-	var mu sync.Mutex // guards both
+	var voters, silent int
+	var mu sync.Mutex // guards led, unknown and silent
 	var asking sync.WaitGroup
 	for _, m := range n.log.Members() {
-		address, ok := clientAddress(&m)
-		if m.Self || !ok || isDrained(&m) {
+		if m.Role != consensus.RoleObserver {
+			voters++
+		}
+		if m.Self {
 			continue
 		}
 		asking.Go(func() {
@@ -124,7 +170,11 @@ func (n *Node) membersWithLeader(ctx context.Context) []string {
 			text, err := n.log.Call(limited, m.ID, callHasLeader, nil)
 			mu.Lock()
 			defer mu.Unlock()
-			switch {
+			if err != nil && m.Role != consensus.RoleObserver {
+				silent++
+			}
+			switch address, ok := clientAddress(&m); {
+			case !ok || isDrained(&m):
 			case err == nil && string(text) == "true":
 				led = append(led, address)
 			case err != nil && !errors.Is(err, syscall.ECONNREFUSED):
@@ -133,7 +183,7 @@ func (n *Node) membersWithLeader(ctx context.Context) []string {
 		})
 	}
 	asking.Wait()
-	if len(led) > 0 {
+	if len(led) > 0 || voters-silent > voters/2 {
 		return led
 	}
 	return unknown
@@ -146,7 +196,7 @@ func (n *Node) Leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
 	defer cancel()
 	n.handOverSubscribers(ctx)
-	clients := len(n.clients.Connections())
+	clients := n.clients.Count()
 	if clients == 0 {
 		return
 	}
@@ -160,7 +210,7 @@ func (n *Node) Leave() {
 func (n *Node) awaitLeaving(ctx context.Context) {
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
-	for len(n.clients.Connections()) > 0 {
+	for n.clients.Count() > 0 {
 		select {
 		case <-ctx.Done():
 			return

@@ -43,6 +43,8 @@ type Member struct {
 	Seen time.Time // time of its last report; zero if there is none
 	// Drained is true if the member has sent its clients away, as it does before it stops.
 	Drained bool
+	// Impaired is true if it gets no changes of the log and can make none, even if it reports.
+	Impaired bool
 }
 
 // Clock returns the current time of the leases.

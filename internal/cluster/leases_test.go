@@ -26,6 +26,7 @@ const (
 	frozen               // calls time out
 	portClosed           // calls time out, but it reports
 	distant              // calls take 1.4 s
+	impaired             // it reports and answers, but gets no changes of the log
 	released             // it runs the first release
 )
 
@@ -83,7 +84,7 @@ func (m *trioMember) LeaderTerm() uint64 {
 
 func (m *trioMember) Members() (list []Member) {
 	for _, other := range m.members {
-		list = append(list, Member{Run: other.memberRun(), Self: other == m, Seen: other.seen})
+		list = append(list, Member{Run: other.memberRun(), Self: other == m, Seen: other.seen, Impaired: other.state == impaired})
 	}
 	return list
 }
@@ -111,7 +112,7 @@ func (m *trioMember) Call(ctx context.Context, id, path string, body []byte) ([]
 			return nil, err
 		}
 		body, _ = json.Marshal(q)
-	case working:
+	case working, impaired:
 	}
 	if path != CallHeard {
 		return nil, errors.New("no such call")
@@ -300,14 +301,16 @@ func TestEndlessFaultsDelayExpiryByALimit(t *testing.T) {
 // TestConnectionsOfUnreachableMember checks that clients get more time to leave a member that does
 // not close their connections.
 func TestConnectionsOfUnreachableMember(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTrio(t)
-		c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[2].memberRun()})
-		c.members[2].state = frozen
-		healthy, listed := c.run(time.Minute, nil)
-		expectSeconds(t, "healthy", healthy, 30)
-		expectSeconds(t, "listed", listed, 45)
-	})
+	for _, state := range []condition{frozen, impaired} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTrio(t)
+			c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[2].memberRun()})
+			c.members[2].state = state
+			healthy, listed := c.run(time.Minute, nil)
+			expectSeconds(t, "healthy", healthy, 30)
+			expectSeconds(t, "listed", listed, 45)
+		})
+	}
 }
 
 // TestPausedLeaderBlamesNobody lets a leader continue after a pause, before it has received reports

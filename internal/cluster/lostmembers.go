@@ -24,7 +24,7 @@ const (
 	runsEvery = time.Second
 )
 
-// silence records that a run of a member has stopped reporting while it still has
+// silence records that a run of a member has stopped reporting or is impaired while it still has
 // registered connections. All members keep these records, so that a new leader continues to count.
 type silence struct {
 	since time.Time
@@ -57,8 +57,8 @@ func (k *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 	runs := k.store.MemberRuns()
 	maps.DeleteFunc(k.silent, func(run registry.MemberRun, _ *silence) bool { return !slices.Contains(runs, run) })
 	for _, run := range runs {
-		since := time.Now() // the member has restarted, or was removed
-		if m, runs := memberOf(members, run); runs {
+		since := time.Now() // the member has restarted, was removed, or is impaired
+		if m, runs := memberOf(members, run); runs && (!m.Impaired || time.Since(m.Seen) >= awayAfter) {
 			if m.Self || time.Since(m.Seen) < awayAfter {
 				delete(k.silent, run)
 				continue
@@ -66,7 +66,7 @@ func (k *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 			if seen := lastSeen(m); !seen.IsZero() {
 				since = seen
 			}
-			if s := k.silent[run]; s != nil && m.Seen.Sub(s.since) > awayAfter {
+			if s := k.silent[run]; s != nil && !m.Impaired && m.Seen.Sub(s.since) > awayAfter {
 				delete(k.silent, run) // it has reported in between
 			}
 		}

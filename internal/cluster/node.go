@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
@@ -18,6 +17,8 @@ import (
 type Clients interface {
 	// Connections returns the open connections.
 	Connections() []naming.Connection
+	// Count returns their number.
+	Count() int
 	// Away returns those of the clients that have not reconnected to this member.
 	Away([]registry.ClientID) []registry.ClientID
 	// HandOver asks the clients to connect to other members, and returns how many it asked.
@@ -29,6 +30,8 @@ type Handover struct {
 	Servers   []string // host:port
 	PerSecond int      // clients that are asked in a second
 	Evict     bool     // close the connections of clients that stay
+	// Select returns whether a client is asked; nil asks all.
+	Select func(*naming.Connection) bool
 }
 
 // Deps are the dependencies of a [Node]. All are required.
@@ -45,6 +48,11 @@ type Deps struct {
 	ReassignProbes func()
 	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
 	ReconnectTime time.Duration
+	// Version is that of the program, and Auth is true if clients must log in.
+	Version string
+	Auth    bool
+	// Machine returns the current state of this machine.
+	Machine func() Machine
 }
 
 // Node does the work of one member of a cluster: it joins, answers the other members, divides the
@@ -61,6 +69,11 @@ type Node struct {
 	clients        Clients
 	reassignProbes func()
 	probing        probeAssignment
+	version        string
+	auth           bool
+	machine        func() Machine
+	monitor        monitor
+	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
 }
 
@@ -70,6 +83,7 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	n := &Node{
 		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
+		version: d.Version, auth: d.Auth, machine: d.Machine, balancing: make(chan struct{}, 1),
 		probing: probeAssignment{self: d.ID}, logger: logger.With("component", "cluster"),
 	}
 	n.Handle(CallHeard, n.Tasks.Answer)
@@ -78,6 +92,8 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	n.Handle(CallSync, d.Link.Time.AnswerSync)
 	n.Handle(callDrain, n.answerDrain)
 	n.Handle(callHasLeader, n.answerHasLeader)
+	n.Handle(callStatus, n.answerStatus)
+	n.Handle(callShed, n.answerShed)
 	n.Handle(callHasClient, n.answerHasClient)
 	n.Handle(callSubscribe, n.takeOverSubscribers)
 	n.Handle(callSubscribers, func(_ context.Context, body []byte) ([]byte, error) { return d.Core.AnswerSubscribers(body) })
@@ -95,12 +111,17 @@ func (n *Node) Join(ctx context.Context) {
 // standalone server in the log.
 const adoptTime = time.Minute
 
-// Open lets other servers join. At the first start in a cluster, it first calls restore, which
+// Open lets other servers join. The first member of a cluster first calls restore, which
 // loads the ephemeral instances that the server saved while it was standalone, and stores them in
 // the log. At later starts it does nothing.
 func (n *Node) Open(ctx context.Context, restore func() error) error {
 	if n.log.IsOpen() {
 		return nil
+	}
+	if len(n.log.Members()) > 1 {
+		// This server has joined with an empty directory. What it has not saved must not replace the
+		// health of the cluster's persistent instances.
+		return n.log.OpenCluster()
 	}
 	if err := n.replica.Adopt(restore); err != nil {
 		return err
@@ -121,11 +142,12 @@ func (n *Node) Open(ctx context.Context, restore func() error) error {
 
 // Run does the work of a member that serves clients, until ctx ends.
 func (n *Node) Run(ctx context.Context) error {
-	var tasks errgroup.Group
-	tasks.Go(func() error { return n.redirectClients(ctx) })
-	tasks.Go(func() error { return n.refuseBeats(ctx) })
-	tasks.Go(func() error { return n.assignProbes(ctx) })
-	return tasks.Wait()
+	var tasks sync.WaitGroup
+	for _, task := range []func(context.Context){n.redirectClients, n.refuseBeats, n.assignProbes, n.watchMembers, n.balanceClients} {
+		tasks.Go(func() { task(ctx) })
+	}
+	tasks.Wait()
+	return nil
 }
 
 // Expire is [LeaderTasks.Expire] for a [health.Expirer].

@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -16,33 +14,33 @@ import (
 // and the leadership.
 const callDrain = "drain"
 
-// List returns all members.
-func (n *Node) List() opsv1.Members {
-	self := n.Self()
-	list := opsv1.Members{Leader: n.log.Leader(), Provisional: n.replica.Pending(), Members: []opsv1.Member{}}
-	applied := n.log.Stats().Applied
-	for _, m := range n.log.Members() {
-		one := opsv1.Member{ID: m.ID, Address: m.Address, Role: string(m.Role), State: "up", Self: m.Self}
-		var info memberInfo
-		if json.Unmarshal(m.Info, &info) == nil {
-			one.Server = naming.Member{Host: info.Host, Port: info.Port}.Address()
-			one.Drained = info.Drained
+// List asks all members for their state and returns it.
+func (n *Node) List(ctx context.Context) opsv1.Members {
+	n.poll(ctx, silentTime)
+	return n.Known()
+}
+
+// Known returns the state of all members as of the last poll, without waiting for any.
+func (n *Node) Known() opsv1.Members {
+	n.monitor.record(n.id, n.ownStatus(), 0, nil)
+	list := n.diagnose().list()
+	list.Provisional = n.replica.Pending()
+	for i := range list.Members {
+		if list.Members[i].Self {
+			list.Members[i].Server = n.Self().Address() // the log may not have it yet after a start
 		}
-		if !m.Seen.IsZero() {
-			one.Seen = m.Seen.UnixMilli()
-		}
-		if m.Self {
-			one.Seen = time.Now().UnixMilli()
-			one.Server = self.Address() // the log may not have it yet after a start
-		} else {
-			one.Lag = max(applied, m.Applied) - m.Applied
-			if time.Since(m.Seen) > memberSilent {
-				one.State = "down"
-			}
-		}
-		list.Members = append(list.Members, one)
 	}
 	return list
+}
+
+func (n *Node) diagnose() *diagnosis {
+	return &diagnosis{members: n.log.Members(), contacts: n.monitor.all(), leader: n.log.Leader()}
+}
+
+// Readiness reports whether load balancers should send clients to this member. warning is empty
+// if nothing is wrong with it.
+func (n *Node) Readiness() (ready bool, warning string) {
+	return n.diagnose().readiness(n.id, n.log.Problem(), n.drainedAt.Load() != nil)
 }
 
 // Leaderless reports whether this member has no contact with a leader.
@@ -86,7 +84,10 @@ func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
 	n.markDrained(true)
 	n.log.HandOver()
 	asked := n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: drainPace, Evict: true})
-	return opsv1.MemberDrained{Clients: asked}, nil
+	if asked > 0 {
+		pause(ctx, settleTime)
+	}
+	return opsv1.MemberDrained{Clients: asked, Remaining: n.clients.Count()}, nil
 }
 
 // answerDrain handles [callDrain].

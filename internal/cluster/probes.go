@@ -56,7 +56,7 @@ func (s *probeAssignment) update(members []string) (changed bool) {
 // assignProbes divides the probes again when a member starts, stops or is drained. Without a
 // leader this member does not know which others run, so it keeps its share. assignProbes also
 // ends the draining of this member after [drainedFor].
-func (n *Node) assignProbes(ctx context.Context) error {
+func (n *Node) assignProbes(ctx context.Context) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
@@ -65,7 +65,7 @@ func (n *Node) assignProbes(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-ticker.C:
 		}
 		if at := n.drainedAt.Load(); at != nil && time.Since(*at) > drainedFor {
@@ -74,13 +74,13 @@ func (n *Node) assignProbes(ctx context.Context) error {
 	}
 }
 
-// probingMembers returns the IDs of the members that run and are not drained, sorted; all that
-// run if all are drained.
+// probingMembers returns the IDs of the members that work and are not drained, sorted; all that
+// work if all are drained.
 func (n *Node) probingMembers() []string {
 	var running, drained []string
 	for _, m := range n.log.Members() {
 		switch {
-		case !m.Self && time.Since(m.Seen) > memberSilent:
+		case !m.Self && time.Since(m.Seen) > memberSilent, blocksLog(m.Problem):
 		case isDrained(&m):
 			drained = append(drained, m.ID)
 		default:

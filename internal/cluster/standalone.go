@@ -8,15 +8,27 @@ import (
 )
 
 // Standalone answers operators in place of a [Node] on a server without a cluster.
-type Standalone struct{ *Membership }
+type Standalone struct {
+	*Membership
+	Version string
+	Auth    bool
+	// Clients returns the number of gRPC connections.
+	Clients func() int
+}
 
 var errStandalone = errors.New("this is a standalone server; it has no other members")
 
 // List returns this server.
-func (s Standalone) List() opsv1.Members {
+func (s Standalone) List(context.Context) opsv1.Members {
 	self := s.Self()
-	return opsv1.Members{Members: []opsv1.Member{{Server: self.Address(), Role: "standalone", State: "up", Self: true, Seen: self.Seen}}}
+	return opsv1.Members{Members: []opsv1.Member{{
+		Server: self.Address(), Role: "standalone", State: "up", Self: true, Seen: self.Seen,
+		Version: s.Version, Auth: new(s.Auth),
+	}}}
 }
+
+// Readiness returns true.
+func (Standalone) Readiness() (ready bool, warning string) { return true, "" }
 
 // Leaderless returns false.
 func (Standalone) Leaderless() bool { return false }

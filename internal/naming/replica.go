@@ -77,6 +77,8 @@ type Replica struct {
 	// Heartbeat times before that are those at which the log was read.
 	restored time.Duration
 	stopping bool
+	// memberLost is the wall time of the latest [registry.MemberLost] about another member.
+	memberLost int64
 }
 
 // openConnection is what the replica knows of the connection of a client.

@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -80,4 +81,15 @@ func (r *Replica) keepIfConnected(c *registry.Deregister) bool {
 	}
 	r.keepOwnInstance(part, &registry.MemberLost{Meta: c.Meta, State: registry.RunLost})
 	return true
+}
+
+// LostMemberWithin reports whether the leader has recently given up on another member that had
+// clients with instances.
+func (c *Core) LostMemberWithin(d time.Duration) bool {
+	if c.replica == nil {
+		return false
+	}
+	c.replica.mu.Lock()
+	defer c.replica.mu.Unlock()
+	return c.replica.memberLost != 0 && c.clock.Now().Wall-c.replica.memberLost < d.Milliseconds()
 }

@@ -43,6 +43,7 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 			r.keepOwnInstances(c)
 			return registry.Result{}, nil
 		}
+		r.memberLost = c.At.Wall
 	}
 	return r.store.Apply(cmd)
 }

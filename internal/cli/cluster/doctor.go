@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,9 +59,11 @@ type doctor struct {
 	server  *url.URL
 	grpc    string // host:port
 	dataDir string
-	resp    *http.Response // the answer of the health check
-	offset  time.Duration  // of the server's clock
-	guarded bool           // clients have to log in
+	resp    *http.Response                // the answer of the health check
+	offset  time.Duration                 // of the server's clock
+	serves  bool                          // it answers requests
+	members func() (opsv1.Members, error) // asks once
+	guarded bool                          // clients have to log in
 }
 
 func DoctorCommand(p *program.Process) *cobra.Command {
@@ -69,7 +72,7 @@ func DoctorCommand(p *program.Process) *cobra.Command {
 		Use:   "doctor",
 		Short: "Report what is open, weak, unreachable or about to expire",
 		Long: `Examine a server from where clients are, and say what to do about each problem:
-authentication, passwords, keys, tokens, members, certificates, ports, proxies and clocks.
+authentication, passwords, keys, tokens, members, disks, certificates, ports, proxies and clocks.
 With --data-dir, next to the server, also the permissions of its files.
 
 Keys and tokens are shown to administrators only. The exit code is 1 if something
@@ -107,36 +110,46 @@ func printFindings(w io.Writer, findings []finding) {
 	}
 }
 
-// examine runs the checks. If the server does not answer or is not ready, it checks only its files.
+// examine runs the checks. If the server does not answer or is starting, it checks only its files.
 func (d *doctor) examine(ctx context.Context) []finding {
+	d.members = sync.OnceValues(func() (all opsv1.Members, err error) {
+		err = d.Get(ctx, "/members", nil, &all)
+		return all, err
+	})
 	checks := []struct {
 		name string
-		run  func(context.Context) finding
+		run  func(context.Context) []finding
 	}{
-		{"server", d.checkServer},
-		{"authentication", d.checkAuthentication},
-		{"password", d.checkPassword},
-		{"signing key", d.checkSigningKey},
-		{"tokens", d.checkTokens},
+		{"server", one(d.checkServer)},
+		{"authentication", one(d.checkAuthentication)},
+		{"password", one(d.checkPassword)},
+		{"signing key", one(d.checkSigningKey)},
+		{"tokens", one(d.checkTokens)},
 		{"members", d.checkMembers},
-		{"certificate", d.checkCertificate},
-		{"gRPC port", d.checkGRPC},
-		{"HTTP/2", d.checkHTTP2},
-		{"clock", d.checkClock},
-		{"data directory", d.checkDataDir},
+		{"disk", one(d.checkDisk)},
+		{"certificate", one(d.checkCertificate)},
+		{"gRPC port", one(d.checkGRPC)},
+		{"HTTP/2", one(d.checkHTTP2)},
+		{"clock", one(d.checkClock)},
+		{"data directory", one(d.checkDataDir)},
 	}
 	var findings []finding
 	for _, check := range checks {
-		down := d.resp == nil || d.resp.StatusCode == http.StatusServiceUnavailable
-		if down && check.name != "server" && check.name != "data directory" {
+		if !d.serves && check.name != "server" && check.name != "data directory" {
 			continue
 		}
-		f := check.run(ctx)
-		if f.Check = cmp.Or(f.Check, check.name); f.Result != "" {
-			findings = append(findings, f)
+		for _, f := range check.run(ctx) {
+			if f.Check = cmp.Or(f.Check, check.name); f.Result != "" {
+				findings = append(findings, f)
+			}
 		}
 	}
 	return findings
+}
+
+// one adapts a check that has one finding.
+func one(check func(context.Context) finding) func(context.Context) []finding {
+	return func(ctx context.Context) []finding { return []finding{check(ctx)} }
 }
 
 func (d *doctor) checkServer(ctx context.Context) finding {
@@ -155,12 +168,18 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 		middle := sent.Add(time.Since(sent) / 2)
 		d.offset = date.Sub(middle)
 	}
-	d.resp = resp
+	// A member that load balancers should avoid still answers, and can say why.
+	avoided := resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(string(text), "this member ")
+	d.resp, d.serves = resp, avoided || resp.StatusCode != http.StatusServiceUnavailable
+	const seeMembers = "`rollcall members` shows the state of each member, and what to do."
+	if avoided {
+		return action(seeMembers, "%s is not ready: %s", d.server, text)
+	}
 	if resp.StatusCode != http.StatusOK {
 		return action("See the server's log.", "%s answers %s: %s", d.server, resp.Status, strings.TrimSpace(string(text)))
 	}
 	if warning, ok := strings.CutPrefix(string(text), "ok; "); ok {
-		return action("Run `rollcall members`, start the members that are down, and check the network between them.", "%s is ready, but %s", d.server, warning)
+		return action(seeMembers, "%s is ready, but %s", d.server, warning)
 	}
 	return fine("%s is ready", d.server)
 }
@@ -172,6 +191,9 @@ func (d *doctor) checkAuthentication(ctx context.Context) finding {
 	_, err := anybody.Read(ctx, http.MethodGet, remote.OperatorAPI+"/overview", nil)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
 		d.guarded = true
+		if names := d.membersWith(opsv1.ProblemAuth); names != "" {
+			return action("Start all members with --auth=on.", "clients have to log in here, but not at %s", names)
+		}
 		return fine("clients have to log in")
 	}
 	if err != nil {
@@ -274,34 +296,12 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 	return fine("none of %d expires soon", len(answer.Tokens))
 }
 
-// checkMembers reports the members of a cluster that are down.
-func (d *doctor) checkMembers(ctx context.Context) finding {
-	var all opsv1.Members
-	if err := d.Get(ctx, "/members", nil, &all); err != nil {
-		return unknown("%v", err)
-	}
-	if all.Leader == "" || len(all.Members) < 2 {
-		return finding{} // no cluster; checkServer reports a missing leader
-	}
-	var down []string
-	for _, m := range all.Members {
-		if m.State == "down" {
-			down = append(down, fmt.Sprintf("%s at %s", m.ID, m.Address))
-		}
-	}
-	if len(down) > 0 {
-		return action("Start them, or remove those that will not return: rollcall members remove ID",
-			"%d of %d down: %s", len(down), len(all.Members), strings.Join(down, ", "))
-	}
-	return fine("all %d are up", len(all.Members))
-}
-
 func (d *doctor) checkCertificate(context.Context) finding {
 	if d.resp.TLS == nil || len(d.resp.TLS.PeerCertificates) == 0 {
 		if onLoopback(d.server.Hostname()) {
 			return finding{}
 		}
-		return action("Set tls.cert-file and tls.key-file, or use a network that nobody else can listen to.",
+		return action("Set tls.cert and tls.key, or use a network that nobody else can listen to.",
 			"passwords and tokens go to %s in clear text", d.server.Host)
 	}
 	end := d.resp.TLS.PeerCertificates[0].NotAfter
@@ -340,6 +340,9 @@ func (d *doctor) checkHTTP2(ctx context.Context) finding {
 func (d *doctor) checkClock(context.Context) finding {
 	if offset := d.offset.Abs(); offset > clockOffset {
 		return action("Set both clocks by NTP.", "the server's differs from this machine's by %s; signed requests and sessions fail", offset.Round(time.Second))
+	}
+	if names := d.membersWith(opsv1.ProblemClock); names != "" {
+		return action("Set the clocks of all members by NTP.", "the time of the cluster differs from the clock of %s", names)
 	}
 	return fine("the server's and this machine's agree")
 }

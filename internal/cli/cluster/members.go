@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,8 +28,8 @@ func MembersCommand(p *program.Process) *cobra.Command {
 	list := remote.Command(p, &cobra.Command{
 		Use:   "members",
 		Short: "List the servers of a cluster, remove or drain one",
-		Long: `List the servers of a cluster as one of them sees it: who leads, who votes, and how
-many entries of the log each has yet to apply.`,
+		Long: `List the servers of a cluster as one of them sees it: who leads, who votes, how many
+entries of the log each has yet to apply, and what is wrong with each.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
   rollcall members remove 3f2a91`,
@@ -42,17 +43,18 @@ beginning of its ID is enough. The call is refused when the other members would 
 majority.`,
 		Args: program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return changeMember(ctx, c, args[0], http.MethodDelete, "", "removed")
+		return changeMember(ctx, c, args, http.MethodDelete, "", "removed")
 	})
 	drain := remote.Command(p, &cobra.Command{
 		Use:   "drain [ID]",
 		Short: "Hand the clients and the leadership of a member over, before it is restarted",
 		Long: `Ask the gRPC clients of a member to connect to others, close the connections of those
-that do not, and let another member lead. The command ends when the clients have gone. The
-beginning of the ID is enough. Without an ID, it drains the server that is asked.`,
+that do not, and let another member lead. The command ends when the clients have gone, and
+fails if some came back. The beginning of the ID is enough. Without an ID, it drains the
+server that is asked.`,
 		Args: program.Args(0, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return changeMember(ctx, c, strings.Join(args, ""), http.MethodPost, "/drain", "drained")
+		return changeMember(ctx, c, args, http.MethodPost, "/drain", "drained")
 	})
 	list.AddCommand(remove, drain, recoverCommand(p))
 	return list
@@ -95,25 +97,76 @@ func listMembers(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	return c.Show(all, func(w io.Writer) {
-		table.Row(w, "ID", "SERVER", "ADDRESS", "ROLE", "STATE", "LAG", "SEEN")
+		table.Row(w, "ID", "SERVER", "ADDRESS", "ROLE", "STATE", "LAG", "SEEN", "VERSION", "CLIENTS")
 		for _, m := range all.Members {
-			seen := "never"
+			seen, clients := "never", "-"
 			if m.Seen > 0 {
-				seen = time.Since(time.UnixMilli(m.Seen)).Round(time.Second).String() + " ago"
+				seen = max(time.Since(time.UnixMilli(m.Seen)).Round(time.Second), 0).String() + " ago"
 			}
-			state := m.State
-			if m.Drained && state == "up" {
-				state = "drained"
+			if m.Clients != nil {
+				clients = strconv.Itoa(*m.Clients)
 			}
-			table.Row(w, cmp.Or(m.ID, "-"), m.Server, cmp.Or(m.Address, "-"), m.Role, state, fmt.Sprint(m.Lag), seen)
+			table.Row(w, cmp.Or(m.ID, "-"), m.Server, cmp.Or(m.Address, "-"), m.Role, stateOf(&m), fmt.Sprint(m.Lag), seen, cmp.Or(m.Version, "-"), clients)
 		}
-		if all.Leader == "" && len(all.Members) > 0 && all.Members[0].Role != "standalone" {
-			fmt.Fprintln(c.Notes, "this member has no contact with a leader, and gets no changes of the others")
-		}
-		if all.Provisional > 0 {
-			fmt.Fprintf(c.Notes, "%d changes are on this member only, and are proposed to the others again\n", all.Provisional)
-		}
+		printMemberNotes(c.Notes, &all)
 	})
+}
+
+// stateOf returns the state of a member in one word.
+func stateOf(m *opsv1.Member) string {
+	switch {
+	case m.State != "up":
+		return m.State
+	case len(m.Problems) > 0:
+		return "degraded"
+	case m.Drained:
+		return "drained"
+	}
+	return m.State
+}
+
+// printMemberNotes prints the problems of the members and of the cluster.
+func printMemberNotes(w io.Writer, all *opsv1.Members) {
+	problems := 0
+	for _, m := range all.Members {
+		for _, p := range m.Problems {
+			problems++
+			fmt.Fprintf(w, "%s: %s\n", nameOf(&m), p.Text)
+			if p.Advice != "" {
+				fmt.Fprintf(w, "  %s\n", p.Advice)
+			}
+		}
+	}
+	switch {
+	case isStandalone(all):
+	case all.Leader == "":
+		fmt.Fprintln(w, "this member has no contact with a leader, and gets no changes of the others")
+	case problems > 0:
+		fmt.Fprintln(w, tolerance(all))
+	}
+	if all.Provisional > 0 {
+		fmt.Fprintf(w, "%d changes are on this member only, and are proposed to the others again\n", all.Provisional)
+	}
+}
+
+func isStandalone(all *opsv1.Members) bool {
+	return len(all.Members) == 0 || all.Members[0].Role == "standalone"
+}
+
+// nameOf names a member by the beginning of its ID and by its address.
+func nameOf(m *opsv1.Member) string {
+	return fmt.Sprintf("member %.8s at %s", m.ID, cmp.Or(m.Server, m.Address))
+}
+
+// tolerance says how many more voters may fail.
+func tolerance(all *opsv1.Members) string {
+	switch all.Tolerates {
+	case 0:
+		return "the cluster tolerates no further failure of a voter"
+	case 1:
+		return "the cluster tolerates the failure of 1 voter"
+	}
+	return fmt.Sprintf("the cluster tolerates the failure of %d voters", all.Tolerates)
 }
 
 // findMember returns the whole ID of the member whose ID begins with text, or that of the asked
@@ -138,7 +191,11 @@ func findMember(ctx context.Context, c *remote.Client, text string) (string, err
 	return found[0], nil
 }
 
-func changeMember(ctx context.Context, c *remote.Client, text, method, call, done string) error {
+func changeMember(ctx context.Context, c *remote.Client, args []string, method, call, done string) error {
+	text := strings.Join(args, "")
+	if len(args) > 0 && strings.TrimSpace(text) == "" {
+		return program.Usagef("the ID of the member is empty; `rollcall members` lists the IDs")
+	}
 	id, err := findMember(ctx, c, text)
 	if err != nil {
 		return err
@@ -152,11 +209,16 @@ func changeMember(ctx context.Context, c *remote.Client, text, method, call, don
 	if err := json.NewDecoder(body).Decode(&drained); err != nil {
 		return c.ReadError(ctx, err)
 	}
-	return c.Show(map[string]any{"done": done, "member": id, "clients": drained.Clients}, func(w io.Writer) {
+	err = c.Show(map[string]any{"done": done, "member": id, "clients": drained.Clients, "remaining": drained.Remaining}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s member %s", done, id)
 		if drained.Clients > 0 {
 			fmt.Fprintf(w, ", %d clients were asked to go to others", drained.Clients)
 		}
 		fmt.Fprintln(w)
 	})
+	if err == nil && drained.Remaining > 0 {
+		err = fmt.Errorf("%d clients are still connected to member %.8s. Clients of Nacos only connect to the servers in their own settings, "+
+			"so give them the addresses of all members, or a load balancer that checks /readyz", drained.Remaining, id)
+	}
+	return err
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/logs"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
@@ -119,7 +120,7 @@ func (s *serve) run(ctx context.Context) error {
 	}
 	defer stopPprof()
 	s.setAuth()
-	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword))
+	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword), server.WithVersion(rollcall.Version()))
 	if err != nil {
 		return err
 	}

@@ -129,6 +129,11 @@ func (c *client) release(cause command.Cause) {
 		c.api.awaitReturn(c.id, now+c.api.reconnectTime)
 		return
 	}
+	if c.mayReconnect(now) {
+		c.api.core.Detach(cause, c.id)
+		c.api.awaitReturn(c.id, now+redoTime)
+		return
+	}
 	c.api.core.Close(cause, c.id)
 }
 

@@ -72,11 +72,36 @@ func (a *API) endWaits(now command.Instant) {
 	a.mu.Unlock()
 	cause := command.Cause{
 		Kind: command.CauseDisconnect, API: "grpc",
-		Detail: "asked to go to another server, and not back within " + a.reconnectTime.String(),
+		Detail: "its client was expected to reconnect, and is not back in time",
 	}
 	for _, id := range late {
 		a.core.Close(cause, id)
 	}
+}
+
+// A Java client whose server hangs may queue several attempts to reconnect, and then gives up a
+// new, working connection for yet another one. So the instances of its new connections that end
+// within unsettledFor after the loss of a member stay for [redoTime].
+const unsettledFor = time.Minute
+
+// mayReconnect reports whether a client whose connection has ended is likely to register its
+// instances again with a new one.
+func (c *client) mayReconnect(now time.Duration) bool {
+	who := c.identity.Load()
+	return who != nil && now-c.since.Lease < unsettledFor && naming.ParseSDK(who.version).Name == "java" &&
+		c.api.core.LostMemberWithin(unsettledFor)
+}
+
+// Count returns the number of [API.Connections].
+func (a *API) Count() (n int) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	for _, c := range a.clients {
+		if c.identity.Load() != nil {
+			n++
+		}
+	}
+	return n
 }
 
 // Handover says how clients are asked to go to other servers.
@@ -88,6 +113,8 @@ type Handover struct {
 	PerSecond int
 	// Evict closes the connections of clients that do not go.
 	Evict bool
+	// Select returns whether a client is asked. If it is nil, all are.
+	Select func(*naming.Connection) bool
 }
 
 // evictAfter is how long a client may stay connected after it was asked to leave. SDKs first
@@ -98,7 +125,7 @@ const evictAfter = 10 * time.Second
 // it asked. With Evict, it also asks clients that connect meanwhile, and returns after every
 // client that it asked has left or was evicted. It stops when ctx ends.
 func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
-	a.log.Info("clients are asked to go to other servers", "clients", len(a.Connections()), "servers", len(h.Servers), "per_second", h.PerSecond)
+	a.log.Info("clients are asked to go to other servers", "clients", a.Count(), "per_second", h.PerSecond)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	room := make(chan struct{}, shedAtOnce)
@@ -106,7 +133,7 @@ func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
 	defer pace.Stop()
 	done := map[registry.ClientID]bool{}
 	for {
-		list := slices.DeleteFunc(a.Connections(), func(c naming.Connection) bool { return done[c.ID] })
+		list := slices.DeleteFunc(a.Connections(), func(c naming.Connection) bool { return done[c.ID] || h.Select != nil && !h.Select(&c) })
 		if len(list) == 0 || asked > 0 && !h.Evict {
 			return asked
 		}

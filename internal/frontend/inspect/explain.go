@@ -28,7 +28,7 @@ func (in *Inspector) Explain(ctx context.Context, q Question) (opsv1.Explanation
 		return out, err
 	}
 	in.explainInCluster(ctx, &q, &out)
-	out.Summary = summarize(&q, &out)
+	out.Summary = summarize(&q, &out) + whyOverdue(out.Candidates, in.warnings)
 	return out, nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Deps are the dependencies of the APIs. All but Levels are required.
+// Deps are the dependencies of the APIs. All but Levels and Balancer are required.
 type Deps struct {
 	Core *naming.Core
 	// Encoder caches encoded instance lists.
@@ -27,6 +27,8 @@ type Deps struct {
 	Members Members
 	// Connections are the connections of gRPC clients.
 	Connections Connections
+	// Balancer covers the connections of all members; nil on a standalone server.
+	Balancer Balancer
 	// Ready returns nil if the server may receive traffic, otherwise the reason why
 	// not.
 	Ready func() error

@@ -1,6 +1,7 @@
 package modern
 
 import (
+	"context"
 	"math"
 	"strconv"
 	"time"
@@ -48,18 +49,57 @@ func appendLabels(b []byte, labels map[string]string) []byte {
 	return registry.NewMetadata(labels).AppendJSON(b)
 }
 
-// ServerLoad is the load of this server, as Nacos' load balancing of connections shows
-// it.
+// Balancer counts and moves the gRPC connections of the members of a cluster.
+type Balancer interface {
+	// Loads returns the loads of the members that answer.
+	Loads(ctx context.Context) []ServerLoad
+	// Balance evens out the connections, in the background.
+	Balance()
+}
+
+// ServerLoad is the load of a server, as Nacos' load balancing of connections shows it.
 type ServerLoad struct {
 	Address      string
 	Connections  int
 	CPU, Average float64
 }
 
-// ServerLoad returns the load of this server.
-func (a *API) ServerLoad() ServerLoad {
-	cpu, average, _ := a.Load()
-	return ServerLoad{a.Members.Self().Address(), len(a.Connections.Connections()), finite(cpu), finite(average)}
+// ClusterLoad sums up the connections of the servers that answer.
+type ClusterLoad struct {
+	Servers              []ServerLoad
+	Members              int // including those that did not answer
+	Total, Min, Avg, Max int
+}
+
+// ClusterLoad returns the load of all servers.
+func (a *API) ClusterLoad(ctx context.Context) ClusterLoad {
+	l := ClusterLoad{Members: len(a.Members.Members())}
+	if a.Balancer != nil {
+		l.Servers = a.Balancer.Loads(ctx)
+	}
+	if len(l.Servers) == 0 {
+		cpu, average, _ := a.Load()
+		l.Servers = []ServerLoad{{a.Members.Self().Address(), len(a.Connections.Connections()), cpu, average}}
+	}
+	l.Min = l.Servers[0].Connections
+	for i := range l.Servers {
+		s := &l.Servers[i]
+		s.CPU, s.Average = finite(s.CPU), finite(s.Average)
+		l.Total, l.Min, l.Max = l.Total+s.Connections, min(l.Min, s.Connections), max(l.Max, s.Connections)
+	}
+	l.Avg = l.Total / len(l.Servers)
+	return l
+}
+
+// Completed reports whether all members have answered.
+func (l *ClusterLoad) Completed() bool { return len(l.Servers) == l.Members }
+
+// Balance evens out the connections of the members. A standalone server has no others to send
+// clients to.
+func (a *API) Balance() {
+	if a.Balancer != nil {
+		a.Balancer.Balance()
+	}
 }
 
 func finite(f float64) float64 {
@@ -73,9 +113,8 @@ func finite(f float64) float64 {
 // overloaded. Source: Nacos ServerLoaderController.
 const overload = 1.1
 
-// Threshold returns the number of connections at which a server counts as overloaded, if
-// all servers have as many as this one.
-func (l ServerLoad) Threshold() float64 { return float64(l.Connections) * overload }
+// Threshold returns the number of connections at which a server counts as overloaded.
+func (l *ClusterLoad) Threshold() float64 { return float64(l.Avg) * overload }
 
 // ShedTo asks clients to reconnect to another server until count connections are left.
 func (a *API) ShedTo(count int, redirect string) {

@@ -12,7 +12,9 @@ const resourceMembers httpd.Resource = "rollcall/members"
 
 // Members lists and changes the members of the cluster. Its errors are sent to the caller.
 type Members interface {
-	List() opsv1.Members
+	List(ctx context.Context) opsv1.Members
+	// Readiness reports whether this member should get clients. warning says what is wrong with it.
+	Readiness() (ready bool, warning string)
 	// Leaderless reports whether this server is a member of a cluster without a leader.
 	Leaderless() bool
 	// Remove takes a member out of the cluster for good.
@@ -23,7 +25,7 @@ type Members interface {
 }
 
 // members answers GET /rollcall/v1/members.
-func (a *API) members(x *httpd.Exchange) { a.answer(x, a.cfg.Members.List()) }
+func (a *API) members(x *httpd.Exchange) { a.answer(x, a.cfg.Members.List(x.Context())) }
 
 // removeMember answers DELETE /rollcall/v1/members/{id}.
 func (a *API) removeMember(x *httpd.Exchange) {

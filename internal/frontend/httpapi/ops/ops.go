@@ -154,18 +154,28 @@ func (a *API) StatusRoutes() []httpd.Route {
 // livez answers as long as the process serves requests.
 func (a *API) livez(x *httpd.Exchange) { x.Text(200, "ok") }
 
+// readyz answers whether the server should get clients. With the parameter strict, a member also
+// needs a leader, so that a rolling restart does not continue without it.
 func (a *API) readyz(x *httpd.Exchange) {
 	if err := a.cfg.Ready(); err != nil {
 		x.Text(503, err.Error())
 		return
 	}
-	// A member without a leader is ready: it still answers look-ups. Otherwise the loss of the
-	// majority would also take the remaining members out of the load balancer.
-	if a.cfg.Members != nil && a.cfg.Members.Leaderless() {
-		x.Text(200, "ok; this member has no contact with a leader: it gets no changes of other members, and persistent data cannot be changed")
-		return
+	ready, warning := true, ""
+	if a.cfg.Members != nil {
+		ready, warning = a.cfg.Members.Readiness()
+		if _, strict := x.Params().Get("strict"); strict && a.cfg.Members.Leaderless() {
+			ready = false
+		}
 	}
-	x.Text(200, "ok")
+	switch {
+	case !ready:
+		x.Text(503, warning)
+	case warning != "":
+		x.Text(200, "ok; "+warning)
+	default:
+		x.Text(200, "ok")
+	}
 }
 
 func (a *API) metrics(x *httpd.Exchange) {

@@ -2,6 +2,7 @@ package v2
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
@@ -36,18 +37,21 @@ func (a *API) connections(x *httpd.Exchange) {
 // loads answers GET /core/loader/cluster, without an envelope. Numbers within metric are
 // strings.
 func (a *API) loads(x *httpd.Exchange) {
-	load := a.ServerLoad()
-	count := strconv.Itoa(load.Connections)
-	b := append(x.Scratch[:0], `{"total":`+count+`,"min":`+count+`,"avg":`+count+`,"max":`+count+
-		`,"memberCount":`+strconv.Itoa(len(a.Members.Members()))+`,"metricsCount":1,"threshold":`...)
-	b = javajson.AppendDouble(b, load.Threshold())
-	b = modern.AppendText(append(b, `,"detail":[{`...), "address", load.Address)
-	b = append(b, `,"metric":{"load":"`...)
-	b = javajson.AppendFloat(b, float32(load.Average))
-	b = append(b, `","sdkConCount":"`+count+`","cpu":"`...)
-	b = javajson.AppendFloat(b, float32(load.CPU))
-	b = append(b, `","conCount":"`+count+`"}}],"completed":`...)
-	b = strconv.AppendBool(b, len(a.Members.Members()) == 1)
+	load := a.ClusterLoad(x.Context())
+	b := fmt.Appendf(x.Scratch[:0], `{"total":%d,"min":%d,"avg":%d,"max":%d,"memberCount":%d,"metricsCount":%d,"threshold":`,
+		load.Total, load.Min, load.Avg, load.Max, load.Members, len(load.Servers))
+	b = append(javajson.AppendDouble(b, load.Threshold()), `,"detail":[`...)
+	for n, s := range load.Servers {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		count := strconv.Itoa(s.Connections)
+		b = modern.AppendText(append(b, '{'), "address", s.Address)
+		b = javajson.AppendFloat(append(b, `,"metric":{"load":"`...), float32(s.Average))
+		b = javajson.AppendFloat(append(b, `","sdkConCount":"`+count+`","cpu":"`...), float32(s.CPU))
+		b = append(b, `","conCount":"`+count+`"}}`...)
+	}
+	b = strconv.AppendBool(append(b, `],"completed":`...), load.Completed())
 	x.Scratch = append(b, '}')
 	x.JSON(200, x.Scratch)
 }
@@ -78,9 +82,11 @@ func (a *API) resetClient(x *httpd.Exchange) {
 	x.Text(200, reloaded)
 }
 
-// balance answers GET /core/loader/smartReloadCluster. A single server has no others to
-// send clients to.
-func (a *API) balance(x *httpd.Exchange) { x.Text(200, reloaded) }
+// balance answers GET /core/loader/smartReloadCluster.
+func (a *API) balance(x *httpd.Exchange) {
+	a.Balance()
+	x.Text(200, reloaded)
+}
 
 // ids answers GET /core/ops/ids with an empty list. Nacos lists its generators of
 // database IDs.

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -66,17 +67,19 @@ func (a *API) connections(x *httpd.Exchange) {
 
 // loads answers GET /admin/core/loader/cluster.
 func (a *API) loads(x *httpd.Exchange) {
-	load, members := a.ServerLoad(), len(a.Members.Members())
-	count := strconv.Itoa(load.Connections)
-	b := modern.AppendText(append(result.Begin(x.Scratch[:0]), `{"detail":[{`...), "address", load.Address)
-	b = append(b, `,"sdkConCount":`+count+`,"conCount":`+count+`,"load":"`...)
-	b = javajson.AppendFloat(b, float32(load.Average))
-	b = append(b, `","cpu":"`...)
-	b = javajson.AppendFloat(b, float32(load.CPU))
-	b = append(b, `"}],"memberCount":`+strconv.Itoa(members)+`,"metricsCount":1,"completed":`+strconv.FormatBool(members == 1)+
-		`,"max":`+count+`,"min":`+count+`,"avg":`+count+`,"threshold":"`...)
-	b = javajson.AppendDouble(b, load.Threshold())
-	a.Data(x, append(b, `","total":`+count+`}`...))
+	load := a.ClusterLoad(x.Context())
+	b := append(result.Begin(x.Scratch[:0]), `{"detail":[`...)
+	for n, s := range load.Servers {
+		if n > 0 {
+			b = append(b, ',')
+		}
+		b = modern.AppendText(append(b, '{'), "address", s.Address)
+		b = javajson.AppendFloat(fmt.Appendf(b, `,"sdkConCount":%d,"conCount":%[1]d,"load":"`, s.Connections), float32(s.Average))
+		b = append(javajson.AppendFloat(append(b, `","cpu":"`...), float32(s.CPU)), `"}`...)
+	}
+	b = fmt.Appendf(b, `],"memberCount":%d,"metricsCount":%d,"completed":%t,"max":%d,"min":%d,"avg":%d,"threshold":"`,
+		load.Members, len(load.Servers), load.Completed(), load.Max, load.Min, load.Avg)
+	a.Data(x, fmt.Appendf(javajson.AppendDouble(b, load.Threshold()), `","total":%d}`, load.Total))
 }
 
 // answerNull answers with success and null as data.
@@ -108,9 +111,11 @@ func (a *API) resetClient(x *httpd.Exchange) {
 	a.answerNull(x)
 }
 
-// balance answers POST /admin/core/loader/smartReloadCluster. A single server has no
-// others to send clients to.
-func (a *API) balance(x *httpd.Exchange) { a.answerNull(x) }
+// balance answers POST /admin/core/loader/smartReloadCluster.
+func (a *API) balance(x *httpd.Exchange) {
+	a.Balance()
+	a.answerNull(x)
+}
 
 // ids answers GET /admin/core/ops/ids with an empty list. Nacos lists its generators of
 // database IDs.

@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// checkMembers reports each problem of each member of a cluster.
+func (d *doctor) checkMembers(context.Context) (findings []finding) {
+	all, err := d.members()
+	if err != nil {
+		return []finding{unknown("%v", err)}
+	}
+	if isStandalone(&all) {
+		return nil
+	}
+	detailed := false // a server of the first release reports no problems and no tolerance
+	for _, m := range all.Members {
+		detailed = detailed || m.Version != ""
+		for _, p := range m.Problems {
+			findings = append(findings, action(p.Advice, "%s: %s", nameOf(&m), p.Text))
+		}
+		if m.State != "up" && len(m.Problems) == 0 {
+			findings = append(findings, action("Start it. Only if it will never return, run `rollcall members remove ID`.", "%s is %s", nameOf(&m), m.State))
+		}
+	}
+	switch {
+	case len(findings) > 0 && all.Leader != "" && all.Tolerates == 0 && detailed && len(all.Members) > 2:
+		return append(findings, action("Stop no other member until this is repaired.", "%s", tolerance(&all)))
+	case len(findings) > 0 || all.Leader == "": // checkServer reports a missing leader
+		return findings
+	case detailed:
+		return []finding{fine("all %d are up; %s", len(all.Members), tolerance(&all))}
+	}
+	return []finding{fine("all %d are up", len(all.Members))}
+}
+
+// membersWith names the members that have a kind of problem. It returns "" if there are none.
+func (d *doctor) membersWith(kind string) string {
+	all, _ := d.members() // checkMembers reports the error
+	var names []string
+	for _, m := range all.Members {
+		if slices.ContainsFunc(m.Problems, func(p opsv1.MemberProblem) bool { return p.Kind == kind }) {
+			names = append(names, nameOf(&m))
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// checkDisk reports a disk of the examined server that is nearly full or does not take writes.
+func (d *doctor) checkDisk(ctx context.Context) finding {
+	var overview opsv1.Overview
+	if d.Get(ctx, "/overview", url.Values{"local": {"true"}}, &overview) != nil {
+		return finding{} // other checks report a missing login
+	}
+	for _, w := range overview.Warnings {
+		if w.Kind == opsv1.WarnDurable || w.Kind == opsv1.WarnDisk {
+			return action("Make room on the disk or repair it, but delete nothing in the data directory.", "%s", w.Text)
+		}
+	}
+	return fine("it takes writes and has room")
+}

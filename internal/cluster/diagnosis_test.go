@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// poll is what member a learns about another member, or itself, in one round.
+type poll struct {
+	status
+	trip    time.Duration
+	err     error
+	silent  bool              // it does not report to the leader
+	noticed consensus.Problem // by the leader
+	drained bool
+}
+
+// diagnoseAfter polls the members a, b and c of a busy cluster for 20 s. fault changes the results
+// after the first round.
+func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
+	var m monitor
+	d := &diagnosis{members: make([]consensus.MemberStatus, 3)}
+	for round := range uint64(10) {
+		time.Sleep(pollEvery)
+		polls := slices.Repeat([]poll{{status: status{Version: "v2", Auth: true, HasLeader: true, Applied: 100 * (round + 1)}}}, 3)
+		if round > 0 {
+			fault(&polls[0], &polls[1], &polls[2])
+		}
+		for i, p := range polls {
+			member := &d.members[i]
+			member.ID, member.Self, member.Role, member.Problem = string(rune('a'+i)), i == 0, consensus.RoleVoter, p.noticed
+			member.Info, _ = json.Marshal(memberInfo{Host: member.ID, Port: 1, Drained: p.drained})
+			if !p.silent {
+				member.Seen, member.Applied = time.Now(), p.Applied
+			}
+			m.record(member.ID, p.status, p.trip, p.err)
+		}
+		if d.leader = ""; polls[0].HasLeader {
+			d.leader = "b"
+		}
+	}
+	d.contacts = m.all()
+	return d
+}
+
+func TestDiagnosis(t *testing.T) {
+	lost := func(p *poll, err error) { p.err, p.silent = err, true }
+	fullDisk := func(p *poll) {
+		p.Problem, p.HasLeader, p.Applied = consensus.Problem{Kind: consensus.ProblemDisk, Text: "no space"}, false, 100
+	}
+	for _, tt := range []struct {
+		name      string
+		fault     func(a, b, c *poll)
+		problems  string // member:kind
+		text      string // in one of them
+		tolerates int
+		ready     bool
+		warning   string
+	}{
+		{"none", func(_, _, _ *poll) {}, "", "", 1, true, ""},
+		{"killed", func(_, _, c *poll) { lost(c, syscall.ECONNREFUSED) }, "c:down", "nothing listens", 0, true, ""},
+		{"paused", func(_, _, c *poll) { lost(c, context.DeadlineExceeded) }, "c:down", "paused", 0, true, ""},
+		{"other secret", func(_, _, c *poll) { lost(c, errors.New("another secret")) }, "c:down", "another secret", 0, true, ""},
+		{"wiped", func(_, _, c *poll) {
+			lost(c, errors.New("refused"))
+			c.noticed = consensus.Problem{Kind: consensus.ProblemReplaced, Text: "another server"}
+		}, "c:replaced", "another server", 0, true, ""},
+		{"port closed", func(_, _, c *poll) { c.err = context.DeadlineExceeded }, "c:unreachable", "reports", 1, true, ""},
+		{"port closed for the leader", func(_, _, c *poll) {
+			c.err, c.noticed = context.DeadlineExceeded, consensus.Problem{Kind: consensus.ProblemLink, Text: "firewall"}
+		}, "c:link", "firewall", 0, true, ""},
+		{"distant", func(_, _, c *poll) { c.trip = 700 * time.Millisecond }, "c:distant", "700ms", 1, true, ""},
+		{"a little behind", func(_, _, c *poll) { c.Applied -= 50 }, "", "", 1, true, ""},
+		{"far behind", func(_, _, c *poll) { c.Applied = 100 + c.Applied/100 }, "c:lag", "890 log entries", 1, true, ""},
+		{"other disk", func(_, _, c *poll) { fullDisk(c) }, "c:disk", "no space", 0, true, ""},
+		{"own disk", func(a, _, _ *poll) { fullDisk(a) }, "a:disk", "no space", 0, false, "disk"},
+		{"all disks", func(a, b, c *poll) { fullDisk(a); fullDisk(b); fullDisk(c) }, "a:disk b:disk c:disk", "", 0, true, "disk"},
+		{"little space", func(_, b, _ *poll) { b.DiskLow, b.DiskFree = true, 5<<20 }, "b:disk-space", "5 MiB", 1, true, ""},
+		{"no majority", func(a, b, c *poll) {
+			a.HasLeader = false
+			lost(b, syscall.ECONNREFUSED)
+			lost(c, syscall.ECONNREFUSED)
+		}, "a:no-leader b:down c:down", "", 0, true, "no contact with a leader"},
+		{"refused", func(a, b, c *poll) {
+			a.HasLeader, a.Problem = false, consensus.Problem{Kind: consensus.ProblemJoin, Text: "secret"}
+			lost(b, errors.New("secret"))
+			lost(c, errors.New("secret"))
+		}, "a:join b:down c:down", "", 0, false, "cannot join"},
+		{"other data", func(a, _, _ *poll) {
+			a.Problem = consensus.Problem{Kind: consensus.ProblemDigest, Text: "differs"}
+		}, "a:digest", "differs", 1, true, "other persistent data"},
+		{"authentication off on one", func(_, b, _ *poll) { b.Auth = false }, "b:auth", "anybody", 1, true, ""},
+		{"authentication off on all", func(a, b, c *poll) { a.Auth, b.Auth, c.Auth = false, false, false }, "", "", 1, true, ""},
+		{"first release", func(_, _, c *poll) { c.status = status{HasLeader: true} }, "c:version", "an earlier version", 1, true, ""},
+		{"cluster time ahead", func(a, b, c *poll) {
+			a.Offset, b.Offset, c.Offset = 4*time.Hour, 4*time.Hour, 4*time.Hour
+		}, "a:clock b:clock c:clock", "4h0m0s ahead", 1, true, ""},
+		{"drained", func(a, _, _ *poll) { a.drained = true }, "", "", 1, false, "drained"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := diagnoseAfter(tt.fault)
+				list := d.list()
+				var problems []string
+				for _, m := range list.Members {
+					for _, p := range m.Problems {
+						problems = append(problems, m.ID+":"+p.Kind)
+					}
+				}
+				if got := strings.Join(problems, " "); got != tt.problems || !strings.Contains(fmt.Sprint(list), tt.text) || list.Tolerates != tt.tolerates {
+					t.Errorf("got %+v\nwant the problems %q with %q, and %d tolerated failures", list, tt.problems, tt.text, tt.tolerates)
+				}
+				ready, warning := d.readiness("a", d.contacts["a"].status.Problem, isDrained(&d.members[0]))
+				if ready != tt.ready || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
+					t.Errorf("ready is %v with %q, want %v with %q", ready, warning, tt.ready, tt.warning)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+)
+
+// readyz returns the status of a readiness probe of a member.
+func (m *team) readyz(i int, query string) int {
+	m.t.Helper()
+	req, err := http.NewRequestWithContext(m.t.Context(), http.MethodGet, "http://"+m.server(i)+"/readyz"+query, http.NoBody)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
+
+// TestMemberWithoutAuthentication checks that the member list, the warnings and the metrics name
+// a member that lets anybody in while another one does not.
+func TestMemberWithoutAuthentication(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 2, func(cfg *Config) { cfg.Auth.Enabled = filepath.Base(cfg.DataDir) == "0" })
+	for _, member := range m.members[0].parts.Load().node.List(t.Context()).Members {
+		open := member.Server == m.server(1)
+		named := slices.ContainsFunc(member.Problems, func(p opsv1.MemberProblem) bool { return p.Kind == opsv1.ProblemAuth })
+		if named != open || member.Auth == nil || *member.Auth == open || member.Version == "" {
+			t.Errorf("member %+v, want the problem auth only for %s", member, m.server(1))
+		}
+	}
+	waitFor(t, "the overview has a warning", func() bool {
+		return strings.Contains(m.call(1, http.MethodGet, "/rollcall/v1/overview"), m.server(1)+": authentication is off")
+	})
+	if want := `rollcall_cluster_member_problem{kind="auth",member="member1:1"} 1`; !strings.Contains(m.call(1, http.MethodGet, "/metrics"), want) {
+		t.Errorf("the metrics lack %s", want)
+	}
+}
+
+// TestStrictReadinessNeedsLeader checks that a member without a leader keeps its clients, but stops
+// a rolling restart.
+func TestStrictReadinessNeedsLeader(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3)
+	waitFor(t, "the member is ready", func() bool { return m.readyz(0, "?strict") == http.StatusOK })
+	m.cut(0)
+	waitFor(t, "the strict probe fails", func() bool { return m.readyz(0, "?strict") == http.StatusServiceUnavailable })
+	if status := m.readyz(0, ""); status != http.StatusOK {
+		t.Errorf("the plain probe has status %d, want 200", status)
+	}
+}
+
+const (
+	registerOrders   = `,"type":"registerInstance","instance":{"ip":"127.0.0.1","port":1,"ephemeral":true}`
+	deregisterOrders = `,"type":"deregisterInstance","instance":{"ip":"127.0.0.1","port":1,"ephemeral":true}`
+)
+
+// listsOrders reports whether a member lists an instance of orders.
+func (m *team) listsOrders(i int) bool {
+	view := m.members[i].parts.Load().store.View(registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"})
+	return view != nil && len(view.Instances) > 0
+}
+
+// TestDeregistrationAtAnotherMember checks that a deregistration spares the registration of
+// another connection only while its member runs.
+func TestDeregistrationAtAnotherMember(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3)
+	m.callGRPC(m.connectGRPC(0), "InstanceRequest", registerOrders)
+	waitFor(t, "the instance is replicated", func() bool { return m.listsOrders(1) })
+	second := m.connectGRPC(1)
+	m.callGRPC(second, "InstanceRequest", deregisterOrders)
+	waitFor(t, "the instance of the connected client stays", func() bool { return m.listsOrders(1) })
+	m.stops[0]()
+	m.callGRPC(second, "InstanceRequest", deregisterOrders)
+	if m.listsOrders(1) {
+		t.Error("the instance is listed after its deregistration")
+	}
+}
+
+// TestNewMembersKeepPersistentHealth turns a standalone server with an unhealthy persistent instance
+// into a cluster.
+func TestNewMembersKeepPersistentHealth(t *testing.T) {
+	t.Parallel()
+	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "db"}
+	instance := registry.Instance{IP: "127.0.0.1", Port: 1, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true}
+	data, network := t.TempDir(), peertest.New()
+	run := func(dir string, member ClusterConfig) (p *parts, stop func()) {
+		cfg := DefaultConfig()
+		cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, "127.0.0.1", filepath.Join(data, dir)
+		cfg.Cluster, cfg.Health.ProbeMinInterval = member, time.Minute
+		s, err := New(cfg, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.network = network.Host(member.Listen)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.Run(ctx) }()
+		select {
+		case <-s.Ready():
+		case err := <-ended:
+			t.Fatal(err)
+		}
+		stop = sync.OnceFunc(func() { cancel(); <-ended })
+		t.Cleanup(stop)
+		return s.parts.Load(), stop
+	}
+	alone, stop := run("first", ClusterConfig{})
+	err := errors.Join(
+		alone.core.Register(t.Context(), command.Cause{}, naming.Registration{Service: key, Instance: instance}),
+		alone.core.Probed(key, instance.Key(), false, "refused"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	first, _ := run("first", ClusterConfig{Listen: "first:1", Secret: "none"})
+	second, _ := run("second", ClusterConfig{Listen: "second:1", Secret: "none", Join: []string{"first:1"}})
+	for n, p := range []*parts{first, second} {
+		if list := p.store.View(key).Instances; len(list) != 1 || list[0].Healthy {
+			t.Errorf("member %d lists %+v, want one unhealthy instance", n, list)
+		}
+	}
+}
