@@ -115,6 +115,9 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 		// Take snapshots often, so that members that were disconnected have to load them.
 		raft.Simulated, raft.SnapshotEvery = true, 64
 	}
+	if s.simulation != nil {
+		raft.DiskFault = s.simulation.diskFault
+	}
 	// A starting server may change its copy of a read-only directory: it needs an administrator.
 	readOnly := func() bool { return dir.ReadOnly() != nil && !errors.Is(s.readiness(), errStarting) }
 	st.dir = dir
