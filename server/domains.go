@@ -49,3 +49,6 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	}
 	return d
 }
+
+// Members compare the registry without revisions and health.
+var _ state.ComparableMachine = (*naming.Replica)(nil)

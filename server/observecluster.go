@@ -21,6 +21,8 @@ func (p *parts) exposeCluster() {
 	})
 	p.metrics.Counter("cluster_forwarded_changes_total", "Changes that this member has sent to the leader.",
 		func() float64 { return float64(p.log.Stats().Forwarded) })
+	p.metrics.Counter("cluster_digest_mismatches_total", "Comparisons in which the persistent data of this member differed from that of the others.",
+		func() float64 { return float64(p.log.Stats().DigestMismatches) })
 	p.metrics.Counter("cluster_refused_connections_total", "Connections to the port for members that were refused, for example for a wrong secret.",
 		func() float64 { return float64(p.log.Stats().Refused) })
 	p.metrics.Counter("cluster_interrupted_handshakes_total", "Handshakes on the port for members that timed out or broke off, for example because of packet loss.",

@@ -161,8 +161,8 @@ func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
 			other.Address, filepath.Dir(c.cfg.Dir), other.Address, c.cfg.ID))
 		return
 	}
-	c.problems.note(&c.problems.visitor, Problem{ProblemOtherCluster,
-		fmt.Sprintf("the server at %s belongs to another cluster and keeps connecting; %s", other.Address, c.adviseOn(other.Address))})
+	text := fmt.Sprintf("the server at %s belongs to another cluster and keeps connecting; %s", other.Address, c.adviseOn(other.Address))
+	c.problems.note(&c.problems.visitor, Problem{ProblemOtherCluster, text})
 }
 
 // bootstrap writes the first configuration. All founders write the same one.

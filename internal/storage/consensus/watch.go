@@ -99,8 +99,8 @@ func (w *watcher) checkSpeed() {
 func (w *watcher) checkLeader() {
 	leader, known := w.contact(), w.leadership().id
 	if leader == "" && known != "" && time.Since(w.led) >= leaderlessLog {
-		w.problems.note(&w.problems.link, Problem{ProblemLink,
-			"its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink})
+		text := "its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink
+		w.problems.note(&w.problems.link, Problem{ProblemLink, text})
 	}
 	switch {
 	case leader != "":
@@ -145,9 +145,9 @@ func (w *watcher) checkProblems() {
 			delete(w.logged, m.ID)
 			continue
 		}
-		switch was := w.logged[m.ID]; {
-		case p.Kind == was:
-		case p.Kind == "":
+		switch was := w.logged[m.ID]; p.Kind {
+		case was:
+		case "":
 			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
 		default:
 			w.log.Error("a member has a problem", "member", m.ID, "address", m.Address, "kind", p.Kind, "err", p.Text)
