@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
@@ -104,10 +103,6 @@ func (p *parts) newInspector() *inspect.Inspector {
 }
 
 func (s *Server) assembleAPIs(p *parts) apis {
-	var members ops.Members = cluster.Standalone{Membership: p.members}
-	if p.node != nil {
-		members = p.node
-	}
 	a := apis{
 		v1: v1.New(v1.Deps{
 			Core: p.core, Encoder: p.encoder, Admit: p.admit, Pushes: udpCounter{p},
@@ -115,7 +110,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 			Connections: p.grpc, Ready: s.readiness, Levels: s.levels, Log: s.log,
 		}),
 		ops: ops.New(ops.Config{
-			Inspector: p.newInspector(), Naming: p.core, Durable: backups{p.log}, KeepRevoked: p.users.service.KeepRevoked, Members: members, Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
+			Inspector: p.newInspector(), Naming: p.core, Durable: backups{p.log}, KeepRevoked: p.users.service.KeepRevoked, Members: s.operatorMembers(p), Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
 		}),
 		integration: integration.New(integration.Deps{Core: p.core, Servers: p.members.Addresses}),
 	}
@@ -127,7 +122,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 // assembleModern creates the HTTP APIs of 2.x and 3.x.
 func (s *Server) assembleModern(p *parts) (*v2.API, *v3.API) {
 	shared := modern.Deps{
-		Core: p.core, Encoder: p.encoder, Members: p.members, Connections: p.grpc,
+		Core: p.core, Encoder: p.encoder, Members: p.members, Connections: p.grpc, Balancer: p.balancer(),
 		Admit: p.admit,
 		Load:  p.load,
 		Ready: s.readiness, Levels: s.levels, Auth: s.cfg.Auth.Enabled, Log: s.log,

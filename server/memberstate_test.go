@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -65,6 +66,34 @@ func TestStrictReadinessNeedsLeader(t *testing.T) {
 	if status := m.readyz(0, ""); status != http.StatusOK {
 		t.Errorf("the plain probe has status %d, want 200", status)
 	}
+}
+
+// TestBalanceConnections connects all clients to one member, and evens them out with the calls of
+// Nacos.
+func TestBalanceConnections(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3)
+	for port := range uint16(6) {
+		client, err := rollcall.New(rollcall.WithServers(m.server(0)), rollcall.WithGRPCPortOffset(0), rollcall.WithProtocol(rollcall.GRPC))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = client.Close() })
+		if _, err := client.Register(t.Context(), rollcall.Service{Name: "orders"}, rollcall.NewInstance("127.0.0.1", port+1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	type load struct {
+		Total, Min, Max, MetricsCount int
+		Completed                     bool
+	}
+	waitFor(t, "2.x counts all members", func() bool {
+		return read[load](m, 1, "/nacos/v2/core/loader/cluster") == load{6, 0, 6, 3, true}
+	})
+	m.call(1, http.MethodPost, "/nacos/v3/admin/core/loader/smartReloadCluster")
+	waitFor(t, "3.x shows even connections", func() bool {
+		return read[struct{ Data load }](m, 2, "/nacos/v3/admin/core/loader/cluster").Data == load{6, 2, 2, 3, true}
+	})
 }
 
 const (

@@ -23,7 +23,7 @@ func (s Standalone) List(context.Context) opsv1.Members {
 	self := s.Self()
 	return opsv1.Members{Members: []opsv1.Member{{
 		Server: self.Address(), Role: "standalone", State: "up", Self: true, Seen: self.Seen,
-		Version: s.Version, Auth: new(s.Auth),
+		Version: s.Version, Auth: new(s.Auth), Clients: new(s.Clients()),
 	}}}
 }
 
