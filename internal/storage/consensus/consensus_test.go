@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -367,4 +368,22 @@ func TestAutomaticSnapshot(t *testing.T) {
 		}
 		runtime.Gosched()
 	}
+}
+
+func TestLargeCommandsAreCompacted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		cfg.Simulated = true
+		r := start(t, cfg)
+		const perSnapshot = snapshotBytes / MaxCommand
+		for range 3 {
+			for range perSnapshot {
+				r.propose(t, strings.Repeat("x", MaxCommand))
+			}
+			time.Sleep(2 * snapshotCheck)
+		}
+		if entries := r.Stats().LogEntries; entries > perSnapshot {
+			t.Errorf("the log has %d entries, want the %d after the older snapshot", entries, perSnapshot)
+		}
+	})
 }

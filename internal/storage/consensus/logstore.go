@@ -56,9 +56,7 @@ type logStore struct {
 	// server, where all entries are committed.
 	applied *atomic.Uint64
 
-	// covered returns the index up to which old entries can be deleted, because two
-	// snapshots contain them. It is nil on a standalone server, whose entries are small:
-	// there the library keeps a fixed number.
+	// covered returns the index up to which old entries can be deleted. If it is nil, the library decides alone.
 	covered func() (uint64, error)
 
 	// committed is the index up to which the log was known to be committed at the start.

@@ -57,8 +57,6 @@ type node struct {
 	// disconnect closes the connections of other members; nil on a standalone server.
 	disconnect func() error
 	sole       bool // this member is the only voter
-	// largeEntries: the entries hold many commands, so a snapshot can be due after a few.
-	largeEntries bool
 	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
 	stagger float64
 
@@ -89,9 +87,11 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 		return nil, err
 	}
 	fsm.logs = n.logs
-	if connect != nil {
-		n.logs.covered, n.logs.committed = n.snaps.older, found.log.committed
-		n.largeEntries, n.stagger = true, staggerOf(cfg.ID)
+	n.logs.covered, n.logs.committed = n.snaps.older, found.log.committed
+	if connect == nil {
+		n.logs.covered = func() (uint64, error) { return n.coveredStandalone(2 * cfg.SnapshotEvery) }
+	} else {
+		n.stagger = staggerOf(cfg.ID)
 	}
 	n.logs.recent.Store(&found.log.recent)
 	n.logs.bytes.Store(int64(found.log.recent.bytes))
@@ -152,12 +152,8 @@ func raftConfig(cfg Config, hlog hclog.Logger) *raft.Config {
 		conf.CommitTimeout = commitTimeout
 		conf.MaxAppendEntries = maxClusterBatch
 	}
-	// Two snapshots' worth, so that the older snapshot can stand in. In a cluster,
-	// [logStore.DeleteRange] keeps the entries after it.
-	conf.TrailingLogs = 2 * cfg.SnapshotEvery
-	if cfg.Cluster != nil {
-		conf.TrailingLogs = 1
-	}
+	// [logStore.DeleteRange] keeps more, so that the older snapshot can stand in.
+	conf.TrailingLogs = 1
 	conf.NoLegacyTelemetry = true
 	return conf
 }
@@ -308,9 +304,21 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 	}
 }
 
-// snapshotBytes is the size of the commands in a cluster's log after which a snapshot is
+// snapshotBytes is the size of the commands in the log after which a snapshot is
 // due, whatever the number of entries. Replaying them takes about a second.
 const snapshotBytes = 16 << 20
+
+// coveredStandalone returns the index up to which a standalone server deletes entries after a
+// snapshot. It keeps the last keep entries, but of large ones only those after the older snapshot.
+func (n *node) coveredStandalone(keep uint64) (uint64, error) {
+	last, err := n.logs.LastIndex()
+	covered := last - min(last, keep)
+	if err != nil || n.logs.bytes.Load() < snapshotBytes {
+		return covered, err
+	}
+	older, err := n.snaps.older()
+	return max(covered, older), err
+}
 
 // snapshotDue reports whether the log since the last snapshot is long enough and at least as
 // large as that snapshot.
@@ -321,7 +329,7 @@ func (n *node) snapshotDue(every uint64) bool {
 	}
 	entries := float64(n.raft.AppliedIndex()-last.index) / (1 + n.stagger)
 	bytes := float64(n.logs.bytes.Load()) / (1 + n.stagger)
-	long := entries >= float64(every) || n.largeEntries && bytes >= snapshotBytes
+	long := entries >= float64(every) || bytes >= snapshotBytes
 	return long && bytes >= float64(last.size)
 }
 

@@ -136,7 +136,25 @@ func (n closedPort) Dial(ctx context.Context, address string) (net.Conn, error) 
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return n.Network.Dial(ctx, address)
+	conn, err := n.Network.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return closableConn{conn, n.address, address}, nil
+}
+
+// closableConn is a connection of a closedPort that breaks when its address is closed.
+type closableConn struct {
+	net.Conn
+	closed  *atomic.Pointer[string]
+	address string
+}
+
+func (c closableConn) Write(b []byte) (int, error) {
+	if closed := c.closed.Load(); closed != nil && *closed == c.address {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(b)
 }
 
 func TestPortClosedInOneDirection(t *testing.T) {
@@ -156,6 +174,49 @@ func TestPortClosedInOneDirection(t *testing.T) {
 		c.allShow(m, ProblemLink)
 		closed.Store(nil)
 		c.allShow(m, "")
+	})
+}
+
+func TestLeaderWithClosedPortHandsOver(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		var closed atomic.Pointer[string]
+		c.formWith(func(cfg *Config) { cfg.Cluster.Network = closedPort{cfg.Cluster.Network, &closed} })
+		old := c.leader()
+		closed.Store(&old.cluster.address)
+		begun := time.Now()
+		until(t, "another member leads", func() bool { return c.leader() != old })
+		if took := time.Since(begun); took > 10*time.Second {
+			t.Errorf("another member led after %v", took)
+		}
+		c.followersOf(old)[0].propose(t, "x")
+		closed.Store(nil)
+		c.agree("x", 1)
+	})
+}
+
+func TestFullDiskIsRetriedWithPauses(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		var full atomic.Pointer[string]
+		var attempts atomic.Int64
+		c.formWith(func(cfg *Config) {
+			cfg.DiskFault = func() error {
+				if id := full.Load(); id == nil || *id != cfg.ID || attempts.Add(1) > 1000 {
+					return nil
+				}
+				return syscall.ENOSPC
+			}
+		})
+		leader := c.leader()
+		for range 2 * maxClusterBatch {
+			leader.propose(t, "x")
+		}
+		full.Store(&c.followersOf(leader)[0].cfg.ID)
+		for range 200 {
+			leader.propose(t, "x")
+		}
+		if time.Sleep(time.Minute); attempts.Load() > 600 {
+			t.Errorf("%d writes were tried in a minute", attempts.Load())
+		}
 	})
 }
 

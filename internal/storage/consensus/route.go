@@ -83,3 +83,28 @@ func (w *watcher) checkRoutes() {
 		w.log.Warn("the leadership was not handed over", "err", err)
 	}
 }
+
+// maxUnreported is for how many checks of the [watcher] a leader may lack the reports of a majority.
+const maxUnreported = 5
+
+// checkReports hands the leadership over if this leader reaches a majority of the voters, but they do
+// not reach it. It would keep leading, get none of their changes and declare their clients lost.
+func (w *watcher) checkReports() {
+	servers, err := w.configuration()
+	all, heard := voters(servers), 0
+	for _, s := range all {
+		if _, recent := w.reachable(string(s.ID)); recent || string(s.ID) == w.cfg.ID {
+			heard++
+		}
+	}
+	if err != nil || !w.leads() || heard > len(all)/2 {
+		w.unreported = 0
+		return
+	}
+	if w.unreported++; w.unreported < maxUnreported {
+		return
+	}
+	w.unreported = 0
+	w.log.Warn("most voters cannot connect to this leader, so another member takes over; check its port for members", "own_address", w.address)
+	w.handOver()
+}

@@ -107,6 +107,11 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 			t.notices.acknowledged(id, args)
 		}
 		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
+		if err == nil && !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term && !heartbeat {
+			// The member cannot store the entries. The library would send older ones, which succeeds
+			// and ends its pauses, and then these again.
+			t.disk.wait(retryFollower)
+		}
 		if err == nil || heartbeat || !t.pause(id, args.Term) {
 			return err
 		}

@@ -34,6 +34,7 @@ type watcher struct {
 	fast          time.Time // when the disk was not slow
 	slow          bool      // this is logged
 	detoured      time.Time // when checkRoutes last handed the leadership over
+	unreported    int       // checks in a row at which this leader lacked the reports of a majority
 	handedOver    time.Time
 }
 
@@ -55,6 +56,7 @@ func (c *cluster) watch(ctx context.Context) {
 		w.checkProgress()
 		w.checkProblems()
 		w.checkRoutes()
+		w.checkReports()
 	}
 }
 
