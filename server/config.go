@@ -31,6 +31,7 @@ type Config struct {
 	// Advertise is host:port, or empty for the default.
 	Advertise  string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir    string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
+	Restore    string `config:"restore" value:"file" help:"Backup that a server with a new data directory loads before it listens, so that no client finds it empty. Later starts ignore it."`
 	CacheBytes int    `config:"cache" unit:"bytes" help:"Maximum memory for encoded lists of instances, which look-ups and pushes share."`
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
@@ -134,6 +135,9 @@ func (c Config) Validate() error {
 	}
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("data-dir: no directory is given"))
+	}
+	if c.Restore != "" && c.Cluster.Enabled() {
+		errs = append(errs, errors.New("restore: a member of a cluster cannot load a backup; start the first server once without cluster-listen, then with it"))
 	}
 	if c.CacheBytes < 0 {
 		errs = append(errs, fmt.Errorf("cache: %d is negative", c.CacheBytes))

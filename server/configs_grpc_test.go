@@ -131,7 +131,9 @@ func TestDrainMovesConfigListeners(t *testing.T) {
 	c.ask(grpcv2.ConfigListen)
 	var draining sync.WaitGroup
 	defer draining.Wait()
-	draining.Go(func() { m.call(0, http.MethodPost, "/rollcall/v1/members/"+m.members[0].parts.Load().dir.ID()+"/drain") })
+	draining.Go(func() {
+		m.call(0, http.MethodPost, "/rollcall/v1/members/"+m.members[0].parts.Load().dir.ID()+"/drain")
+	})
 	reset := c.stream.Expect(t, grpcv2.ConnectReset).Members(t)
 	c.stream.Say(t, grpcv2.ConnectResetResponse, fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, reset["requestId"]))
 	c.client.Close()

@@ -152,6 +152,7 @@ func (p *parts) expose(dir *datadir.Dir) {
 	p.exposeCluster()
 	p.exposeConnections()
 	p.exposeAccess()
+	p.exposeConfigs()
 	p.exposeStorage(dir)
 	p.exposeLegacy()
 	p.exposeTLS()
@@ -192,8 +193,7 @@ func (p *parts) exposeStorage(dir *datadir.Dir) {
 		func() float64 { return float64(p.snapshotter.SavedAt()) / 1000 })
 }
 
-// exposeLegacy registers the metrics that Nacos dashboards use. Those of configuration
-// management are 0, so that their panels do not report missing data.
+// exposeLegacy registers the metrics that Nacos dashboards use for naming.
 func (p *parts) exposeLegacy() {
 	m := p.metrics
 	counts := p.store.Counts
@@ -212,7 +212,4 @@ func (p *parts) exposeLegacy() {
 	naming("failedPush", func() float64 { st := p.udp.State(0); return float64(st.Total - st.Succeed) })
 	naming("pushPendingTaskCount", func() float64 { return float64(p.pusher.Pending()) })
 	m.Legacy("core", "longConnection", func() float64 { served, _ := p.conns.Connections(); return float64(served) })
-	for _, name := range []string{"configCount", "getConfig", "publish", "longPolling", "notifyTask", "dumpTask"} {
-		m.Legacy("config", name, func() float64 { return 0 })
-	}
 }

@@ -118,6 +118,10 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+	restore, err := s.planRestore(dir)
+	if err != nil {
+		return err
+	}
 	p, err := s.assemble(dir)
 	if err != nil {
 		return err
@@ -144,6 +148,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	defer stopJoinStatus()
 	if err := s.load(ctx, group, p); err != nil || ctx.Err() != nil {
 		return err
+	}
+	if restore {
+		if err := s.restoreAtStart(p); err != nil {
+			return err
+		}
 	}
 	if err := p.pushes.open(); err != nil {
 		return err

@@ -297,6 +297,35 @@ type ConfigStatus struct {
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
 }
 
+// ConfigHealth is the answer of GET /rollcall/v1/configs/health.
+type ConfigHealth struct {
+	// Configs and Bytes measure the current and gray versions, and OldBytes the history. The limits
+	// are those of the member that answers.
+	Configs     int   `json:"configs"`
+	MaxConfigs  int   `json:"maxConfigs"`
+	Bytes       int64 `json:"bytes"`
+	MaxBytes    int64 `json:"maxBytes"`
+	OldBytes    int64 `json:"oldBytes"`
+	MaxOldBytes int64 `json:"maxOldBytes"`
+	// Looping has up to 100 of the LoopingTotal listeners that fetch the same version again and
+	// again.
+	Looping      []ConfigListener `json:"looping"`
+	LoopingTotal int              `json:"loopingTotal"`
+	// Refused has the last 100 refused reads of each member, newest first.
+	Refused    []RefusedRead `json:"refused,omitempty"`
+	Unanswered []Unanswered  `json:"unanswered,omitempty"`
+}
+
+// RefusedRead says that a user asked for an existing configuration without the permission.
+type RefusedRead struct {
+	ConfigKey
+	User string `json:"user"`
+	// Address and Time describe the last of Count attempts.
+	Address string `json:"address"`
+	Time    int64  `json:"time"`
+	Count   int64  `json:"count"`
+}
+
 // ConfigEvent is the data of the event [EventsChange] in GET /rollcall/v1/configs/events. It has
 // no content.
 type ConfigEvent struct {
@@ -317,3 +346,6 @@ type ConfigError struct {
 	Error  string         `json:"error"`
 	Config *ConfigProblem `json:"config,omitempty"`
 }
+
+// WarnConfigLimit is the kind of a [Warning] that configurations use 80 % of a limit or more.
+const WarnConfigLimit = "config limit"

@@ -53,6 +53,8 @@ type Report struct {
 	// Apps and Releases split the count by Holder.App and Holder.Gray.
 	Apps     map[string]Count `json:"apps"`
 	Releases map[string]Count `json:"releases"`
+	// Refusals has [Store.Refusals] of each member, if the query asks for them.
+	Refusals []Refusal `json:"refusals,omitempty"`
 	// Missing has the members that did not answer or could not sync.
 	Missing []Reply `json:"-"`
 }
@@ -88,7 +90,7 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 			h.Member = reply.Server
 			r.Holders = append(r.Holders, h)
 		}
-		r.Count = r.plus(other.Count)
+		r.Count, r.Refusals = r.plus(other.Count), append(r.Refusals, other.Refusals...)
 		for name, n := range other.Apps {
 			r.Apps[name] = r.Apps[name].plus(n)
 		}
@@ -121,6 +123,9 @@ func (s *Store) localReport(q HolderQuery) Report {
 		if _, known := counts[name]; known || len(counts) < maxCounted {
 			counts[name] = counts[name].plus(n)
 		}
+	}
+	if q.Refusals {
+		r.Refusals = s.Refusals()
 	}
 	var listed [3]int
 	s.eachHolder(q, func(h Holder) {

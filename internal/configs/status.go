@@ -46,6 +46,8 @@ type HolderQuery struct {
 	Key     catalog.Key `json:"key,omitzero"`
 	Address string      `json:"address,omitempty"`
 	Looping bool        `json:"looping,omitempty"`
+	// Refusals asks a report for [Report.Refusals].
+	Refusals bool `json:"refusals,omitempty"`
 	// Limit is the maximum number of results; 0 means no limit.
 	Limit int `json:"limit,omitempty"`
 }

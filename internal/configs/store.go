@@ -58,9 +58,9 @@ type Store struct {
 	subscribersMu sync.Mutex
 	subscribers   map[*Subscriber]struct{}
 
-	fetches  fetchFilter
-	refusals refusals
-	reads    atomic.Int64
+	fetches       fetchFilter
+	refusals      refusals
+	reads, writes atomic.Int64
 }
 
 // New returns an empty store. The log needs the store as its state machine, so it is passed to
@@ -184,15 +184,16 @@ type Stats struct {
 	// Listeners counts connections and long polls, Listens their keys, and Looping those listens
 	// that were told of the same difference again and again.
 	Listeners, Listens, Looping int
-	// Reads, Notices and Refusals count since the start. Notices includes repeated ones.
-	Reads, Notices, Refusals int64
+	// Reads, Writes, Notices and Refusals count the requests and notices of this server since its
+	// start. Notices includes repeated ones.
+	Reads, Writes, Notices, Refusals int64
 	// Behind is set while this member cannot sync.
 	Behind bool
 }
 
 // Stats returns the current numbers.
 func (s *Store) Stats() Stats {
-	stats := Stats{Usage: s.catalog.Usage(), Reads: s.reads.Load(), Refusals: s.refusals.total.Load(), Behind: s.behind.Load()}
+	stats := Stats{Usage: s.catalog.Usage(), Reads: s.reads.Load(), Writes: s.writes.Load(), Refusals: s.refusals.total.Load(), Behind: s.behind.Load()}
 	t := &s.table
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -70,6 +70,7 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	case r.DryRun:
 		return s.catalog.Plan(w)
 	}
+	s.writes.Add(1)
 	var result any
 	if len(data) <= partSize {
 		result, err = s.log.Propose(ctx, data)

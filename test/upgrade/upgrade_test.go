@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -39,8 +41,9 @@ func (noSink) Emit(*registry.Event) {}
 // durable is the part of a server that keeps durable data.
 type durable struct {
 	*consensus.Log
-	store *registry.Store
-	stop  func() // may be called again
+	store   *registry.Store
+	configs *configs.Store
+	stop    func() // may be called again
 }
 
 // open opens the data directory at path like a server.
@@ -52,7 +55,9 @@ func open(t *testing.T, path string) *durable {
 		t.Fatal(err)
 	}
 	store := registry.NewStore(registry.DefaultConfig(), noSink{})
-	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), state.Table{{Machine: naming.NewStateMachine(store, fixedClock{})}}, logger)
+	configStore := configs.New(configs.DefaultConfig(), configs.Options{})
+	table := state.Table{{Section: "configs", Prefix: catalog.CommandPrefix, Machine: configStore}, {Machine: naming.NewStateMachine(store, fixedClock{})}}
+	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), table, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +69,7 @@ func open(t *testing.T, path string) *durable {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	d := &durable{Log: log, store: store, stop: sync.OnceFunc(func() {
+	d := &durable{Log: log, store: store, configs: configStore, stop: sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)
@@ -80,6 +85,11 @@ func open(t *testing.T, path string) *durable {
 func (d *durable) export(t *testing.T) []byte {
 	t.Helper()
 	var out bytes.Buffer
+	if write := d.configs.Backup(); write != nil {
+		if err := write(&out); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := d.store.Durable()(&out); err != nil {
 		t.Fatal(err)
 	}
@@ -93,13 +103,54 @@ func (d *durable) apply(t *testing.T, cmds ...registry.Command) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answer, err := d.Propose(t.Context(), data)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := answer.(command.Result).Err; err != nil {
-			t.Fatalf("%s: %v", data, err)
-		}
+		d.propose(t, data)
+	}
+}
+
+func (d *durable) propose(t *testing.T, data []byte) {
+	t.Helper()
+	answer, err := d.Propose(t.Context(), data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := answer.(command.Result).Err; err != nil {
+		t.Fatalf("%s: %v", data, err)
+	}
+}
+
+func encode(t *testing.T, cmd catalog.Command) []byte {
+	t.Helper()
+	data, err := catalog.Encode(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// writeConfigs makes every kind of command for configurations. The returned function makes the
+// second half of them, and commits a write whose first part is in the first half.
+func (d *durable) writeConfigs(t *testing.T) (rest func()) {
+	key, other := catalog.Key{Namespace: "staging", Group: "组", DataID: "orders.yaml"}, catalog.Key{Group: "g1", DataID: "other"}
+	write := func(changes ...catalog.Change) []byte {
+		return encode(t, &catalog.Write{At: at.Wall, Author: catalog.Author{User: "ann", Source: "git"}, Message: "why", Changes: changes})
+	}
+	d.propose(t, write(
+		catalog.Change{Key: key, Content: "a: 1\r\n", DataKey: "key", Patch: catalog.Patch{Type: new("yaml"), Description: new("商店")}},
+		catalog.Change{Key: key, Content: "a: 2\n", Gray: &catalog.Rule{Percent: 10}},
+		catalog.Change{Key: key, Content: "a: 3\n", Gray: &catalog.Rule{Addresses: "192.0.2.1"}},
+	))
+	staged := write(catalog.Change{Key: other, Content: "2", Past: []catalog.Change{{Content: "1", Original: &catalog.Original{At: 1000, By: "bob"}}}})
+	d.propose(t, encode(t, &catalog.Part{Upload: "u", MaxStaged: 1000, Data: staged[:20]}))
+	return func() {
+		d.propose(t, encode(t, &catalog.Part{Upload: "u", Index: 1, MaxStaged: 1000, Data: staged[20:]}))
+		d.propose(t, encode(t, &catalog.Commit{Upload: "u", Parts: 2}))
+		d.propose(t, encode(t, &catalog.Discard{Upload: "u"}))
+		d.propose(t, write(
+			catalog.Change{Key: key, Action: catalog.Promote, GrayName: "percent"},
+			catalog.Change{Key: key, Action: catalog.Rollback, ToVersion: 1},
+			catalog.Change{Key: other, Action: catalog.Delete, IfVersion: new(int64(2))},
+		))
+		d.propose(t, encode(t, &catalog.Prune{Versions: 3}))
 	}
 }
 
@@ -198,9 +249,11 @@ func write(t *testing.T) {
 		register("g1", "orders", "192.0.2.1", nil),
 		register("g2", "orders", "2001:db8::2", map[string]string{"zone": "b", "名": "值"}),
 	)
+	rest := d.writeConfigs(t)
 	if err := d.Compact(); err != nil {
 		t.Fatal(err)
 	}
+	rest()
 	off, weight := false, 0.0
 	orders := register("g1", "orders", "192.0.2.3", nil)
 	d.apply(t,

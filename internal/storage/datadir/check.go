@@ -24,7 +24,7 @@ type Report struct {
 
 // Check reports whether [Open] could use the directory at path, without changing anything.
 // It is not an error if a running server uses the directory.
-func Check(path string) (Report, error) { return check(path, nil) }
+func Check(path string) (Report, error) { return check(path, allMigrations()) }
 
 func check(path string, steps migrations) (Report, error) {
 	info, err := os.Stat(path)

@@ -39,7 +39,7 @@ type Dir struct {
 // Errors are one sentence for an operator. Use [errors.Is] to test for [ErrLocked] and
 // [ErrNewer]. The caller must call [Dir.Close].
 func Open(path string, logger *slog.Logger, segmented ...string) (*Dir, error) {
-	var steps migrations // format 1 is the first: no steps lead to it
+	steps := allMigrations()
 	if data := readable(path); data != nil {
 		return data.openCopy(logger, steps, segmented)
 	}

@@ -5,7 +5,7 @@
 // The packages that write a file define its content. Package consensus, for example, keeps the
 // replicated log in a subdirectory.
 //
-// The layout of format 1:
+// The layout:
 //
 //	format.json       the format number and the identity of this directory
 //	lock              held exclusively while a server uses the directory

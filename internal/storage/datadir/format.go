@@ -78,6 +78,15 @@ func newerError(path string, have, current int) error {
 // it must accept its own partial result.
 type migrations []func(dir string) error
 
+// allMigrations returns the steps to the format of this version.
+func allMigrations() migrations {
+	return migrations{
+		// Format 2 may have configurations in its log and snapshots. No file changes; the number
+		// keeps older versions from opening the directory.
+		func(string) error { return nil },
+	}
+}
+
 // current returns the format after all migrations.
 func (m migrations) current() int { return len(m) + 1 }
 

@@ -79,6 +79,7 @@ func (a *API) Routes() []httpd.Route {
 		many("GET", "/configs", auth.Read, a.list),
 		withBody(many("POST", "/configs/apply", auth.Write, a.apply)),
 		many("GET", "/configs/listeners", auth.Read, a.listeners),
+		many("GET", "/configs/health", auth.Read, a.health),
 		many("GET", "/configs/events", auth.Read, a.events),
 	}
 }

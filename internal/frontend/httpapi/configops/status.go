@@ -1,6 +1,9 @@
 package configops
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
@@ -31,6 +34,26 @@ func (a *API) listeners(x *httpd.Exchange) (any, error) {
 		return nil, p.err
 	}
 	return wireReport(a.store.Report(x.Context(), q)), nil
+}
+
+// health answers GET /configs/health.
+func (a *API) health(x *httpd.Exchange) (any, error) {
+	if !x.Require(auth.Read, auth.Resource{Kind: auth.KindConfig}) {
+		return nil, nil
+	}
+	r := a.store.Report(x.Context(), configs.HolderQuery{Looping: true, Refusals: true, Limit: defaultPage})
+	status, stats, cfg := wireReport(r), a.store.Stats(), a.store.Config()
+	answer := opsv1.ConfigHealth{
+		Configs: stats.Configs, MaxConfigs: cfg.MaxCount, Bytes: stats.Bytes, MaxBytes: cfg.MaxTotal, OldBytes: stats.OldBytes, MaxOldBytes: cfg.HistorySize,
+		Looping: status.Listeners, LoopingTotal: status.Total, Unanswered: status.Unanswered,
+	}
+	slices.SortFunc(r.Refusals, func(a, b configs.Refusal) int { return cmp.Compare(b.At, a.At) })
+	for _, refusal := range r.Refusals {
+		answer.Refused = append(answer.Refused, opsv1.RefusedRead{
+			ConfigKey: opsv1.ConfigKey(refusal.Key), User: refusal.User, Address: refusal.Address, Time: refusal.At, Count: refusal.Count,
+		})
+	}
+	return answer, nil
 }
 
 func wireReport(r configs.Report) opsv1.ConfigStatus {

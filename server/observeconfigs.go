@@ -1,0 +1,57 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// exposeConfigs registers the metrics of configuration management.
+func (p *parts) exposeConfigs() {
+	m, stats, cfg := p.metrics, p.configs.Stats, p.configs.Config()
+	count := func() float64 { return float64(stats().Configs) }
+	reads := func() float64 { return float64(stats().Reads) }
+	writes := func() float64 { return float64(stats().Writes) }
+	listeners := func() float64 { return float64(stats().Listeners) }
+
+	m.Gauge("configs", "Configurations.", count)
+	m.Gauge("config_gray_releases", "Gray releases of configurations.", func() float64 { return float64(stats().Gray) })
+	m.Gauge("config_bytes", "Size of the current and gray configurations.", func() float64 { return float64(stats().Bytes) })
+	m.Gauge("config_history_bytes", "Size of the old versions of configurations.", func() float64 { return float64(stats().OldBytes) })
+	m.Gauge("config_listeners", "Connections and long polls that listen to configurations.", listeners)
+	m.Gauge("config_listens", "Listened configurations, counted for each client.", func() float64 { return float64(stats().Listens) })
+	m.Gauge("config_looping_listens", "Listens whose client fetches the same version again and again.", func() float64 { return float64(stats().Looping) })
+	m.Gauge("config_behind", "1 if this member cannot confirm that its configurations are current, else 0.", func() float64 { return oneIf(stats().Behind) })
+	m.Counter("config_reads_total", "Reads of configurations by clients.", reads)
+	m.Counter("config_writes_total", "Requests to change configurations that this server passed to the log.", writes)
+	m.Counter("config_notices_total", "Notices of changed configurations, repeated ones included.", func() float64 { return float64(stats().Notices) })
+	m.Counter("config_refused_reads_total", "Reads and listens of existing configurations without the permission.", func() float64 { return float64(stats().Refusals) })
+
+	const usage, help = "config_limit_usage", "Used share of a limit for configurations, from 0 to 1."
+	m.Gauge(usage, help, func() float64 { return float64(stats().Bytes) / float64(cfg.MaxTotal) }, label("limit", "configs.max-total"))
+	m.Gauge(usage, help, func() float64 { return count() / float64(cfg.MaxCount) }, label("limit", "configs.max-count"))
+	m.Gauge(usage, help, func() float64 { return float64(stats().Listens) / float64(cfg.MaxListens) }, label("limit", "configs.max-listens"))
+
+	m.Legacy("config", "configCount", count)
+	m.Legacy("config", "getConfig", reads)
+	m.Legacy("config", "publish", writes)
+	m.Legacy("config", "longPolling", listeners)
+	for _, queue := range []string{"notifyTask", "dumpTask"} { // Rollcall has no such queues
+		m.Legacy("config", queue, func() float64 { return 0 })
+	}
+}
+
+// configWarnings warns from 80 % of the limits for configurations.
+func (p *parts) configWarnings() (list []opsv1.Warning) {
+	stats, cfg := p.configs.Stats(), p.configs.Config()
+	warn := func(setting string, used, limit int64) {
+		if percent := 100 * used / limit; percent >= 80 {
+			list = append(list, opsv1.Warning{
+				Kind: opsv1.WarnConfigLimit, Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, publishes that add to it are refused", percent, setting),
+			})
+		}
+	}
+	warn("configs.max-total", stats.Bytes, cfg.MaxTotal)
+	warn("configs.max-count", int64(stats.Configs), int64(cfg.MaxCount))
+	return list
+}
