@@ -68,9 +68,9 @@ func TestOpenRefuses(t *testing.T) {
 		is    error
 		says  string
 	}{
-		{"a newer format", map[string]string{formatName: `{"format":2,"id":"a"}`}, ErrNewer, "format 2 and this version understands up to 1"},
+		{"a newer format", map[string]string{formatName: `{"format":3,"id":"a"}`}, ErrNewer, "format 3 and this version understands up to 2"},
 		{"a newer format that looks different", map[string]string{formatName: `{"format":9,"id":"a","shards":[1]}`}, ErrNewer, "format 9"},
-		{"a migration to a newer format", map[string]string{formatName: `{"format":1,"id":"a","migrating_to":2}`}, ErrNewer, "format 2"},
+		{"a migration to a newer format", map[string]string{formatName: `{"format":1,"id":"a","migrating_to":3}`}, ErrNewer, "format 3"},
 		{"a format file that is no JSON", map[string]string{formatName: `{"for`}, nil, "format.json is damaged"},
 		{"a format file without a format", map[string]string{formatName: `{}`}, nil, "format.json is damaged"},
 		{"a directory of something else", map[string]string{"thesis.doc": ""}, nil, `holds "thesis.doc" but no format.json`},
@@ -241,8 +241,8 @@ func TestCheckChangesNothing(t *testing.T) {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Fatalf("Check created the directory: %v", err)
 	}
-	mustOpen(t, path, nil).Close()
-	if report, err := Check(path); err != nil || report != (Report{Exists: true, Format: 1}) {
+	mustOpen(t, path, allMigrations()).Close()
+	if report, err := Check(path); err != nil || report != (Report{Exists: true, Format: 2}) {
 		t.Fatalf("Check = %+v, %v", report, err)
 	}
 	file := filepath.Join(t.TempDir(), "file")
