@@ -133,6 +133,10 @@ type Owner struct {
 // Override has the fields of an instance that operators have set. They replace the values that
 // its client registers. Absent fields are not overridden.
 type Override struct {
+	// RegisteredWeight is the weight of the client, if Weight is set and the instance is
+	// registered. Older servers do not send it.
+	RegisteredWeight *float64 `json:"registeredWeight,omitempty"`
+
 	Weight  *float64 `json:"weight,omitempty"`
 	Enabled *bool    `json:"enabled,omitempty"`
 	App     *string  `json:"app,omitempty"`

@@ -51,7 +51,7 @@ func TestExitCodesAndTexts(t *testing.T) {
 		{"version takes nothing", []string{"version", "x"}, exitUsage, "", `rollcall: unknown command "x"`},
 		{"unknown command", []string{"bogus"}, exitUsage, "", `rollcall: unknown command "bogus"`},
 		{"unknown flag", []string{"ready", "--bogus"}, exitUsage, "", "rollcall: unknown flag: --bogus"},
-		{"nearly a command", []string{"lisst"}, exitUsage, "", "rollcall: unknown command \"lisst\" for \"rollcall\"; did you mean one of these: list\n"},
+		{"nearly a command", []string{"histroy"}, exitUsage, "", "rollcall: unknown command \"histroy\" for \"rollcall\"; did you mean one of these: history\n"},
 		{"nearly a flag", []string{"list", "--jsn"}, exitUsage, "", "rollcall: unknown flag: --jsn; see `rollcall list --help`\n"},
 		{"no time", []string{"list", "--timeout", "0s"}, exitUsage, "", "timeout: 0s is not above 0"},
 		{"bad server", []string{"ready", "-s", "ftp://x"}, exitUsage, "", `server: "ftp://x" is not a server address`},

@@ -55,6 +55,8 @@ func commandGroups(p *Process) ([]commandGroup, error) {
 			services.RegisterCommand(p),
 			services.DeregisterCommand(p),
 			services.DrainCommand(p),
+			services.UndrainCommand(p),
+			services.WeightCommand(p),
 			services.EnableCommand(p),
 			services.DisableCommand(p),
 			services.LabelCommand(p),

@@ -178,6 +178,10 @@ func TestRegisterAtNacos(t *testing.T) {
 	asked := make(chan string, 100)
 	there := true
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/nacos/v1/ns/instance" {
+			http.NotFound(w, r)
+			return
+		}
 		asked <- r.Method + " " + r.URL.Path + "?" + r.URL.Query().Encode()
 		switch r.Method {
 		case http.MethodGet:
@@ -398,7 +402,7 @@ func TestCompletion(t *testing.T) {
 		{[]string{"why", "orders", "--api", ""}, "v1\nv2\nv3\ngrpc\n:4\n"},
 		{[]string{"list", "-s", "127.0.0.1:1", ""}, ":1\n"},
 	} {
-		got := run(t, Process{Environ: []string{"ROLLCALL_SERVER=" + server.URL()}}, append([]string{"__complete"}, tt.args...)...)
+		got := run(t, Process{Environ: []string{"ROLLCALL_SERVER=" + server.URL()}}, append([]string{"__completeNoDesc"}, tt.args...)...)
 		if got.code != exitOK || got.stdout != tt.want {
 			t.Errorf("%v: got %q, want %q", tt.args, got.stdout, tt.want)
 		}

@@ -33,7 +33,8 @@ copy. An existing FILE is replaced once the copy is complete.
 
 Keep the file secret: it has the signing keys, the secrets of access keys and the
 hashes of passwords. Whoever reads it can act as an administrator.`,
-		Args: program.Args(0, 1),
+		Example: "  rollcall backup registry.backup",
+		Args:    program.Args(0, 1),
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)
@@ -51,7 +52,8 @@ func ExportCommand(p *program.Process) *cobra.Command {
 		Long: `Write the durable data of a running server as JSON, one object a line, into a
 file or to standard output. Other programs can read it; to put data back, use
 backup and restore.`,
-		Args: program.Args(0, 1),
+		Example: "  rollcall export | jq .instance",
+		Args:    program.Args(0, 1),
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		return download(ctx, c, "/export", fileOf(args))
@@ -71,7 +73,8 @@ the whole backup and changes nothing if it is damaged. Ephemeral instances are n
 affected. Passwords, tokens and keys that this server has revoked since the backup
 stay revoked. If the server has durable data other than switches and its first
 administrator, --yes is required.`,
-		Args: program.Args(1, 1),
+		Example: "  rollcall restore --yes registry.backup",
+		Args:    program.Args(1, 1),
 	}
 	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {

@@ -25,7 +25,8 @@ func benchCompareCommand(p *program.Process) *cobra.Command {
 settings are compared. For each metric the table shows the ratio of the medians, its 95 %
 confidence interval and the p-value of a Mann-Whitney U test. ~ means no significant
 difference. A file may contain several servers.`,
-		Args: cobra.MinimumNArgs(1),
+		Example: "  rollcall bench compare before.json after.json",
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var sets []benchreport.Set
 			for _, name := range args {
@@ -65,7 +66,8 @@ func benchWorkloadsCommand(p *program.Process) *cobra.Command {
 		Long: `List the workloads that profiles and scenarios can use, with the default values of
 their settings in the syntax of scenarios. A workload has no other settings. Each runs
 over http and grpc.`,
-		Args: cobra.NoArgs,
+		Example: "  rollcall bench workloads",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return new(table.Layout).Print(cmd.OutOrStdout(), func(w io.Writer) {
 				table.Row(w, "WORKLOAD", "DESCRIPTION", "PROTOCOLS", "DEFAULTS")

@@ -25,7 +25,7 @@ import (
 )
 
 func MembersCommand(p *program.Process) *cobra.Command {
-	list := remote.Command(p, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the servers of a cluster, remove or drain one",
 		Long: `List the servers of a cluster as one of them sees it: who leads, who votes, how many
@@ -33,15 +33,15 @@ entries of the log each has yet to apply, and what is wrong with each.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
   rollcall members remove 3f2a91`,
-		Args: program.Args(0, 0),
-	}, func(ctx context.Context, c *remote.Client, _ []string) error { return listMembers(ctx, c) })
+	}
 	remove := remote.Command(p, &cobra.Command{
 		Use:   "remove ID",
 		Short: "Take a member out of the cluster for good",
 		Long: `Take a member out of the cluster for good: it cannot come back with its data. The
 beginning of its ID is enough. The call is refused when the other members would have no
 majority.`,
-		Args: program.Args(1, 1),
+		Example: "  rollcall members remove 3f2a91",
+		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		return changeMember(ctx, c, args, http.MethodDelete, "", "removed")
 	})
@@ -52,12 +52,12 @@ majority.`,
 that do not, and let another member lead. The command ends when the clients have gone, and
 fails if some came back. The beginning of the ID is enough. Without an ID, it drains the
 server that is asked.`,
-		Args: program.Args(0, 1),
+		Example: "  rollcall members drain --server 10.0.0.1:8848",
+		Args:    program.Args(0, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		return changeMember(ctx, c, args, http.MethodPost, "/drain", "drained")
 	})
-	list.AddCommand(remove, drain, recoverCommand(p))
-	return list
+	return remote.ListCommand(p, cmd, "List the servers of a cluster", listMembers, remove, drain, recoverCommand(p))
 }
 
 // recoverCommand works on the data directory of a stopped server.

@@ -25,7 +25,7 @@ func ImportCommand(p *program.Process) *cobra.Command {
 	f := &mirrorFlags{}
 	cmd := &cobra.Command{
 		Use:   "import --from SERVER",
-		Short: "Take over namespaces, service settings and persistent instances of another registry",
+		Short: "Copy the stored data of another registry",
 		Long: `Take over once what another registry stores for good: its namespaces, the settings of
 its services (protect threshold, metadata, selector) and its persistent instances.
 Instances with a running client come by "rollcall mirror". What is at --server

@@ -40,7 +40,7 @@ const mirrorStatus = "127.0.0.1:7850"
 func MirrorCommand(p *program.Process) *cobra.Command {
 	f := &mirrorFlags{}
 	cmd := &cobra.Command{
-		Use:   "mirror --from SERVER | mirror status",
+		Use:   "mirror --from SERVER",
 		Short: "Keep the services of two registries the same",
 		Long: `Keep the services of another registry and of the one at --server the same, while
 clients move from one to the other, until interrupted. Instances of --from are
@@ -53,7 +53,7 @@ restarts. "rollcall mirror status" shows how far a running mirror is.`,
   rollcall mirror --from nacos://10.0.0.1:8848 --both-ways
   rollcall mirror status`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 && args[0] == "status" || len(args) == 0 && f.from != "" {
+			if len(args) == 0 && f.from != "" {
 				return nil
 			}
 			return errors.New("mirror: name the other registry with --from, or write `rollcall mirror status`")
@@ -69,12 +69,16 @@ restarts. "rollcall mirror status" shows how far a running mirror is.`,
 	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
 	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Where the state is served: /status for `rollcall mirror status`, /metrics for Prometheus.")
 	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile.")
-	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, args []string) error {
-		if len(args) == 1 {
-			return showMirror(ctx, c, f.status)
-		}
-		return runMirror(ctx, c, f)
-	})
+	remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runMirror(ctx, c, f) })
+	status := &cobra.Command{
+		Use:     "status",
+		Short:   "Show how far a running mirror is",
+		Example: `  rollcall mirror status`,
+		Args:    program.Args(0, 0),
+	}
+	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Where the mirror serves its state.")
+	remote.Command(p, remote.WithoutLogin(status), func(ctx context.Context, c *remote.Client, _ []string) error { return showMirror(ctx, c, f.status) })
+	return program.ShareFlags(program.Subcommands(cmd, status))
 }
 
 func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {

@@ -67,7 +67,7 @@ func (c *Client) WithFailoverSDK(ctx context.Context, f func(sdk *rollcall.Clien
 
 // open is like connect, but tries the other context path if the first is not the server's.
 func (c *Client) open(ctx context.Context, servers ...*url.URL) (*rollcall.Client, error) {
-	if servers[0].Path != "" {
+	if servers[0].Path != "" || c.Login.HasPassword() && c.Via != rollcall.HTTP {
 		// A gRPC connection would succeed with a wrong path, and a login fail later.
 		c.findContextPath(ctx, servers[0])
 	}

@@ -35,8 +35,8 @@ const examples = `  # On this machine only, without a login
 // mainFlags returns the flags that --help shows.
 func mainFlags() []string {
 	return []string{
-		"config", "listen", "grpc-listen", "advertise", "data-dir", "auth", "admin-password-file", "tls-cert", "tls-key",
-		"cluster-listen", "cluster-secret-file", "join", "bootstrap-expect", "dns-listen", "log-level", "log-format", "check", "help-all",
+		"config", "listen", "data-dir", "auth", "admin-password-file", "tls-cert", "tls-key",
+		"cluster-listen", "cluster-secret-file", "join", "bootstrap-expect", "dns-listen", "log-level", "check", "help-all",
 	}
 }
 

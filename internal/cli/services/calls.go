@@ -30,11 +30,12 @@ the name that its clients send, or else their address.`,
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
 	limit := cmd.Flags().Int("limit", 50, "Maximum number of services, or of callers, to show.")
+	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		if *limit <= 0 {
 			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
 		}
-		s, err := optionalService(args)
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
@@ -46,7 +47,7 @@ the name that its clients send, or else their address.`,
 		c.NoteUnanswered(all.Unanswered)
 		return c.Show(all, func(w io.Writer) {
 			if len(args) == 1 {
-				callRows(w, args[0], &all)
+				callRows(w, s.String(), &all)
 			} else {
 				callCounts(w, all.Services)
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,20 +16,27 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
+// EnableCommand returns `rollcall enable`.
 func EnableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "enable SERVICE IP:PORT",
-		Short: "Have look-ups return an instance again",
-		Long:  "Have look-ups return an instance again that `rollcall disable` or its client disabled.",
+		Short: "Let look-ups return a disabled instance again",
+		Long: `Let look-ups return an instance again that "rollcall disable" or its client has disabled.
+This does not end a drain; see "rollcall undrain".`,
+		Example: `  rollcall enable orders 10.0.0.7:8080`,
+		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "true", nil })
 }
 
+// DisableCommand returns `rollcall disable`.
 func DisableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "disable SERVICE IP:PORT",
-		Short: "Have look-ups leave an instance out",
-		Long: `Have look-ups leave an instance out, whatever its client registers. It stays
-registered. ` + "`rollcall enable`" + ` or ` + "`rollcall reset`" + ` takes it back.`,
+		Short: "Leave an instance out of look-ups",
+		Long: `Leave an instance out of look-ups, whatever its client registers. It stays registered.
+"rollcall enable" or "rollcall reset" undoes this.`,
+		Example: `  rollcall disable orders 10.0.0.7:8080`,
+		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "false", nil })
 }
 
@@ -36,8 +44,8 @@ func LabelCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "label SERVICE IP:PORT KEY=VALUE|KEY-...",
 		Short: "Change the metadata of an instance",
-		Long: `Set entries of the metadata of an instance, or remove them with a hyphen behind the
-key. The other entries stay those of its client. ` + "`rollcall reset`" + ` takes it back.`,
+		Long: `Set entries of the metadata of an instance, or remove them with a hyphen after the
+key. The other entries stay those of its client. "rollcall reset" undoes this.`,
 		Example: `  rollcall label orders 10.0.0.7:8080 zone=a canary-`,
 		Args:    program.Args(3, 1000),
 	}, "metadata", readLabels)
@@ -66,21 +74,29 @@ func readLabels(words []string) (string, error) {
 	return string(text), err
 }
 
-// changeCommand completes a command that changes one field of an instance. value returns
-// what to send for the words behind the instance.
-func changeCommand(p *program.Process, cmd *cobra.Command, field string, value func(words []string) (string, error)) *cobra.Command {
-	if cmd.Args == nil {
-		cmd.Args = program.Args(2, 2)
+// warnOfCommas warns of a KEY=VALUE that looks like several entries. It is not split, because
+// values such as those of Dubbo contain commas.
+func warnOfCommas(c *remote.Client, pairs []string) {
+	for _, pair := range pairs {
+		key, value, _ := strings.Cut(pair, "=")
+		if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") && !strings.ContainsAny(value, "{[?\"") {
+			fmt.Fprintf(c.Notes, "warning: %q gets the value %q; commas do not separate entries, so give each on its own\n", key, value)
+		}
 	}
-	cmd.ValidArgsFunction = program.Completer(p, completeInstance)
+}
+
+// changeCommand completes a command that changes one field of an instance. value returns
+// what to send for the words after the instance.
+func changeCommand(p *program.Process, cmd *cobra.Command, field string, value func(words []string) (string, error)) *cobra.Command {
 	r := registration{}
-	cmd.Flags().StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the service that it is in.")
+	r.addTargetFlags(p, cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		text, err := value(args[2:])
 		if err != nil {
 			return &program.UsageError{Err: err}
 		}
-		if err := r.read(c, args, nil); err != nil {
+		warnOfCommas(c, args[2:])
+		if err := r.locate(ctx, c, args); err != nil {
 			return err
 		}
 		return changeInstance(ctx, c, &r, field, text)
@@ -93,7 +109,7 @@ func changeInstance(ctx context.Context, c *remote.Client, r *registration, fiel
 		"namespace", c.Namespace, "group", r.service.group, "service", r.service.name,
 		"instance", r.instance.String()+"/"+r.cluster, field, value))
 	if err != nil {
-		return err
+		return withNamesakes(ctx, c, r.service, err)
 	}
 	defer body.Close()
 	var changed opsv1.InstancesChanged
@@ -102,6 +118,14 @@ func changeInstance(ctx context.Context, c *remote.Client, r *registration, fiel
 	}
 	if len(changed.Instances) == 0 {
 		return errors.New("the instance was changed and is gone now")
+	}
+	after := &changed.Instances[0]
+	if field == "enabled" && after.Enabled {
+		noteNoTraffic(c, r, after.Enabled, after.Weight)
+	}
+	if r.state != nil && reflect.DeepEqual(r.state.Instance, after.Instance) && reflect.DeepEqual(r.state.Override, after.Override) {
+		fmt.Fprintln(c.Notes, "it was like this already")
+		return printDone(c, "unchanged", r)
 	}
 	return printDone(c, "changed", r)
 }

@@ -23,28 +23,41 @@ type clientFlags struct {
 	limit                                  int
 }
 
+// ClientsCommand returns `rollcall clients`.
 func ClientsCommand(p *program.Process) *cobra.Command {
-	var f clientFlags
-	cmd := &cobra.Command{
-		Use:   "clients [ID]",
-		Short: "List the clients, or show the instances and subscriptions of one",
-		Long: `List the clients of all protocols: gRPC connections, HTTP clients that send heartbeats,
+	return program.Subcommands(
+		clientsCommand(p, &cobra.Command{
+			Use:   "clients [SERVICE|ID]",
+			Short: "List the clients, or show the instances and subscriptions of one",
+			Long: `List the clients of all protocols: gRPC connections, HTTP clients that send heartbeats,
 and receivers of UDP pushes. The list shows the client library, the number of registered
 instances and of subscribed services, when the client was last seen, and how long after
 the change it acknowledged the latest push.
 
-Without --namespace and --service, the clients of all namespaces are listed. With an ID,
+Without --namespace and a service, the clients of all namespaces are listed. With an ID,
 the instances and subscriptions of that client are shown; the exit code is 1 if there is
 no such client. Of a cluster, the clients of all members are listed.`,
-		Example: `  rollcall clients --sdk java --version 1.4
-  rollcall clients --service orders --protocol grpc
+			Example: `  rollcall clients --sdk java --version 1.4
+  rollcall clients --protocol grpc orders
   rollcall clients '10.0.0.7:8080#true'`,
-		Args:              program.Args(0, 1),
-		ValidArgsFunction: cobra.NoFileCompletions,
-	}
+			Args: program.Args(0, 1),
+		}, showClientOrList),
+		clientsCommand(p, &cobra.Command{
+			Use:     "list [SERVICE]",
+			Short:   "List the clients, or those of one service",
+			Example: `  rollcall clients list --protocol grpc orders`,
+			Args:    program.Args(0, 1),
+		}, listClientsOf))
+}
+
+// clientsCommand completes a command that lists clients, or with an argument calls withArgument.
+func clientsCommand(p *program.Process, cmd *cobra.Command, withArgument func(context.Context, *remote.Client, *clientFlags, string) error) *cobra.Command {
+	var f clientFlags
+	cmd.ValidArgsFunction = program.Completer(p, completeService)
 	flags := cmd.Flags()
 	flags.StringVar(&f.service, "service", "", "Only clients with an instance of, or a subscription to, this service; also as group@@service.")
-	flags.StringVar(&f.group, "group", "", "Only clients of services in this group.")
+	flags.Lookup("service").Hidden = true
+	flags.StringVarP(&f.group, "group", "g", "", "Only clients of services in this group.")
 	flags.StringVar(&f.sdk, "sdk", "", "Only clients with this library: java, go, rollcall-go, python, node, rust, csharp, c, cpp or other.")
 	flags.StringVar(&f.version, "version", "", "Only clients with this version of the library; 2.5 matches every 2.5.x.")
 	flags.StringVar(&f.protocol, "protocol", "", "Only clients of this protocol: grpc, http or udp.")
@@ -56,13 +69,49 @@ no such client. Of a cluster, the clients of all members are listed.`,
 		if len(args) == 0 {
 			return listClients(ctx, c, &f)
 		}
-		if f.chooses() {
-			return program.Usagef("an ID selects one client; leave out the filters")
-		}
-		return showClient(ctx, c, args[0], f.limit)
+		return withArgument(ctx, c, &f, args[0])
 	})
 	completeClients(p, cmd)
 	return cmd
+}
+
+// listClientsOf lists the clients of a service.
+func listClientsOf(ctx context.Context, c *remote.Client, f *clientFlags, service string) error {
+	if f.service != "" {
+		return program.Usagef("clients: %q is also given by a flag; leave out --service", service)
+	}
+	f.service = service
+	return listClients(ctx, c, f)
+}
+
+// showClientOrList lists the clients of the service that name stands for. If there is no such
+// service, name is the ID of a client.
+func showClientOrList(ctx context.Context, c *remote.Client, f *clientFlags, name string) error {
+	if s, err := (&groupFlag{f.group}).service([]string{name}); err == nil && !isClientID(name) {
+		_, err := fetchSettings(ctx, c, s)
+		if err == nil {
+			return listClientsOf(ctx, c, f, name)
+		}
+		if !isNotFound(err) || f.chooses() {
+			return withNamesakes(ctx, c, s, err)
+		}
+		if err := showClient(ctx, c, name, f.limit); !isNotFound(err) && !isDenied(err) {
+			return err
+		}
+		return fmt.Errorf("there is no client or service %s%s", table.Printable(name), namesakeHint(ctx, c, s))
+	}
+	if f.chooses() {
+		return program.Usagef("an ID selects one client; leave out the filters")
+	}
+	return showClient(ctx, c, name, f.limit)
+}
+
+// isClientID reports whether a text has the form of the ID of an HTTP client, address#true, or
+// of a gRPC connection, time_address_port.
+func isClientID(text string) bool {
+	started, _, _ := strings.Cut(text, "_")
+	_, err := strconv.ParseUint(started, 10, 64)
+	return strings.Contains(text, "#") || err == nil && strings.Count(text, "_") >= 2
 }
 
 // completeClients registers shell completions for flags. RegisterFlagCompletionFunc fails

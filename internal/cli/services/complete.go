@@ -2,8 +2,6 @@ package services
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -20,26 +18,13 @@ func completeService(p *program.Process, cmd *cobra.Command, args []string, type
 	return completeServiceNames(p, cmd, typed)
 }
 
-// completeServiceVerb completes the subcommand of `rollcall service`, and the service.
-func completeServiceVerb(p *program.Process, cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	verbs := serviceVerbs()
-	switch {
-	case len(args) == 0:
-		names, directive := completeServiceNames(p, cmd, typed)
-		return append(slices.Sorted(maps.Keys(verbs)), names...), directive
-	case len(args) == 1 && verbs[args[0]].method != "":
-		return completeServiceNames(p, cmd, typed)
-	default:
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-}
-
 // completeInstance completes the second argument with addresses of instances.
 func completeInstance(p *program.Process, cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if len(args) != 1 {
 		return completeService(p, cmd, args, typed)
 	}
-	s, err := parseService(args[0])
+	group, _ := cmd.Flags().GetString("group") // "" without the flag
+	s, err := (&groupFlag{group}).service(args)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}

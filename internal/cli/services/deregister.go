@@ -19,14 +19,14 @@ func DeregisterCommand(p *program.Process) *cobra.Command {
 		Long: `Deregister an ephemeral or persistent instance over the HTTP API of Nacos 1.x or 3.x.
 If an HTTP client still sends heartbeats, the next one registers the instance again.
 An instance of a gRPC client stays registered while the client is connected.`,
-		Args:              program.Args(2, 2),
-		ValidArgsFunction: program.Completer(p, completeInstance),
+		Example: `  rollcall deregister orders 10.0.0.7:8080`,
+		Args:    program.Args(2, 2),
 	}
 	r := registration{}
-	cmd.Flags().StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
+	r.addTargetFlags(p, cmd)
 	cmd.Flags().BoolVar(&r.persistent, "persistent", false, "Only deregister a persistent instance.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		if err := r.read(c, args, nil); err != nil {
+		if err := r.locate(ctx, c, args); err != nil {
 			return err
 		}
 		return deregister(ctx, c, &r)
@@ -65,16 +65,19 @@ func deregister(ctx context.Context, c *remote.Client, r *registration) error {
 	case err != nil:
 		return err
 	case !gone:
-		return &keptError{r}
+		return &keptError{r, r.listHint(c)}
 	}
 	return printDone(c, "deregistered", r)
 }
 
 // keptError reports that an instance is still registered after its deregistration.
-type keptError struct{ r *registration }
+type keptError struct {
+	r    *registration
+	hint string
+}
 
 func (e *keptError) Error() string {
-	return fmt.Sprintf("%s is still in %s: a client keeps it alive; see `rollcall list %s`", e.r.instance, e.r.service, e.r.service)
+	return fmt.Sprintf("%s is still in %s: a client keeps it alive; see `%s`", e.r.instance, e.r.service, e.hint)
 }
 
 // removeInstance deregisters an instance of one kind, and reports whether it is gone.

@@ -2,13 +2,9 @@ package services
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,28 +24,29 @@ type drain struct {
 	deregister bool
 }
 
+// DrainCommand returns `rollcall drain`.
 func DrainCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain SERVICE IP:PORT",
 		Short: "Set the weight of an instance to 0, so that it gets no new requests",
 		Long: `Set the weight of an instance to 0, so that clients send it no new requests, and wait
-until clients have received the change. The instance stays registered; --weight 1
-restores it. With --deregister it is deregistered after the wait.
+until they have received the change. The instance stays registered; "rollcall undrain"
+ends the drain. With --deregister it is deregistered after the wait.
 
 On Rollcall, the weight is an operator's override: it stays in force if the client
 registers the instance again, until the instance is deregistered. On Nacos, the instance
 itself is changed. An instance of a connected gRPC client cannot be deregistered: it stays
 drained, and the exit code is 1. If an HTTP client still sends heartbeats, the next one
 registers the instance again, with the weight that the client sets.`,
-		Example: `  rollcall drain orders 10.0.0.7:8080 --wait 30s --deregister
-  rollcall drain orders 10.0.0.7:8080 --weight 1`,
-		Args:              program.Args(2, 2),
-		ValidArgsFunction: program.Completer(p, completeInstance),
+		Example: `  rollcall drain orders 10.0.0.7:8080
+  rollcall drain --wait 30s --deregister orders 10.0.0.7:8080`,
+		Args: program.Args(2, 2),
 	}
 	d := drain{}
+	d.addTargetFlags(p, cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&d.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
-	flags.Float64Var(&d.weight, "weight", 0, "The weight to set.")
+	flags.Float64Var(&d.weight, "weight", 0, `The earlier form of "rollcall weight".`)
+	flags.Lookup("weight").Hidden = true
 	flags.DurationVar(&d.wait, "wait", defaultDrain, "How long to wait after the weight has changed.")
 	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")
 	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
@@ -62,7 +59,7 @@ registers the instance again, with the weight that the client sets.`,
 		if err := checkWeight(d.weight); err != nil {
 			return err
 		}
-		if err := d.read(c, args, nil); err != nil {
+		if err := d.locate(ctx, c, args); err != nil {
 			return err
 		}
 		return drainInstance(ctx, c, &d)
@@ -74,15 +71,7 @@ func drainInstance(ctx context.Context, c *remote.Client, d *drain) error {
 	if err != nil {
 		return err
 	}
-	d.metadata, d.disabled, d.persistent = in.Metadata, !in.Enabled, !in.Ephemeral
-	if err := putInstance(ctx, c, &d.registration); err != nil {
-		return err
-	}
-	_, err = remote.Poll(ctx, func() (bool, error) { // the next look-up then shows the change
-		in, err := lookUpInstance(ctx, c, &d.registration)
-		return in == nil || in.Weight == d.weight, err
-	})
-	if err != nil {
+	if err := setWeight(ctx, c, &d.registration, in); err != nil {
 		return err
 	}
 	if d.weight > 0 {
@@ -110,18 +99,11 @@ func drainInstance(ctx context.Context, c *remote.Client, d *drain) error {
 // warnOfLastingWeight warns that the server may keep weight 0 for the address, so that a
 // restarted program would get no requests. Rollcall keeps it for a while, Nacos without end.
 func warnOfLastingWeight(ctx context.Context, c *remote.Client, d *drain) {
-	if c.JSON {
-		return
-	}
 	product := "Rollcall"
 	if !c.IsRollcall(ctx) {
 		product = c.Product(ctx)
 	}
-	back := fmt.Sprintf("rollcall drain %s %s --weight 1", d.service, d.instance)
-	if c.NamespaceID() != remote.PublicNamespace {
-		back += " --namespace " + c.NamespaceID()
-	}
-	fmt.Fprintf(c.Notes, "%s may keep the weight 0 when the program is started again; then give it back: %s\n", product, back)
+	fmt.Fprintf(c.Notes, "%s may keep the weight 0 when the program is started again; to end the drain: %s\n", product, d.hint(c, "undrain"))
 }
 
 // deregisterDrained deregisters an instance with weight 0. If a client keeps the instance
@@ -140,6 +122,9 @@ func deregisterDrained(ctx context.Context, c *remote.Client, r *registration) e
 // findInstance returns a registered instance, or an error. Nacos lists new instances with a delay,
 // so find retries.
 func findInstance(ctx context.Context, c *remote.Client, r *registration) (*rollcall.Instance, error) {
+	if s := r.state; s != nil { // look-ups would leave out a disabled instance
+		return &rollcall.Instance{Weight: s.Weight, Enabled: s.Enabled, Ephemeral: s.Ephemeral, Metadata: s.Metadata}, nil
+	}
 	in, err := lookUpInstance(ctx, c, r)
 	if err == nil && in == nil && !c.IsRollcall(ctx) {
 		_, err = remote.Poll(ctx, func() (bool, error) {
@@ -180,11 +165,11 @@ func (r *registration) in(s *rollcall.Snapshot) *rollcall.Instance {
 
 // notRegistered returns the error for an instance that is not registered.
 func notRegistered(ctx context.Context, c *remote.Client, r *registration) error {
-	hint := fmt.Sprintf("see `rollcall instances %s`", r.service)
+	hint := c.Hint("instances", nil, r.service.String())
 	if c.IsRollcall(ctx) {
-		hint = fmt.Sprintf("see `rollcall why %s %s`", r.service, r.instance)
+		hint = c.Hint("why", nil, r.service.String(), r.instance.String())
 	}
-	return fmt.Errorf("%s is not in cluster %s of %s, namespace %s%s; %s",
+	return fmt.Errorf("%s is not in cluster %s of %s, namespace %s%s; see `%s`",
 		r.instance, r.cluster, r.service, c.NamespaceID(), namesakeHint(ctx, c, r.service), hint)
 }
 
@@ -196,26 +181,4 @@ func sameHost(a, b string) bool {
 		return a == b
 	}
 	return x.Unmap() == y.Unmap()
-}
-
-// putInstance changes the weight of an instance. The API replaces all changeable fields, so it
-// sends them all.
-func putInstance(ctx context.Context, c *remote.Client, r *registration) error {
-	metadata, err := json.Marshal(r.metadata)
-	if err != nil {
-		return err
-	}
-	if r.metadata == nil {
-		metadata = []byte("{}")
-	}
-	with := func(q url.Values) url.Values {
-		q.Set("weight", weight(r.weight))
-		q.Set("enabled", strconv.FormatBool(!r.disabled))
-		q.Set("metadata", string(metadata))
-		return q
-	}
-	_, err = c.CallNacos(ctx, "changes of instances",
-		remote.Call{Method: http.MethodPut, Path: instanceV1, Query: with(r.target())},
-		remote.Call{Method: http.MethodPut, Path: instanceAdminV3, Query: with(r.plainTarget())})
-	return err
 }

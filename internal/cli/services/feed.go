@@ -21,6 +21,8 @@ type entry struct {
 	time  int64
 	event *opsv1.Event
 	push  *opsv1.Push
+	// before is the state of the instance before the event, if known; see [linkStates].
+	before *opsv1.ChangedInstance
 }
 
 // page is one page of a history. next is the cursor of the next page, or empty if there is
@@ -225,8 +227,12 @@ func (e *entry) words() (kind string, service opsv1.Service, about, why string) 
 		about = table.HostPort(v.Instance.IP, v.Instance.Port)
 	}
 	why = v.Cause.Text
-	if v.Client != "" {
+	byOperator := strings.HasPrefix(v.Kind, "override")
+	if v.Client != "" && !byOperator { // the client owns the instance, but did not make an operator's change
 		why += ", client " + v.Client
+	}
+	if byOperator || v.Kind == "updated" {
+		why = joined(describeState(e.before, v.Instance), why)
 	}
 	switch {
 	case v.Lost > 0:

@@ -31,7 +31,7 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 	if !inCluster {
 		c.Servers = c.Servers[:1] // each standalone server has its own history
 	}
-	shown := entryColumns{namespace: f.service == "" && c.Namespace == "", member: inCluster}
+	shown := entryColumns{namespace: f.showsNamespace(c), member: inCluster}
 	layout := &table.Layout{Width: c.Width, Stream: true}
 	if err := showMore(c, layout, entries, shown, true); err != nil {
 		return err

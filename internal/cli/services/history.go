@@ -1,10 +1,12 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -28,24 +30,27 @@ type historyFlags struct {
 func HistoryCommand(p *program.Process) *cobra.Command {
 	var f historyFlags
 	cmd := &cobra.Command{
-		Use:   "history",
+		Use:   "history [SERVICE [IP[:PORT]]]",
 		Short: "Show what changed, when and why",
 		Long: `Show the latest changes of the registry with their time and cause, in order of time.
-Without --service and --namespace, the changes in all namespaces are shown. Of a cluster,
+Without a service and --namespace, the changes in all namespaces are shown. Of a cluster,
 the histories of all members are shown, with the member that recorded each change.
 
 --since and --until take an age such as 15m, a time such as
 2006-01-02T15:04:05Z, or milliseconds since 1970.`,
-		Example: `  rollcall history --service orders --since 1h
-  rollcall history --ip 10.0.0.7 --port 8080 --kind registered,removed
-  rollcall history --service orders --pushes --follow`,
-		Args: cobra.NoArgs,
+		Example: `  rollcall history --since 1h orders
+  rollcall history --kind registered,removed orders 10.0.0.7:8080
+  rollcall history --ip 10.0.0.7
+  rollcall history --pushes --follow orders`,
+		Args:              program.Args(0, 2),
+		ValidArgsFunction: program.Completer(p, completeInstance),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.service, "service", "", "Only events of this service; also as group@@service.")
-	flags.StringVar(&f.group, "group", "", "Only events of this group.")
+	flags.Lookup("service").Hidden = true
+	flags.StringVarP(&f.group, "group", "g", "", "Only events of this group.")
 	flags.StringVar(&f.cluster, "cluster", "", "Only events of instances in this cluster.")
-	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address.")
+	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
 	flags.StringVar(&f.actor, "actor", "", "Only what this `user` did or was refused, or token:NAME.")
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
@@ -54,7 +59,10 @@ the histories of all members are shown, with the member that recorded each chang
 	flags.IntVar(&f.limit, "limit", 50, "Maximum number of events to show.")
 	flags.BoolVar(&f.pushes, "pushes", false, "Also show when each subscriber acknowledged each change.")
 	flags.BoolVarP(&f.follow, "follow", "f", false, "Continue with new events until interrupted.")
-	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if err := f.read(args); err != nil {
+			return err
+		}
 		if err := f.check(); err != nil {
 			return &program.UsageError{Err: err}
 		}
@@ -78,6 +86,36 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
 	}, cobra.ShellCompDirectiveNoFileComp))
 }
+
+// read adds the arguments to the filters, and separates a port from the address.
+func (f *historyFlags) read(args []string) error {
+	for i, filter := range []*string{&f.service, &f.ip}[:len(args)] {
+		if *filter != "" {
+			return program.Usagef("history: %q is also given by a flag; leave out --service and --ip", args[i])
+		}
+		*filter = args[i]
+	}
+	if _, err := netip.ParseAddr(f.ip); f.ip == "" || err == nil {
+		return nil
+	}
+	at, err := parseAddress(f.ip)
+	if err != nil {
+		return err
+	}
+	if at.port != "" && f.port != "" && at.port != f.port {
+		return program.Usagef("port: %s is not the port of %s; leave out --port", f.port, f.ip)
+	}
+	f.ip, f.port = at.host, cmp.Or(at.port, f.port)
+	return nil
+}
+
+// showsNamespace reports whether the entries are from all namespaces or from several.
+func (f *historyFlags) showsNamespace(c *remote.Client) bool {
+	return f.service == "" && c.Namespace == "" || strings.Contains(c.Namespace, "*")
+}
+
+// showsAllChanges reports whether the filters select all changes of the selected instances.
+func (f *historyFlags) showsAllChanges() bool { return len(f.kinds) == 0 && f.actor == "" }
 
 func (f *historyFlags) check() error {
 	switch {
@@ -129,6 +167,9 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 			answer.Pushes = append(answer.Pushes, e.push)
 		}
 	}
+	if f.showsAllChanges() {
+		linkStates(entries)
+	}
 	hint := ""
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
@@ -138,9 +179,12 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 			fmt.Fprintf(w, "no events match%s\n", hint)
 			return
 		}
-		shown := entryColumns{namespace: f.service == "" && c.Namespace == ""}
+		shown := entryColumns{namespace: f.showsNamespace(c)}
 		for i := range entries {
 			shown.member = shown.member || entries[i].member() != ""
+			if e := entries[i].event; e != nil && e.Namespace != "" && e.Namespace != c.NamespaceID() {
+				shown.namespace = true
+			}
 		}
 		entryHeading(w, shown)
 		for i := range entries {

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,45 +10,102 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// InstancesCommand returns `rollcall instances`.
 func InstancesCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "instances SERVICE",
-		Short: "List the instances of a service as clients see them; works with any server",
-		Long: `List the instances of a service as clients see them. This works with Rollcall and Nacos.
-` + "`rollcall list`" + ` also shows the owners of the instances and their last heartbeats.`,
-		Args:              program.Args(1, 1),
-		ValidArgsFunction: program.Completer(p, completeService),
+		Short: "List the instances of a service",
+		Long: `List the instances of a service. This works with Rollcall and Nacos.
+
+On a terminal this is "instances list". In a pipe, and with --json or --via, it prints what
+a client gets from a look-up: no disabled instances, owners or heartbeats.`,
+		Example: `  rollcall instances orders
+  rollcall instances --healthy --json orders
+  rollcall instances --via grpc billing@@orders`,
+		Args: program.Args(1, 1),
 	}
-	shown := addInstanceFlags(cmd)
-	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
-		s, err := parseService(args[0])
+	cmd.ValidArgsFunction = program.Completer(p, completeService)
+	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	run := func(ctx context.Context, c *remote.Client, args []string) error {
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
-		return c.WithSDK(ctx, func(sdk *rollcall.Client) error { return showInstances(ctx, c, sdk, s, shown()) })
-	})
+		if wantsDetails(p, cmd, c) {
+			return listInstancesOrLookUp(ctx, c, s, filter, true)
+		}
+		return c.WithSDK(ctx, func(sdk *rollcall.Client) error { return showInstances(ctx, c, sdk, s, filter.options()) })
+	}
+	return program.Subcommands(remote.SDKCommand(p, cmd, "http", run), listInstancesCommand(p))
 }
 
-// addInstanceFlags adds the flags that filter instances, and returns a function that
-// converts them to options.
-func addInstanceFlags(cmd *cobra.Command) func() []rollcall.FilterOption {
-	clusters := cmd.Flags().StringSlice("cluster", nil, "Only instances of these clusters.")
-	healthy := cmd.Flags().Bool("healthy", false, "Only healthy instances.")
-	return func() (filters []rollcall.FilterOption) {
-		if len(*clusters) > 0 {
-			filters = append(filters, rollcall.WithClusters(*clusters...))
-		}
-		if *healthy {
-			filters = append(filters, rollcall.WithHealth(rollcall.OnlyHealthy))
-		}
-		return filters
+func listInstancesCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list SERVICE",
+		Short: "List all instances with their owners and last heartbeats",
+		Long: `List all instances of a service, also disabled ones, with their owners and last heartbeats.
+Nacos gives only what clients see.`,
+		Example: `  rollcall instances list --cluster east orders`,
+		Args:    program.Args(0, 1),
 	}
+	cmd.ValidArgsFunction = program.Completer(p, completeService)
+	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
+		lookUp := len(args) == 0 // of the service with the name "list"
+		if lookUp {
+			args = []string{cmd.Name()}
+		}
+		s, err := group.service(args)
+		if err != nil {
+			return err
+		}
+		if !lookUp {
+			return listInstancesOrLookUp(ctx, c, s, filter, true)
+		}
+		err = c.WithSDK(ctx, func(sdk *rollcall.Client) error { return showInstances(ctx, c, sdk, s, filter.options()) })
+		if isNotFound(err) {
+			return &program.UsageError{Err: program.Args(1, 1)(cmd, nil)}
+		}
+		return err
+	})
+	cmd.Flags().Lookup(remote.FlagVia).Hidden = true
+	return cmd
+}
+
+// instanceFilter has the flags that select instances.
+type instanceFilter struct {
+	clusters []string
+	healthy  bool
+}
+
+func addInstanceFilter(cmd *cobra.Command) *instanceFilter {
+	f := &instanceFilter{}
+	cmd.Flags().StringSliceVar(&f.clusters, "cluster", nil, "Only instances of these `clusters`.")
+	cmd.Flags().BoolVar(&f.healthy, "healthy", false, "Only healthy instances.")
+	return f
+}
+
+// options returns the filter in the form of the SDK.
+func (f *instanceFilter) options() (options []rollcall.FilterOption) {
+	if len(f.clusters) > 0 {
+		options = append(options, rollcall.WithClusters(f.clusters...))
+	}
+	if f.healthy {
+		options = append(options, rollcall.WithHealth(rollcall.OnlyHealthy))
+	}
+	return options
+}
+
+// drops reports whether the filter leaves an instance out.
+func (f *instanceFilter) drops(in opsv1.InstanceState) bool {
+	return f.healthy && !in.Healthy || len(f.clusters) > 0 && !slices.Contains(f.clusters, in.Cluster)
 }
 
 // instanceView is an instance as JSON.
@@ -87,11 +145,19 @@ func showInstances(ctx context.Context, c *remote.Client, sdk *rollcall.Client, 
 		return err
 	}
 	hint := ""
-	if found.Len() == 0 && !c.JSON {
-		hint = namesakeHint(ctx, c, s)
+	var missing error // a look-up does not tell a missing service from an empty one
+	if found.Len() == 0 {
+		if _, err := fetchSettings(ctx, c, s); isNotFound(err) {
+			missing = withNamesakes(ctx, c, s, err)
+		} else if !c.JSON {
+			hint = namesakeHint(ctx, c, s)
+		}
+	}
+	if missing != nil && !c.JSON {
+		return missing
 	}
 	view := instancesView{c.NamespaceID(), s.group, s.name, found.Protected(), viewsOf(slices.Collect(found.All()))}
-	return c.Show(view, func(w io.Writer) {
+	err = c.Show(view, func(w io.Writer) {
 		if found.Len() == 0 {
 			fmt.Fprintf(w, "%s has no instances%s\n", s, hint)
 			return
@@ -101,6 +167,7 @@ func showInstances(ctx context.Context, c *remote.Client, sdk *rollcall.Client, 
 			table.Row(w, seenInstance(in, found.Protected())...)
 		}
 	})
+	return cmp.Or(err, missing)
 }
 
 // Indexes of the cells of [seenInstance]. Cell 0 is the address.

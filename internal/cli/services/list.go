@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,37 +21,46 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// ListCommand returns `rollcall list`, the earlier name of `services list` and `instances list`.
 func ListCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "list [SERVICE]",
-		Short: "List the services, or the instances of one",
-		Long: `List the services of a namespace with their numbers of instances, or the instances of
-one service with their health, last heartbeat and owner. Write group@@service for a
-service outside DEFAULT_GROUP. With a Nacos server, the output is that of
-"rollcall services" and "rollcall instances".`,
+		Use:               "list [SERVICE]",
+		Short:             `The same as "services list" or, with a service, "instances list"`,
+		Hidden:            true,
 		Args:              program.Args(0, 1),
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
-	group := cmd.Flags().String("group", "", "List only the services of this group.")
+	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		if len(args) == 0 {
-			err := listServices(ctx, c, *group)
-			return orThroughSDK(ctx, c, err, func(sdk *rollcall.Client) error {
-				return showNames(ctx, c, sdk, cmp.Or(*group, remote.DefaultGroup))
-			})
+			return listServicesOrNames(ctx, c, group.group)
 		}
-		if *group != "" {
-			return program.Usagef("group: it only filters the list of services; write the service as %s@@%s", *group, args[0])
-		}
-		s, err := parseService(args[0])
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
-		err = listInstances(ctx, c, s)
-		return orThroughSDK(ctx, c, err, func(sdk *rollcall.Client) error {
-			return showInstances(ctx, c, sdk, s, nil)
-		})
+		return listInstancesOrLookUp(ctx, c, s, &instanceFilter{}, false)
 	})
+}
+
+// listServicesOrNames lists services with their counts. Nacos only gives the names of one group.
+func listServicesOrNames(ctx context.Context, c *remote.Client, group string) error {
+	return orThroughSDK(ctx, c, listServices(ctx, c, group), func(sdk *rollcall.Client) error {
+		return showNames(ctx, c, sdk, cmp.Or(group, remote.DefaultGroup))
+	})
+}
+
+// listInstancesOrLookUp lists instances with their owners. Nacos only gives what clients see.
+func listInstancesOrLookUp(ctx context.Context, c *remote.Client, s serviceName, filter *instanceFilter, withMetadata bool) error {
+	return orThroughSDK(ctx, c, listInstances(ctx, c, s, filter, withMetadata), func(sdk *rollcall.Client) error {
+		return showInstances(ctx, c, sdk, s, filter.options())
+	})
+}
+
+// wantsDetails reports whether `services` and `instances` without a subcommand show the columns
+// of list. Scripts read their output too, so they do this only on a terminal.
+func wantsDetails(p *program.Process, cmd *cobra.Command, c *remote.Client) bool {
+	return p.OnTerminal() && !c.JSON && !cmd.Flags().Changed(remote.FlagVia)
 }
 
 // orThroughSDK repeats a query through the SDK if err says that the server is not Rollcall.
@@ -71,14 +82,23 @@ func listServices(ctx context.Context, c *remote.Client, group string) error {
 	if err != nil {
 		return err
 	}
+	if len(all.Services) == 0 {
+		c.NoteNamespace(ctx)
+	}
 	return c.Show(all, func(w io.Writer) {
-		if len(all.Services) == 0 {
+		switch {
+		case len(all.Services) == 0 && group != "":
+			fmt.Fprintf(w, "there are no services in group %s of namespace %s\n", group, c.NamespaceID())
+			return
+		case len(all.Services) == 0:
 			fmt.Fprintf(w, "there are no services in namespace %s\n", c.NamespaceID())
 			return
 		}
-		table.Row(w, "SERVICE", "HEALTHY", "INSTANCES", "SUBSCRIBERS", "REMARKS")
+		several := strings.Contains(c.Namespace, "*")
+		table.Row(w, slices.Concat([]string{"SERVICE"}, table.Optional(several, "NAMESPACE"), []string{"HEALTHY", "INSTANCES", "SUBSCRIBERS", "REMARKS"})...)
 		for _, s := range all.Services {
-			table.Row(w, nameOf(s.Service), strconv.Itoa(s.Healthy), strconv.Itoa(s.Instances), strconv.Itoa(s.Subscribers), held(s.Held))
+			table.Row(w, slices.Concat([]string{nameOf(s.Service)}, table.Optional(several, s.Namespace),
+				[]string{strconv.Itoa(s.Healthy), strconv.Itoa(s.Instances), strconv.Itoa(s.Subscribers), held(s.Held)})...)
 		}
 	})
 }
@@ -91,22 +111,24 @@ func held(held bool) string {
 	return ""
 }
 
-func listInstances(ctx context.Context, c *remote.Client, s serviceName) error {
-	all, err := fetchInstances(ctx, c, s)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.NotFound() {
-		return fmt.Errorf("%w%s", err, namesakeHint(ctx, c, s))
-	}
+func listInstances(ctx context.Context, c *remote.Client, s serviceName, filter *instanceFilter, withMetadata bool) error {
+	all, err := fetchInstances(ctx, c, s, "")
 	if err != nil {
-		return err
+		return withNamesakes(ctx, c, s, err)
+	}
+	empty := "has no instances"
+	if kept := slices.DeleteFunc(all.Instances, filter.drops); len(kept) < len(all.Instances) {
+		all.Instances, all.Total, empty = kept, len(kept), "has no such instances"
 	}
 	return c.Show(all, func(w io.Writer) {
 		if len(all.Instances) == 0 {
-			fmt.Fprintf(w, "%s has no instances\n", s)
+			fmt.Fprintln(w, s, empty)
 			return
 		}
-		table.Row(w, "INSTANCE", "CLUSTER", "HEALTH", "WEIGHT", "KIND", "LAST BEAT", "OWNER", "REMARKS")
+		table.Row(w, append([]string{"INSTANCE", "CLUSTER", "HEALTH", "WEIGHT", "KIND", "LAST BEAT", "OWNER", "REMARKS"}, table.Optional(withMetadata, "METADATA")...)...)
 		for i := range all.Instances {
-			instanceRow(w, &all.Instances[i], remarks(&all.Instances[i]))
+			in := &all.Instances[i]
+			instanceRow(w, in, append([]string{remarks(in)}, table.Optional(withMetadata, table.Pairs(in.Metadata))...)...)
 		}
 	})
 }
@@ -118,13 +140,15 @@ func instanceRow(w io.Writer, i *opsv1.InstanceState, last ...string) {
 	}, last...)...)
 }
 
-// fetchInstances returns the instances of a service.
-func fetchInstances(ctx context.Context, c *remote.Client, s serviceName) (opsv1.Instances, error) {
+// fetchInstances returns the instances of a service. If search is not empty, it returns only
+// those that have this text in their address, cluster or metadata.
+func fetchInstances(ctx context.Context, c *remote.Client, s serviceName, search string) (opsv1.Instances, error) {
 	var all opsv1.Instances
 	for offset := 0; offset == 0 || offset < all.Total; offset += remote.PageSize {
 		var page opsv1.Instances
 		err := c.Get(ctx, "/instances", remote.Query(
-			"namespace", c.Namespace, "group", s.group, "service", s.name, "offset", strconv.Itoa(offset), "limit", strconv.Itoa(remote.PageSize),
+			"namespace", c.Namespace, "group", s.group, "service", s.name, "search", search,
+			"offset", strconv.Itoa(offset), "limit", strconv.Itoa(remote.PageSize),
 		), &page)
 		if err != nil {
 			return all, err

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
@@ -28,13 +30,30 @@ func parseService(text string) (serviceName, error) {
 	return s, nil
 }
 
-// optionalService reads the service in the first argument. It returns an empty name if there is
-// no argument.
-func optionalService(args []string) (s serviceName, err error) {
+// groupFlag is the value of --group, the group of a service that is named without one.
+type groupFlag struct{ group string }
+
+// addGroupFlag adds --group to a command whose first argument is a service.
+func addGroupFlag(cmd *cobra.Command) *groupFlag {
+	g := &groupFlag{}
+	cmd.Flags().StringVarP(&g.group, "group", "g", "", "The group of the service (default DEFAULT_GROUP); or write group@@service.")
+	return g
+}
+
+// service parses the service in the first argument. It returns an empty name if there is no
+// argument.
+func (g *groupFlag) service(args []string) (s serviceName, err error) {
 	if len(args) == 0 {
 		return s, nil
 	}
-	return parseService(args[0])
+	if s, err = parseService(args[0]); err != nil || g.group == "" {
+		return s, err
+	}
+	if strings.Contains(args[0], groupSeparator) && s.group != g.group {
+		return s, program.Usagef("group: %q is not the group of %q; leave out --group", g.group, args[0])
+	}
+	s.group = g.group
+	return s, nil
 }
 
 // grouped returns group@@service.
@@ -91,5 +110,8 @@ func (s serviceName) sdk(namespace string) rollcall.Service {
 
 // fullName returns the name that the commands accept for a service of the SDK.
 func fullName(s rollcall.Service) string {
+	if name, err := parseService(s.Name); err == nil && strings.Contains(s.Group, "*") {
+		return name.String() // lists of several groups have the group in each name
+	}
 	return serviceName{cmp.Or(s.Group, remote.DefaultGroup), s.Name}.String()
 }

@@ -3,12 +3,15 @@ package services
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
 // maxNamesakes is the maximum number of services with the same name that are requested.
@@ -18,11 +21,14 @@ const maxNamesakes = "20"
 // other groups and namespaces that have a service of this name. It returns "" if there are
 // none.
 func namesakeHint(ctx context.Context, c *remote.Client, s serviceName) string {
-	names := namesakes(ctx, c, s)
-	if len(names) == 0 {
-		return ""
+	hint := ""
+	if names := namesakes(ctx, c, s); len(names) > 0 {
+		hint = "; there is " + strings.Join(names, " and ")
 	}
-	return "; there is " + strings.Join(names, " and ")
+	if problem, _ := c.NamespaceProblem(ctx, c.Namespace); problem != "" {
+		hint += "; " + problem
+	}
+	return table.Printable(hint)
 }
 
 // namesakeHintOf is orNamesakes for the flags --service and --group; "" without a service.
@@ -81,4 +87,23 @@ func otherGroups(ctx context.Context, c *remote.Client, s serviceName) (names []
 		}
 	}
 	return names
+}
+
+// withNamesakes adds [namesakeHint] to an error that says that a service or instance does not
+// exist. It returns other errors, and nil, unchanged.
+func withNamesakes(ctx context.Context, c *remote.Client, s serviceName, err error) error {
+	if !isNotFound(err) {
+		return err
+	}
+	return fmt.Errorf("%w%s", err, namesakeHint(ctx, c, s))
+}
+
+func isNotFound(err error) bool {
+	refused, ok := errors.AsType[*remote.StatusError](err)
+	return ok && refused.NotFound()
+}
+
+func isDenied(err error) bool {
+	refused, ok := errors.AsType[*remote.StatusError](err)
+	return ok && refused.Denied()
 }

@@ -17,7 +17,7 @@ import (
 func PastCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "past [SERVICE]",
-		Short: "Compare the registry at a past time with the current one",
+		Short: "Compare the registry at a past time with today's",
 		Long: `Compare the registry at a past time with the current one. With a service, compare its
 instances: which ones were added, removed or changed since, and by whom.
 
@@ -25,15 +25,16 @@ instances: which ones were added, removed or changed since, and by whom.
 1970. The history reaches back a week by default. The error for an earlier time names the
 earliest possible one.`,
 		Example: `  rollcall past --at 1h --different
-  rollcall past orders --at 2026-01-02T15:04:05Z`,
+  rollcall past --at 2026-01-02T15:04:05Z orders`,
 		Args:              program.Args(0, 1),
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
 	flags := cmd.Flags()
 	at := flags.String("at", "1h", "The time, or how long ago.")
 	different := flags.Bool("different", false, "Leave out what has not changed.")
+	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		s, err := optionalService(args)
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}

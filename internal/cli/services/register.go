@@ -12,9 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
 // registration describes the instance that a command works on.
@@ -27,6 +29,9 @@ type registration struct {
 	metadata   map[string]string
 	persistent bool
 	disabled   bool
+
+	group *groupFlag
+	state *opsv1.InstanceState // before the command; see [registration.locate]
 }
 
 func RegisterCommand(p *program.Process) *cobra.Command {
@@ -43,16 +48,17 @@ the server fails, it registers the instance at the next one of --server.
 Without --beat the command registers the instance once, over HTTP, and ends. Without
 heartbeats from another program the instance is unhealthy after 15 s and removed after
 30 s by default. A persistent instance stays until it is deregistered.`,
-		Example: `  rollcall register orders 10.0.0.7:8080 --metadata zone=a --beat
-  rollcall register billing@@orders '[2001:db8::7]:8080' --persistent`,
+		Example: `  rollcall register --beat --metadata zone=a orders 10.0.0.7:8080
+  rollcall register --persistent billing@@orders '[2001:db8::7]:8080'`,
 		Args:              program.Args(2, 2),
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
 	r := registration{}
+	r.group = addGroupFlag(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
 	flags.Float64Var(&r.weight, "weight", 1, "The relative share of requests, from 0 to 10000.")
-	pairs := flags.StringArray("metadata", nil, "Metadata as `key=value`. May be given more than once.")
+	pairs := flags.StringArray("metadata", nil, "Metadata as `key=value`. Repeat the flag for each entry.")
 	flags.BoolVar(&r.persistent, "persistent", false, "Register a persistent instance: it needs no heartbeats, and the server probes its health.")
 	flags.BoolVar(&r.disabled, "disabled", false, "Register the instance disabled: callers do not receive it.")
 	beat := flags.Bool("beat", false, "Keep the instance alive until interrupted, then deregister it.")
@@ -63,6 +69,7 @@ heartbeats from another program the instance is unhealthy after 15 s and removed
 		if err := r.check(); err != nil {
 			return err
 		}
+		warnOfCommas(c, *pairs)
 		if !*beat && !cmd.Flags().Changed(remote.FlagVia) {
 			c.Via = rollcall.HTTP // a --via from the environment or the settings file does not apply here
 		}
@@ -74,7 +81,7 @@ heartbeats from another program the instance is unhealthy after 15 s and removed
 
 // read sets r from the arguments and the key=value pairs of the metadata.
 func (r *registration) read(c *remote.Client, args, pairs []string) (err error) {
-	if r.service, err = parseService(args[0]); err != nil {
+	if r.service, err = r.group.service(args); err != nil {
 		return err
 	}
 	if r.instance, err = parseEndpoint(args[1]); err != nil {
@@ -127,13 +134,19 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 	case keep && r.persistent:
 		return program.Usagef("beat: a persistent instance needs no heartbeats; leave out --beat or --persistent")
 	case keep:
+		c.NoteNamespace(ctx)
 		return c.WithFailoverSDK(ctx, func(sdk *rollcall.Client) error { return keepAlive(ctx, c, sdk, r) })
 	case c.Via == rollcall.GRPC && !r.persistent:
 		return program.Usagef("%s: over gRPC the instance would go with this command; use http, or --beat to stay", remote.FlagVia)
 	}
+	replaced := replacedCluster(ctx, c, r)
 	if err := registerOnce(ctx, c, r); err != nil {
 		return err
 	}
+	if replaced != "" {
+		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x keep one persistent instance for an address in a service; this one replaces that in cluster %s\n", table.Printable(replaced))
+	}
+	c.NoteNamespace(ctx)
 	if err := printDone(c, "registered", r); err != nil || c.JSON {
 		return err
 	}
@@ -145,6 +158,20 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 	}
 	fmt.Fprintln(c.Notes, "without heartbeats it expires (by default it is unhealthy after 15 s and removed after 30 s); --beat keeps it alive")
 	return nil
+}
+
+// replacedCluster returns the cluster whose persistent instance a server loses if r is
+// registered, or "".
+func replacedCluster(ctx context.Context, c *remote.Client, r *registration) string {
+	if !r.persistent || !remote.NotRollcall(c.Get(ctx, "/self", nil, new(opsv1.Self))) {
+		return ""
+	}
+	for _, in := range r.lookUpAddress(ctx, c) {
+		if !in.Ephemeral && in.Cluster != r.cluster && !strings.HasPrefix(c.Product(ctx), "Nacos 1.") {
+			return in.Cluster
+		}
+	}
+	return ""
 }
 
 // isUnhealthy reports whether the server says that an instance is unhealthy. Look-ups do

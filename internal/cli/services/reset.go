@@ -3,8 +3,6 @@ package services
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -17,18 +15,17 @@ import (
 func ResetCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset SERVICE IP:PORT",
-		Short: "Remove the changes that operators made to an instance",
+		Short: "Undo what operators have changed of an instance",
 		Long: `Remove the changes that operators made to an instance, so that it has the weight,
 metadata and enabled state that its client registers. ` + "`rollcall why SERVICE IP:PORT`" + `
 shows these changes. The instance need not be registered.`,
-		Example:           `  rollcall reset orders 10.0.0.7:8080`,
-		Args:              program.Args(2, 2),
-		ValidArgsFunction: program.Completer(p, completeInstance),
+		Example: `  rollcall reset orders 10.0.0.7:8080`,
+		Args:    program.Args(2, 2),
 	}
 	r := registration{}
-	cmd.Flags().StringVar(&r.cluster, "cluster", "DEFAULT", "The cluster of the instance.")
+	r.addTargetFlags(p, cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		if err := r.read(c, args, nil); err != nil {
+		if err := r.locate(ctx, c, args); err != nil {
 			return err
 		}
 		return resetInstance(ctx, c, &r)
@@ -39,11 +36,8 @@ func resetInstance(ctx context.Context, c *remote.Client, r *registration) error
 	body, err := c.Do(ctx, http.MethodDelete, remote.OperatorAPI+"/override", remote.Query(
 		"namespace", c.Namespace, "group", r.service.group, "service", r.service.name,
 		"ip", r.instance.host, "port", r.instance.port, "cluster", r.cluster))
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.NotFound() {
-		return fmt.Errorf("%w%s", err, namesakeHint(ctx, c, r.service))
-	}
 	if err != nil {
-		return err
+		return withNamesakes(ctx, c, r.service, err)
 	}
 	defer body.Close()
 	var ended opsv1.OverrideEnded

@@ -1,154 +1,191 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
-// serviceVerb is a subcommand of `rollcall service`: the call of the operator API, the flags
-// that it takes, and the verb for the message when it is done.
-type serviceVerb struct {
-	method, path string
-	flags        []string
-	done         string
-}
-
-func serviceVerbs() map[string]serviceVerb {
-	settings := []string{"protect-threshold", "selector", "disabled", "metadata"}
-	return map[string]serviceVerb{
-		"create": {http.MethodPost, "/service", settings, "created"},
-		"set":    {http.MethodPatch, "/service", settings, "changed"},
-		"delete": {http.MethodDelete, "/service", nil, "deleted"},
-		"probe":  {http.MethodPatch, "/cluster", []string{"cluster", "kind", "port", "path", "headers", "status"}, "changed"},
-	}
-}
-
-// serviceParameters are the parameters of the operator API whose name is not that of the flag.
-var serviceParameters = map[string]string{"protect-threshold": "protectThreshold", "kind": "probe"}
-
+// ServiceCommand returns `rollcall service`, the earlier form of the subcommands of `services`.
 func ServiceCommand(p *program.Process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "service [create|set|delete|probe] SERVICE",
-		Short: "Show the settings of a service, create, change or delete it",
-		Long: `Show the settings of a service, create it, change its settings, or delete it. Settings
-without a flag stay as they are. A service that was created stays when it has no instances.
+	cmd := showServiceCommand(p, "service SERVICE")
+	cmd.Hidden = true
+	cmd.Long = cmd.Short + `. "rollcall services" has the same commands.`
+	subs := []*cobra.Command{addServiceCommand(p, "create"), setServiceCommand(p), deleteServiceCommand(p), probeCommand(p)}
+	for _, sub := range subs {
+		sub.Args = program.Args(0, 1) // without an argument, the verb is the name of a service
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) (err error) {
+		for _, sub := range subs {
+			sub.Flags().VisitAll(func(f *pflag.Flag) {
+				if given := cmd.Flags().Lookup(f.Name); given != nil && given.Hidden && given.Changed {
+					err = fmt.Errorf("%s: write `rollcall services %s SERVICE` to change it", f.Name, sub.Name())
+				}
+			})
+		}
+		return cmp.Or(err, program.Args(1, 1)(cmd, args))
+	}
+	return program.Subcommands(cmd, subs...)
+}
 
-probe sets how the server checks the persistent instances of a cluster.`,
-		Example: `  rollcall service orders
-  rollcall service set orders --protect-threshold 0.5 --metadata team=a
-  rollcall service probe orders --kind http --path /healthz`,
-		Args:              serviceArguments,
-		ValidArgsFunction: program.Completer(p, completeServiceVerb),
+func showServiceCommand(p *program.Process, use string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     use,
+		Short:   "Show the settings of a service",
+		Example: `  rollcall services show orders`,
+		Args:    program.Args(1, 1),
+	}
+	cmd.ValidArgsFunction = program.Completer(p, completeService)
+	group := addGroupFlag(cmd)
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		s, err := group.service(args)
+		if err != nil {
+			return err
+		}
+		return showService(ctx, c, s)
+	})
+}
+
+func showService(ctx context.Context, c *remote.Client, s serviceName) error {
+	settings, err := fetchSettings(ctx, c, s)
+	if err != nil {
+		return withNamesakes(ctx, c, s, err)
+	}
+	return c.Show(settings, func(w io.Writer) { settingRows(w, &settings) })
+}
+
+func fetchSettings(ctx context.Context, c *remote.Client, s serviceName) (settings opsv1.ServiceSettings, err error) {
+	err = c.Get(ctx, "/service", remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name), &settings)
+	return settings, err
+}
+
+func addServiceCommand(p *program.Process, verb string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     verb + " SERVICE",
+		Short:   "Create a service that stays when it has no instances",
+		Example: `  rollcall services add --protect-threshold 0.5 orders`,
+		Args:    program.Args(1, 1),
+	}
+	addSettingFlags(cmd.Flags())
+	return serviceChangeCommand(p, cmd, http.MethodPost, "/service", "created")
+}
+
+func setServiceCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "set SERVICE",
+		Short:   "Change the settings of a service",
+		Long:    `Change the settings of a service. Settings without a flag stay as they are.`,
+		Example: `  rollcall services set --protect-threshold 0.5 --metadata team=a orders`,
+		Args:    program.Args(1, 1),
+	}
+	addSettingFlags(cmd.Flags())
+	return serviceChangeCommand(p, cmd, http.MethodPatch, "/service", "changed")
+}
+
+func deleteServiceCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "delete SERVICE",
+		Short:   "Delete a service that has no instances",
+		Example: `  rollcall services delete orders`,
+		Args:    program.Args(1, 1),
+	}
+	return serviceChangeCommand(p, cmd, http.MethodDelete, "/service", "deleted")
+}
+
+func probeCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "probe SERVICE",
+		Short:   "Set how the server checks the persistent instances of a service",
+		Example: `  rollcall services probe --kind http --path /healthz orders`,
+		Args:    program.Args(1, 1),
 	}
 	flags := cmd.Flags()
-	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this, look-ups return all; 0 to 1.")
-	flags.String("selector", "", "Expression by which look-ups choose instances; empty for none.")
-	flags.Bool("disabled", false, "Refuse look-ups by clients of 0.9 and 1.x.")
-	flags.StringArray("metadata", nil, "Entry `KEY=VALUE` to set, or KEY- to remove; can be given several times.")
-	flags.String("cluster", "DEFAULT", "The cluster of the service whose probe to set.")
+	flags.String("cluster", rollcall.DefaultCluster, "The cluster of the service whose probe to set.")
 	flags.String("kind", "", "Probe with tcp, http or none.")
 	flags.Int("port", 0, "Port to probe; 0 for that of each instance.")
 	flags.String("path", "", "Path to request with http.")
 	flags.String("headers", "", "Headers to send with http, as `name:value|name:value`.")
 	flags.Int("status", 0, "Status that http expects.")
+	return serviceChangeCommand(p, cmd, http.MethodPatch, "/cluster", "changed")
+}
+
+func addSettingFlags(flags *pflag.FlagSet) {
+	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this, look-ups return all; 0 to 1.")
+	flags.String("selector", "", "Expression by which look-ups choose instances; empty for none.")
+	flags.Bool("disabled", false, "Refuse look-ups by clients of 0.9 and 1.x.")
+	flags.StringArray("metadata", nil, "Entry `KEY=VALUE` to set, or KEY- to remove. May be repeated.")
+}
+
+// serviceChangeCommand completes a command that calls the operator API for a service. The flags
+// that cmd has so far are the parameters. done is the verb of the confirmation.
+func serviceChangeCommand(p *program.Process, cmd *cobra.Command, method, path, done string) *cobra.Command {
+	var settings []*pflag.Flag
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { settings = append(settings, f) })
+	cmd.ValidArgsFunction = program.Completer(p, completeService)
+	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		s, err := parseService(args[len(args)-1])
+		if len(args) == 0 {
+			if err := showService(ctx, c, serviceName{cmp.Or(group.group, remote.DefaultGroup), cmd.CalledAs()}); !isNotFound(err) {
+				return err
+			}
+			return &program.UsageError{Err: program.Args(1, 1)(cmd, nil)}
+		}
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
 		q := remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name)
-		verb := ""
-		if len(args) == 2 {
-			verb = args[0]
+		given, err := addSettings(c, q, settings)
+		if err != nil {
+			return err
 		}
-		change := serviceVerbs()[verb]
-		if err := addSettings(q, flags, verb, &change); err != nil {
-			return &program.UsageError{Err: err}
+		if method == http.MethodPatch && given == 0 {
+			return program.Usagef("%s: no setting is given; see `%s --help`", program.Name(cmd), cmd.CommandPath())
 		}
-		return callService(ctx, c, s, &change, q)
+		answer, err := c.Read(ctx, method, remote.OperatorAPI+path, q)
+		if err != nil {
+			return withNamesakes(ctx, c, s, err)
+		}
+		return c.Show(json.RawMessage(answer), func(w io.Writer) { fmt.Fprintf(w, "%s %s\n", done, s) })
 	})
 }
 
-func serviceArguments(cmd *cobra.Command, args []string) error {
-	if len(args) == 2 && serviceVerbs()[args[0]].method != "" || len(args) == 1 {
-		return nil
-	}
-	return fmt.Errorf("service: invalid arguments; write `rollcall %s`", cmd.Use)
-}
-
-// addSettings adds the flags that were given to the parameters of a change.
-func addSettings(q url.Values, flags *pflag.FlagSet, verb string, change *serviceVerb) (err error) {
-	settings := append(serviceVerbs()["set"].flags, serviceVerbs()["probe"].flags...)
-	given := 0
-	for _, name := range settings {
-		f := flags.Lookup(name)
+// addSettings adds the flags that were given to the parameters of a change, and counts them.
+func addSettings(c *remote.Client, q url.Values, settings []*pflag.Flag) (given int, err error) {
+	parameters := map[string]string{"protect-threshold": "protectThreshold", "kind": "probe"}
+	for _, f := range settings {
+		value := f.Value.String()
+		if f.Name == "cluster" { // it selects, and sets nothing
+			q.Set(f.Name, value)
+			continue
+		}
 		if !f.Changed {
 			continue
 		}
-		if !slices.Contains(change.flags, name) {
-			if verb == "" {
-				changes := "set"
-				if slices.Contains(serviceVerbs()["probe"].flags, name) {
-					changes = "probe"
-				}
-				return fmt.Errorf("%s: write `rollcall service %s SERVICE` to change it", name, changes)
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			if value, err = readLabels(list.GetSlice()); err != nil {
+				return 0, program.Usagef("%s: %w", f.Name, err)
 			}
-			return fmt.Errorf("%s: `rollcall service %s` does not take it", name, verb)
+			warnOfCommas(c, list.GetSlice())
 		}
-		if name != "cluster" {
-			given++
-		}
-		value := f.Value.String()
-		if name == "metadata" {
-			words, _ := flags.GetStringArray(name) // the flag is there
-			if value, err = readLabels(words); err != nil {
-				return fmt.Errorf("metadata: %w", err)
-			}
-		}
-		parameter, other := serviceParameters[name]
-		if !other {
-			parameter = name
-		}
-		q.Set(parameter, value)
+		q.Set(cmp.Or(parameters[f.Name], f.Name), value)
+		given++
 	}
-	if change.method == http.MethodPatch && given == 0 {
-		return errors.New("service: no setting is given; see `rollcall service --help`")
-	}
-	if verb == "probe" && !q.Has("cluster") {
-		q.Set("cluster", flags.Lookup("cluster").DefValue)
-	}
-	return nil
-}
-
-// callService makes a change, or none, and shows the settings after it.
-func callService(ctx context.Context, c *remote.Client, s serviceName, change *serviceVerb, q url.Values) error {
-	if change.method == "" {
-		var settings opsv1.ServiceSettings
-		if err := c.Get(ctx, "/service", q, &settings); err != nil {
-			return err
-		}
-		return c.Show(settings, func(w io.Writer) { settingRows(w, &settings) })
-	}
-	answer, err := c.Read(ctx, change.method, remote.OperatorAPI+change.path, q)
-	if err != nil {
-		return err
-	}
-	return c.Show(json.RawMessage(answer), func(w io.Writer) { fmt.Fprintf(w, "%s %s\n", change.done, s) })
+	return given, nil
 }
 
 func settingRows(w io.Writer, s *opsv1.ServiceSettings) {

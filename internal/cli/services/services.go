@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,28 +15,62 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// ServicesCommand returns `rollcall services`.
 func ServicesCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "services",
-		Short: "List the names of services; works with any server",
-		Long: `List the names of the services in a group. This works with Rollcall and Nacos.
-` + "`rollcall list`" + ` also shows the numbers of instances and subscribers.`,
+		Short: "List services; show, add, change and delete one",
+		Long: `List services; show, add, change and delete one.
+
+Without a command this is "services list" on a terminal. In a pipe, and with --json or
+--via, it prints only the names in one group, as clients see them.`,
+		Example: `  rollcall services
+  rollcall services list --namespace '*'
+  rollcall services show orders`,
+	}
+	group := cmd.Flags().StringP("group", "g", "", "Only the services of this group; * for all.")
+	remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, _ []string) error {
+		if wantsDetails(p, cmd, c) {
+			// The user may have the permission for the default group only.
+			if err := listServices(ctx, c, *group); !remote.NotRollcall(err) && !isDenied(err) {
+				return err
+			}
+		}
+		return listNames(ctx, c, cmp.Or(*group, remote.DefaultGroup), cmd.Flags().Changed(remote.FlagVia))
+	})
+	return program.Subcommands(cmd, listServicesCommand(p), showServiceCommand(p, "show SERVICE"),
+		addServiceCommand(p, "add"), setServiceCommand(p), deleteServiceCommand(p), probeCommand(p))
+}
+
+func listServicesCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List services with their numbers of instances and subscribers",
+		Long: `List the services of a namespace with their numbers of instances and subscribers. Nacos
+gives only the names in one group.`,
+		Example: `  rollcall services list
+  rollcall services list --namespace '*' --group billing`,
 		Args: program.Args(0, 0),
 	}
-	group := cmd.Flags().String("group", remote.DefaultGroup, "The group.")
-	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, _ []string) error {
-		list := func(sdk *rollcall.Client) error { return showNames(ctx, c, sdk, *group) }
-		err := c.WithSDK(ctx, list)
-		if cmd.Flags().Changed(remote.FlagVia) || !errors.Is(err, rollcall.ErrUnauthorized) && !errors.Is(err, rollcall.ErrForbidden) {
-			return err
-		}
-		// Over HTTP, Nacos 3.x lists services to administrators only; over gRPC to all clients.
-		c.Via = rollcall.GRPC
-		if c.WithSDK(ctx, list) != nil {
-			return err
-		}
-		return nil
+	group := cmd.Flags().StringP("group", "g", "", "Only the services of this group.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		return listServicesOrNames(ctx, c, *group)
 	})
+}
+
+// listNames prints the names of the services in a group. Unless the user has chosen the protocol,
+// it tries gRPC after a refusal: over HTTP, Nacos 3.x lists services to administrators only.
+func listNames(ctx context.Context, c *remote.Client, group string, protocolChosen bool) error {
+	list := func(sdk *rollcall.Client) error { return showNames(ctx, c, sdk, group) }
+	err := c.WithSDK(ctx, list)
+	if protocolChosen || !errors.Is(err, rollcall.ErrUnauthorized) && !errors.Is(err, rollcall.ErrForbidden) {
+		return err
+	}
+	c.Via = rollcall.GRPC
+	if c.WithSDK(ctx, list) != nil {
+		return err
+	}
+	return nil
 }
 
 // serviceNames is the JSON output of `rollcall services`.
@@ -55,6 +90,9 @@ func showNames(ctx context.Context, c *remote.Client, sdk *rollcall.Client, grou
 		}
 		all.Services = append(all.Services, s.Name)
 	}
+	if len(all.Services) == 0 {
+		c.NoteNamespace(ctx)
+	}
 	return c.Show(all, func(w io.Writer) {
 		if len(all.Services) == 0 {
 			fmt.Fprintf(w, "there are no services in group %s of namespace %s\n", group, c.NamespaceID())
@@ -62,7 +100,7 @@ func showNames(ctx context.Context, c *remote.Client, sdk *rollcall.Client, grou
 		}
 		table.Row(w, "SERVICE")
 		for _, name := range all.Services {
-			table.Row(w, serviceName{group, name}.String())
+			table.Row(w, fullName(rollcall.Service{Group: group, Name: name}))
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -16,11 +17,11 @@ import (
 func WatchCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [SERVICE]",
-		Short: "Show the instances of a service, or the list of services, and follow changes",
+		Short: "Follow the changes of a service, or of the list of services",
 		Long: `Show the instances of a service and then each change, as clients receive them, until
 interrupted. + marks an added instance, - a removed one, and ~ a changed one with its
-previous values. Without SERVICE, follow the list of services in a group. This works with
-Rollcall and Nacos.
+previous values. Without SERVICE, follow the list of services in a group, in which *
+matches any text. This works with Rollcall and Nacos.
 
 After a lost connection, the changes in the meantime are shown. With --json, each change
 is one object per line; the first contains the complete list.`,
@@ -29,17 +30,17 @@ is one object per line; the first contains the complete list.`,
 		Args:              program.Args(0, 1),
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
-	group := cmd.Flags().String("group", remote.DefaultGroup, "The group of the services; * matches any text.")
-	shown := addInstanceFlags(cmd)
+	group := addGroupFlag(cmd)
+	filter := addInstanceFilter(cmd)
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, args []string) error {
 		if len(args) == 0 {
-			return watch(ctx, c, func(v *viewer) error { return v.services(ctx, *group) })
+			return watch(ctx, c, func(v *viewer) error { return v.services(ctx, cmp.Or(group.group, remote.DefaultGroup)) })
 		}
-		s, err := parseService(args[0])
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
-		return watch(ctx, c, func(v *viewer) error { return v.instances(ctx, s, shown()) })
+		return watch(ctx, c, func(v *viewer) error { return v.instances(ctx, s, filter.options()) })
 	})
 }
 

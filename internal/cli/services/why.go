@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,22 +26,23 @@ For one instance, also explain why it is registered or who removed it and when, 
 subscribers have received that change. The exit code is 1 if the service or the given
 instance does not exist.`,
 		Example: `  rollcall why orders
-  rollcall why orders 10.0.0.7:8080 --healthy-only
-  rollcall why billing@@orders '[2001:db8::7]:8080' --clusters east`,
+  rollcall why --healthy orders 10.0.0.7:8080
+  rollcall why --cluster east billing@@orders '[2001:db8::7]:8080'`,
 		Args:              program.Args(1, 2),
 		ValidArgsFunction: program.Completer(p, completeInstance),
 	}
 	flags := cmd.Flags()
-	clusters := flags.StringSlice("clusters", nil, "Explain a look-up of these clusters only.")
-	healthyOnly := flags.Bool("healthy-only", false, "Explain a look-up of healthy instances only.")
+	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	program.AliasFlag(flags, "cluster", "clusters")
+	program.AliasFlag(flags, "healthy", "healthy-only")
 	api := flags.String("api", "v1", "Explain a look-up over this API: v1, v2, v3 or grpc. Their rules differ.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		s, err := parseService(args[0])
+		s, err := group.service(args)
 		if err != nil {
 			return err
 		}
 		q := remote.Query("namespace", c.Namespace, "group", s.group, "service", s.name,
-			"clusters", strings.Join(*clusters, ","), "healthyOnly", strconv.FormatBool(*healthyOnly), "api", *api)
+			"clusters", strings.Join(filter.clusters, ","), "healthyOnly", strconv.FormatBool(filter.healthy), "api", *api)
 		if len(args) == 2 {
 			e, err := parseAddress(args[1])
 			if err != nil {
@@ -49,14 +51,14 @@ instance does not exist.`,
 			q.Set("ip", e.host)
 			q.Set("port", e.port)
 		}
-		return explain(ctx, c, q)
+		return explain(ctx, c, s, q)
 	})
 	_ = cmd.RegisterFlagCompletionFunc("api", // the flag is there, so there is no error
 		cobra.FixedCompletions([]cobra.Completion{"v1", "v2", "v3", "grpc"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-func explain(ctx context.Context, c *remote.Client, q map[string][]string) error {
+func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values) error {
 	var e opsv1.Explanation
 	if err := c.Get(ctx, "/explain", q, &e); err != nil {
 		return err
@@ -69,6 +71,11 @@ func explain(ctx context.Context, c *remote.Client, q map[string][]string) error
 		historyRows(w, &e)
 	})
 	aboutOne := q["ip"] != nil
+	if !e.Exists && len(e.Elsewhere) == 0 {
+		if hint := namesakeHint(ctx, c, s); hint != "" {
+			fmt.Fprintln(c.Notes, "note: "+strings.TrimPrefix(hint, "; "))
+		}
+	}
 	if err == nil && (!e.Exists || aboutOne && len(e.Candidates) == 0) {
 		return program.ErrReported
 	}
@@ -124,8 +131,12 @@ func historyRows(w io.Writer, e *opsv1.Explanation) {
 		shown.member = shown.member || len(e.History[i].Members) > 0
 	}
 	entryHeading(w, shown)
-	for i := range e.History {
-		v := &e.History[len(e.History)-1-i]
-		(&entry{time: v.Time, event: v}).row(w, shown)
+	var entries []entry
+	for i := range slices.Backward(e.History) {
+		entries = append(entries, entry{time: e.History[i].Time, event: &e.History[i]})
+	}
+	linkStates(entries)
+	for i := range entries {
+		entries[i].row(w, shown)
 	}
 }

@@ -80,7 +80,16 @@ func (s *sentences) members(q *Question, e *opsv1.Explanation) {
 		if len(e.Candidates) > 1 {
 			what += " of cluster " + c.Cluster
 		}
-		s.add("%s is in %s, %s.", what, q.Service.Grouped(), returned(c.Verdict))
+		switch {
+		case c.Verdict == string(registry.Kept) && !c.Healthy:
+			s.add("%s is in %s, but it is unhealthy; clients that check health do not call it.", what, q.Service.Grouped())
+		case c.Verdict == string(registry.Kept) && c.Weight == 0:
+			s.add("%s is in %s, but it has weight 0; clients that use weights do not call it.", what, q.Service.Grouped())
+		case c.Kept && !c.Healthy:
+			s.add("%s is in %s and is unhealthy, but%s.", what, q.Service.Grouped(), strings.TrimPrefix(returned(c.Verdict), "and"))
+		default:
+			s.add("%s is in %s, %s.", what, q.Service.Grouped(), returned(c.Verdict))
+		}
 	}
 	if slices.ContainsFunc(e.Candidates, func(c opsv1.Candidate) bool { return c.Verdict == string(registry.KeptByThreshold) }) {
 		s.protected(e)

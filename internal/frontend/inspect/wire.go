@@ -35,6 +35,9 @@ func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 		out.ExpiresIn = new(max(remove-st.SinceBeat, 0).Milliseconds())
 	}
 	out.Override = wireOverride(st.Override)
+	if st.Override != nil && st.Override.Weight != nil {
+		out.Override.RegisteredWeight = new(st.RegisteredWeight)
+	}
 	return out
 }
 

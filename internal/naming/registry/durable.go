@@ -1,7 +1,9 @@
 package registry
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -89,9 +91,47 @@ func (s *Store) configure(sh *shard, svc *service, key ServiceKey, info ServiceI
 }
 
 func (s *Store) setInfo(sh *shard, svc *service, info *ServiceInfo, m Meta) {
+	detail := describeSettings(svc.info, info)
 	svc.info = info
-	s.emit(sh, Event{Kind: ServiceUpdated, At: m.At, Cause: m.Cause, Service: svc.key, Revision: svc.changed(&m)})
+	s.emit(sh, Event{Kind: ServiceUpdated, At: m.At, Cause: m.Cause, Service: svc.key, Revision: svc.changed(&m), Detail: detail})
 }
+
+// describeSettings names the settings that differ from those before, with their new values.
+func describeSettings(before, after *ServiceInfo) string {
+	var changes []string
+	if before.ProtectThreshold != after.ProtectThreshold {
+		changes = append(changes, "protect threshold "+strconv.FormatFloat(float64(after.ProtectThreshold), 'g', -1, 32))
+	}
+	if before.Disabled != after.Disabled {
+		changes = append(changes, "disabled "+strconv.FormatBool(after.Disabled))
+	}
+	if before.Selector.Expression != after.Selector.Expression {
+		changes = append(changes, "selector "+cmp.Or(after.Selector.Expression, SelectorNone))
+	}
+	if before.Metadata != after.Metadata {
+		was, is := before.Metadata.Map(), after.Metadata.Map()
+		var keys []string
+		for key, value := range is {
+			if old, ok := was[key]; !ok || old != value {
+				keys = append(keys, key+"="+value)
+			}
+			delete(was, key)
+		}
+		for key := range was {
+			keys = append(keys, key+"-")
+		}
+		slices.Sort(keys)
+		changes = append(changes, "metadata "+strings.Join(keys, " "))
+	}
+	text := strings.Join(changes, ", ")
+	if len(text) > maxDetail {
+		return strings.ToValidUTF8(text[:maxDetail], "") + "…"
+	}
+	return text
+}
+
+// maxDetail limits the description of changed settings, in bytes.
+const maxDetail = 200
 
 // configureCluster sets the settings of a cluster that a user chose. It creates the service
 // if it does not exist.

@@ -163,6 +163,8 @@ type InstanceStatus struct {
 	// the instance.
 	SinceBeat time.Duration
 	Override  *Override // nil when there is none
+	// RegisteredWeight is the weight without the override. It is set with Override.
+	RegisteredWeight float64
 }
 
 // InstanceStatuses returns every instance of a service with its owners, in the order of
@@ -186,7 +188,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 		}
 		if o := sh.overlay(key, r.key()); o != nil {
 			over := o.Override
-			st.Override = &over
+			st.Override, st.RegisteredWeight = &over, r.seen().base.Weight
 		}
 		out[i] = st
 	}

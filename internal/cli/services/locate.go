@@ -1,0 +1,114 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// addTargetFlags adds the flags that select a registered instance, with the arguments
+// SERVICE IP:PORT.
+func (r *registration) addTargetFlags(p *program.Process, cmd *cobra.Command) {
+	cmd.ValidArgsFunction = program.Completer(p, completeInstance)
+	cmd.Flags().StringVar(&r.cluster, "cluster", "", "The cluster of the instance, if several have its address.")
+	r.group = addGroupFlag(cmd)
+}
+
+// locate reads the arguments of a command for a registered instance. Without --cluster it
+// chooses the only cluster that has the address, or else the default cluster. It sets r.state
+// if the server is Rollcall and has the instance.
+func (r *registration) locate(ctx context.Context, c *remote.Client, args []string) error {
+	if err := r.read(c, args, nil); err != nil {
+		return err
+	}
+	if err := c.Authenticate(ctx); err != nil {
+		return err
+	}
+	states, clusters, err := r.atAddress(ctx, c)
+	if err != nil {
+		return err
+	}
+	switch {
+	case r.cluster != "":
+	case len(clusters) == 0 || slices.Contains(clusters, rollcall.DefaultCluster):
+		r.cluster = rollcall.DefaultCluster
+	case len(clusters) == 1:
+		r.cluster = clusters[0]
+	default:
+		return program.Usagef("%s is in the clusters %s of %s; choose one with --cluster", r.instance, table.Printable(strings.Join(clusters, ", ")), r.service)
+	}
+	if n := slices.IndexFunc(states, func(s opsv1.InstanceState) bool { return s.Cluster == r.cluster }); n >= 0 {
+		r.state = &states[n]
+	}
+	return nil
+}
+
+// atAddress returns the clusters of the service that have the address, and from Rollcall also
+// the instances. It returns none if the server refuses: the user may only have the permission
+// to write.
+func (r *registration) atAddress(ctx context.Context, c *remote.Client) (states []opsv1.InstanceState, clusters []string, err error) {
+	search := r.instance.String()
+	if strings.Contains(r.instance.host, ":") {
+		search = ":" + r.instance.port // an IPv6 address has many spellings
+	}
+	all, err := fetchInstances(ctx, c, r.service, search)
+	if _, answered := errors.AsType[*remote.StatusError](err); err != nil && !answered {
+		return nil, nil, err
+	}
+	if remote.NotRollcall(err) && r.cluster == "" {
+		for _, in := range r.lookUpAddress(ctx, c) {
+			clusters = append(clusters, in.Cluster)
+		}
+	}
+	for _, in := range all.Instances {
+		if sameHost(strings.Trim(in.IP, "[]"), r.instance.host) && in.Port == int32(r.instance.number) {
+			states, clusters = append(states, in), append(clusters, in.Cluster)
+		}
+	}
+	return states, clusters, nil
+}
+
+// lookUpAddress returns the instances of all clusters that clients see at the address; none
+// if the look-up fails.
+func (r *registration) lookUpAddress(ctx context.Context, c *remote.Client) (list []*rollcall.Instance) {
+	overHTTP := *c
+	overHTTP.Via = rollcall.HTTP
+	_ = overHTTP.WithSDK(ctx, func(sdk *rollcall.Client) error { // the request that follows reports errors
+		ctx, cancel := c.RequestContext(ctx)
+		defer cancel()
+		found, err := sdk.Lookup(ctx, r.service.sdk(c.Namespace))
+		if err != nil {
+			return err
+		}
+		for in := range found.All() {
+			if sameHost(in.IP, r.instance.host) && in.Port == r.instance.number {
+				list = append(list, in)
+			}
+		}
+		return nil
+	})
+	return list
+}
+
+// hint returns the command line of another command for the instance.
+func (r *registration) hint(c *remote.Client, command string) string {
+	var flags []string
+	if r.cluster != rollcall.DefaultCluster {
+		flags = []string{"--cluster", r.cluster}
+	}
+	return c.Hint(command, flags, r.service.String(), r.instance.String())
+}
+
+// listHint returns the command line that lists the instances of the service with their owners.
+func (r *registration) listHint(c *remote.Client) string {
+	return c.Hint("instances list", nil, r.service.String())
+}
