@@ -1,0 +1,104 @@
+// Package archive reads and writes the ZIP files in which Nacos exports configurations.
+//
+// Each configuration is an entry GROUP/DATAID. The current format describes them in the entry
+// .metadata.yml. The old one has .meta.yml, which holds only application names and is optional.
+// Neither carries namespaces, tags, gray versions or history.
+//
+// [Read] also accepts archives that people have unpacked and packed again: with an enclosing
+// folder, files of macOS and Windows, backslashes, GBK names, or text saved as UTF-16.
+package archive
+
+import (
+	"archive/zip"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Format is the kind of an archive's metadata.
+type Format uint8
+
+// The formats.
+const (
+	// Current has type, application and description. All Nacos versions since 1.4.2 read it.
+	Current Format = iota
+	// Old has only the application. Nacos 3 does not read it.
+	Old
+)
+
+// metadataName returns the name of the entry with the metadata.
+func (f Format) metadataName() string {
+	if f == Old {
+		return ".meta.yml"
+	}
+	return ".metadata.yml"
+}
+
+// Config is one configuration in an archive.
+type Config struct {
+	Group, DataID, Content string
+	// Type comes from the metadata, or else from the ending of DataID.
+	Type, App, Description string
+}
+
+// FromVersion returns what an archive holds of a version.
+func FromVersion(key catalog.Key, v *catalog.Version) Config {
+	a := v.Attributes()
+	return Config{Group: key.Group, DataID: key.DataID, Content: v.Content, Type: a.Type, App: a.App, Description: a.Description}
+}
+
+// Change returns the publish of c in a namespace. Attributes that c lacks keep their values.
+func (c Config) Change(namespace string) catalog.Change {
+	given := func(s string) *string {
+		if s == "" {
+			return nil
+		}
+		return &s
+	}
+	return catalog.Change{
+		Key:     catalog.Key{Namespace: namespace, Group: c.Group, DataID: c.DataID},
+		Content: c.Content,
+		Patch:   catalog.Patch{Type: given(c.Type), App: given(c.App), Description: given(c.Description)},
+	}
+}
+
+func (c Config) entryName() string { return c.Group + "/" + c.DataID }
+
+// Check returns the error that [Write] would return before it writes anything. The names "." and
+// ".." are valid in Nacos, but an entry with them would be unpacked in another folder.
+func Check(list []Config) error {
+	for _, c := range list {
+		if c.Group == "." || c.Group == ".." || c.DataID == "." || c.DataID == ".." {
+			return fmt.Errorf("%q cannot be a path in a ZIP file; rename the configuration or leave it out", c.entryName())
+		}
+	}
+	return nil
+}
+
+// Write writes an archive. Its entries get the time modified.
+func Write(w io.Writer, format Format, list []Config, modified time.Time) error {
+	if err := Check(list); err != nil {
+		return err
+	}
+	z := zip.NewWriter(w)
+	add := func(name, content string) error {
+		entry, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: modified})
+		if err == nil {
+			_, err = io.WriteString(entry, content)
+		}
+		return err
+	}
+	for _, c := range list {
+		if err := add(c.entryName(), c.Content); err != nil {
+			return err
+		}
+	}
+	if metadata := encodeMetadata(format, list); metadata != "" {
+		if err := add(format.metadataName(), metadata); err != nil {
+			return err
+		}
+	}
+	return z.Close()
+}

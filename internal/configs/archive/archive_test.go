@@ -1,0 +1,148 @@
+package archive
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
+)
+
+func readFile(t testing.TB, name string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// exports returns the real exports of Nacos and their repacked forms.
+func exports() []string {
+	original, _ := filepath.Glob("testdata/*.zip")
+	repacked, _ := filepath.Glob("testdata/repacked/*.zip")
+	return append(original, repacked...)
+}
+
+// pack returns an archive of names and contents.
+func pack(pairs ...string) []byte {
+	var b bytes.Buffer
+	z := zip.NewWriter(&b)
+	for pair := range slices.Chunk(pairs, 2) {
+		w, _ := z.Create(pair[0])
+		_, _ = w.Write([]byte(pair[1]))
+	}
+	_ = z.Close()
+	return b.Bytes()
+}
+
+func TestExportsOfNacos(t *testing.T) {
+	var expected struct {
+		Configs []struct{ Group, DataID, Content, Type, AppName, Desc string }
+	}
+	if err := json.Unmarshal(readFile(t, "testdata/expected.json"), &expected); err != nil || len(exports()) < 18 {
+		t.Fatal(err, exports())
+	}
+	for _, name := range exports() {
+		got, err := Read(readFile(t, name), Limits{})
+		if strings.Contains(name, "gbk-content") {
+			if !errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), "line 4 of \"DEFAULT_GROUP/order-service.yaml") && !strings.Contains(err.Error(), "支付-限额") {
+				t.Errorf("%s: got %v, want an error that names the file", name, err)
+			}
+			continue
+		} else if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		var want []Config
+		for _, c := range expected.Configs {
+			switch {
+			case strings.HasSuffix(name, "no-metadata.zip"):
+				c.AppName = ""
+				fallthrough
+			case strings.HasSuffix(name, "-meta.zip"):
+				c.Type, c.Desc = configs.TypeByEnding(c.DataID), ""
+			}
+			want = append(want, Config{c.Group, c.DataID, c.Content, c.Type, c.AppName, c.Desc})
+		}
+		if !slices.Equal(got.Configs, want) {
+			t.Errorf("%s:\n got %q\nwant %q", name, got.Configs, want)
+		}
+		if strings.Contains(name, "macos") != (len(got.Skipped) == 4) || slices.ContainsFunc(got.Skipped, func(s Skipped) bool { return !s.Harmless }) {
+			t.Errorf("%s: skipped %v", name, got.Skipped)
+		}
+	}
+}
+
+func TestArchiveMadeByHand(t *testing.T) {
+	got, err := Read(pack("./a/b/G/x.yml", "x: 1", "a/b/G/wide", "\xff\xfea\x00", "../x", "1", "/etc/x", "1", "a/README", "1",
+		"a/b/G/x.yml", "2", "a/b/G/a b", "1", "a/b/G/large", strings.Repeat("0", 101), "a/b/G/blank", " \n"), Limits{Content: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", ""}, {"G", "wide", "a", "text", "", ""}}; !slices.Equal(got.Configs, want) {
+		t.Errorf("got %q, want %q", got.Configs, want)
+	}
+	if len(got.Skipped) != 7 {
+		t.Errorf("skipped %v, want the 7 other entries", got.Skipped)
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	damaged := pack("G/a", strings.Repeat("abc", 10))
+	damaged[35] ^= 0x55
+	for name, c := range map[string]struct {
+		data []byte
+		want error
+	}{
+		"no ZIP":       {[]byte("text"), ErrUnreadable},
+		"damaged":      {damaged, ErrUnreadable},
+		"entries":      {pack("G/a", "1", "G/b", "1", "G/c", "1", "G/d", "1"), ErrTooLarge},
+		"total":        {pack("G/a", strings.Repeat("a", 60), "G/b", strings.Repeat("a", 60)), ErrTooLarge},
+		"broken YAML":  {pack(".metadata.yml", "metadata: ["), ErrMetadata},
+		"missing type": {pack(".metadata.yml", "metadata: [{dataId: a, group: G}]"), ErrMetadata},
+		"Latin-1":      {pack("G/a", "caf\xe9"), ErrEncoding},
+	} {
+		if _, err := Read(c.data, Limits{Total: 100, Entries: 2}); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+	if Write(new(bytes.Buffer), Current, []Config{{Group: "..", DataID: "x"}}, time.Time{}) == nil {
+		t.Error("an entry ../x was written")
+	}
+}
+
+// roundTrip checks that what was read is written and read again without a change.
+func roundTrip(t *testing.T, data []byte) {
+	first, err := Read(data, Limits{Total: 1 << 20})
+	if err != nil || Check(first.Configs) != nil {
+		return
+	}
+	var b bytes.Buffer
+	if err := Write(&b, first.Format, first.Configs, time.Unix(1e9, 0)); err != nil {
+		t.Fatal(err)
+	}
+	second, err := Read(b.Bytes(), Limits{})
+	if err != nil || !slices.Equal(first.Configs, second.Configs) {
+		t.Fatalf("got %+v, %v, want %+v", second, err, first)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	for _, name := range exports() {
+		f.Add(readFile(f, name))
+	}
+	f.Fuzz(roundTrip)
+}
+
+func FuzzMetadata(f *testing.F) {
+	f.Add("metadata:\n- {dataId: a, group: &g G, type: no, appName: *g, desc: \"\\0\\e\\u2028 1:2\"}")
+	f.Fuzz(func(t *testing.T, text string) { roundTrip(t, pack("G/a", "1", ".metadata.yml", text)) })
+}

@@ -1,0 +1,295 @@
+package archive
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// MaxSize is the size of the largest archive that servers accept, in bytes.
+const MaxSize = 64 << 20
+
+// Errors of [Read] wrap one of these.
+var (
+	ErrUnreadable = errors.New("the archive cannot be read")
+	ErrMetadata   = errors.New("the archive's .metadata.yml is invalid")
+	ErrEncoding   = errors.New("the archive has text that is not UTF-8")
+	ErrTooLarge   = errors.New("the archive is too large")
+)
+
+// Limits bound what [Read] unpacks. Fields that are 0 have the defaults of a server.
+type Limits struct {
+	// Content is the size of one configuration, in bytes. Larger entries are left out.
+	Content int64
+	// Total is the size of all unpacked entries, and Entries their number. An archive beyond
+	// them is refused.
+	Total   int64
+	Entries int
+}
+
+// Archive is the result of [Read].
+type Archive struct {
+	Format Format
+	// Configs are in the order of the metadata, or else of the entries. Their names are valid
+	// and distinct, and their contents are UTF-8 and not blank.
+	Configs []Config
+	// Skipped names each file that is not in Configs, and each item of the metadata without a
+	// file.
+	Skipped []Skipped
+}
+
+// Skipped is an entry that was left out.
+type Skipped struct {
+	Name, Reason string
+	// Harmless is set for files that macOS and Windows add.
+	Harmless bool
+}
+
+// entry is a file in an archive.
+type entry struct {
+	*zip.File
+	name string // in UTF-8, with slashes
+}
+
+// reader holds the state of one Read.
+type reader struct {
+	Archive
+	limits   Limits
+	unpacked int64
+}
+
+// Read unpacks an archive. It refuses the whole archive if a configuration could only be stored
+// damaged. Errors and reasons name entries but do not quote configurations.
+func Read(data []byte, limits Limits) (*Archive, error) {
+	r := &reader{limits: Limits{
+		Content: cmp.Or(limits.Content, configs.DefaultConfig().MaxContent),
+		Total:   cmp.Or(limits.Total, configs.MaxWriteSize),
+		Entries: cmp.Or(limits.Entries, configs.MaxChanges),
+	}}
+	files, err := r.list(data)
+	if err != nil {
+		return nil, err
+	}
+	root, metadata := findRoot(files)
+	var text string
+	if metadata != nil {
+		if text, err = r.text(*metadata, maxMetadata); err != nil {
+			return nil, err
+		}
+		text = strings.TrimPrefix(text, "\uFEFF")
+	}
+	found, byName := r.candidates(files, root, metadata)
+	if metadata != nil && path.Base(metadata.name) == Current.metadataName() {
+		if found, err = r.described(text, found, byName); err != nil {
+			return nil, err
+		}
+	} else {
+		r.Format = Old
+		apps := decodeOld(text)
+		for i := range found {
+			found[i].App, found[i].Type = apps[oldKey(found[i])], configs.TypeByEnding(found[i].DataID)
+		}
+	}
+	for _, c := range found {
+		if err := r.add(c, byName[c.entryName()]); err != nil {
+			return nil, err
+		}
+	}
+	return &r.Archive, nil
+}
+
+// maxMetadata limits the metadata entry, in bytes.
+const maxMetadata = 32 << 20
+
+func (r *reader) skip(name, format string, args ...any) {
+	r.Skipped = append(r.Skipped, Skipped{Name: name, Reason: fmt.Sprintf(format, args...)})
+}
+
+// list returns the regular files, without those that operating systems add.
+func (r *reader) list(data []byte) ([]entry, error) {
+	// Count the directory's records first, because zip.NewReader allocates for each. The limit
+	// leaves room for the metadata.
+	if n := bytes.Count(data, []byte("PK\x01\x02")); n > r.limits.Entries+1 {
+		return nil, fmt.Errorf("%w: it has %d entries, and the limit is %d; split it", ErrTooLarge, n, r.limits.Entries)
+	}
+	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
+		return nil, fmt.Errorf("%w: it is not a ZIP file, or it is incomplete", ErrUnreadable)
+	}
+	var files []entry
+	for _, f := range z.File {
+		name, ok := decodeName(f.Name)
+		if !ok {
+			return nil, fmt.Errorf("%w: the name %.300q is neither UTF-8 nor GBK; pack it with UTF-8 names", ErrEncoding, f.Name)
+		}
+		switch parts := strings.Split(name, "/"); {
+		case strings.HasSuffix(name, "/") || f.Mode().IsDir():
+		case isSystemFile(parts):
+			r.Skipped = append(r.Skipped, Skipped{Name: name, Reason: "the operating system added it", Harmless: true})
+		case parts[0] == "" || slices.Contains(parts, ".."):
+			r.skip(name, "its path leads out of the archive")
+		case !f.Mode().IsRegular():
+			r.skip(name, "it is not a regular file")
+		default:
+			files = append(files, entry{f, path.Clean(name)})
+		}
+	}
+	return files, nil
+}
+
+// decodeName returns a name in UTF-8 and with slashes. Tools omit the UTF-8 flag, so it is
+// ignored. Windows in Chinese writes GBK, whose second bytes can look like backslashes.
+func decodeName(name string) (string, bool) {
+	if !utf8.ValidString(name) {
+		var err error
+		name, err = simplifiedchinese.GB18030.NewDecoder().String(name)
+		if err != nil || strings.ContainsRune(name, utf8.RuneError) {
+			return "", false
+		}
+	}
+	return strings.ReplaceAll(name, `\`, "/"), true
+}
+
+func isSystemFile(parts []string) bool {
+	base := parts[len(parts)-1]
+	return slices.Contains(parts, "__MACOSX") || strings.HasPrefix(base, "._") || base == ".DS_Store" || base == "Thumbs.db" || base == "desktop.ini"
+}
+
+// findRoot returns the folder that holds the groups, as a prefix of names, and the metadata
+// entry if there is one. Without it, the root is the folder two levels above most files.
+func findRoot(files []entry) (root string, metadata *entry) {
+	for _, format := range []Format{Current, Old} {
+		for i, f := range files {
+			if dir, base := path.Split(f.name); base == format.metadataName() && (metadata == nil || len(dir) < len(root)) {
+				root, metadata = dir, &files[i]
+			}
+		}
+	}
+	if metadata != nil {
+		return root, metadata
+	}
+	votes := map[string]int{}
+	for _, f := range files {
+		if group := path.Dir(f.name); group != "." {
+			dir, _ := path.Split(group)
+			if votes[dir]++; votes[dir] > votes[root] || votes[dir] == votes[root] && len(dir) < len(root) {
+				root = dir
+			}
+		}
+	}
+	return root, nil
+}
+
+// candidates returns the files whose paths name configurations, also by their entry names.
+func (r *reader) candidates(files []entry, root string, metadata *entry) (found []Config, byName map[string]entry) {
+	byName = map[string]entry{}
+	for _, f := range files {
+		name, inside := strings.CutPrefix(f.name, root)
+		group, dataID, _ := strings.Cut(name, "/")
+		switch err := configs.CheckKey(catalog.Key{Group: group, DataID: dataID}); {
+		case metadata != nil && f.File == metadata.File:
+		case !inside || strings.Count(name, "/") != 1:
+			r.skip(f.name, "its path is not %sGROUP/DATAID", root)
+		case err != nil:
+			r.skip(f.name, "%v", err)
+		case byName[name].File != nil:
+			r.skip(f.name, "an earlier entry has the same name")
+		default:
+			byName[name] = f
+			found = append(found, Config{Group: group, DataID: dataID})
+		}
+	}
+	return found, byName
+}
+
+// described returns the configurations that have both a file and an item in the metadata.
+func (r *reader) described(metadata string, found []Config, byName map[string]entry) ([]Config, error) {
+	items, err := decodeCurrent(metadata, len(found))
+	if err != nil {
+		return nil, err
+	}
+	var both []Config
+	listed := map[string]bool{}
+	for _, c := range items {
+		switch name := c.entryName(); {
+		case listed[name]:
+			r.skip(name, ".metadata.yml lists it twice; the first item counts")
+		case byName[name].File == nil:
+			r.skip(name, ".metadata.yml lists it, but there is no such file")
+		default:
+			listed[name], both = true, append(both, c)
+		}
+	}
+	for _, c := range found {
+		if name := c.entryName(); !listed[name] {
+			r.skip(byName[name].name, ".metadata.yml does not list it")
+		}
+	}
+	return both, nil
+}
+
+// add unpacks the content of c.
+func (r *reader) add(c Config, f entry) (err error) {
+	if f.UncompressedSize64 > uint64(r.limits.Content) {
+		r.skip(f.name, "it has %d bytes, and the limit is %d", f.UncompressedSize64, r.limits.Content)
+		return nil
+	}
+	if c.Content, err = r.text(f, r.limits.Content); err != nil {
+		return err
+	}
+	if strings.TrimSpace(c.Content) == "" {
+		r.skip(f.name, "it is empty")
+	} else {
+		r.Configs = append(r.Configs, c)
+	}
+	return nil
+}
+
+// text unpacks an entry. Package zip refuses one that is longer than it declares.
+func (r *reader) text(f entry, limit int64) (string, error) {
+	if f.UncompressedSize64 > uint64(limit) {
+		return "", fmt.Errorf("%w: %.300q has %d bytes, and the limit is %d", ErrTooLarge, f.name, f.UncompressedSize64, limit)
+	}
+	if r.unpacked += int64(f.UncompressedSize64); r.unpacked > r.limits.Total {
+		return "", fmt.Errorf("%w: it unpacks to more than %d bytes; split it", ErrTooLarge, r.limits.Total)
+	}
+	if f.Flags&1 != 0 {
+		return "", fmt.Errorf("%w: %.300q is encrypted; pack it without a password", ErrUnreadable, f.name)
+	}
+	var data []byte
+	source, err := f.Open()
+	if err == nil {
+		data, err = io.ReadAll(source)
+		_ = source.Close()
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %.300q: %w", ErrUnreadable, f.name, err)
+	}
+	text := string(data)
+	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
+		converted, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().String(text)
+		if err == nil && !strings.ContainsAny(converted, "\uFFFD\x00") {
+			return converted, nil
+		}
+	}
+	number := 0
+	for line := range strings.Lines(text) {
+		if number++; !utf8.ValidString(line) {
+			return "", fmt.Errorf("%w: line %d of %.300q; save the file as UTF-8", ErrEncoding, number, f.name)
+		}
+	}
+	return text, nil
+}

@@ -1,0 +1,111 @@
+package syntax
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// In the contents, "secret" stands where a parser might quote it.
+var cases = []struct {
+	typ, content string
+	want         string // position, and the beginning of the problem; empty if the content is valid
+}{
+	{"yaml", "\uFEFFa: 1\r\n---\r\na: ${b:c}\r\nv: @project.version@\r\n", ""},
+	{"yaml", "# only a comment", ""},
+	{"yaml", "a: &a {x: 🙂}\nb:\n  <<: *a\n  x: !custom 2\n1: a\n'1': b", ""},
+	{"yaml", "secret: 1\nb: 2\nsecret: 3", "3:1 duplicate key; it is also in line 1"},
+	{"yaml", "a: 1\n---\na:\n  b: 1\n c: secret", "5:2 did not find expected key"},
+	{"yaml", "a:\n\tb: secret", "2:1 found character"},
+	{"yaml", "名: secret: x", "1:10 mapping values"},
+	{"yaml", "a: 1\nb: *secret", "2:4 an alias refers to an unknown"},
+	{"yaml", "a: 1\nb: \"secret\nc: 2\n", "2:4 found unexpected end"},
+	{"yaml", "a: 1\nb: s\x01", "2:5 control characters"},
+	{"yaml", "a: &a [*a]", "1:8 an alias refers to a value"},
+	{"json", "\uFEFF{\"a\": ${p:${q:1}}, // why\n \"u\": \"http://x/*\", /* é */ \"v\": @v@}", ""},
+	{"json", "{\n \"名\": secret}", "2:7 unexpected character looking for"},
+	{"json", "[tsecret]", "1:3 unexpected character in a word"},
+	{"json", "[1,\n]", "2:1 unexpected character"},
+	{"json", "{\"secret\": 1", "1:13 the text ends"},
+	{"toml", "a = ${port}\n[t]\nb = \"${x}\"", ""},
+	{"toml", "a = 1\nb = secret", "2:5 unexpected"},
+	{"toml", "secret = 1\nsecret = 2", "2:1 a key or table is defined twice"},
+	{"xml", `<?xml version="1.1" encoding="GBK"?><!DOCTYPE a [<!ENTITY e "x">]><a b="${c}">&e;名</a>` + "\n", ""},
+	{"xml", "<a>\n<secret></a>", "2:12 the end tag"},
+	{"xml", "<a>x?a=1&secret=2</a>", "1:15 unknown entity"},
+	{"xml", "<a/>\n<secret/>", "2:1 there is a second root"},
+	{"xml", "\n secret", "2:2 there is text outside"},
+	{"properties", "u=x?a=b\n# C:\\users\np=C:\\\\users\\\n  \\u4e2d\nalone", ""},
+	{"properties", "a=1\r\np=C:\\usecret", `2:5 \u needs`},
+	{"html", "<p>", ""},
+}
+
+func TestCheck(t *testing.T) {
+	for _, c := range cases {
+		got := ""
+		if e, ok := errors.AsType[*Error](Check(c.typ, "name", c.content)); ok {
+			got = fmt.Sprintf("%d:%d %s", e.Line, e.Column, e.Problem)
+		}
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" || strings.Contains(got, "secret") {
+			t.Errorf("%s %q: got %q, want %q", c.typ, c.content, got, c.want)
+		}
+	}
+}
+
+func TestEndingDecidesWithoutType(t *testing.T) {
+	if Check("text", "app.yml", "a: b: c") == nil || Check("", "rules.JSON", "{") == nil {
+		t.Error("the ending was ignored")
+	}
+	if err := Check("properties", "app.yml", "a: b: c"); err != nil {
+		t.Errorf("the ending took precedence over the type: %v", err)
+	}
+}
+
+func TestHostileContentIsRefused(t *testing.T) {
+	bomb := "a0: &a0 [x, x]\n"
+	for i := range 80 {
+		bomb += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
+	}
+	deep := strings.Repeat("[", 40_000) + strings.Repeat("]", 40_000)
+	for i, c := range [][2]string{
+		{"yaml", bomb},
+		{"yaml", deep},
+		{"yaml", strings.Repeat("- ", 2000) + "x"},
+		{"json", deep},
+		{"toml", "a = " + deep},
+		{"xml", strings.Repeat("<a>", 1<<20)},
+	} {
+		if Check(c[0], "", c[1]) == nil {
+			t.Errorf("case %d (%s) was accepted", i, c[0])
+		}
+	}
+}
+
+// A check that is quadratic in the number of keys would take minutes.
+func TestManyKeys(t *testing.T) {
+	for typ, line := range map[string]string{"yaml": "k%d: 1\n", "toml": "k%d = 1\n"} {
+		var text strings.Builder
+		for i := range MaxItems - 1 {
+			fmt.Fprintf(&text, line, i)
+		}
+		text.WriteString("k0: 1") // a duplicate in YAML, and no key in TOML
+		if e, ok := errors.AsType[*Error](Check(typ, "", text.String())); !ok || e.Line != MaxItems {
+			t.Errorf("%s: got %v, want an error in the last line", typ, e)
+		}
+	}
+}
+
+func FuzzCheck(f *testing.F) {
+	for _, c := range cases {
+		f.Add(c.content)
+	}
+	f.Fuzz(func(t *testing.T, content string) {
+		for _, typ := range []string{"yaml", "json", "toml", "xml", "properties"} {
+			e, ok := errors.AsType[*Error](Check(typ, "", content))
+			if ok && (e.Line < 1 || e.Column < 1 || strings.Contains(e.Problem, "secret")) {
+				t.Errorf("%q: %v", content, e)
+			}
+		}
+	})
+}
