@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/configops"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -15,8 +16,9 @@ import (
 // newConfigs returns the store of configurations. Its versions get the time of the cluster.
 func newConfigs(cfg configs.Config, clock *health.Clock, logger *slog.Logger) *configs.Store {
 	return configs.New(cfg, configs.Options{
-		Now:    func() time.Time { return time.UnixMilli(clock.Now().Wall) },
-		Logger: logger,
+		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
+		Logger:      logger,
+		CheckSyntax: syntax.Check,
 	})
 }
 

@@ -82,7 +82,7 @@ var libraries = []struct {
 	{"github.com/hashicorp/raft", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
 	{"github.com/hashicorp/raft-boltdb", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
 	{"github.com/spf13", []string{"internal/cli"}, "only the command line reads flags"},
-	{"go.yaml.in/yaml", []string{"internal/cli/settings", "internal/tools/bench/plan"}, "settings are read in one place"},
+	{"go.yaml.in/yaml", []string{"internal/configs/syntax", "internal/configs/archive", "internal/cli/settings", "internal/tools/bench/plan"}, "settings and configurations are each parsed in one place"},
 	{"github.com/KimMachineGun/automemlimit", []string{"internal/cli"}, "the limit belongs to the process, not to a server in it"},
 	{"github.com/prometheus", []string{"internal/metrics", "internal/tools/bench/process", "client/rollcallprom"}, "other parts use internal/metrics; bench reads /proc with it; a program should get the library only with the package that needs it"},
 	{"go.opentelemetry.io", []string{"client/rollcallotel"}, "a program should get the library only with the package that needs it"},
