@@ -56,6 +56,22 @@ func TestProblemsOfMembersAreNamed(t *testing.T) {
 	}
 }
 
+func TestDoctorReportsWarnings(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]any{"warnings": []opsv1.Warning{
+			{Kind: opsv1.WarnDisk, Text: "3 MiB are free"}, {Kind: opsv1.WarnLogin, Text: "a client is refused"},
+		}})
+	}))
+	t.Cleanup(server.Close)
+	out := run(t, Process{}, "doctor", "--server", server.URL, "--grpc", "off").stdout
+	for _, want := range []string{"action   disk: 3 MiB are free", "action   logins: a client is refused"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+}
+
 func TestEmptyMemberID(t *testing.T) {
 	t.Parallel()
 	url, changes := troubledMember(t)

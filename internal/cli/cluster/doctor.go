@@ -56,14 +56,15 @@ func action(advice, format string, args ...any) finding {
 // doctor examines one server.
 type doctor struct {
 	*remote.Client
-	server  *url.URL
-	grpc    string // host:port
-	dataDir string
-	resp    *http.Response                // the answer of the health check
-	offset  time.Duration                 // of the server's clock
-	serves  bool                          // it answers requests
-	members func() (opsv1.Members, error) // asks once
-	guarded bool                          // clients have to log in
+	server   *url.URL
+	grpc     string // host:port
+	dataDir  string
+	resp     *http.Response                 // the answer of the health check
+	offset   time.Duration                  // of the server's clock
+	serves   bool                           // it answers requests
+	members  func() (opsv1.Members, error)  // asks once
+	overview func() (opsv1.Overview, error) // asks once
+	guarded  bool                           // clients have to log in
 }
 
 func DoctorCommand(p *program.Process) *cobra.Command {
@@ -116,6 +117,10 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		err = d.Get(ctx, "/members", nil, &all)
 		return all, err
 	})
+	d.overview = sync.OnceValues(func() (overview opsv1.Overview, err error) {
+		err = d.Get(ctx, "/overview", nil, &overview)
+		return overview, err
+	})
 	checks := []struct {
 		name string
 		run  func(context.Context) []finding
@@ -125,6 +130,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"password", one(d.checkPassword)},
 		{"signing key", one(d.checkSigningKey)},
 		{"tokens", one(d.checkTokens)},
+		{"logins", d.checkLogins},
 		{"members", d.checkMembers},
 		{"disk", one(d.checkDisk)},
 		{"certificate", one(d.checkCertificate)},

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -51,10 +50,10 @@ func (d *doctor) membersWith(kind string) string {
 	return strings.Join(names, ", ")
 }
 
-// checkDisk reports a disk of the examined server that is nearly full or does not take writes.
-func (d *doctor) checkDisk(ctx context.Context) finding {
-	var overview opsv1.Overview
-	if d.Get(ctx, "/overview", url.Values{"local": {"true"}}, &overview) != nil {
+// checkDisk reports a disk of a server that is nearly full or does not take writes.
+func (d *doctor) checkDisk(context.Context) finding {
+	overview, err := d.overview()
+	if err != nil {
 		return finding{} // other checks report a missing login
 	}
 	for _, w := range overview.Warnings {
@@ -63,4 +62,15 @@ func (d *doctor) checkDisk(ctx context.Context) finding {
 		}
 	}
 	return fine("it takes writes and has room")
+}
+
+// checkLogins reports clients that are refused. The texts include the advice.
+func (d *doctor) checkLogins(context.Context) (findings []finding) {
+	overview, _ := d.overview() // other checks report a missing login
+	for _, w := range overview.Warnings {
+		if w.Kind == opsv1.WarnLogin {
+			findings = append(findings, action("", "%s", w.Text))
+		}
+	}
+	return findings
 }
