@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
 )
 
 // TestTokensUseClusterTime logs in at members whose clocks are 20 minutes behind that of the
@@ -65,4 +67,22 @@ func (m *team) login(i int) string {
 		return ""
 	}
 	return login.AccessToken
+}
+
+// TestLogoutAppliesAtAllMembers uses a session at the other members as soon as one has ended it.
+func TestLogoutAppliesAtAllMembers(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3, func(cfg *Config) {
+		cfg.Auth.Enabled, cfg.Auth.AdminPassword = true, "a-long-password"
+	})
+	for round := range 6 {
+		at, token := round%len(m.members), ""
+		waitFor(t, "a login", func() bool { token = m.login(at); return token != "" })
+		m.call(at, "DELETE", "/rollcall/v1/users/nacos/sessions", "accessToken", token)
+		for i, s := range m.members {
+			if _, err := s.parts.Load().users.guard.Identify(auth.Credentials{Token: token}); err == nil {
+				t.Errorf("member %d accepts a session that member %d has ended", i, at)
+			}
+		}
+	}
 }

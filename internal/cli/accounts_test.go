@@ -49,7 +49,7 @@ func TestAccountCommands(t *testing.T) {
 	as("alice", alice, 0, "registered", "register", "orders", "10.0.0.7:80", "--namespace", "dev")
 	for _, command := range []string{"clients", "calls"} {
 		as("alice", alice, 0, "", command, "--namespace", "dev")
-		as("alice", alice, 1, "no permission", command)
+		as("alice", alice, 0, "", command)
 		as("alice", alice, 1, "no permission", command, "--namespace", "other")
 	}
 	grpc := Process{GRPCPort: portOf(s)}

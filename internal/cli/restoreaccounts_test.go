@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// TestRestoreAndAccounts checks that a restore asks before it replaces accounts, and that it revives
+// neither a deleted token nor a password that its user has changed.
+func TestRestoreAndAccounts(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
+	dir := t.TempDir()
+	first, second, backup := filepath.Join(dir, "first"), filepath.Join(dir, "second"), filepath.Join(dir, "backup")
+	for _, path := range []string{first, second} {
+		if err := os.WriteFile(path, []byte("the-"+filepath.Base(path)+"-password \r\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	as := func(user, file string, code int, want string, args ...string) string {
+		t.Helper()
+		out := run(t, Process{}, append(args, "--server", s.URL(), "--user", user, "--password-file", file)...)
+		if out.code != code || !strings.Contains(out.stdout+out.stderr, want) {
+			t.Errorf("%v: %+v, want code %d and %q", args, out, code, want)
+		}
+		return out.stdout
+	}
+	as("nacos", first, 0, "wrote", "backup", backup)
+	as("nacos", first, 0, "restored", "restore", backup)
+	token := strings.TrimSpace(as("nacos", first, 0, "rollcall_", "tokens", "add", "ci", "--allow", "r *"))
+	as("nacos", first, exitFailed, "--yes", "restore", backup)
+
+	as("nacos", first, 0, "added", "users", "add", "alice", "--new-password-file", first)
+	as("nacos", first, 0, "wrote", "backup", backup)
+	as("nacos", first, 0, "deleted", "tokens", "delete", "ci")
+	as("alice", first, 0, "changed", "users", "password", "alice", "--new-password-file", second)
+	as("nacos", first, 0, `revoked after the backup: token "ci"`, "restore", backup, "--yes")
+	if out := run(t, Process{Environ: []string{"ROLLCALL_TOKEN=" + token}}, "services", "--server", s.URL()); out.code != exitFailed {
+		t.Errorf("the deleted token works again: %+v", out)
+	}
+	as("alice", second, 0, "changed", "users", "password", "alice", "--new-password-file", second)
+}
