@@ -212,6 +212,19 @@ func (l *Listener) Keys() []catalog.Key {
 	return keys
 }
 
+// Unconfirmed returns the keys whose notices are being repeated, with the MD5s that the client last
+// had.
+func (l *Listener) Unconfirmed() (keys []Held) {
+	l.store.table.mu.Lock()
+	defer l.store.table.mu.Unlock()
+	for _, e := range l.watched {
+		if e.tries > 0 {
+			keys = append(keys, Held{e.topic.key(), e.held})
+		}
+	}
+	return keys
+}
+
 // Fetched records that the client's listener has read v, which is nil for "not found". Over gRPC,
 // that is a query with notify=true; other queries do not reach the SDK's listeners.
 func (l *Listener) Fetched(key catalog.Key, v *catalog.Version) {

@@ -71,22 +71,32 @@ func (c *client) awaitContent(dataID, want string, within time.Duration) {
 type publisher struct {
 	s         *server
 	conn      *grpctest.Client
+	used      time.Time
 	namespace string
 }
 
 func (s *server) publisher(namespace string) *publisher {
-	s.t.Helper()
-	p := &publisher{s: s, conn: grpctest.Dial(s.t, s.addr), namespace: namespace}
-	stream := p.conn.Open(s.t)
-	stream.Say(s.t, grpcv2.ConnectionSetup, `{"labels":{"module":"config"},"abilityTable":{}}`)
-	stream.Expect(s.t, grpcv2.SetupAck)
-	return p
+	return &publisher{s: s, namespace: namespace}
+}
+
+// connect opens a new connection if the last one may have been evicted for its silence.
+func (p *publisher) connect() {
+	t := p.s.t
+	t.Helper()
+	if time.Since(p.used) > 10*time.Second {
+		p.conn = grpctest.Dial(t, p.s.addr)
+		stream := p.conn.Open(t)
+		stream.Say(t, grpcv2.ConnectionSetup, `{"labels":{"module":"config"},"abilityTable":{}}`)
+		stream.Expect(t, grpcv2.SetupAck)
+	}
+	p.used = time.Now()
 }
 
 // publish publishes a content. additions are names and values of the additionMap.
 func (p *publisher) publish(dataID, content string, additions ...string) {
 	t := p.s.t
 	t.Helper()
+	p.connect()
 	more := map[string]string{}
 	for pair := range slices.Chunk(additions, 2) {
 		more[pair[0]] = pair[1]

@@ -88,10 +88,8 @@ func (x *call) configQuery() error {
 	if err != nil {
 		return x.refuseConfig(&q.ConfigKey, err)
 	}
-	if l := x.client.configs.listener.Load(); l != nil && !reader.TagRequired {
-		if notify, _ := x.Header("notify"); strings.EqualFold(notify, "true") {
-			l.Fetched(key, found.Version)
-		}
+	if l := x.client.configs.listener.Load(); l != nil && !reader.TagRequired && x.byListener(key) {
+		l.Fetched(key, found.Version)
 	}
 	if found.Version == nil {
 		x.configMissing(q.Tag)

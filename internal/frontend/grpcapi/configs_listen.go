@@ -33,6 +33,8 @@ type configListens struct {
 	// forbidden has keys that the client listens to without the permission. They are not in the
 	// listener. prompts has keys that get a notice only to make the client listen again.
 	forbidden, prompts keySet
+	// added has the keys that [client.withLostNotices] added, until the client queries them.
+	added keySet
 }
 
 // keySet is a set of keys. The zero value is empty.
@@ -92,6 +94,9 @@ func (x *call) configListen() error {
 	switch {
 	case err != nil:
 	case q.Listen:
+		if x.who.isSDK("Go") {
+			q.Entries, held = x.client.withLostNotices(l, q.Entries, held)
+		}
 		changed, err = l.Listen(x.ctx, x.permitted(l, held))
 	default:
 		x.client.unlisten(l, held)
@@ -102,6 +107,49 @@ func (x *call) configListen() error {
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendConfigsChanged(x.answer.Buf, asRequested(q.Entries, changed))
 	return nil
+}
+
+// withLostNotices adds the keys with unconfirmed notices to a listen of the Go SDK. It listens as
+// soon as one notice has arrived, and loses all that follow until it has the answer. So repeats
+// would get only a few keys through at a time. It does read every key that an answer names.
+func (c *client) withLostNotices(l *configs.Listener, entries []grpcv2.ConfigListenEntry, held []configs.Held) ([]grpcv2.ConfigListenEntry, []configs.Held) {
+	unconfirmed := l.Unconfirmed()
+	if len(unconfirmed) == 0 {
+		return entries, held
+	}
+	var asked keySet
+	for _, h := range held {
+		asked.add(h.Key)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range unconfirmed {
+		if _, ok := asked[h.Key]; !ok {
+			c.configs.added.add(h.Key)
+			entries, held = append(entries, grpcv2.ConfigListenEntry{ConfigKey: wireKey(h.Key)}), append(held, h)
+		}
+	}
+	return entries, held
+}
+
+// byListener reports whether a query comes from the SDK's listener, and not from the application.
+// The Go SDK does not always say so, and does not confirm added keys with another listen.
+func (x *call) byListener(key catalog.Key) bool {
+	c := x.client
+	c.mu.Lock()
+	_, added := c.configs.added[key]
+	delete(c.configs.added, key)
+	c.mu.Unlock()
+	notify, _ := x.Header("notify")
+	return added || strings.EqualFold(notify, "true")
+}
+
+// wireKey returns a key for a message of the server. The empty namespace is left out.
+func wireKey(key catalog.Key) grpcv2.ConfigKey {
+	return grpcv2.ConfigKey{
+		Tenant: grpcv2.Optional{Value: key.Namespace, Given: key.Namespace != ""},
+		Group:  grpcv2.Optional{Value: key.Group, Given: true}, DataID: grpcv2.Optional{Value: key.DataID, Given: true},
+	}
 }
 
 // asRequested returns keys as the entries spell them. The keys are in the order of the entries.
@@ -185,6 +233,7 @@ func (c *client) unlisten(l *configs.Listener, held []configs.Held) {
 	defer c.mu.Unlock()
 	for n, h := range held {
 		keys[n] = h.Key
+		delete(c.configs.added, h.Key)
 		delete(c.configs.forbidden, h.Key)
 	}
 	l.Unlisten(keys...)
@@ -264,10 +313,8 @@ func (c *client) nextNotice() (key catalog.Key, found bool) {
 // writeNotice writes a ConfigChangeNotifyRequest.
 func (c *client) writeNotice(m *grpcconn.Message, key catalog.Key) {
 	m.Type, m.ClientIP = grpcv2.ConfigNotify, c.local
-	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &grpcv2.ConfigKey{
-		Tenant: grpcv2.Optional{Value: key.Namespace, Given: key.Namespace != ""},
-		Group:  grpcv2.Optional{Value: key.Group}, DataID: grpcv2.Optional{Value: key.DataID},
-	})
+	named := wireKey(key)
+	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &named)
 }
 
 // close ends all listens. The caller holds the client's mutex.
@@ -275,5 +322,5 @@ func (m *configListens) close() {
 	if l := m.listener.Swap(nil); l != nil {
 		l.Close()
 	}
-	m.waiting, m.forbidden, m.prompts = false, nil, nil
+	m.waiting, m.forbidden, m.prompts, m.added = false, nil, nil, nil
 }

@@ -213,7 +213,7 @@ func TestConfigNoticesAreRepeated(t *testing.T) {
 		"an application reads":  {"Python", func(c *configClient) { c.get("n/g/d") }, "[2 6 14 30]"},
 		"the listener reads":    {"Python", func(c *configClient) { c.fetch("n/g/d") }, "[]"},
 		"it listens with it":    {"Go", func(c *configClient) { c.listen("n/g/d=new") }, "[]"},
-		"it listens to another": {"Go", func(c *configClient) { c.listen("n/g/other") }, "[2 6 14 30]"},
+		"it listens to another": {"Python", func(c *configClient) { c.listen("n/g/other") }, "[2 6 14 30]"},
 		"it stops listening": {"Go", func(c *configClient) {
 			c.call(grpcv2.ConfigListen, `{"listen":false,"configListenContexts":[{`+keyMembers("n/g/d")+`}]}`)
 		}, "[]"},
@@ -232,6 +232,28 @@ func TestConfigNoticesAreRepeated(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The Go SDK learns from the answer to one listen of all changes whose notices it has lost.
+func TestConfigListenNamesLostNotices(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		for language, want := range map[string]string{"Go": "n/Go/b n/Go/a", "Java": "n/Java/b"} {
+			c, prefix := r.configClient(language, "10.1.1.1", ""), "n/"+language+"/"
+			c.listen(prefix+"a", prefix+"b", prefix+"fetched", prefix+"unchanged")
+			for _, name := range []string{"a", "b", "fetched"} {
+				r.set(prefix+name, "new")
+			}
+			c.noticed()
+			c.fetch(prefix + "fetched")
+			expect(t, language, c.listen(prefix+"b"), want)
+			expect(t, language+" again", c.listen(prefix+"b=new"), "")
+			c.get(prefix + "a")
+			behind := slices.ContainsFunc(r.configs.Holders(configs.HolderQuery{}), func(h configs.Holder) bool { return h.Key.Group == language && !h.Current })
+			if behind != (language == "Java") { // whose query was one of the application
+				t.Errorf("%s: a listener is behind: %v", language, behind)
+			}
+		}
+	})
 }
 
 // A listener that does not read has one notice for each key, delays nobody, and is evicted in the

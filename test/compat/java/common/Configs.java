@@ -14,6 +14,8 @@ final class Configs {
         Properties properties = new Properties();
         properties.putAll(shared);
         properties.setProperty("namespace", namespace);
+        // With two threads, the default on two cores, a fuzzy watch of 3.0.3 waits for itself.
+        properties.setProperty("clientWorkerThreadCount", "4");
         String labels = System.getenv("SDK_LABEL");
         if (labels != null) {
             properties.setProperty("nacos.app.conn.labels", labels);
