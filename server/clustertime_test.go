@@ -131,9 +131,9 @@ func TestExpiryIgnoresClockSteps(t *testing.T) {
 // it accepts must not bring its time into the log.
 func TestLoneStartWithFastClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, lone := startAloneWithFastClock(t)
+		w, lone, heal := startAloneWithFastClock(t)
 		w.registerSilent(lone)
-		w.heal()
+		heal()
 		w.wantRevisionInTime()
 	})
 }
@@ -142,7 +142,7 @@ func TestLoneStartWithFastClock(t *testing.T) {
 // is waiting when the member finds a leader.
 func TestPersistentChangeWithFastClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, lone := startAloneWithFastClock(t)
+		w, lone, heal := startAloneWithFastClock(t)
 		register := func() error {
 			i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`, Weight: 1, Healthy: true, Enabled: true}
 			return lone.run.Load().parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i})
@@ -150,7 +150,7 @@ func TestPersistentChangeWithFastClock(t *testing.T) {
 		if err := register(); err == nil || !strings.Contains(err.Error(), "no leader") {
 			t.Errorf("Register without a leader = %v, want an error that says so", err)
 		}
-		w.heal()
+		heal()
 		w.await("the change is accepted", func() bool { return register() == nil })
 		w.wantRevisionInTime()
 	})
@@ -158,15 +158,15 @@ func TestPersistentChangeWithFastClock(t *testing.T) {
 
 // startAloneWithFastClock returns a cluster, and a member of it that has started while it was cut
 // off. The clock of that member is an hour ahead.
-func startAloneWithFastClock(t *testing.T) (w *world, lone *site) {
+func startAloneWithFastClock(t *testing.T) (w *world, lone *site, heal func()) {
 	t.Helper()
 	w = newWorld(t.Context(), t, 0, 0, time.Hour)
 	lone = w.sites[2]
-	w.separate(func(_, b int) bool { return b == lone.number })
+	heal = isolateSite(w, lone, nil)
 	lone.stop()
 	lone.start()
 	w.awaitReady()
-	return w, lone
+	return w, lone, heal
 }
 
 // wantRevisionInTime waits until member 0 lists an instance, and checks that its revision is not in

@@ -9,31 +9,42 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// simClient is a program with one instance. Clients with even numbers use HTTP, the others
-// gRPC. After a restart it has the same address and a higher generation in its metadata.
-type simClient struct {
-	world  *world
-	number int
-	random *rand.Rand
-	site   int
-	state  atomic.Pointer[clientState]
+const (
+	// simBeat is the time between two heartbeats over HTTP, and between two health checks over gRPC.
+	simBeat = 5 * time.Second
+	// simJavaWait is how long the Java SDK of 1.x waits for a server that accepts a connection and
+	// does not answer.
+	simJavaWait = 50 * time.Second
+)
 
-	registered bool // HTTP: a registration was acknowledged
-	// answeredBy is the run of the member that acknowledged the registration. lost: see
-	// [world.loseProvisional].
-	answeredBy atomic.Pointer[simRun]
-	lost       atomic.Bool
-	run        *simRun
-	at         int // site of run
-	connection registry.ClientID
-	serial     int
-	alone      int // seconds for which the member of the connection has had no leader
+// simClient is a program with one instance, which knows the addresses of all members. It behaves
+// like the SDKs of Nacos. After a restart it has the same address and a higher generation in its
+// metadata.
+type simClient struct {
+	*ephemeral
+	number int
+	site   int // or outside
+	state  atomic.Pointer[clientState]
+	steady since // it has registered, lives and reaches a majority
+	// registered is set when the first registration of this generation is acknowledged.
+	registered atomic.Bool
+	// lingering counts its former connections that a running server takes for open.
+	lingering atomic.Int32
+	// provisionalAt is the member that acknowledged the registration over HTTP, if that could not
+	// commit it at once.
+	provisionalAt atomic.Pointer[simRun]
+
+	random *rand.Rand
+	due    time.Time // of the next heartbeat or health check
+	conn   *simConn
+	former []*simConn // connections that have failed
+	next   int        // the site to which it connects next
 }
 
 type clientState struct {
@@ -42,155 +53,225 @@ type clientState struct {
 	since      time.Time
 }
 
-// near returns the sites whose members the client can reach.
-func (c *simClient) near() []int { return c.world.near(c.site) }
-
-func (c *simClient) live() {
-	c.site = c.random.IntN(len(c.world.sites))
+func newSimClient(e *ephemeral, number int, random *rand.Rand) *simClient {
+	sites := len(e.world.sites)
+	c := &simClient{ephemeral: e, number: number, random: random, site: random.IntN(sites+1) + outside, next: random.IntN(sites)}
 	c.begin(1)
-	for second := 0; c.world.ctx.Err() == nil; second++ {
-		c.step(second)
-		time.Sleep(time.Second)
+	return c
+}
+
+func (c *simClient) usesGRPC() bool { return c.number%2 > 0 }
+func (c *simClient) isJava() bool   { return c.number%4 == 2 }
+
+// agent returns the SDK of an HTTP client.
+func (c *simClient) agent() string {
+	if c.isJava() {
+		return "Nacos-Java-Client:v1.4.8"
 	}
+	return "Nacos-Go-Client:v1.1.6"
+}
+
+func (c *simClient) String() string {
+	return fmt.Sprintf("client %d (%s, at site %d)", c.number, [...]string{"HTTP", "gRPC", "HTTP, Java", "gRPC"}[c.number%4], c.site)
+}
+
+func (c *simClient) reachesMajority() bool {
+	return slices.ContainsFunc(c.world.sites, func(s *site) bool {
+		run, _ := s.reach(c.site)
+		return run != nil && s.inMajority.Load()
+	})
+}
+
+// mayBeOutdated reports whether the latest registration may be lost. Heartbeats then keep the one
+// before it alive.
+func (c *simClient) mayBeOutdated() bool {
+	run := c.provisionalAt.Load()
+	return run != nil && run.lostProvisional.Load()
 }
 
 func (c *simClient) begin(generation int) {
-	c.registered = false
-	c.answeredBy.Store(nil)
-	c.lost.Store(false)
+	c.due = time.Now()
+	c.provisionalAt.Store(nil)
 	c.state.Store(&clientState{alive: true, generation: generation, since: time.Now()})
 }
 
-func (c *simClient) step(second int) {
-	state, faulty := c.state.Load(), c.world.faulty.Load()
+// step does what is due. A third of the clients end soon and stay away until their instances must
+// have expired. The others end rarely and are back in seconds.
+func (c *simClient) step() (pause time.Duration) {
+	state, busy := c.state.Load(), c.world.busy.Load()
+	lifetime, absence := 250, 5*time.Second
+	if c.number%3 == 0 {
+		lifetime, absence = 25, 110*time.Second
+	}
 	switch {
 	case !state.alive:
-		pause := 130 * time.Second
-		if c.number%3 > 0 {
-			pause = 5 * time.Second
-		}
-		if faulty && time.Since(state.since) > pause {
+		if !busy || time.Since(state.since) > absence {
 			c.begin(state.generation + 1)
 		}
-	case faulty && c.random.Float64() < .004:
-		c.end(c.random.Float64() < .5)
-	case c.number%2 == 0:
-		c.beat(second)
-	default:
-		c.connect()
+	case busy && c.random.IntN(lifetime) == 0:
+		c.end(c.random.IntN(3) == 0)
+	case c.usesGRPC():
+		return c.stayConnected()
+	case !time.Now().Before(c.due):
+		c.request(c.beat)
+		if c.due = time.Now(); c.registered.Load() {
+			c.due = c.due.Add(simBeat)
+		}
+	}
+	return time.Second
+}
+
+// end ends the program. If it does so in order, it deregisters first.
+func (c *simClient) end(orderly bool) {
+	c.state.Store(&clientState{generation: c.state.Load().generation, since: time.Now()})
+	c.registered.Store(false)
+	c.steady.set(false)
+	checkGone := func(run *simRun) {
+		if run.view()[c.number] != 0 && c.lingering.Load() == 0 {
+			c.stays.reportf("site %d lists %v after it has acknowledged the deregistration", run.site.number, c)
+		}
+	}
+	c.leaveFormer(orderly)
+	if conn := c.conn; conn != nil {
+		if orderly && conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Deregister)) {
+			checkGone(conn.run)
+		}
+		c.conn = nil
+		conn.abandon(orderly)
+	} else if orderly && !c.usesGRPC() {
+		i := c.instance()
+		run := c.request(func(ctx context.Context, run *simRun) error {
+			return run.parts.core.Deregister(ctx, httpCause(), simService(), i.Key(), true)
+		})
+		if run != nil {
+			checkGone(run)
+		}
 	}
 }
 
-// pick returns the run of a member that the client can reach, nil if there is none.
-func (c *simClient) pick() (*simRun, int) {
-	near := c.near()
-	if len(near) == 0 {
-		return nil, 0
-	}
-	site := near[c.random.IntN(len(near))]
-	return c.world.sites[site].run.Load(), site
+func (c *simClient) metadata() map[string]string {
+	return map[string]string{"generation": strconv.Itoa(c.state.Load().generation)}
 }
 
 func (c *simClient) instance() registry.Instance {
 	return registry.Instance{
 		IP: "10.0.0.1", Port: int32(c.number + 1), Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
-		Metadata: registry.NewMetadata(map[string]string{"generation": strconv.Itoa(c.state.Load().generation)}),
+		Metadata: registry.NewMetadata(c.metadata()),
 	}
 }
 
-// beat simulates one second of an HTTP client, which registers and then sends a heartbeat
-// every five seconds. Each request goes to a random member.
-func (c *simClient) beat(second int) {
-	if c.registered && (second+c.number)%5 > 0 {
-		return
-	}
-	run, _ := c.pick()
-	if run == nil {
-		return
-	}
-	cause := command.Cause{Kind: command.CauseRequest, API: "http-v1"}
-	r := naming.Registration{Service: simService(), Instance: c.instance()}
-	ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
-	defer cancel()
-	if !c.registered {
-		// The client gets no answer from a member that has crashed in the meantime.
-		c.answeredBy.Store(run)
-		c.registered = run.parts.core.Register(ctx, cause, r) == nil && !run.ended.Load()
-		return
-	}
-	_, _ = run.parts.core.Beat(ctx, cause, r.Service, r.Instance.Key(), func() (naming.Registration, error) { return r, nil })
-}
+func httpCause() command.Cause { return command.Cause{Kind: command.CauseRequest, API: "http-v1"} }
 
-// connect simulates one second of a gRPC client, which keeps one connection open and
-// registers again on each new one.
-func (c *simClient) connect() {
-	if c.run != nil {
-		if !c.run.ended.Load() && c.world.linked(c.site, c.at) && !c.askedToMove() {
-			return
+// request sends a request over HTTP to a random member, and to the following ones if it fails. It
+// returns the member that has acknowledged it, or nil.
+func (c *simClient) request(do func(context.Context, *simRun) error) *simRun {
+	sites := c.world.sites
+	first := c.random.IntN(len(sites))
+	for n := range sites {
+		s := sites[(first+n)%len(sites)]
+		if paused := s.run.Load(); paused != nil && c.isJava() {
+			for end := time.Now().Add(simJavaWait); paused.paused.isClosed() && time.Now().Before(end); {
+				time.Sleep(time.Second)
+			}
 		}
-		c.leave(false)
-		return // connect again in the next second
+		run := c.dial(s)
+		if run == nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(c.world.ctx, simTimeout)
+		err := do(ctx, run)
+		cancel()
+		if still, _ := s.reach(c.site); err == nil && still == run {
+			return run
+		}
 	}
-	run, site := c.pick()
-	if run == nil {
-		return
+	return nil
+}
+
+// dial returns the server of a site. If that does not answer, it returns nil after the timeout.
+func (c *simClient) dial(s *site) *simRun {
+	run, refused := s.reach(c.site)
+	if run == nil && !refused {
+		time.Sleep(simTimeout)
 	}
-	c.serial++
-	c.run, c.at, c.connection = run, site, registry.ClientID(fmt.Sprintf("%d-%d-%d", c.number, site, c.serial))
-	run.parts.core.Open(c.connection)
-	ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
-	defer cancel()
-	_, err := run.parts.core.Publish(ctx, command.Cause{Kind: command.CauseRequest, API: "grpc"}, naming.Slot{
-		Service: simService(), Client: c.connection, Instances: []registry.Instance{c.instance()},
+	return run
+}
+
+// beat registers the instance, or sends a heartbeat if it has.
+func (c *simClient) beat(ctx context.Context, run *simRun) error {
+	r := naming.Registration{Service: simService(), Instance: c.instance(), Agent: c.agent()}
+	if c.registered.Load() {
+		answer, err := run.parts.core.Beat(ctx, httpCause(), r.Service, r.Instance.Key(), func() (naming.Registration, error) { return r, nil })
+		if answer.Unnamed {
+			run.parts.core.Introduce(r.Service, r.Instance.Key(), r.Agent)
+		}
+		return err
+	}
+	err := run.parts.core.Register(ctx, httpCause(), r)
+	if still, _ := run.site.reach(c.site); err == nil && still == run {
+		c.registered.Store(true)
+		if run.parts.replica != nil && run.parts.replica.Pending() > 0 {
+			c.provisionalAt.Store(run)
+		}
+	}
+	return err
+}
+
+func (c *simClient) instanceRequest(kind string) []byte {
+	key, i := simService(), c.instance()
+	return grpcv2.AppendInstanceRequest(nil, &grpcv2.ServiceName{Namespace: key.Namespace, Group: key.Group, Name: key.Name}, kind, &grpcv2.Published{
+		IP: i.IP, Port: uint16(i.Port), Cluster: i.Cluster, Metadata: c.metadata(), Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 	})
-	if err != nil {
-		c.leave(true)
-	}
 }
 
-// askedToMove simulates [cluster.Node.Run], which needs real connections: a member
-// without a leader asks a few of its clients per second to move to a member with a leader.
-func (c *simClient) askedToMove() bool {
-	if c.alone++; c.run.parts.log.HasLeader() {
-		c.alone = 0
-	}
-	led := func(site int) bool {
-		run := c.world.sites[site].run.Load()
-		return run != nil && run.parts.log.HasLeader()
-	}
-	return c.alone > int(cluster.RedirectAfter.Seconds()) && c.random.Float64() < .2 && slices.ContainsFunc(c.near(), led)
-}
-
-// leave ends the connection. The member notices a clean end at once, and any other after
-// 20 s, when the client's keepalive is missing.
-func (c *simClient) leave(clean bool) {
-	run, id := c.run, c.connection
-	c.run = nil
-	hangUp := func() {
-		if !run.ended.Load() {
-			run.parts.core.Close(command.Cause{Kind: command.CauseDisconnect}, id)
+// stayConnected keeps a connection over gRPC, and registers again on each new one. It tries the
+// members in turn, unless one sends it to another.
+func (c *simClient) stayConnected() (pause time.Duration) {
+	if c.conn != nil {
+		moveTo, asked := c.conn.serve(time.Second)
+		if !asked && c.isConnected() {
+			return 0
+		}
+		if n := slices.IndexFunc(c.world.sites, func(s *site) bool { return s.clientAddress() == moveTo }); n >= 0 {
+			c.next = n
+		}
+		// A client that closes a connection unasked gives up its instance, so it registers first.
+		c.former = append(c.former, c.conn)
+		if c.conn = nil; asked {
+			c.leaveFormer(true)
 		}
 	}
-	if clean {
-		hangUp()
-		return
+	s := c.world.sites[c.next]
+	c.next = (c.next + 1) % len(c.world.sites)
+	if run := c.dial(s); run != nil {
+		conn := newSimConn(c, run)
+		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
+			c.conn, c.due = conn, time.Now().Add(simBeat)
+			c.registered.Store(true)
+			c.leaveFormer(true)
+		} else {
+			c.former = append(c.former, conn)
+		}
 	}
-	time.AfterFunc(20*time.Second, hangUp)
+	return 100 * time.Millisecond
 }
 
-// end stops the client's process.
-func (c *simClient) end(clean bool) {
-	c.state.Store(&clientState{generation: c.state.Load().generation, since: time.Now()})
-	if c.number%2 > 0 {
-		if c.run != nil {
-			c.leave(c.world.linked(c.site, c.at))
-		}
-		return
+func (c *simClient) leaveFormer(closes bool) {
+	for _, conn := range c.former {
+		conn.abandon(closes)
 	}
-	if run, _ := c.pick(); clean && run != nil {
-		ctx, cancel := context.WithTimeout(c.world.ctx, 3*time.Second)
-		defer cancel()
-		i := c.instance()
-		_ = run.parts.core.Deregister(ctx, command.Cause{Kind: command.CauseRequest}, simService(), i.Key(), true)
+	c.former = nil
+}
+
+// isConnected reports whether the client takes its connection for working. It sends a health check
+// if one is due.
+func (c *simClient) isConnected() bool {
+	if c.conn.isReset() {
+		return false
 	}
+	if time.Now().Before(c.due) {
+		return true
+	}
+	c.due = time.Now().Add(simBeat)
+	return c.conn.call(grpcv2.HealthCheck, grpcv2.AppendBare(nil))
 }

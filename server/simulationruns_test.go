@@ -2,5 +2,5 @@
 
 package server
 
-// defaultSimRuns is how many clusters TestSimulation simulates.
-const defaultSimRuns = 24
+// defaultSimRuns is how many clusters TestSimulation simulates: each fault comes alone twice.
+const defaultSimRuns = 34

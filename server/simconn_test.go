@@ -1,0 +1,137 @@
+package server
+
+import (
+	"context"
+	"crypto/x509"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// simConn is a client's connection to the gRPC API of a server, in place of HTTP/2. The server calls
+// the methods of [grpcconn.Conn] and [grpcconn.Stream]; one goroutine at a time calls the others.
+type simConn struct {
+	client  *simClient
+	run     *simRun
+	peer    netip.AddrPort
+	session grpcconn.Session
+	frames  grpcconn.Frames
+	woken   chan struct{} // capacity 1
+	closed  atomic.Bool   // by the server
+}
+
+func newSimConn(client *simClient, run *simRun) *simConn {
+	ip := netip.AddrFrom4([4]byte{10, 1, 0, byte(client.number)})
+	c := &simConn{client: client, run: run, peer: netip.AddrPortFrom(ip, 1+rand.N[uint16](65535)), woken: make(chan struct{}, 1)}
+	c.session = run.parts.grpc.Accept(c)
+	c.frames = c.session.Open(c)
+	setup := grpcv2.SetupRequest{ClientVersion: "Nacos-Java-Client:v2.5.1", Labels: map[string]string{"source": "sdk", "module": "naming"}}
+	c.frames.Received(c.payload(grpcv2.ConnectionSetup, setup.Append(nil)))
+	return c
+}
+
+func (c *simConn) Peer() netip.AddrPort           { return c.peer }
+func (c *simConn) Local() netip.AddrPort          { return netip.AddrPort{} }
+func (c *simConn) Certificate() *x509.Certificate { return nil }
+func (c *simConn) End(s grpcconn.Status)          { c.Close(s) }
+
+func (c *simConn) Close(grpcconn.Status) {
+	c.closed.Store(true)
+	c.Wake()
+}
+
+func (c *simConn) Wake() {
+	select {
+	case c.woken <- struct{}{}:
+	default:
+	}
+}
+
+func (c *simConn) payload(kind string, body []byte) *grpcv2.Payload {
+	var p grpcv2.Payload
+	if err := p.Unmarshal(grpcv2.AppendPayload(nil, &grpcv2.Head{Type: kind, ClientIP: c.peer.Addr().String()}, body)); err != nil {
+		c.client.world.t.Error(err)
+	}
+	return &p
+}
+
+// carries reports whether messages arrive.
+func (c *simConn) carries() bool {
+	run, _ := c.run.site.reach(c.client.site)
+	return run == c.run && !c.closed.Load()
+}
+
+// isReset reports whether the client has learned that the connection has ended.
+func (c *simConn) isReset() bool {
+	run, refused := c.run.site.reach(c.client.site)
+	return refused || run != nil && !c.carries()
+}
+
+// call makes a unary call, and reports whether it succeeded.
+func (c *simConn) call(kind string, body []byte) bool {
+	if !c.carries() {
+		if !c.isReset() {
+			time.Sleep(simTimeout)
+		}
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.client.world.ctx, simTimeout)
+	defer cancel()
+	m := newMessage()
+	c.session.Answer(ctx, c.payload(kind, body), m)
+	answer, err := grpcv2.ReadAnswer(takeBody(m))
+	return err == nil && answer.OK() && c.carries()
+}
+
+func newMessage() *grpcconn.Message {
+	return &grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, 2*grpcconn.Headroom)}
+}
+
+func takeBody(m *grpcconn.Message) []byte {
+	body := append(m.Buf[grpcconn.Headroom:], m.Tail...)
+	if m.Written != nil {
+		m.Written()
+	}
+	return body
+}
+
+// serve waits at most d for requests of the server, and acknowledges them. asked reports whether the
+// client must reconnect, to the server at moveTo unless that is empty.
+func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
+	select {
+	case <-c.woken:
+	case <-time.After(d):
+	}
+	for m := newMessage(); c.carries() && c.frames.Next(m); m = newMessage() {
+		request, _ := grpcv2.ReadServerRequest(takeBody(m))
+		c.frames.Received(c.payload(strings.TrimSuffix(m.Type, "Request")+"Response", grpcv2.AppendAck(nil, request.RequestID)))
+		if m.Type == grpcv2.ConnectReset {
+			moveTo, asked = net.JoinHostPort(request.Host, request.Port), true
+		}
+	}
+	return moveTo, asked
+}
+
+// abandon ends the use of the connection. If the client closes it, the server learns that as soon as
+// the network allows. Otherwise the server has to find out by itself.
+func (c *simConn) abandon(closes bool) {
+	w := c.client.world
+	c.client.lingering.Add(1)
+	w.clients.Go(func() {
+		defer c.client.lingering.Add(-1)
+		for w.ctx.Err() == nil && !c.run.ended.Load() {
+			if c.closed.Load() || closes && c.carries() {
+				c.frames.Ended()
+				c.session.Closed(false)
+				return
+			}
+			time.Sleep(500 * time.Millisecond)
+		}
+	})
+}

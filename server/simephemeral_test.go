@@ -1,0 +1,196 @@
+package server
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+const (
+	simClients = 18
+	// simCatchUp is how long a member that has found a leader may take to apply the log.
+	simCatchUp = 5 * time.Second
+	// simSteady is how long a client must have reached a majority before its instance must be listed.
+	simSteady = 20 * time.Second
+	// An instance must be gone simExpiry after its client has died and the faults have last changed.
+	// One of gRPC may take simExpiryGRPC: its member notices the silence after 25 s, and waits 45 s more
+	// if it has asked the client to move. While a member is silent, all may take simExpirySilent,
+	// because Java clients wait for such a member.
+	simExpiry, simExpiryGRPC, simExpirySilent = 60 * time.Second, 75 * time.Second, 100 * time.Second
+	// simRevisions is how far the revisions of members may differ. When they are ahead of the time,
+	// because a clock was wrong, each change raises them by one, and members make some changes alone.
+	simRevisions = 1000
+)
+
+// ephemeral is the workload of programs that register themselves, end and start again.
+type ephemeral struct {
+	world                     *world
+	clients                   []*simClient
+	removed, unhealthy, stays breach
+	revision                  int64 // the highest that any member has shown
+}
+
+func runEphemeral(w *world, random *rand.Rand) []invariant {
+	e := &ephemeral{world: w}
+	for n := range simClients {
+		c := newSimClient(e, n, fork(random))
+		e.clients = append(e.clients, c)
+		w.spawn(c.step)
+	}
+	w.onEvent = e.checkEvent
+	return []invariant{
+		{name: "a live instance stays listed while its client reaches a majority", always: e.liveAreListed},
+		{name: "a live instance stays healthy while its client reaches a majority", always: e.unhealthy.err},
+		{name: "a deregistered instance is gone", always: e.stays.err},
+		{name: "a dead instance expires in time", always: e.deadExpire},
+		{name: "members list exactly the live instances", settled: e.viewsAreExact},
+		{name: "revisions do not fall", always: e.noteRevisions, finally: e.revisionsContinue},
+	}
+}
+
+func simService() registry.ServiceKey {
+	return registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: "orders"}
+}
+
+// view returns the generation of each listed instance by client number. It is negative if
+// the instance is unhealthy.
+func (r *simRun) view() map[int]int {
+	shown := map[int]int{}
+	view, _ := r.parts.core.View(simService())
+	if view == nil {
+		return shown
+	}
+	for _, i := range view.Instances {
+		generation, _ := i.Metadata.Get("generation")
+		n, _ := strconv.Atoi(generation)
+		if !i.Healthy {
+			n = -n
+		}
+		shown[int(i.Port)-1] = n
+	}
+	return shown
+}
+
+// checkEvent notices changes that are undone too soon to be seen in a list. Subscribers get them.
+func (e *ephemeral) checkEvent(run *simRun, event *registry.Event) {
+	if event.Service != simService() || event.Instance == nil || int(event.Instance.Port) > len(e.clients) {
+		return
+	}
+	c := e.clients[event.Instance.Port-1]
+	if !c.steady.lasts(simSteady) || !run.healthy.lasts(simCatchUp) {
+		return
+	}
+	switch event.Kind {
+	case registry.InstanceRemoved:
+		e.removed.reportf("site %d removed %v: %+v", run.site.number, c, event.Cause)
+	case registry.InstanceUnhealthy:
+		e.unhealthy.reportf("site %d marked %v: %+v", run.site.number, c, event.Cause)
+	default:
+	}
+}
+
+// healthyViews returns the views of the members that have reported health for a while.
+func (e *ephemeral) healthyViews() map[*simRun]map[int]int {
+	views := map[*simRun]map[int]int{}
+	for _, run := range e.world.serving() {
+		if run.healthy.lasts(simCatchUp) {
+			views[run] = run.view()
+		}
+	}
+	return views
+}
+
+func (e *ephemeral) liveAreListed() error {
+	for _, c := range e.clients {
+		c.steady.set(c.registered.Load() && c.reachesMajority())
+	}
+	for run, view := range e.healthyViews() {
+		for _, c := range e.clients {
+			if generation := view[c.number]; generation == 0 && c.steady.lasts(simSteady) {
+				e.removed.reportf("site %d does not list %v", run.site.number, c)
+			} else if generation < 0 && c.steady.lasts(simSteady) {
+				e.unhealthy.reportf("site %d lists %v as unhealthy", run.site.number, c)
+			}
+		}
+	}
+	return e.removed.err()
+}
+
+func (e *ephemeral) deadExpire() error {
+	w := e.world
+	anySilent := slices.ContainsFunc(w.sites, (*site).isSilent)
+	for _, c := range e.clients {
+		state, limit := c.state.Load(), simExpiry
+		if anySilent {
+			limit = simExpirySilent
+		} else if c.usesGRPC() {
+			limit = simExpiryGRPC
+		}
+		if state.alive || time.Since(state.since) < limit || time.Since(w.changed) < limit || !w.majority.lasts(limit) {
+			continue
+		}
+		for run, view := range e.healthyViews() {
+			if view[c.number] != 0 {
+				return fmt.Errorf("site %d lists %v, which died %v ago", run.site.number, c, time.Since(state.since).Round(time.Second))
+			}
+		}
+	}
+	return nil
+}
+
+// viewsAreExact checks that every member lists the live clients as healthy, each with its latest
+// generation, and no others.
+func (e *ephemeral) viewsAreExact() error {
+	for _, run := range e.world.serving() {
+		view := run.view()
+		for _, c := range e.clients {
+			got, want := view[c.number], 0
+			if state := c.state.Load(); state.alive {
+				want = state.generation
+			}
+			if outdated := got > 0 && got < want; got != want && (!outdated || !c.mayBeOutdated()) {
+				return fmt.Errorf("site %d lists %v with generation %d, want %d (negative: unhealthy, 0: not listed)", run.site.number, c, got, want)
+			}
+		}
+	}
+	return nil
+}
+
+// revision returns the revision of the service that clients get; 0 if it does not exist.
+func (r *simRun) revision() int64 {
+	if view, _ := r.parts.core.View(simService()); view != nil {
+		return view.Revision
+	}
+	return 0
+}
+
+func (e *ephemeral) noteRevisions() error {
+	for _, run := range e.world.serving() {
+		e.revision = max(e.revision, run.revision())
+	}
+	return nil
+}
+
+// revisionsContinue changes the service. No member may then show a much lower revision than any of
+// them has shown before: a client that has changed to another member would ignore its lists for
+// minutes.
+func (e *ephemeral) revisionsContinue() error {
+	runs := e.world.serving()
+	i := registry.Instance{IP: "10.0.0.2", Port: simClients + 1, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
+	if err := runs[0].parts.core.Register(e.world.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+		return err
+	}
+	time.Sleep(time.Second)
+	for _, run := range runs {
+		if run.revision() <= e.revision-simRevisions {
+			return fmt.Errorf("site %d shows %d after a change, and a member has shown %d before", run.site.number, run.revision(), e.revision)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,305 @@
+package server
+
+import (
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"time"
+)
+
+// fault is something that goes wrong at one site or several.
+type fault struct {
+	name string
+	// begin starts the fault. Further steps can be scheduled with [world.after].
+	begin func(w *world, victim *site, random *rand.Rand) (end func())
+	// losesDisk is set if a member forgets what it has acknowledged.
+	losesDisk bool
+}
+
+func simFaults() []fault {
+	return []fault{
+		{name: "crash", begin: crash},
+		{name: "power loss", begin: losePower},
+		{name: "restart", begin: restart},
+		{name: "refused start", begin: startWithoutSettings},
+		{name: "pause", begin: pause},
+		{name: "clock step", begin: stepClock},
+		{name: "outage", begin: outage(false)},
+
+		{name: "isolated site", begin: isolateSite},
+		{name: "isolated member", begin: isolateMember},
+		{name: "broken links", begin: breakLinks},
+		{name: "closed port", begin: closePort},
+		{name: "delay", begin: delay},
+
+		{name: "full disk", begin: fillDisk},
+		{name: "hung disk", begin: hangDisk},
+		{name: "wiped disk", begin: wipeDisk, losesDisk: true},
+		{name: "wiped disk in an outage", begin: outage(true), losesDisk: true},
+		{name: "old copy of a disk", begin: restoreOldCopy, losesDisk: true},
+	}
+}
+
+// formation is a way to start a cluster.
+type formation struct {
+	name  string
+	begin func(*world)
+}
+
+func simFormations() []formation {
+	return []formation{
+		{"all start with the same settings", formTogether},
+		{"the others join the first", formAroundFirst},
+		{"a standalone server becomes the first member", formFromStandalone},
+	}
+}
+
+func formTogether(w *world) {
+	for _, s := range w.sites {
+		s.cluster = ClusterConfig{Listen: s.address(), Secret: "none", Join: w.addresses(), Expect: len(w.sites)}
+		s.start()
+	}
+	w.after(20*time.Second, func() {}) // for the clients to register
+}
+
+func formAroundFirst(w *world) {
+	for _, s := range w.sites {
+		s.cluster = ClusterConfig{Listen: s.address(), Secret: "none"}
+		if s.number > 0 {
+			s.cluster.Join = w.addresses()[:1]
+		}
+		s.start()
+	}
+	w.after(20*time.Second, func() {})
+}
+
+func formFromStandalone(w *world) {
+	w.sites[0].start()
+	w.after(20*time.Second, func() {
+		w.sites[0].stop()
+		formAroundFirst(w)
+	})
+}
+
+func crash(_ *world, s *site, _ *rand.Rand) (end func()) { return s.crash() }
+
+// losePower is like crash, but the machine does not refuse connections either.
+func losePower(w *world, s *site, _ *rand.Rand) (end func()) {
+	restore := w.net.Drop(func(_, to string) bool { return to == s.address() || to == s.clientAddress() })
+	restoreOwn := w.net.Drop(func(from, _ string) bool { return from == s.address() })
+	start := s.crash()
+	return func() {
+		restore()
+		restoreOwn()
+		start()
+	}
+}
+
+// restart stops a server in order, if it is able to.
+func restart(_ *world, s *site, _ *rand.Rand) (end func()) {
+	if run := s.run.Load(); run != nil && run.works() {
+		s.stop()
+	}
+	return s.crash()
+}
+
+// startWithoutSettings starts a crashed member as a standalone server. That must fail and leave its
+// directory unchanged.
+func startWithoutSettings(w *world, s *site, _ *rand.Rand) (end func()) {
+	isMember := s.run.Load() != nil
+	start := s.crash()
+	if !isMember {
+		return start
+	}
+	before := w.readDir(s.dir)
+	run := s.launch(ClusterConfig{})
+	select {
+	case <-run.done:
+	case <-time.After(time.Second):
+		w.t.Errorf("%s BROKEN: the member of site %d starts as a standalone server", simTime(), s.number)
+		run.stop()
+		<-run.done
+	}
+	if !maps.Equal(before, w.readDir(s.dir)) {
+		w.t.Errorf("%s BROKEN: a refused start changes nothing: it has changed the directory of site %d: %v", simTime(), s.number, run.err)
+	}
+	return start
+}
+
+// readDir returns the contents of the files below dir that are not empty, by their paths.
+func (w *world) readDir(dir string) map[string]string {
+	files, root := map[string]string{}, os.DirFS(dir)
+	err := fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(root, path)
+		if len(content) > 0 {
+			files[path] = string(content)
+		}
+		return err
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return files
+}
+
+// ifRunning begins a fault of a process. It has no effect if another fault has ended that.
+func ifRunning(s *site, begin func(*simRun) (end func())) (end func()) {
+	if run := s.run.Load(); run != nil {
+		return begin(run)
+	}
+	return func() {}
+}
+
+func pause(_ *world, s *site, _ *rand.Rand) (end func()) { return ifRunning(s, (*simRun).pause) }
+
+func stepClock(_ *world, s *site, random *rand.Rand) (end func()) {
+	by := int64(pick[time.Duration](random, -2, -1, 1, 2) * simClockError)
+	s.skew.Add(by)
+	return func() { s.skew.Add(-by * random.Int64N(2)) }
+}
+
+// outage lets all machines lose power, one after the other as their batteries run out, so that the
+// first lacks the last changes. They return in another order.
+func outage(wipes bool) func(*world, *site, *rand.Rand) func() {
+	return func(w *world, victim *site, random *rand.Rand) (end func()) {
+		var at time.Duration
+		ends := make([]func(), len(w.sites))
+		for _, n := range random.Perm(len(w.sites)) {
+			w.after(at, func() {
+				w.logf("site %d loses power", n)
+				ends[n] = losePower(w, w.sites[n], nil)
+				if wipes && n == victim.number {
+					victim.wipe()
+				}
+			})
+			at += between(random, 0, 8*time.Second)
+		}
+		return func() {
+			w.faults++ // until the last one is back
+			w.when(func() bool { return !slices.ContainsFunc(ends, func(end func()) bool { return end == nil }) }, func() {
+				var at time.Duration
+				for _, n := range random.Perm(len(w.sites)) {
+					at += pick(random, 0, time.Second, 10*time.Second, 35*time.Second)
+					w.after(at, ends[n])
+				}
+				w.after(at, func() { w.faults-- })
+			})
+		}
+	}
+}
+
+// isolateSite cuts a site off with its clients.
+func isolateSite(w *world, s *site, _ *rand.Rand) (end func()) {
+	return w.net.Drop(func(from, to string) bool {
+		a, _ := parseHost(from)
+		b, _ := parseHost(to)
+		return (a == s.number) != (b == s.number)
+	})
+}
+
+// withOtherMembers matches the connections between the member of the site and the others.
+func (s *site) withOtherMembers() func(from, to string) bool {
+	address := s.address()
+	return func(from, to string) bool { return (from == address) != (to == address) }
+}
+
+// isolateMember cuts a member off from the others, but not from any client.
+func isolateMember(w *world, s *site, _ *rand.Rand) (end func()) {
+	return w.net.Drop(s.withOtherMembers())
+}
+
+// breakLinks cuts random links between sites, and other ones every now and then.
+func breakLinks(w *world, _ *site, random *rand.Rand) (end func()) {
+	restore, ended := func() {}, false
+	var change func()
+	change = func() {
+		if ended {
+			return
+		}
+		var cut [][2]int
+		for a := range w.sites {
+			for b := range a {
+				if random.Float64() < .35 {
+					cut = append(cut, [2]int{b, a})
+				}
+			}
+		}
+		w.logf("the links %v are cut", cut)
+		restore()
+		restore = w.net.Drop(func(from, to string) bool {
+			a, _ := parseHost(from)
+			b, _ := parseHost(to)
+			return slices.Contains(cut, [2]int{min(a, b), max(a, b)})
+		})
+		w.after(between(random, time.Second, 40*time.Second), change)
+	}
+	change()
+	return func() {
+		ended = true
+		restore()
+	}
+}
+
+// closePort drops the packets to the port of a member. It can still connect to the others.
+func closePort(w *world, s *site, _ *rand.Rand) (end func()) {
+	address := s.address()
+	return w.net.Drop(func(from, to string) bool { return to == address && from != address })
+}
+
+func delay(w *world, s *site, random *rand.Rand) (end func()) {
+	roundTrip := pick(random, 350*time.Millisecond, 700*time.Millisecond, 700*time.Millisecond)
+	w.logf("round trips take %v", roundTrip)
+	return w.net.Delay(roundTrip, s.withOtherMembers())
+}
+
+func fillDisk(_ *world, s *site, _ *rand.Rand) (end func()) {
+	return ifRunning(s, func(run *simRun) func() {
+		run.full.Add(1)
+		return func() { run.full.Add(-1) }
+	})
+}
+
+func hangDisk(_ *world, s *site, _ *rand.Rand) (end func()) {
+	return ifRunning(s, func(run *simRun) func() { return run.hung.close() })
+}
+
+func wipeDisk(_ *world, s *site, _ *rand.Rand) (end func()) {
+	start := s.crash()
+	s.wipe()
+	return start
+}
+
+// wipe replaces the directory of a server that is down by an empty one.
+func (s *site) wipe() {
+	s.world.logf("site %d loses its disk", s.number)
+	s.dir, s.outdated = s.world.newDir(), false
+}
+
+// restoreOldCopy copies the directory of a running member, and puts the copy back later. In half of
+// the cases the member has restarted in between, so that the cluster can tell.
+//
+// A voter that has forgotten its promises is safe only while the others know what it has forgotten.
+// So it returns when they are well.
+func restoreOldCopy(w *world, s *site, random *rand.Rand) (end func()) {
+	old := s.copyDir()
+	if random.IntN(2) == 0 {
+		s.crash()()
+	}
+	return func() {
+		start := s.crash()
+		w.when(func() bool {
+			return w.faults == 0 && !slices.ContainsFunc(w.sites, func(other *site) bool {
+				run := other.run.Load()
+				return other != s && (run == nil || !run.healthy.lasts(5*time.Second))
+			})
+		}, func() {
+			s.dir, s.outdated = old, true
+			start()
+		})
+	}
+}

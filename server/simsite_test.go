@@ -1,0 +1,350 @@
+package server
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+)
+
+// site is a location with one server and some clients.
+type site struct {
+	world      *world
+	number     int
+	run        atomic.Pointer[simRun] // nil while the server is down or starts
+	skew       atomic.Int64           // error of the machine's clock, in nanoseconds
+	inMajority atomic.Bool            // see [world.majority]
+
+	dir      string
+	cluster  ClusterConfig // for the next start
+	process  *simRun       // nil while the server is down
+	holds    int           // number of faults that keep it down
+	outdated bool          // dir is an old copy, which the cluster may refuse
+}
+
+// The hosts of the network are named after their site. Members use the port 1. Clients of no site
+// are [outside].
+const outside = -1
+
+func hostAt(site, port int) string { return fmt.Sprintf("site%d:%d", site, port) }
+
+// parseHost is the inverse of hostAt.
+func parseHost(address string) (site int, isMember bool) {
+	if site = int(address[len("site")] - '0'); site > 9 {
+		site = outside
+	}
+	return site, strings.HasSuffix(address, ":1")
+}
+
+func (s *site) address() string       { return hostAt(s.number, 1) }
+func (s *site) clientAddress() string { return hostAt(s.number, 8848) }
+
+// reach returns the server of the site for a client at another one. It returns nil if the server
+// does not answer; refused then says whether the client learns that at once.
+func (s *site) reach(from int) (run *simRun, refused bool) {
+	open, _ := s.world.net.Path(hostAt(from, 0), s.clientAddress())
+	if run = s.run.Load(); !open || run != nil && run.paused.isClosed() {
+		return nil, false
+	}
+	return run, run == nil
+}
+
+// isSilent reports whether some member of a majority can neither hear the member of the site, nor tell
+// that it has stopped.
+func (s *site) isSilent() bool {
+	if run := s.run.Load(); run != nil && run.paused.isClosed() {
+		return true
+	}
+	return slices.ContainsFunc(s.world.sites, func(other *site) bool {
+		open, _ := s.world.net.Path(s.address(), other.address())
+		return other != s && other.inMajority.Load() && !open
+	})
+}
+
+// simRun is one process of a server.
+type simRun struct {
+	site  *site
+	parts *parts
+	host  *peertest.Host
+	stop  context.CancelFunc
+	done  chan struct{} // closed when Run has returned err
+	err   error
+
+	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
+	lostProvisional atomic.Bool // it crashed with changes that only it had
+	healthy         since       // /readyz reports no problem
+	paused, hung    gate        // hung stops the disk
+	full            atomic.Int32
+	voter           bool
+}
+
+// start starts the server with the cluster settings of the site.
+func (s *site) start() {
+	s.process = s.launch(s.cluster)
+	if s.cluster.Enabled() { // operators give a member of an existing cluster the addresses of all
+		s.cluster.Join = s.world.addresses()
+	}
+}
+
+func (w *world) addresses() (all []string) {
+	for _, s := range w.sites {
+		all = append(all, s.address())
+	}
+	return all
+}
+
+// launch runs a server with the directory of the site.
+func (s *site) launch(cluster ClusterConfig) *simRun {
+	w := s.world
+	ctx, cancel := context.WithCancel(context.Background())
+	run := &simRun{site: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
+	cfg := DefaultConfig()
+	cfg.DataDir, cfg.Cluster, cfg.Advertise = s.dir, cluster, s.clientAddress()
+	server, err := New(cfg, run.logger())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	server.network = run.host
+	server.simulation = &simulation{diskFault: run.diskFault, sink: run, adapt: func(p *parts) {
+		run.parts = p
+		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
+		p.clock.BeforeTick, p.expirer.BeforeTick, p.checker.Prober = run.paused.wait, run.paused.wait, run
+	}}
+	w.servers.Go(func() {
+		defer close(run.done)
+		run.err = server.Run(ctx)
+	})
+	w.servers.Go(func() {
+		select {
+		case <-server.Ready():
+			if !run.ended.Load() {
+				s.run.Store(run)
+			}
+			<-run.done
+		case <-run.done:
+		}
+		run.ended.Store(true)
+		s.run.CompareAndSwap(run, nil)
+	})
+	return run
+}
+
+// stop stops the server in order.
+func (s *site) stop() {
+	run := s.process
+	s.process = nil
+	run.stop()
+	synctest.Wait()
+	<-run.done
+	synctest.Wait()
+	if run.err != nil {
+		s.world.t.Errorf("%s BROKEN: site %d stopped with an error: %v", simTime(), s.number, run.err)
+	}
+}
+
+// kill ends the server like SIGKILL. Goroutines cannot be killed, so the site continues with a
+// copy of the directory, while they stop with the original and without a network.
+func (s *site) kill() {
+	if s.process == nil {
+		return
+	}
+	dir := s.copyDir()
+	if run := s.run.Load(); run != nil && run.parts.replica != nil {
+		run.lostProvisional.Store(run.parts.replica.Pending() > 0)
+	}
+	s.abandon()
+	s.dir = dir
+}
+
+// abandon cuts the server off from the world, and lets it stop in the background.
+func (s *site) abandon() {
+	if run := s.process; run != nil {
+		run.ended.Store(true)
+		s.run.Store(nil)
+		s.process = nil
+		run.host.Crash()
+		run.paused.remove()
+		run.hung.remove()
+		run.stop()
+	}
+}
+
+// copyDir returns a copy of the data directory, like a snapshot of its volume.
+func (s *site) copyDir() string {
+	synctest.Wait() // no write is in progress
+	dir := s.world.newDir()
+	if err := os.CopyFS(dir, os.DirFS(s.dir)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		s.world.t.Fatal(err)
+	}
+	return dir
+}
+
+// crash kills the server. It starts again when the functions of all crashes were called.
+func (s *site) crash() (restart func()) {
+	s.kill()
+	s.holds++
+	return func() {
+		if s.holds--; s.holds == 0 {
+			s.world.logf("site %d starts", s.number)
+			s.start()
+		}
+	}
+}
+
+// pause stops the process like SIGSTOP. Its timers stop at their next tick, and the loop of the Raft
+// library at a write to the disk, so that a leader still takes itself for one when it continues.
+func (r *simRun) pause() (resume func()) {
+	w, open := r.site.world, r.paused.close()
+	w.servers.Go(func() {
+		ctx, cancel := context.WithTimeout(w.ctx, time.Second)
+		defer cancel()
+		_ = r.parts.core.CreateNamespace(ctx, command.Cause{}, registry.Namespace{ID: "paused", Name: "paused"}) // any write
+	})
+	synctest.Wait()
+	restore := w.net.Drop(func(from, to string) bool {
+		return !r.ended.Load() && (from == r.site.address() || to == r.site.address())
+	})
+	return func() {
+		open()
+		time.AfterFunc(rand.N(wakeTime), restore)
+	}
+}
+
+func (r *simRun) diskFault() error {
+	r.paused.wait()
+	r.hung.wait()
+	if r.full.Load() > 0 && !r.ended.Load() {
+		return syscall.ENOSPC
+	}
+	return nil
+}
+
+// works reports whether the server is a voter without a fault of its own.
+func (r *simRun) works() bool {
+	r.voter = r.voter || slices.ContainsFunc(r.parts.log.Members(), func(m consensus.MemberStatus) bool {
+		return m.Self && m.Role != consensus.RoleObserver
+	})
+	return r.voter && !r.paused.isClosed() && !r.hung.isClosed() && r.full.Load() == 0
+}
+
+// get returns the answer of the server to an HTTP request, after its status unless that is 200.
+func (r *simRun) get(path string) string {
+	raw := httpapitest.Replay(r.parts.http, []byte("GET "+path+" HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"), 1)
+	answer, err := http.ReadResponse(bufio.NewReaderSize(bytes.NewReader(raw), 256), nil)
+	if err != nil {
+		return err.Error()
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err != nil || answer.StatusCode != http.StatusOK {
+		return fmt.Sprint(answer.Status, " ", string(body), " ", err)
+	}
+	return string(body)
+}
+
+// Emit implements [registry.Sink].
+func (r *simRun) Emit(e *registry.Event) {
+	if !r.ended.Load() {
+		r.site.world.onEvent(r, e)
+	}
+}
+
+// Probe implements health.Prober.
+func (r *simRun) Probe(_ context.Context, t probe.Target) probe.Result {
+	r.paused.wait()
+	if r.site.world.answers(t.Port) {
+		return probe.Result{Outcome: probe.Up}
+	}
+	return probe.Result{Outcome: probe.Refused}
+}
+
+// Write implements [io.Writer] for the log of the server.
+func (r *simRun) Write(line []byte) (int, error) {
+	if !r.ended.Load() {
+		r.site.world.logf("  site %d: %s", r.site.number, bytes.TrimSpace(line))
+	}
+	return len(line), nil
+}
+
+func (r *simRun) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.Level(*simLevel), ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}}))
+}
+
+// wakeTime is the time in which the goroutines of a paused process continue, in random order.
+const wakeTime = 20 * time.Millisecond
+
+// gate blocks goroutines while it is closed. It is safe for concurrent use.
+type gate struct {
+	mu      sync.Mutex
+	closers int
+	opened  chan struct{} // nil while the gate is open
+}
+
+// close closes the gate until the functions of all calls were called.
+func (g *gate) close() (open func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closers++; g.opened == nil {
+		g.opened = make(chan struct{})
+	}
+	return func() {
+		g.mu.Lock()
+		g.closers--
+		last := g.closers == 0
+		g.mu.Unlock()
+		if last {
+			g.remove()
+		}
+	}
+}
+
+// remove opens the gate at once.
+func (g *gate) remove() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.opened != nil {
+		close(g.opened)
+		g.opened = nil
+	}
+}
+
+func (g *gate) isClosed() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.opened != nil
+}
+
+func (g *gate) wait() {
+	g.mu.Lock()
+	opened := g.opened
+	g.mu.Unlock()
+	if opened != nil {
+		<-opened
+		time.Sleep(rand.N(wakeTime))
+	}
+}

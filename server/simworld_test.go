@@ -1,0 +1,222 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+)
+
+// world is one simulated cluster with its clients. Clients use only its constant and atomic fields.
+// The others belong to the goroutine of the test, which also starts and ends all faults.
+type world struct {
+	t     *testing.T
+	ctx   context.Context // ends the clients
+	net   *peertest.Network
+	sites []*site
+	busy  atomic.Bool // clients make changes
+	// majority is since when most voters have worked and reached each other quickly.
+	majority since
+	// Workloads set these before the first server starts.
+	onEvent func(*simRun, *registry.Event) // gets the events of all servers; it must not block
+	answers func(port int32) bool          // says how probes of persistent instances end
+
+	clients, servers sync.WaitGroup
+	invariants       []invariant
+	steps            []step    // sorted by time
+	changed          time.Time // when the last step ran
+	faults           int       // number of faults that last
+}
+
+// step is a scheduled part of a fault.
+type step struct {
+	at time.Time
+	do func()
+}
+
+// prepareWorld returns a world whose servers do not run yet. Each site has one of the clock errors.
+// The servers stop at the end of the test, the clients when ctx ends.
+func prepareWorld(ctx context.Context, t *testing.T, skews ...time.Duration) *world {
+	w := &world{t: t, ctx: ctx, net: peertest.New(), onEvent: func(*simRun, *registry.Event) {}, answers: func(int32) bool { return true }}
+	for i, skew := range skews {
+		s := &site{world: w, number: i, dir: w.newDir()}
+		s.skew.Store(int64(skew))
+		w.sites = append(w.sites, s)
+	}
+	t.Cleanup(func() {
+		for _, s := range w.sites {
+			s.abandon()
+		}
+		w.servers.Wait()
+		time.Sleep(time.Minute) // for goroutines of the Raft library that wait for a timeout
+	})
+	return w
+}
+
+// newWorld starts a cluster and waits until it is ready.
+func newWorld(ctx context.Context, t *testing.T, skews ...time.Duration) *world {
+	w := prepareWorld(ctx, t, skews...)
+	formTogether(w)
+	w.awaitReady()
+	return w
+}
+
+func (w *world) newDir() string { return filepath.Join(w.t.TempDir(), "data") }
+
+func (w *world) awaitReady() {
+	w.t.Helper()
+	w.await("all members are ready", func() bool { return !slices.ContainsFunc(w.sites, func(s *site) bool { return s.run.Load() == nil }) })
+}
+
+func (w *world) await(what string, is func() bool) {
+	w.t.Helper()
+	for range 600 {
+		if is() {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	w.t.Fatalf("condition not met after a minute: %s", what)
+}
+
+// simTime returns the virtual time in the format of the members' log.
+func simTime() string { return time.Now().UTC().Format("04:05.000") }
+
+func (w *world) logf(format string, args ...any) {
+	fmt.Fprintln(w.t.Output(), simTime(), fmt.Sprintf(format, args...))
+}
+
+// after schedules a step.
+func (w *world) after(d time.Duration, do func()) {
+	w.steps = append(w.steps, step{time.Now().Add(d), do})
+	slices.SortStableFunc(w.steps, func(a, b step) int { return a.at.Compare(b.at) })
+}
+
+// when schedules a step for the time at which a condition holds, or simCalm after the last fault.
+func (w *world) when(is func() bool, do func()) {
+	limit := time.Now().Add(simCalm)
+	var look func()
+	look = func() {
+		if w.faults > 0 {
+			limit = time.Now().Add(simCalm)
+		}
+		if is() || time.Now().After(limit) {
+			do()
+		} else {
+			w.after(time.Second, look)
+		}
+	}
+	look()
+}
+
+// spawn starts a client. It calls do again and again, each time after the pause that do has returned.
+func (w *world) spawn(do func() (pause time.Duration)) {
+	w.clients.Go(func() {
+		for w.ctx.Err() == nil {
+			time.Sleep(do())
+		}
+	})
+}
+
+// leader returns a site whose member leads; nil if there is none.
+func (w *world) leader() *site {
+	for _, s := range w.sites {
+		if run := s.run.Load(); run != nil && run.parts.log.IsLeader() {
+			return s
+		}
+	}
+	return nil
+}
+
+// serving returns the servers that answer clients.
+func (w *world) serving() (runs []*simRun) {
+	for _, s := range w.sites {
+		if run := s.run.Load(); run != nil && !run.paused.isClosed() {
+			runs = append(runs, run)
+		}
+	}
+	return runs
+}
+
+// observe updates what the invariants need to know about the members.
+func (w *world) observe() {
+	for _, s := range w.sites {
+		if run := s.run.Load(); run != nil {
+			run.healthy.set(!run.paused.isClosed() && run.get("/readyz") == "ok")
+		}
+	}
+	// Try all sets of sites: there are at most 32.
+	var inMajority uint
+	for set := uint(1); set < 1<<len(w.sites); set++ {
+		if w.isMajority(set) {
+			inMajority |= set
+		}
+	}
+	w.majority.set(inMajority != 0)
+	for _, s := range w.sites {
+		s.inMajority.Store(inMajority&(1<<s.number) != 0)
+	}
+}
+
+// isMajority reports whether the sites with the bits of set are a majority of working voters that
+// reach each other without delay.
+func (w *world) isMajority(set uint) bool {
+	var sites []*site
+	for _, s := range w.sites {
+		if set&(1<<s.number) != 0 {
+			sites = append(sites, s)
+		}
+	}
+	if len(sites) != len(w.sites)/2+1 {
+		return false
+	}
+	for _, a := range sites {
+		if run := a.run.Load(); run == nil || !run.works() {
+			return false
+		}
+		for _, b := range sites {
+			if open, delay := w.net.Path(a.address(), b.address()); a != b && (!open || delay > 0) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// since is the time since which a condition has held. It is safe for concurrent use.
+type since struct{ at atomic.Pointer[time.Time] }
+
+func (s *since) set(holds bool) {
+	if !holds {
+		s.at.Store(nil)
+	} else if s.at.Load() == nil {
+		s.at.Store(new(time.Now()))
+	}
+}
+
+// lasts reports whether the condition has held for at least d.
+func (s *since) lasts(d time.Duration) bool {
+	at := s.at.Load()
+	return at != nil && time.Since(*at) >= d
+}
+
+// breach keeps the first violation that a client or an event has shown. It is safe for concurrent use.
+type breach struct{ first atomic.Pointer[error] }
+
+func (b *breach) reportf(format string, args ...any) {
+	b.first.CompareAndSwap(nil, new(fmt.Errorf("at %s %s", simTime(), fmt.Sprintf(format, args...))))
+}
+
+func (b *breach) err() error {
+	if err := b.first.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
