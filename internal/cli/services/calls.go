@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// CallsCommand returns `rollcall calls`.
 func CallsCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "calls [SERVICE]",

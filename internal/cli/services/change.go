@@ -40,6 +40,7 @@ func DisableCommand(p *program.Process) *cobra.Command {
 	}, "enabled", func([]string) (string, error) { return "false", nil })
 }
 
+// LabelCommand returns `rollcall label`.
 func LabelCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "label SERVICE IP:PORT KEY=VALUE|KEY-...",
@@ -125,7 +126,11 @@ func changeInstance(ctx context.Context, c *remote.Client, r *registration, fiel
 	}
 	if r.state != nil && reflect.DeepEqual(r.state.Instance, after.Instance) && reflect.DeepEqual(r.state.Override, after.Override) {
 		fmt.Fprintln(c.Notes, "it was like this already")
-		return printDone(c, "unchanged", r)
+		// Scripts repeat a change and expect "changed". Only an enable that was meant to end
+		// a drain must not look like a success.
+		if field == "enabled" && after.Enabled && after.Weight == 0 {
+			return printDone(c, "unchanged", r)
+		}
 	}
 	return printDone(c, "changed", r)
 }

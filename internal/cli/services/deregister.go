@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
+// DeregisterCommand returns `rollcall deregister`.
 func DeregisterCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "deregister SERVICE IP:PORT",

@@ -27,6 +27,7 @@ type historyFlags struct {
 	pushes, follow                    bool
 }
 
+// HistoryCommand returns `rollcall history`.
 func HistoryCommand(p *program.Process) *cobra.Command {
 	var f historyFlags
 	cmd := &cobra.Command{

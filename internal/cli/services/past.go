@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// PastCommand returns `rollcall past`.
 func PastCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "past [SERVICE]",

@@ -34,6 +34,7 @@ type registration struct {
 	state *opsv1.InstanceState // before the command; see [registration.locate]
 }
 
+// RegisterCommand returns `rollcall register`.
 func RegisterCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "register SERVICE IP:PORT",

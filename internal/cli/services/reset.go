@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
+// ResetCommand returns `rollcall reset`.
 func ResetCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset SERVICE IP:PORT",

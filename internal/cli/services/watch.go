@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// WatchCommand returns `rollcall watch`.
 func WatchCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [SERVICE]",

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+// WhyCommand returns `rollcall why`.
 func WhyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "why SERVICE [IP[:PORT]]",

@@ -57,8 +57,8 @@ func TestHome(t *testing.T) {
 		{"/nacos/", asBrowser, 200, `<div id="app">`},
 		{"/nacos/index.html", asBrowser, 200, `<div id="app">`},
 		{"/nacos", asBrowser, 302, ""},
-		{"/", "*/*", 200, "rollcall list"},
-		{"/nacos/", "application/json", 200, "rollcall list"},
+		{"/", "*/*", 200, "rollcall services"},
+		{"/nacos/", "application/json", 200, "rollcall services"},
 		{"/zzz", asBrowser, 404, "Not Found"},
 		{"/console/0000000000000000/main.js", "*/*", 404, ""},
 	} {
