@@ -29,10 +29,6 @@ const (
 type Clock struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
-	// OnPause, if set before Run, is called after each pause with its length, on the
-	// goroutine of Run. It must not block.
-	OnPause func(time.Duration)
-
 	grace time.Duration
 	log   *slog.Logger
 	// read returns the wall clock in milliseconds since the Unix epoch, and the
@@ -142,9 +138,6 @@ func (c *Clock) tick() {
 	c.paused.Add(int64(pause))
 	c.latest.Store(int64(pause))
 	c.log.Warn("the server did not run for a while; no instance expires during the grace period", "pause", pause, "grace", c.grace)
-	if c.OnPause != nil {
-		c.OnPause(pause)
-	}
 }
 
 // note stores the next mark and returns the time since the previous one. If detect is set

@@ -62,8 +62,6 @@ func TestLeaseClockFollowsTime(t *testing.T) {
 
 func TestPauseCountsForASecondAndGrantsGrace(t *testing.T) {
 	c, m, log := testClock(t)
-	var told time.Duration
-	c.OnPause = func(d time.Duration) { told = d }
 	m.run(c, time.Minute)
 	m.pass(45 * time.Second)
 	wantLease(t, c, time.Minute+time.Second) // before the clock itself wakes
@@ -80,8 +78,8 @@ func TestPauseCountsForASecondAndGrantsGrace(t *testing.T) {
 		t.Error("grace does not end")
 	}
 	want := Pauses{Count: 1, Total: 45 * time.Second, Latest: 45 * time.Second}
-	if got := c.Pauses(); got != want || told != want.Latest {
-		t.Errorf("pauses %+v, told %v; want %+v", got, told, want)
+	if got := c.Pauses(); got != want {
+		t.Errorf("pauses %+v, want %+v", got, want)
 	}
 	if strings.Count(log.String(), "did not run") != 1 {
 		t.Errorf("log: %s", log)
