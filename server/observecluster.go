@@ -56,15 +56,16 @@ func (p *parts) exposeCluster() {
 		func() float64 { return float64(p.replica.Pending()) })
 }
 
-// memberProblems returns a sample for each problem of a member. The kind down is always there, so
-// that the metric exists when all is well.
+// memberProblems returns a sample for each problem of a member. One kind of each alert is always
+// there, so that its series exists when all is well.
 func (p *parts) memberProblems() (samples []metrics.Sample) {
 	for _, m := range p.node.Known().Members {
-		samples = append(samples, metrics.Sample{Labels: []string{m.Address, opsv1.ProblemDown}, Value: oneIf(m.State != "up")})
+		has := map[string]bool{opsv1.ProblemDown: m.State != "up", opsv1.ProblemAuth: false, opsv1.ProblemVersion: false}
 		for _, problem := range m.Problems {
-			if problem.Kind != opsv1.ProblemDown {
-				samples = append(samples, metrics.Sample{Labels: []string{m.Address, problem.Kind}, Value: 1})
-			}
+			has[problem.Kind] = true
+		}
+		for kind, is := range has {
+			samples = append(samples, metrics.Sample{Labels: []string{m.Address, kind}, Value: oneIf(is)})
 		}
 	}
 	return samples
