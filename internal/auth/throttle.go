@@ -117,9 +117,9 @@ func (t *throttle) waitFor(now time.Time, limits ...limit) (wait time.Duration) 
 }
 
 // add counts n failures. The caller holds mu.
-func (t *throttle) add(n time.Duration, now time.Time, limits ...limit) {
+func (t *throttle) add(n int, now time.Time, limits ...limit) {
 	for _, l := range limits {
-		if at := now.Add(max(t.clearAt[l].Sub(now), 0) + n*l.cost()); at.After(now) {
+		if at := now.Add(max(t.clearAt[l].Sub(now), 0) + time.Duration(n)*l.cost()); at.After(now) {
 			t.clearAt[l] = at
 		} else {
 			delete(t.clearAt, l)

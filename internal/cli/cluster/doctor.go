@@ -268,7 +268,7 @@ func (d *doctor) checkPassword(ctx context.Context) finding {
 		return unknown("log in as %s: %v", d.Login.User, err)
 	}
 	if answer.Warning != "" {
-		return action("Choose another: rollcall users password "+d.Login.User, "that of %s is weak: %s", d.Login.User, answer.Warning)
+		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "that of %s is weak: %s", d.Login.User, answer.Warning)
 	}
 	return fine("that of %s is long enough", d.Login.User)
 }

@@ -351,6 +351,10 @@ func testNamesakes(t *testing.T, chromium context.Context) {
 	}
 	p.open("#/members")
 	p.see("main td", "Single server")
+
+	// A name that looks like a flag must not become one in a command.
+	p.open("#/why/dev/DEFAULT_GROUP/-s127.0.0.9:8000")
+	p.see(".command pre", "rollcall why --namespace dev --server "+s.URL()+" -- -s127.0.0.9:8000")
 }
 
 const password = "a-long-enough-one"

@@ -88,7 +88,7 @@ func (r *guardedRig) follow(token string) (status int, lines *bufio.Scanner) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by Cleanup
+	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		r.t.Fatal(err)
 	}
