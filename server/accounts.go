@@ -16,7 +16,7 @@ import (
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -85,7 +85,7 @@ func (s *Server) newAccounts(d domains, log accountLog, clock *health.Clock) (*a
 	now := func() time.Time { return time.Now().Add(clock.Offset()) }
 	a := &accounts{directory: d.directory, guard: auth.NewGuard(cfg, d.directory, now), service: auth.NewAccounts(d.directory, log, now)}
 	a.authorizer = auth.NewAuthorizer(a.guard, func(cause command.Cause, why string) {
-		d.events.Emit(&registry.Event{Kind: registry.AccessRefused, At: clock.Now(), Cause: cause, Detail: why})
+		d.notes.add(history.Note{Kind: history.AccessRefused, At: clock.Now().Wall, Cause: cause, Detail: why})
 	}, s.log)
 	if s.cfg.Auth.Enabled {
 		a.required = a.authorizer

@@ -14,12 +14,15 @@ import (
 )
 
 // newConfigs returns the store of configurations. Its versions get the time of the cluster.
-func newConfigs(cfg configs.Config, clock *health.Clock, logger *slog.Logger) *configs.Store {
-	return configs.New(cfg, configs.Options{
+func newConfigs(cfg configs.Config, clock *health.Clock, notes *notes, logger *slog.Logger) *configs.Store {
+	store := configs.New(cfg, configs.Options{
 		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
 		Logger:      logger,
 		CheckSyntax: syntax.Check,
+		Fetched: notes.configFetched,
 	})
+	store.Subscribe(configs.Subscriber{Changed: notes.configsChanged})
+	return store
 }
 
 // callListeners is the path of the call that asks another member about its listeners.

@@ -41,6 +41,75 @@ func TestBackupWithoutConfigurationsKeepsThem(t *testing.T) {
 	wantContent(t, servertest.New(t, servertest.WithDataDir(s.DataDir())), "1")
 }
 
+func TestNamespacesCountConfigurations(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t)
+	operate(t, s, 200, "POST /namespaces?id=dev", "")
+	operate(t, s, 200, "PUT /config?namespace=dev&dataId=a", "1")
+	operate(t, s, 200, "PUT /config?namespace=unlisted&dataId=a", "1")
+	for path, want := range map[string]string{
+		"/rollcall/v1/namespaces":                                 `"id":"unlisted","name":"unlisted","services":0,"configs":1`,
+		"/nacos/v1/console/namespaces":                            `"configCount":1`,
+		"/nacos/v2/console/namespace?namespaceId=dev":             `"configCount":1`,
+		"/metrics":                                                "\nrollcall_configs 2\n",
+	} {
+		if answer, _ := httpapitest.Send(t, "GET", s.URL()+path, ""); !strings.Contains(answer.Body, want) {
+			t.Errorf("%s lacks %s: %.500s", path, want, answer.Body)
+		}
+	}
+	operate(t, s, 409, "DELETE /namespaces/dev", "")
+	operate(t, s, 200, "DELETE /config?namespace=dev&dataId=a", "")
+	operate(t, s, 200, "DELETE /namespaces/dev", "")
+}
+
+func TestHistoryLinksFetchesToInstances(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t)
+	nacos := func(method, path string) {
+		t.Helper()
+		if answer, _ := httpapitest.Send(t, method, s.URL()+"/nacos/v1"+path, ""); answer.Status != 200 {
+			t.Fatalf("%s %s: %+v", method, path, answer)
+		}
+	}
+	const instance = "/ns/instance?serviceName=orders&ip=127.0.0.1&port=1"
+	nacos("POST", instance)
+	operate(t, s, 200, "PUT /config?dataId=a&message=raise", "hunter2")
+	conn := dialConfigs(t, s)
+	conn.read("a")
+	conn.read("a")
+	nacos("DELETE", instance)
+
+	for query, want := range map[string]string{
+		"kind=config-changed,config-fetched,removed": "removed, config fetched, config changed",
+		"namespace=public&actor=":                    "removed, config changed, registered, service created",
+		"dataId=a":                                   "config fetched, config changed",
+		"dataId=b":                                   "",
+		"service=orders":                             "removed, registered, service created",
+		"service=orders&ip=127.0.0.1&port=1":         "removed, config fetched, registered",
+		"ip=127.0.0.2":                               "",
+	} {
+		var answer opsv1.History
+		body := operate(t, s, 200, "GET /history?"+query, "")
+		if err := json.Unmarshal([]byte(body), &answer); err != nil || strings.Contains(body, "hunter2") {
+			t.Fatalf("%s: %v: %s", query, err, body)
+		}
+		var kinds []string
+		for _, e := range answer.Events {
+			kinds = append(kinds, e.Kind)
+		}
+		if got := strings.Join(kinds, ", "); got != want {
+			t.Errorf("%s: %s; want %s", query, got, want)
+		}
+	}
+	if why := operate(t, s, 200, "GET /explain?service=orders&ip=127.0.0.1&port=1", ""); !strings.Contains(why, "The address 127.0.0.1 fetched version 1 of public/DEFAULT_GROUP/a") {
+		t.Errorf("the explanation lacks the fetch: %s", why)
+	}
+	s.Stop(t)
+	if body := operate(t, servertest.New(t, servertest.WithDataDir(s.DataDir())), 200, "GET /history?dataId=a&kind=config-changed", ""); strings.Count(body, `"dataId":"a"`) != 1 {
+		t.Errorf("after a restart: %s", body)
+	}
+}
+
 func TestRestoreAtStart(t *testing.T) {
 	t.Parallel()
 	origin := servertest.New(t)

@@ -4,20 +4,22 @@ import (
 	"log/slog"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
 // domains holds the state of each domain, and the table that connects them to the log.
 type domains struct {
 	table state.Table
-	// events gets the changes of all domains. It drops them until the log has been replayed.
+	// events gets the changes of the registry, and notes those of the other domains. Both drop them
+	// until the log has been replayed.
 	events    *naming.EventRelay
+	notes     *notes
 	store     *registry.Store
 	replica   *naming.Replica // nil on a standalone server
 	directory *auth.Directory
@@ -28,7 +30,7 @@ type domains struct {
 // needs one row in the table.
 func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Logger) domains {
 	events := &naming.EventRelay{}
-	d := domains{events: events, store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
+	d := domains{events: events, notes: &notes{clock: clock}, store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
 	var services state.Machine = naming.NewStateMachine(d.store, clock)
 	if clustered {
 		d.replica = naming.NewReplica(d.store, clock, logger)
@@ -37,11 +39,10 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	}
 	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
 		if detail := auth.Describe(c.Command); detail != "" {
-			at := command.Instant{Wall: c.At.Wall, Lease: clock.Now().Lease}
-			events.Emit(&registry.Event{Kind: registry.AccountChanged, At: at, Cause: c.Cause, Detail: detail})
+			d.notes.add(history.Note{Kind: history.AccountChanged, At: c.At.Wall, Cause: c.Cause, Detail: detail})
 		}
 	}}
-	d.configs = newConfigs(cfg.Configs, clock, logger)
+	d.configs = newConfigs(cfg.Configs, clock, d.notes, logger)
 	d.table = state.Table{
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configs},

@@ -83,7 +83,7 @@ const callInspect = "inspect"
 // newInspector returns the inspector, which answers operators and other members.
 func (p *parts) newInspector() *inspect.Inspector {
 	cfg := inspect.Config{
-		Naming: p.core, Roster: naming.NewRoster(p.core, p.grpc, p.waiting),
+		Naming: p.core, ConfigCounts: p.configs.Counts, Roster: naming.NewRoster(p.core, p.grpc, p.waiting),
 		Changes: p.history, Pushes: p.pushes.reader(), Feed: p.feed, Activity: p.activity, Agents: p.grpc.Agents, Members: func() int { return len(p.members.Members()) },
 		Warnings: func() []opsv1.Warning { return append(p.warnings(), p.users.warnings()...) },
 		Self:     func() inspect.PeerName { return inspect.PeerName{ID: p.dir.ID(), Server: p.members.Self().Address()} },
@@ -105,12 +105,12 @@ func (p *parts) newInspector() *inspect.Inspector {
 func (s *Server) assembleAPIs(p *parts) apis {
 	a := apis{
 		v1: v1.New(v1.Deps{
-			Core: p.core, Encoder: p.encoder, Admit: p.admit, Pushes: udpCounter{p},
+			Core: p.core, ConfigCount: p.configs.Count, Encoder: p.encoder, Admit: p.admit, Pushes: udpCounter{p},
 			Probes: probeTimer{p.checker}, Host: p.hostLoad, Members: p.members,
 			Connections: p.grpc, Ready: s.readiness, Levels: s.levels, Log: s.log,
 		}),
 		ops: ops.New(ops.Config{
-			Inspector: p.newInspector(), Naming: p.core, Durable: backups{p.log}, KeepRevoked: p.users.service.KeepRevoked, Members: s.operatorMembers(p), Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
+			Inspector: p.newInspector(), Naming: p.core, Configs: p.configs, Durable: backups{p.log}, KeepRevoked: p.users.service.KeepRevoked, Members: s.operatorMembers(p), Ready: s.readiness, Metrics: p.metrics.Write, Log: s.log,
 		}),
 		integration: integration.New(integration.Deps{Core: p.core, Servers: p.members.Addresses}),
 	}
@@ -122,7 +122,7 @@ func (s *Server) assembleAPIs(p *parts) apis {
 // assembleModern creates the HTTP APIs of 2.x and 3.x.
 func (s *Server) assembleModern(p *parts) (*v2.API, *v3.API) {
 	shared := modern.Deps{
-		Core: p.core, Encoder: p.encoder, Members: p.members, Connections: p.grpc, Balancer: p.balancer(),
+		Core: p.core, ConfigCount: p.configs.Count, Encoder: p.encoder, Members: p.members, Connections: p.grpc, Balancer: p.balancer(),
 		Admit: p.admit,
 		Load:  p.load,
 		Ready: s.readiness, Levels: s.levels, Auth: s.cfg.Auth.Enabled, Log: s.log,

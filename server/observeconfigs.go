@@ -26,6 +26,8 @@ func (p *parts) exposeConfigs() {
 	m.Counter("config_writes_total", "Requests to change configurations that this server passed to the log.", writes)
 	m.Counter("config_notices_total", "Notices of changed configurations, repeated ones included.", func() float64 { return float64(stats().Notices) })
 	m.Counter("config_refused_reads_total", "Reads and listens of existing configurations without the permission.", func() float64 { return float64(stats().Refusals) })
+	m.Counter("config_unrecorded_fetches_total", "Fetches of configurations that are not in the history, because there were too many.",
+		func() float64 { return float64(p.notes.unrecordedFetches.Load()) })
 
 	const usage, help = "config_limit_usage", "Used share of a limit for configurations, from 0 to 1."
 	m.Gauge(usage, help, func() float64 { return float64(stats().Bytes) / float64(cfg.MaxTotal) }, label("limit", "configs.max-total"))

@@ -158,6 +158,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	p.events.Open(sinks...)
+	p.openNotes()
 	if err := s.createAdmin(ctx, p); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ const certificateNotice = 14 * 24 * time.Hour
 
 // warnings returns the problems of this server that need an operator's attention.
 func (p *parts) warnings() []opsv1.Warning {
-	var list []opsv1.Warning
+	list := p.configWarnings()
 	if err := cmp.Or(p.dir.ReadOnly(), p.log.Health()); err != nil {
 		list = append(list, opsv1.Warning{Kind: opsv1.WarnDurable, Text: "persistent data cannot be changed: " + err.Error()})
 	}

@@ -61,7 +61,8 @@ type Namespace struct {
 	Name        string `json:"name"`
 	Description string `json:"description,omitempty"`
 	Services    int    `json:"services"`
+	Configs     int    `json:"configs,omitempty"`
 	// Listed is true for namespaces that were created explicitly. Others exist only while they
-	// have services.
+	// have services or configurations.
 	Listed bool `json:"listed"`
 }

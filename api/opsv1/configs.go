@@ -230,6 +230,8 @@ type ConfigOutcomes struct {
 type LeftOut struct {
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
+	// Harmless is set for files that macOS and Windows add.
+	Harmless bool `json:"harmless,omitempty"`
 }
 
 // ConfigProblem has the details of an [Error] about configurations.
@@ -341,10 +343,10 @@ type ConfigEvent struct {
 	CopyOf  int64        `json:"copyOf,omitempty"`
 }
 
-// ConfigError is an [Error] with details.
-type ConfigError struct {
-	Error  string         `json:"error"`
-	Config *ConfigProblem `json:"config,omitempty"`
+// EventConfig is the version that an [Event] is about.
+type EventConfig struct {
+	ConfigKey
+	Version int64 `json:"version"`
 }
 
 // WarnConfigLimit is the kind of a [Warning] that configurations use 80 % of a limit or more.

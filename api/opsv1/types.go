@@ -9,6 +9,8 @@ type Error struct {
 	// Elsewhere has the services of the same name in other groups and namespaces, if the
 	// requested one does not exist.
 	Elsewhere []Service `json:"elsewhere,omitempty"`
+	// Config has the details of some errors about configurations.
+	Config *ConfigProblem `json:"config,omitempty"`
 }
 
 // Instance is one instance of a service.
@@ -92,6 +94,8 @@ type Event struct {
 	Time int64  `json:"time"`
 	Kind string `json:"kind"`
 	Service
+	// Config is set for the kinds "config changed" and "config fetched", which have no service.
+	Config *EventConfig `json:"config,omitempty"`
 	// Instance is the state after the change.
 	Instance *ChangedInstance `json:"instance,omitempty"`
 	// Owner is the owner whose registration changed: http, connection or durable.
@@ -216,6 +220,9 @@ type Explanation struct {
 	// newest first. HistoryPartial is true if not all stored events were searched.
 	History        []Event `json:"history"`
 	HistoryPartial bool    `json:"historyPartial,omitempty"`
+	// Fetches are the last versions of configurations that the address of the instance in Change
+	// read in the ten minutes before it was removed or marked unhealthy, newest first.
+	Fetches []Event `json:"fetches,omitempty"`
 	// Elsewhere names other services that have the address, or if the request has no
 	// address, other services of the same name.
 	Elsewhere []Service `json:"elsewhere,omitempty"`

@@ -126,10 +126,13 @@ func (s *Store) Apply(data []byte, _ uint64, _ int64) command.Result {
 }
 
 // Snapshot captures the state; see [catalog.Catalog.Snapshot].
-func (s *Store) Snapshot() func(io.Writer) error { return s.catalog.Snapshot(false) }
+func (s *Store) Snapshot() func(io.Writer) error { return s.catalog.Snapshot(catalog.Whole) }
 
 // Backup is like Snapshot, without writes that are still being staged.
-func (s *Store) Backup() func(io.Writer) error { return s.catalog.Snapshot(true) }
+func (s *Store) Backup() func(io.Writer) error { return s.catalog.Snapshot(catalog.Backup) }
+
+// Comparable is like Backup, but short. Members compare its hash.
+func (s *Store) Comparable() func(io.Writer) error { return s.catalog.Snapshot(catalog.Digest) }
 
 // Restore reads a snapshot or backup. The returned function installs it.
 func (s *Store) Restore(r io.Reader) (install func(), err error) {

@@ -33,7 +33,7 @@ func TestStoredForms(t *testing.T) {
 {"version":{"id":2,"configId":1,"number":1,"at":5,"op":"created","gray":{"percent":5},"type":"yaml","author":{"user":"ann","source":"git"},"message":"why","content":"a"}}
 `
 	c := New()
-	if c.Snapshot(false) != nil {
+	if c.Snapshot(Whole) != nil {
 		t.Error("an empty catalog writes a snapshot")
 	}
 	if applied := c.Apply([]byte(command)); applied.Err != nil || applied.Outcomes[0].Version.MD5.String() != "0cc175b9c0f1b6a831c399e269772661" {

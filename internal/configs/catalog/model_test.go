@@ -22,7 +22,7 @@ func encode(t testing.TB, c Command) []byte {
 func snapshot(t testing.TB, c *Catalog) string {
 	t.Helper()
 	var b bytes.Buffer
-	if write := c.Snapshot(false); write != nil {
+	if write := c.Snapshot(Whole); write != nil {
 		if err := write(&b); err != nil {
 			t.Fatal(err)
 		}

@@ -58,19 +58,30 @@ type partRecord struct {
 	Data   []byte `json:"data"`
 }
 
+// Form says what [Catalog.Snapshot] writes.
+type Form uint8
+
+// The forms.
+const (
+	// Whole is the complete state.
+	Whole Form = iota
+	// Backup leaves out the staged parts, since nobody would commit them after a restore.
+	Backup
+	// Digest is like Backup, with the MD5 in place of each content. It cannot be restored.
+	Digest
+)
+
 // Snapshot captures the state and returns a function that writes it as lines of JSON. Equal
 // states give equal bytes. Capturing copies one pointer for each key, and the function may run
 // while commands are applied. Snapshot returns nil if nothing was ever stored.
-//
-// A backup leaves out the staged parts, since nobody would commit them after a restore.
-func (c *Catalog) Snapshot(backup bool) func(io.Writer) error {
+func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	c.mu.RLock()
 	lastID, configs, uploads := c.lastID, c.unordered(), maps.Clone(c.uploads)
 	c.mu.RUnlock()
 	if lastID == 0 {
 		return nil
 	}
-	if backup {
+	if form != Whole {
 		uploads = nil
 	}
 	return func(w io.Writer) (err error) {
@@ -86,9 +97,13 @@ func (c *Catalog) Snapshot(backup bool) func(io.Writer) error {
 		for _, c := range configs {
 			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Last: c.last, Versions: len(c.Versions)}})
 			for _, v := range c.Versions {
+				content := v.Content
+				if form == Digest {
+					content = v.MD5.String()
+				}
 				write(record{Version: &versionRecord{
 					ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
-					Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: v.Content,
+					Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: content,
 				}})
 			}
 		}

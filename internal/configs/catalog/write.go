@@ -129,7 +129,8 @@ type Event struct {
 	Key    Key
 	Op     Op
 	Number int64
-	At     int64
+	// At is the time of the version, and Written that of the write. They differ for imports.
+	At, Written int64
 	// Gray is the rule of a gray version. If it is nil, Created and Deleted mean that the key
 	// has appeared in or disappeared from lists.
 	Gray    *Rule
@@ -397,13 +398,8 @@ func (p *plan) add(c *Config, change *Change, v *Version, delivered bool) {
 	c.last++
 	v.ID, v.ConfigID, v.Number, v.author = p.lastID, c.ID, c.last, unique.Make(author)
 	c.add(v)
-	p.events = append(p.events, v.Event(c.Key, delivered))
-}
-
-// Event returns the event that reports v.
-func (v *Version) Event(key Key, delivered bool) Event {
-	return Event{
-		Key: key, Op: v.Op, Number: v.Number, At: v.At, Gray: v.Gray, Author: v.Author(), Message: v.Message,
+	p.events = append(p.events, Event{
+		Key: c.Key, Op: v.Op, Number: v.Number, At: v.At, Written: p.write.At, Gray: v.Gray, Author: author, Message: v.Message,
 		Warning: v.Warning, CopyOf: v.CopyOf, Size: len(v.Content), Delivered: delivered,
-	}
+	})
 }

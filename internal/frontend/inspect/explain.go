@@ -29,6 +29,7 @@ func (in *Inspector) Explain(ctx context.Context, q Question) (opsv1.Explanation
 	}
 	in.explainInCluster(ctx, &q, &out)
 	out.Summary = summarize(&q, &out) + whyOverdue(out.Candidates, in.warnings)
+	in.addFetches(ctx, &out)
 	return out, nil
 }
 

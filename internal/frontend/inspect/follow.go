@@ -30,7 +30,14 @@ type Feed struct {
 
 // Emit implements [registry.Sink]. It costs one atomic load while nobody waits.
 func (f *Feed) Emit(e *registry.Event) {
-	if f.wake.Load() == nil || e.Kind == registry.InstanceRenewed { // the history leaves renewals out
+	if e.Kind != registry.InstanceRenewed { // the history leaves renewals out
+		f.Wake()
+	}
+}
+
+// Wake tells the followers that the history has a new entry.
+func (f *Feed) Wake() {
+	if f.wake.Load() == nil {
 		return
 	}
 	if c := f.wake.Swap(nil); c != nil {

@@ -38,6 +38,8 @@ type Config struct {
 	Agents func() map[string]int
 	// Members counts the servers of the cluster; nil for a standalone one.
 	Members func() int
+	// ConfigCounts returns the number of configurations in each namespace that has any; may be nil.
+	ConfigCounts func() map[string]int
 	// Warnings returns what needs attention of the server itself, such as a full disk; may
 	// be nil.
 	Warnings func() []opsv1.Warning

@@ -76,7 +76,7 @@ func (in *Inspector) changes() historyKind[opsv1.Event] {
 // about that member and its clients.
 func localKinds() []registry.EventKind {
 	return []registry.EventKind{
-		registry.Subscribed, registry.Unsubscribed, registry.AccessRefused, history.Started, history.Stopped, history.Lost,
+		registry.Subscribed, registry.Unsubscribed, history.AccessRefused, history.ConfigFetched, history.Started, history.Stopped, history.Lost,
 	}
 }
 

@@ -57,6 +57,13 @@ func (in *Inspector) Namespaces() opsv1.Namespaces {
 		_, ns.Services = reader.Services(id, "", 0, 0)
 		byID[id] = ns
 	}
+	if in.cfg.ConfigCounts != nil {
+		for id, count := range in.cfg.ConfigCounts() {
+			ns := byID[id]
+			ns.ID, ns.Name, ns.Configs = id, cmp.Or(ns.Name, id), count
+			byID[id] = ns
+		}
+	}
 	list := []opsv1.Namespace{byID[registry.DefaultNamespace]}
 	delete(byID, registry.DefaultNamespace)
 	for _, id := range slices.Sorted(maps.Keys(byID)) {

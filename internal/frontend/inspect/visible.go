@@ -96,6 +96,9 @@ func (in *Inspector) entryFilter() func(registry.EventKind, registry.ServiceKey)
 	}
 	visible := in.visibility()
 	return func(kind registry.EventKind, key registry.ServiceKey) bool {
+		if history.IsAboutConfig(kind) {
+			return in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace, Group: key.Group, Name: key.Name})
+		}
 		return kind == history.Lost || key.Namespace != "" && visible(key)
 	}
 }
@@ -113,7 +116,12 @@ func visibleEntries[E any](in *Inspector, entries []E, of func(*E) (kind string,
 }
 
 func (in *Inspector) visibleEvents(events []opsv1.Event) []opsv1.Event {
-	return visibleEntries(in, events, func(e *opsv1.Event) (string, opsv1.Service) { return e.Kind, e.Service })
+	return visibleEntries(in, events, func(e *opsv1.Event) (string, opsv1.Service) {
+		if c := e.Config; c != nil {
+			return e.Kind, opsv1.Service{Namespace: c.Namespace, Group: c.Group, Service: c.DataID}
+		}
+		return e.Kind, e.Service
+	})
 }
 
 // hideParts removes the instances, subscriptions and namespaces of a client that are not visible.

@@ -79,6 +79,9 @@ func wireEvent(r *history.Record) opsv1.Event {
 		Seq: r.Seq, Time: e.At.Wall, Kind: string(e.Kind), Revision: e.Revision,
 		Service: wireService(e.Service), Cause: wireCause(e.Cause), Detail: e.Detail, Lost: r.Count,
 	}
+	if c := r.Config; c.DataID != "" {
+		out.Config = &opsv1.EventConfig{ConfigKey: opsv1.ConfigKey{Namespace: c.Namespace, Group: c.Group, DataID: c.DataID}, Version: c.Version}
+	}
 	if e.Instance != nil {
 		out.Instance = wireChanged(e.Kind, e.Instance)
 		out.Owner, out.Client = e.Owner.Kind.String(), string(e.Owner.Client)

@@ -48,11 +48,6 @@ const (
 	NamespaceUpdated EventKind = "namespace updated"
 	NamespaceRemoved EventKind = "namespace removed"
 	SwitchSet        EventKind = "switch set"
-
-	// AccountChanged: a user, role, permission, key or token changed; Detail says which.
-	AccountChanged EventKind = "account changed"
-	// AccessRefused: a login or a request was refused; Detail says why.
-	AccessRefused EventKind = "access refused"
 )
 
 // The results of pushes. These events come from the packages that push and not from the

@@ -54,6 +54,14 @@ func parseRecord(line []byte) (Record, error) {
 			parseSubscriber(e.Subscriber, &m)
 		case fieldTook:
 			e.Took = microseconds(m.integer())
+		case fieldConfigNamespace:
+			rec.Config.Namespace = m.text()
+		case fieldConfigGroup:
+			rec.Config.Group = m.text()
+		case fieldConfigID:
+			rec.Config.DataID = m.text()
+		case fieldConfigVersion:
+			rec.Config.Version = m.integer()
 		case fieldDetail:
 			e.Detail = m.text()
 		case fieldCount:

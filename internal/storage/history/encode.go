@@ -12,6 +12,11 @@ import (
 // appendRecord appends a record as a line. It does not allocate if b has enough capacity,
 // and does not retain e.
 func appendRecord(b []byte, seq uint64, e *registry.Event, count uint64) []byte {
+	return appendWithConfig(b, seq, e, count, ConfigVersion{})
+}
+
+// appendWithConfig is appendRecord for a record that may be about a configuration.
+func appendWithConfig(b []byte, seq uint64, e *registry.Event, count uint64, config ConfigVersion) []byte {
 	start := len(b)
 	b = append(b, `{"`+fieldSeq+`":`...)
 	b = strconv.AppendUint(b, seq, 10)
@@ -29,6 +34,12 @@ func appendRecord(b []byte, seq uint64, e *registry.Event, count uint64) []byte 
 		b = appendSubscriber(b, e.Subscriber)
 	}
 	b = appendNonZero(b, `,"`+fieldTook+`":`, e.Took.Microseconds())
+	if config.DataID != "" {
+		b = appendText(b, `,"`+fieldConfigNamespace+`":`, config.Namespace)
+		b = appendText(b, `,"`+fieldConfigGroup+`":`, config.Group)
+		b = appendText(b, `,"`+fieldConfigID+`":`, config.DataID)
+		b = appendNonZero(b, `,"`+fieldConfigVersion+`":`, config.Version)
+	}
 	b = appendCause(b, &e.Cause)
 	b = appendNonEmpty(b, `,"`+fieldDetail+`":`, e.Detail)
 	if count > 0 {

@@ -82,12 +82,15 @@ func New(cfg Config, log *slog.Logger) (*Log, error) {
 // [Log.Open] must be called before. Records that are emitted after [Log.Run] has
 // ended stay in memory.
 func (l *Log) Emit(e *registry.Event) {
-	if e.Kind == registry.InstanceRenewed {
-		return
+	if e.Kind != registry.InstanceRenewed {
+		l.record(e, ConfigVersion{})
 	}
+}
+
+func (l *Log) record(e *registry.Event, config ConfigVersion) {
 	l.mu.Lock()
 	before := l.unflushed
-	l.append(e)
+	l.append(e, config)
 	after := l.unflushed
 	l.mu.Unlock()
 	if before == 0 {
@@ -99,8 +102,8 @@ func (l *Log) Emit(e *registry.Event) {
 }
 
 // append encodes e into memory. The caller holds mu.
-func (l *Log) append(e *registry.Event) {
-	l.unflushed += l.mem.append(l.next, e)
+func (l *Log) append(e *registry.Event, config ConfigVersion) {
+	l.unflushed += l.mem.append(l.next, e, config)
 	l.next++
 	l.stats.Appended++
 	l.mem.trim(l.doneUpTo())

@@ -65,10 +65,10 @@ func (m *memory) newChunk() *chunk {
 }
 
 // append encodes one record and returns its size.
-func (m *memory) append(seq uint64, e *registry.Event) int {
+func (m *memory) append(seq uint64, e *registry.Event, config ConfigVersion) int {
 	c := m.tail()
 	size, room := len(c.buf), cap(c.buf)
-	c.buf = appendRecord(c.buf, seq, e, 0)
+	c.buf = appendWithConfig(c.buf, seq, e, 0, config)
 	m.bytes += cap(c.buf) - room
 	if c.first == 0 {
 		c.first = seq

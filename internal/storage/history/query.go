@@ -32,7 +32,12 @@ type Filter struct {
 	Actor                     string            // the user who caused it
 	Kinds                     []registry.EventKind
 	Since, Until              time.Time // by the wall clock, both included, to the millisecond
-	// Visible, if set, must also accept the kind and the service of a record.
+	// Configs adds the records about configurations: the changes in Namespace and Group unless
+	// Service is set, and the fetches by the address IP. Without IP, fetches are added only if Kinds
+	// or DataID asks for them. DataID leaves out all other records.
+	Configs bool   `json:",omitempty"`
+	DataID  string `json:",omitempty"`
+	// Visible, if set, must also accept the kind of a record and its service or configuration.
 	Visible func(registry.EventKind, registry.ServiceKey) bool `json:"-"`
 	// After and Before limit the sequence numbers, both exclusive.
 	After, Before uint64
@@ -111,7 +116,10 @@ func (f *Filter) matches(r *Record) bool {
 	if e.Kind == Lost && len(f.Kinds) == 0 {
 		return true
 	}
-	return (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
+	if IsAboutConfig(e.Kind) {
+		return f.matchesConfig(r)
+	}
+	return f.DataID == "" && (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
 		(f.Group == "" || f.Group == e.Service.Group) &&
 		(f.Service == "" || f.Service == e.Service.Name) &&
 		(f.Actor == "" || f.Actor == e.Cause.Actor) &&
@@ -137,10 +145,18 @@ type matcher struct {
 	kinds   []string // as JSON text without quotes
 	needles [][]byte
 	ip      string // canonical; empty for any
+
+	configs      bool // records about configurations may match, if they have configNeedle
+	configNeedle []byte
 }
 
 func newMatcher(f *Filter) *matcher {
-	m := &matcher{ip: registry.CanonicalIP(f.IP)}
+	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: f.Configs && (f.Service == "" || f.IP != "")}
+	if ip, err := netip.ParseAddr(f.IP); err == nil {
+		m.configNeedle = appendAddr([]byte(`"`+fieldFrom+`":`), ip.Unmap())
+	} else {
+		m.configNeedle = appendNonEmpty(nil, `"`+fieldConfigID+`":`, f.DataID)
+	}
 	for _, k := range f.Kinds {
 		text := registry.AppendJSONString(nil, string(k))
 		m.kinds = append(m.kinds, string(text[1:len(text)-1]))
@@ -172,6 +188,9 @@ func (m *matcher) maybe(line []byte, h head) bool {
 	}
 	if len(m.kinds) > 0 && !slices.Contains(m.kinds, string(h.kind)) {
 		return false
+	}
+	if IsAboutConfig(Kind(h.kind)) {
+		return m.configs && bytes.Contains(line, m.configNeedle)
 	}
 	if m.ip != "" && !m.maybeIP(line) {
 		return false

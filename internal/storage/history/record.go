@@ -18,6 +18,8 @@ type Record struct {
 	// Count is the number of missing records before Seq that a record of kind [Lost] stands
 	// for; otherwise 0.
 	Count uint64
+	// Config is set if [IsAboutConfig] holds for the kind.
+	Config ConfigVersion
 }
 
 // The kinds of records about the history itself.
@@ -85,6 +87,11 @@ const (
 	fieldSubscriberAgent    = "sa"
 	fieldSubscriberClusters = "sl"
 	fieldTook               = "tk" // microseconds
+
+	fieldConfigNamespace = "cn" // version of a configuration
+	fieldConfigGroup     = "cg"
+	fieldConfigID        = "ci"
+	fieldConfigVersion   = "cv"
 
 	fieldDetail = "x" // detail of the event
 	fieldCount  = "n" // missing records

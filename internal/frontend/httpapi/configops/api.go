@@ -78,6 +78,8 @@ func (a *API) Routes() []httpd.Route {
 
 		many("GET", "/configs", auth.Read, a.list),
 		withBody(many("POST", "/configs/apply", auth.Write, a.apply)),
+		withBody(many("POST", "/configs/import", auth.Write, a.importArchive)),
+		many("GET", "/configs/export", auth.Read, a.export),
 		many("GET", "/configs/listeners", auth.Read, a.listeners),
 		many("GET", "/configs/health", auth.Read, a.health),
 		many("GET", "/configs/events", auth.Read, a.events),
@@ -160,7 +162,7 @@ func (a *API) fail(x *httpd.Exchange, err error) {
 		a.log.Error("request failed", "path", x.Route().Path, "err", err)
 		r = refuse(500, "the request failed; the server's log says why")
 	}
-	a.answer(x, r.status, opsv1.ConfigError{Error: r.text, Config: r.details})
+	a.answer(x, r.status, opsv1.Error{Error: r.text, Config: r.details})
 }
 
 func resource(key catalog.Key) auth.Resource {

@@ -100,7 +100,7 @@ func TestLifeOfAConfiguration(t *testing.T) {
 	c := call[opsv1.Config](r, 200, "GET /config"+k, "")
 	equal(t, "kept attributes", c.ConfigAttributes, opsv1.ConfigAttributes{Type: "yaml", App: "shop"})
 	equal(t, "author", c.Author, opsv1.ConfigAuthor{User: "bob", From: "127.0.0.1", API: "operator"})
-	equal(t, "the other change", call[opsv1.ConfigError](r, 409, "PUT /config"+k+"&ifVersion=1", "a: 3").Config.Current.Author.User, "bob")
+	equal(t, "the other change", call[opsv1.Error](r, 409, "PUT /config"+k+"&ifVersion=1", "a: 3").Config.Current.Author.User, "bob")
 	if diff := call[opsv1.ConfigDiff](r, 200, "GET /config/diff"+k, "").Diff; !strings.Contains(diff, "\n-\ufeffa: 1\r\n+\ufeffa: 2\r\n") {
 		t.Errorf("difference %q", diff)
 	}
@@ -120,7 +120,7 @@ func TestLifeOfAConfiguration(t *testing.T) {
 		story = append(story, fmt.Sprint(v.Version, " ", v.Change, " ", v.CopyOf, " ", v.Live, " ", v.Message, v.Content))
 	}
 	equal(t, "versions", story, []string{"5 created 2 true ", "4 deleted 0 false ", "3 updated 1 false ", "2 updated 0 false ", "1 created 0 false first"})
-	equal(t, "elsewhere", call[opsv1.ConfigError](r, 404, "GET /config?dataId=a.yml", "").Config.Elsewhere, []opsv1.ConfigKey{c.ConfigKey})
+	equal(t, "elsewhere", call[opsv1.Error](r, 404, "GET /config?dataId=a.yml", "").Config.Elsewhere, []opsv1.ConfigKey{c.ConfigKey})
 }
 
 func TestRefusals(t *testing.T) {
@@ -230,6 +230,27 @@ func TestApplyImportsHistoryOnce(t *testing.T) {
 	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1", "2000 deleted ann  127.0.0.1", "1000 created ann dan 10.0.0.1"})
 }
 
+func TestExportAndImport(t *testing.T) {
+	r := newRig(t)
+	r.send(200, "PUT /config?dataId=a.yaml&description=x", "a: 1\r\n")
+	r.send(200, "PUT /config?dataId=b&group=secret", "2")
+	r.send(200, "PUT /config/gray?dataId=c&tag=t", "3")
+	all, part := r.send(200, "GET /configs/export", ""), r.as("bob", "r public:DEFAULT_GROUP:config/*").send(200, "GET /configs/export", "")
+	counts := func(query, zip string) map[string]int {
+		t.Helper()
+		return call[opsv1.ConfigOutcomes](r, 200, "POST /configs/import?namespace=dev"+query, zip).Counts
+	}
+	equal(t, "preview", counts("&dryRun=true", all), map[string]int{"created": 2})
+	equal(t, "the export of a user", counts("", part), map[string]int{"created": 1})
+	r.send(409, "POST /configs/import?namespace=dev", all)
+	r.as("eve", "w dev:DEFAULT_GROUP:config/*").send(403, "POST /configs/import?namespace=dev&policy=skip", all)
+	r.send(400, "POST /configs/import?namespace=dev", "no archive")
+	equal(t, "skip", counts("&policy=skip", all), map[string]int{"created": 1, "skipped": 1})
+	equal(t, "overwrite", counts("&policy=overwrite", all), map[string]int{"unchanged": 2})
+	c := call[opsv1.Config](r, 200, "GET /config?namespace=dev&dataId=a.yaml", "")
+	equal(t, "imported", []string{c.Content, c.Type, c.Description}, []string{"a: 1\r\n", "yaml", "x"})
+}
+
 func TestLists(t *testing.T) {
 	r := newRig(t)
 	r.send(200, "PUT /config?dataId=test_1&tags=a,b", "x=1\nurl=jdbc:MySQL://db\n")
@@ -259,7 +280,7 @@ func TestPermissionsForEachKey(t *testing.T) {
 	equal(t, "list", pay.names("GET /configs?namespace=*"), []string{"prod/pay/db"})
 	equal(t, "search", pay.names("GET /configs?namespace=*&text=secret"), nil)
 	equal(t, "writable", call[opsv1.Config](pay, 200, "GET /config?namespace=prod&group=pay&dataId=db", "").Writable, false)
-	equal(t, "elsewhere", len(call[opsv1.ConfigError](r.as("dev", "r dev:*:*"), 404, "GET /config?namespace=dev&dataId=db", "").Config.Elsewhere), 0)
+	equal(t, "elsewhere", len(call[opsv1.Error](r.as("dev", "r dev:*:*"), 404, "GET /config?namespace=dev&dataId=db", "").Config.Elsewhere), 0)
 	for _, request := range []string{
 		"GET /config", "GET /config/versions", "GET /config/diff", "GET /config/status", "GET /configs/listeners", "PUT /config", "DELETE /config",
 		"PUT /config/gray", "DELETE /config/gray", "POST /config/promote", "POST /config/rollback",

@@ -89,7 +89,7 @@ type position interface {
 func (a *API) explain(x *httpd.Exchange, changes []catalog.Change, err error) error {
 	r := refusalOf(err)
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(changes[invalid.Index].Key)), Syntax: invalid.Syntax != nil}
+		r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(changes[invalid.Index].Key.Canonical())), Syntax: invalid.Syntax != nil}
 		if at, ok := errors.AsType[position](invalid.Syntax); ok {
 			r.details.Line, r.details.Column = at.Position()
 		}
@@ -100,7 +100,7 @@ func (a *API) explain(x *httpd.Exchange, changes []catalog.Change, err error) er
 		return err
 	}
 	i := slices.IndexFunc(changes, func(c catalog.Change) bool { return c.Key.String() == refused.Value })
-	key := changes[i].Key
+	key := changes[i].Key.Canonical()
 	r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
 	if c := a.store.Peek(key); c != nil && x.Caller().May(auth.Read, resource(key)) {
 		r.details.Current = new(wireVersion(c, cmp.Or(c.Live(refused.Param), c.Versions[len(c.Versions)-1]), false))

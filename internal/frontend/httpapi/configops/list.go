@@ -28,6 +28,17 @@ func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 	}, text
 }
 
+// search limits the number of searches in contents that run at once.
+func (a *API) search(x *httpd.Exchange, q configs.Query, text *finder) (configs.Found, error) {
+	if text != nil {
+		if err := a.scanning.Acquire(x.Context(), 1); err != nil {
+			return configs.Found{}, err
+		}
+		defer a.scanning.Release(1)
+	}
+	return a.store.Search(x.Context(), q)
+}
+
 // list answers GET /configs.
 func (a *API) list(x *httpd.Exchange) (any, error) {
 	p, rights := paramsOf(x), x.Caller().Rights()
@@ -39,13 +50,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	if text != nil {
-		if err := a.scanning.Acquire(x.Context(), 1); err != nil {
-			return nil, err
-		}
-		defer a.scanning.Release(1)
-	}
-	found, err := a.store.Search(x.Context(), q)
+	found, err := a.search(x, q, text)
 	if err != nil {
 		return nil, err
 	}

@@ -100,6 +100,8 @@ func page[T any](all []T, offset, limit int) []T {
 	return all[:min(limit, len(all))]
 }
 
+func errBusy() error { return refuse(503, "the server is handling too many large requests; try again") }
+
 // withBody reads a body of up to limit bytes and calls use. what names the body in errors.
 func (a *API) withBody(x *httpd.Exchange, what string, limit int64, use func(body string) (any, error)) (any, error) {
 	size, err := strconv.ParseInt(x.Header("Content-Length"), 10, 64)
@@ -110,7 +112,7 @@ func (a *API) withBody(x *httpd.Exchange, what string, limit int64, use func(bod
 		return nil, refuse(413, "%s has %d bytes, and the limit is %d", what, size, limit)
 	}
 	if !a.bodies.TryAcquire(size) {
-		return nil, refuse(503, "the server is receiving too many large requests; try again")
+		return nil, errBusy()
 	}
 	defer a.bodies.Release(size)
 	var body strings.Builder

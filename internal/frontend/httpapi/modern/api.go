@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -15,7 +16,8 @@ import (
 
 // Deps are the dependencies of the APIs. All but Levels and Balancer are required.
 type Deps struct {
-	Core *naming.Core
+	Core        *naming.Core
+	ConfigCount values.ConfigCount
 	// Encoder caches encoded instance lists.
 	Encoder *naming.Encoder
 	// Admit decides which clients receive UDP pushes.

@@ -31,12 +31,12 @@ const (
 func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		b := append(result.Begin(x.Scratch[:0]), '[')
-		b = s.appendPublic(b, s.PublicID)
+		b = a.appendPublic(b, s.PublicID)
 		for _, n := range a.Core.Store().Namespaces() {
 			if !x.Caller().Rights().InNamespace(n.ID) {
 				n.Description = nil
 			}
-			b = s.append(append(b, ','), n)
+			b = a.appendNamespace(append(b, ','), n, s.CustomType)
 		}
 		a.Data(x, append(b, ']'))
 	}
@@ -53,7 +53,7 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 			return
 		}
 		if id == "" || id == s.PublicID {
-			a.Data(x, s.appendPublic(result.Begin(x.Scratch[:0]), id))
+			a.Data(x, a.appendPublic(result.Begin(x.Scratch[:0]), id))
 			return
 		}
 		n, ok := a.Core.Store().NamespaceByID(id)
@@ -61,19 +61,15 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 			a.Fail(x, command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
 			return
 		}
-		a.Data(x, s.append(result.Begin(x.Scratch[:0]), n))
+		a.Data(x, a.appendNamespace(result.Begin(x.Scratch[:0]), n, s.CustomType))
 	}
 }
 
-func (s NamespaceStyle) appendPublic(b []byte, id string) []byte {
-	return s.appendAs(b, registry.Namespace{ID: id, Name: registry.DefaultNamespace, Description: new(publicDescription)}, 0)
+func (a *API) appendPublic(b []byte, id string) []byte {
+	return a.appendNamespace(b, registry.Namespace{ID: id, Name: registry.DefaultNamespace, Description: new(publicDescription)}, 0)
 }
 
-func (s NamespaceStyle) append(b []byte, n registry.Namespace) []byte {
-	return s.appendAs(b, n, s.CustomType)
-}
-
-func (s NamespaceStyle) appendAs(b []byte, n registry.Namespace, kind int) []byte {
+func (a *API) appendNamespace(b []byte, n registry.Namespace, kind int) []byte {
 	b = append(b, `{"namespace":`...)
 	b = registry.AppendJSONString(b, n.ID)
 	b = append(b, `,"namespaceShowName":`...)
@@ -86,7 +82,9 @@ func (s NamespaceStyle) appendAs(b []byte, n registry.Namespace, kind int) []byt
 	}
 	b = append(b, `,"quota":`...)
 	b = strconv.AppendInt(b, namespaceQuota, 10)
-	b = append(b, `,"configCount":0,"type":`...)
+	b = append(b, `,"configCount":`...)
+	b = strconv.AppendInt(b, int64(a.ConfigCount.Of(n.ID)), 10)
+	b = append(b, `,"type":`...)
 	return append(strconv.AppendInt(b, int64(kind), 10), '}')
 }
 

@@ -43,6 +43,9 @@ func historyTarget(x *httpd.Exchange) auth.Resource {
 	if key.Name == "" {
 		key.Namespace = p.Optional("namespace", "")
 	}
+	if dataID := p.Optional("dataId", ""); dataID != "" && key.Name == "" {
+		return auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace, Group: key.Group, Name: dataID}
+	}
 	return auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // history answers GET /rollcall/v1/history. Parameters: namespace, group, service,
-// cluster, ip, port, client, actor, kind (separated by commas), since and until (RFC 3339,
+// dataId, cluster, ip, port, client, actor, kind (separated by commas), since and until (RFC 3339,
 // milliseconds since the epoch, or an age such as 15m), order (newest or oldest),
 // limit, cursor. Without a service and a namespace it covers all namespaces.
 //
@@ -101,7 +101,10 @@ func changeFilter(p *httpd.Params, f *history.Filter) (err error) {
 	if f.Port, err = port(p); err != nil {
 		return err
 	}
-	f.Kinds, err = kinds(p, inspect.ChangeKinds())
+	f.Configs, f.DataID = true, p.Optional("dataId", "")
+	if f.Kinds, err = kinds(p, inspect.ChangeKinds()); f.DataID != "" && len(f.Kinds) == 0 {
+		f.Kinds = []history.Kind{history.ConfigChanged, history.ConfigFetched} // older members ignore DataID
+	}
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -31,7 +32,8 @@ type Durable interface {
 // Config configures an [API].
 type Config struct {
 	Inspector *inspect.Inspector
-	Naming    *naming.Core // makes the changes
+	Naming    *naming.Core   // makes the changes
+	Configs   *configs.Store // may be nil
 	Durable   Durable
 	Members   Members
 	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -13,7 +14,8 @@ import (
 
 // Deps are the dependencies of an [API]. All but Levels are required.
 type Deps struct {
-	Core *naming.Core
+	Core        *naming.Core
+	ConfigCount values.ConfigCount
 	// Encoder caches encoded instance lists for answers and UDP packets.
 	Encoder *naming.Encoder
 	// Admit decides which clients receive UDP pushes. Pushes counts the packets.
@@ -72,6 +74,8 @@ type HostLoad struct{ CPU, Average, Memory float64 }
 
 // API serves the 1.x calls. Create it with [New].
 type API struct {
+	configCount values.ConfigCount
+
 	core    *naming.Core
 	encoder *naming.Encoder
 	admit   lookup.PacketPolicy
@@ -88,7 +92,7 @@ type API struct {
 // New returns an API over p.
 func New(p Deps) *API {
 	return &API{
-		core: p.Core, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Host,
+		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Host,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
 }

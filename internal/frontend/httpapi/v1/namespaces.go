@@ -39,11 +39,11 @@ func (a *API) namespaceViews(x *httpd.Exchange) {
 func (a *API) namespaceList(x *httpd.Exchange) {
 	b := values.AppendRestResult(x.Scratch[:0], 200, "")
 	b = append(b, '[')
-	b = appendNamespace(b, "", registry.DefaultNamespace, globalType)
+	b = a.appendNamespace(b, "", registry.DefaultNamespace, globalType)
 	b = append(b, '}')
 	for _, n := range a.core.Store().Namespaces() {
 		b = append(b, ',')
-		b = appendNamespace(b, n.ID, n.Name, customType)
+		b = a.appendNamespace(b, n.ID, n.Name, customType)
 		b = append(b, '}')
 	}
 	x.Scratch = append(b, "]}"...)
@@ -59,7 +59,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 		return
 	}
 	if strings.TrimSpace(id) == "" {
-		b := appendNamespace(x.Scratch[:0], "", "Public", globalType)
+		b := a.appendNamespace(x.Scratch[:0], "", "Public", globalType)
 		x.Scratch = append(b, `,"namespaceDesc":"Public Namespace"}`...)
 		x.JSON(200, x.Scratch)
 		return
@@ -70,7 +70,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 			command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), command.NamespaceNotFound)
 		return
 	}
-	b := appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
+	b := a.appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
 	b = append(b, `,"namespaceDesc":`...)
 	if n.Description == nil || !x.Caller().Rights().InNamespace(n.ID) {
 		b = append(b, "null"...)
@@ -177,14 +177,16 @@ func namespaceOf(p *httpd.Params, nameParam string) (registry.Namespace, error) 
 
 // appendNamespace appends the beginning of a namespace as JSON. A closing brace must
 // follow.
-func appendNamespace(b []byte, id, name string, kind int) []byte {
+func (a *API) appendNamespace(b []byte, id, name string, kind int) []byte {
 	b = append(b, `{"namespace":`...)
 	b = registry.AppendJSONString(b, id)
 	b = append(b, `,"namespaceShowName":`...)
 	b = registry.AppendJSONString(b, name)
 	b = append(b, `,"quota":`...)
 	b = strconv.AppendInt(b, namespaceQuota, 10)
-	b = append(b, `,"configCount":0,"type":`...)
+	b = append(b, `,"configCount":`...)
+	b = strconv.AppendInt(b, int64(a.configCount.Of(id)), 10)
+	b = append(b, `,"type":`...)
 	return strconv.AppendInt(b, int64(kind), 10)
 }
 

@@ -1,0 +1,81 @@
+package configops
+
+import (
+	"io"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// importArchive answers POST /configs/import.
+func (a *API) importArchive(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	namespace, options, policy := keyOf(p.Params).Namespace, p.options(), strings.ToLower(p.Optional("policy", "abort"))
+	if policy != "abort" && policy != "skip" && policy != "overwrite" {
+		p.fail("policy: %.64q is none of abort, skip and overwrite", policy)
+	}
+	if p.err != nil || !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
+		return nil, p.err
+	}
+	return a.withBody(x, "the archive", archive.MaxSize, func(body string) (any, error) {
+		// A small archive can unpack to the size of the largest body.
+		if !a.bodies.TryAcquire(maxBody) {
+			return nil, errBusy()
+		}
+		defer a.bodies.Release(maxBody)
+		unpacked, err := archive.Read([]byte(body), archive.Limits{Content: a.store.Config().MaxContent})
+		if err != nil {
+			return nil, refuse(400, "%v", err)
+		}
+		changes := make([]catalog.Change, len(unpacked.Configs))
+		for i, c := range unpacked.Configs {
+			changes[i] = c.Change(namespace)
+			if changes[i].KeepExisting = policy == "skip"; policy == "abort" {
+				changes[i].IfVersion = new(int64(0))
+			}
+			if t := changes[i].Patch.Type; t != nil && *t != "yml" && !configs.IsType(*t) {
+				changes[i].Patch.Type = new("text") // as in Nacos
+			}
+		}
+		if !mayWrite(x, changes) {
+			return nil, nil
+		}
+		answer, err := a.write(x, options, changes)
+		for _, s := range unpacked.Skipped {
+			answer.LeftOut = append(answer.LeftOut, opsv1.LeftOut(s))
+		}
+		return answer, err
+	})
+}
+
+// export answers GET /configs/export.
+func (a *API) export(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	q, text := p.query(x.Caller().Rights())
+	if q.GrayOnly, q.Deleted = false, false; q.AllNamespaces {
+		p.fail("namespace: an archive holds one namespace")
+	}
+	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {
+		return nil, p.err
+	}
+	found, err := a.search(x, q, text)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]archive.Config, len(found.Configs))
+	for i, c := range found.Configs {
+		list[i] = archive.FromVersion(c.Key, c.Current)
+	}
+	if err := archive.Check(list); err != nil {
+		return nil, refuse(400, "%v", err)
+	}
+	now := x.Received()
+	x.SetHeader("Content-Disposition", "attachment; filename=configs-"+now.UTC().Format("20060102-150405")+".zip")
+	// An error means that the reader has gone.
+	_ = x.Stream("application/zip", func(w io.Writer) error { return archive.Write(w, archive.Current, list, now) })
+	return nil, nil
+}

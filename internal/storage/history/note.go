@@ -1,0 +1,64 @@
+package history
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Kind says what a record is about.
+type Kind = registry.EventKind
+
+// The kinds of notes.
+const (
+	// AccountChanged: a user, role, permission, key or token changed; Detail says which.
+	AccountChanged Kind = "account changed"
+	// AccessRefused: a login or a request was refused; Detail says why.
+	AccessRefused Kind = "access refused"
+	// ConfigChanged: a configuration got a new version.
+	ConfigChanged Kind = "config changed"
+	// ConfigFetched: the address Cause.From read a version for the first time.
+	ConfigFetched Kind = "config fetched"
+)
+
+// IsAboutConfig reports whether records of this kind have a [ConfigVersion].
+func IsAboutConfig(kind Kind) bool { return kind == ConfigChanged || kind == ConfigFetched }
+
+// Note is an event of another domain than naming. It must not contain secrets, such as the content
+// of a configuration.
+type Note struct {
+	Kind   Kind
+	At     int64 // wall time in milliseconds
+	Cause  command.Cause
+	Detail string
+	Config ConfigVersion
+}
+
+// ConfigVersion names a version of a configuration.
+type ConfigVersion struct {
+	Namespace, Group, DataID string
+	Version                  int64
+}
+
+// Note records a note like [Log.Emit] records an event.
+func (l *Log) Note(n Note) {
+	l.record(&registry.Event{Kind: n.Kind, At: command.Instant{Wall: n.At}, Cause: n.Cause, Detail: n.Detail}, n.Config)
+}
+
+// matchesConfig is [Filter.matches] for a record about a configuration.
+func (f *Filter) matchesConfig(r *Record) bool {
+	e, c := &r.Event, r.Config
+	asked := slices.Contains(f.Kinds, e.Kind)
+	if !f.Configs || len(f.Kinds) > 0 && !asked || f.ClientID != "" || f.Actor != "" && f.Actor != e.Cause.Actor || f.DataID != "" && f.DataID != c.DataID ||
+		f.Visible != nil && !f.Visible(e.Kind, registry.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.DataID}) {
+		return false
+	}
+	inScope := f.Service == "" && (f.Namespace == "" || f.Namespace == c.Namespace) && (f.Group == "" || f.Group == c.Group)
+	if f.IP != "" {
+		ip, err := netip.ParseAddr(f.IP)
+		return e.Kind == ConfigFetched && err == nil && ip.Unmap() == e.Cause.From && (inScope || f.Service != "")
+	}
+	return inScope && f.Cluster == "" && f.Port == 0 && (e.Kind == ConfigChanged || asked || f.DataID != "")
+}
