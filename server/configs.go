@@ -19,7 +19,7 @@ func newConfigs(cfg configs.Config, clock *health.Clock, notes *notes, logger *s
 		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
 		Logger:      logger,
 		CheckSyntax: syntax.Check,
-		Fetched: notes.configFetched,
+		Fetched:     notes.configFetched,
 	})
 	store.Subscribe(configs.Subscriber{Changed: notes.configsChanged})
 	return store

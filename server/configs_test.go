@@ -1,13 +1,16 @@
 package server_test
 
 import (
+	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -48,10 +51,10 @@ func TestNamespacesCountConfigurations(t *testing.T) {
 	operate(t, s, 200, "PUT /config?namespace=dev&dataId=a", "1")
 	operate(t, s, 200, "PUT /config?namespace=unlisted&dataId=a", "1")
 	for path, want := range map[string]string{
-		"/rollcall/v1/namespaces":                                 `"id":"unlisted","name":"unlisted","services":0,"configs":1`,
-		"/nacos/v1/console/namespaces":                            `"configCount":1`,
-		"/nacos/v2/console/namespace?namespaceId=dev":             `"configCount":1`,
-		"/metrics":                                                "\nrollcall_configs 2\n",
+		"/rollcall/v1/namespaces":                     `"id":"unlisted","name":"unlisted","services":0,"configs":1`,
+		"/nacos/v1/console/namespaces":                `"configCount":1`,
+		"/nacos/v2/console/namespace?namespaceId=dev": `"configCount":1`,
+		"/metrics": "\nrollcall_configs 2\n",
 	} {
 		if answer, _ := httpapitest.Send(t, "GET", s.URL()+path, ""); !strings.Contains(answer.Body, want) {
 			t.Errorf("%s lacks %s: %.500s", path, want, answer.Body)
@@ -74,14 +77,16 @@ func TestHistoryLinksFetchesToInstances(t *testing.T) {
 	const instance = "/ns/instance?serviceName=orders&ip=127.0.0.1&port=1"
 	nacos("POST", instance)
 	operate(t, s, 200, "PUT /config?dataId=a&message=raise", "hunter2")
-	conn := dialConfigs(t, s)
-	conn.read("a")
-	conn.read("a")
+	conn := grpctest.Dial(t, s.Addr())
+	setUp(t, conn)
+	for range 2 {
+		conn.Call(t, "ConfigQueryRequest", `{"dataId":"a","group":"DEFAULT_GROUP"}`)
+	}
 	nacos("DELETE", instance)
 
 	for query, want := range map[string]string{
 		"kind=config-changed,config-fetched,removed": "removed, config fetched, config changed",
-		"namespace=public&actor=":                    "removed, config changed, registered, service created",
+		"namespace=public":                           "removed, config changed, registered, service created",
 		"dataId=a":                                   "config fetched, config changed",
 		"dataId=b":                                   "",
 		"service=orders":                             "removed, registered, service created",

@@ -13,7 +13,7 @@ const certificateNotice = 14 * 24 * time.Hour
 
 // warnings returns the problems of this server that need an operator's attention.
 func (p *parts) warnings() []opsv1.Warning {
-	list := p.configWarnings()
+	var list []opsv1.Warning
 	if err := cmp.Or(p.dir.ReadOnly(), p.log.Health()); err != nil {
 		list = append(list, opsv1.Warning{Kind: opsv1.WarnDurable, Text: "persistent data cannot be changed: " + err.Error()})
 	}
@@ -23,7 +23,7 @@ func (p *parts) warnings() []opsv1.Warning {
 			Text: fmt.Sprintf("%d MiB are free on the disk of the data directory; persistent changes are refused when it is full", space.Free>>20),
 		})
 	}
-	list = append(list, p.memberWarnings()...)
+	list = append(append(list, p.memberWarnings()...), p.configWarnings()...)
 	if p.certs == nil {
 		return list
 	}

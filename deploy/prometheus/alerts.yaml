@@ -186,3 +186,27 @@ groups:
           summary: 'the clock of {{ $labels.instance }} differs from the time of the cluster'
           description: 'Times in the log of this member differ from those in the history.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallclockdiffers
+      - alert: RollcallConfigLimitNear
+        expr: 'rollcall_config_limit_usage >= 0.8'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has used 80 % of {{ $labels.limit }}'
+          description: 'At the limit, publishes or listens are refused.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallconfiglimitnear
+      - alert: RollcallConfigClientLoops
+        expr: 'rollcall_config_looping_listens > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'a client of {{ $labels.instance }} fetches the same configuration again and again'
+          description: 'It computes another MD5 than the server, or cannot read the configuration.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallconfigclientloops
+      - alert: RollcallConfigReadsRefused
+        expr: 'increase(rollcall_config_refused_reads_total[10m]) > 0'
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses reads of configurations'
+          description: 'An application may run without its configuration.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcallconfigreadsrefused

@@ -88,6 +88,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="RollcallMemberCannotJoin"}', value: 1}
 
+  - name: configurations near a limit, a looping client and refused reads
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_config_limit_usage{job="rollcall", instance="a:8848", limit="configs.max-total"}', values: '0.85x25'}
+      - {series: 'rollcall_config_limit_usage{job="rollcall", instance="a:8848", limit="configs.max-count"}', values: '0.5x25'}
+      - {series: 'rollcall_config_looping_listens{job="rollcall", instance="a:8848"}', values: '1x25'}
+      - {series: 'rollcall_config_refused_reads_total{job="rollcall", instance="a:8848"}', values: '0+2x25'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", instance="a:8848"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RollcallConfigLimitNear"}', value: 1}
+          - {labels: '{alertname="RollcallConfigClientLoops"}', value: 1}
+          - {labels: '{alertname="RollcallConfigReadsRefused"}', value: 1}
+
   - name: nothing is wrong
     interval: 1m
     input_series:

@@ -305,6 +305,8 @@ export default {
   "kind.namespace removed": "Namespace removed",
   "kind.switch set": "Switch set",
   "kind.account changed": "Access changed",
+  "kind.config changed": "Configuration changed",
+  "kind.config fetched": "Configuration fetched",
   "kind.access refused": "Access refused",
   "kind.history started": "Server started",
   "kind.history stopped": "Server stopped",

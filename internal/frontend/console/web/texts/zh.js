@@ -305,6 +305,8 @@ export default {
   "kind.namespace removed": "移除命名空间",
   "kind.switch set": "设置开关",
   "kind.account changed": "权限变更",
+  "kind.config changed": "配置变更",
+  "kind.config fetched": "配置被获取",
   "kind.access refused": "拒绝访问",
   "kind.history started": "服务器启动",
   "kind.history stopped": "服务器停止",

@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+const (
+	// recentRefusal is the age up to which a refused read needs action. SDKs repeat their listens
+	// at least every five minutes.
+	recentRefusal = 10 * time.Minute
+	// maxNamed limits the clients and users that are named one by one.
+	maxNamed = 5
+)
+
+// checkConfigs reports the limits for configurations, looping clients and refused reads.
+func (d *doctor) checkConfigs(ctx context.Context) []finding {
+	var health opsv1.ConfigHealth
+	err := d.Get(ctx, "/configs/health", nil, &health)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
+		return nil // an older server
+	} else if err != nil {
+		return []finding{unknown("%v", err)}
+	}
+	return configFindings(&health, time.Now().Add(d.offset))
+}
+
+func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
+	nearLimit := func(setting string, used, limit int64) {
+		if limit > 0 && 100*used/limit >= 80 {
+			found = append(found, action("Delete configurations, or raise the setting on all members.", "%d%% of %s is used", 100*used/limit, setting))
+		}
+	}
+	nearLimit("configs.max-total", h.Bytes, h.MaxBytes)
+	nearLimit("configs.max-count", int64(h.Configs), int64(h.MaxConfigs))
+
+	for i, l := range h.Looping[:min(len(h.Looping), maxNamed)] {
+		more := ""
+		if i == maxNamed-1 && h.LoopingTotal > maxNamed {
+			more = fmt.Sprintf("; so do %d more", h.LoopingTotal-maxNamed)
+		}
+		found = append(found, action("Check that the client reads UTF-8, that its reads succeed, and that no proxy changes the content.",
+			"the client %q of the application %q fetches %s again and again%s", l.Address, l.App, l.ConfigKey, more))
+	}
+	for _, r := range h.Refused[:min(len(h.Refused), maxNamed)] {
+		if now.Sub(time.UnixMilli(r.Time)) < recentRefusal {
+			found = append(found, action(fmt.Sprintf("If the application needs it, let a role of the user read %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
+				"the user %q at %q may not read %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count))
+		}
+	}
+	if len(found) == 0 && h.Configs > 0 {
+		found = append(found, fine("%d use %d%% of configs.max-total", h.Configs, 100*h.Bytes/max(h.MaxBytes, 1)))
+	}
+	return found
+}
