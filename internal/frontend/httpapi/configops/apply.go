@@ -17,13 +17,13 @@ import (
 
 // apply answers POST /configs/apply.
 func (a *API) apply(x *httpd.Exchange) (any, error) {
+	if !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig}) {
+		return nil, nil
+	}
 	for name := range x.Params().All() {
 		if name == "dryRun" || name == "prune" || name == "namespace" {
 			return nil, refuse(400, "%s belongs in the JSON body of this call", name)
 		}
-	}
-	if !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig}) {
-		return nil, nil
 	}
 	return a.withBody(x, "the request", maxBody, func(body string) (any, error) {
 		request, changes, err := decodeApply(body)
