@@ -261,9 +261,12 @@ func configIdle(t *testing.T, b *bench) {
 			s := serve(t, b.bin)
 			c := startClient(t, b.driver.name, b.command, s.addr, namespace, "SDK_LABEL=Vipserver-Tag=blue")
 			p := s.publisher(namespace)
-			want := map[string]string{"normal": "a", "removed": "a", "beta": "gray", "other-beta": "a", "tag": "a"}
+			want := map[string]string{"normal": "a", "removed": "a", "beta": "gray", "other-beta": "a", "tag": "a", "label": "a", "percent": "a"}
 			if b.driver.labels {
-				want["tag"] = "gray"
+				want["tag"], want["label"] = "gray", "gray"
+			}
+			if b.driver.grpc {
+				want["percent"] = "gray"
 			}
 			for dataID := range want {
 				p.publish(dataID, "old")
@@ -271,6 +274,9 @@ func configIdle(t *testing.T, b *bench) {
 			p.publish("beta", "gray", "betaIps", ownAddresses(t))
 			p.publish("other-beta", "gray", "betaIps", "127.18.0.9")
 			p.publish("tag", "gray", "tag", "blue")
+			for kind, rule := range map[string]string{"label": "Vipserver-Tag=blue", "percent": "100"} {
+				s.send("PUT", "/rollcall/v1/config/gray", url.Values{"namespace": {namespace}, "group": {configGroup}, "dataId": {kind}, kind: {rule}}, "gray")
+			}
 			c.config("listen", "missing", "")
 			for dataID := range want {
 				c.config("listen", dataID, "")

@@ -112,8 +112,14 @@ func (s *server) deleteData() {
 // 200.
 func (s *server) call(method, path string, params url.Values) string {
 	s.t.Helper()
+	return s.send(method, path, params, "")
+}
+
+// send is like call, with a body.
+func (s *server) send(method, path string, params url.Values, content string) string {
+	s.t.Helper()
 	client := http.Client{Timeout: 5 * time.Second}
-	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path+"?"+params.Encode(), nil)
+	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path+"?"+params.Encode(), strings.NewReader(content))
 	if err != nil {
 		s.t.Fatal(err)
 	}
