@@ -24,8 +24,10 @@ type conn struct {
 	peer   netip.AddrPort
 
 	work     context.Context // see Exchange.Context
-	draining <-chan struct{}
-	state    atomic.Int32 // connIdle, connBusy, connClosing
+	serving  context.Context // ends when the server begins to stop
+	draining <-chan struct{} // serving.Done()
+	polls    bool            // the connection counts in server.pollers; see Exchange.Hold
+	state    atomic.Int32    // connIdle, connBusy, connClosing
 
 	reader *bufio.Reader // over the conn itself; nil while idle
 	x      *Exchange     // nil while idle

@@ -205,6 +205,17 @@ func (x *Exchange) findClient() netip.Addr {
 	return x.conn.server.clientBehind(peer, x.head.all("X-Forwarded-For"))
 }
 
+// StatedClient is like Client, but also believes the X-Real-IP of a trusted proxy that sends no
+// X-Forwarded-For, as Nacos does when it chooses a gray version.
+func (x *Exchange) StatedClient() netip.Addr {
+	if x.conn.server.trusted(x.conn.peer.Addr()) && x.Header("X-Forwarded-For") == "" {
+		if addr, err := netip.ParseAddr(x.Header("X-Real-IP")); err == nil {
+			return addr.WithZone("").Unmap()
+		}
+	}
+	return x.Client()
+}
+
 // Received returns when the request had arrived completely.
 func (x *Exchange) Received() time.Time { return x.conn.received }
 

@@ -73,7 +73,7 @@ func (c *conn) checkBody() (multipartForm bool, f *requestFault) {
 	if !x.takesForm() || x.route.MaxBodyBytes > 0 || !isMultipart(x.head.get("Content-Type")) {
 		return false, nil
 	}
-	if c.server.router.groupFor(x, x.endpoint).Multipart {
+	if x.route.MaxFormBytes > 0 || c.server.router.groupFor(x, x.endpoint).Multipart {
 		return true, nil
 	}
 	if x.query == "" { // the handler names the missing parameter, as in Nacos
@@ -107,18 +107,18 @@ func (c *conn) readParts() *requestFault {
 		if err != nil {
 			return refused(400, "the multipart body is malformed")
 		}
-		if f := x.params.addPart(part); f != nil {
+		if f := x.params.addPart(part, x.route.MaxFormBytes > 0); f != nil {
 			return f
 		}
 	}
 }
 
-// addPart adds one field of a multipart body.
-func (p *Params) addPart(part *multipart.Part) *requestFault {
+// addPart adds one field of a multipart body, or a file if files is set.
+func (p *Params) addPart(part *multipart.Part, files bool) *requestFault {
 	switch {
 	case part.FormName() == "":
 		return refused(400, "a part of the multipart body has no name")
-	case part.FileName() != "":
+	case part.FileName() != "" && !files:
 		return refused(400, "the multipart body contains a file: send text fields only")
 	case len(p.pairs) >= maxParams:
 		return refused(400, "the multipart body has too many parts")
@@ -129,6 +129,10 @@ func (p *Params) addPart(part *multipart.Part) *requestFault {
 		return refused(400, "the multipart body is malformed")
 	}
 	p.decoded = value.Bytes()
-	p.pairs = append(p.pairs, pair{part.FormName(), validText(p.decoded[start:])})
+	if part.FileName() != "" {
+		p.addExact(part.FormName(), "", p.decoded[start:])
+	} else {
+		p.add(part.FormName(), p.decoded[start:])
+	}
 	return nil
 }

@@ -38,18 +38,47 @@ func (p *Params) parse(data []byte) {
 		if i := bytes.IndexByte(part, '='); i >= 0 {
 			name, value = part[:i], part[i+1:]
 		}
-		p.pairs = append(p.pairs, pair{p.decode(name, valid), p.decode(value, valid)})
+		if decoded := p.decode(name, valid); valid && !hasEscapes(value) {
+			p.pairs = append(p.pairs, pair{decoded, alias(value)})
+		} else {
+			p.add(decoded, p.unescape(value))
+		}
 	}
+}
+
+// add adds a pair whose value may have bytes that are not UTF-8.
+func (p *Params) add(name string, value []byte) {
+	if utf8.Valid(value) {
+		p.pairs = append(p.pairs, pair{name, alias(value)})
+	} else {
+		p.addExact(name, validText(value), value)
+	}
+}
+
+// addExact adds a pair for which [Params.Exact] returns exact instead of text.
+func (p *Params) addExact(name, text string, exact []byte) {
+	if p.exact == nil {
+		p.exact = map[int][]byte{}
+	}
+	p.exact[len(p.pairs)] = exact
+	p.pairs = append(p.pairs, pair{name, text})
+}
+
+func hasEscapes(b []byte) bool { return bytes.IndexByte(b, '%') >= 0 || bytes.IndexByte(b, '+') >= 0 }
+
+// unescape decodes b into the memory of p.
+func (p *Params) unescape(b []byte) []byte {
+	start := len(p.decoded)
+	p.decoded = appendUnescaped(p.decoded, b)
+	return p.decoded[start:]
 }
 
 // decode unescapes b. valid reports whether b is known to be UTF-8.
 func (p *Params) decode(b []byte, valid bool) string {
-	if valid && bytes.IndexByte(b, '%') < 0 && bytes.IndexByte(b, '+') < 0 {
+	if valid && !hasEscapes(b) {
 		return alias(b)
 	}
-	start := len(p.decoded)
-	p.decoded = appendUnescaped(p.decoded, b)
-	return validText(p.decoded[start:])
+	return validText(p.unescape(b))
 }
 
 // validText returns b as a string that shares its memory, or a copy with U+FFFD for
@@ -58,7 +87,7 @@ func validText(b []byte) string {
 	if s := alias(b); utf8.ValidString(s) {
 		return s
 	}
-	return string([]rune(string(b)))
+	return strings.Map(func(r rune) rune { return r }, alias(b))
 }
 
 // appendUnescaped appends b to dst, with valid %XX escapes and + decoded.

@@ -17,6 +17,8 @@ import (
 type Params struct {
 	pairs   []pair
 	decoded []byte // memory of the values that had escapes
+	// exact has the files, and the values that are not UTF-8, by their index in pairs.
+	exact map[int][]byte
 
 	recode     encoding.Encoding // named by the parameter "encoding"; nil is UTF-8
 	recodeSeen bool              // recode has been looked up
@@ -34,7 +36,7 @@ func (p *Params) reset() {
 		p.decoded = nil
 	}
 	p.decoded = p.decoded[:0]
-	p.recode, p.recodeSeen = nil, false
+	p.exact, p.recode, p.recodeSeen = nil, nil, false
 }
 
 // All returns an iterator over the pairs in the order of the request, as sent.
@@ -57,6 +59,27 @@ func (p *Params) Raw(name string) (value string, sent bool) {
 		}
 	}
 	return "", false
+}
+
+// Exact is like Raw, but keeps bytes that are not UTF-8, and also returns uploaded files.
+// Handlers use it for data that they must store unchanged or refuse.
+func (p *Params) Exact(name string) (value string, sent bool) {
+	for i := range p.pairs {
+		if p.pairs[i].name != name {
+			continue
+		}
+		if b, ok := p.exact[i]; ok {
+			return alias(b), true
+		}
+		return p.pairs[i].value, true
+	}
+	return "", false
+}
+
+// File is like Exact, but returns bytes, which must not be modified.
+func (p *Params) File(name string) (data []byte, sent bool) {
+	value, sent := p.Exact(name)
+	return bytesOf(value), sent
 }
 
 // Untrimmed returns the value of name converted but not trimmed, and whether it was

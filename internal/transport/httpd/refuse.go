@@ -11,14 +11,21 @@ import (
 
 // Limit sets how many connections may be open from now on, in total and per client
 // address; 0 is no limit. Open connections stay open.
-func (s *Server) Limit(total, perAddress int) { s.admission.Limit(total, perAddress) }
+func (s *Server) Limit(total, perAddress int) {
+	s.admission.Limit(total, perAddress)
+	s.pollers.Limit(pollersFactor*total, pollersFactor*perAddress)
+}
 
 // Connections returns how many connections are open.
-func (s *Server) Connections() int { return s.admission.Connections() }
+func (s *Server) Connections() int { return s.admission.Connections() + s.pollers.Connections() }
 
 // Refused returns how many connections were refused because of the total limit and
 // because of the limit per address.
-func (s *Server) Refused() (total, perAddress uint64) { return s.admission.Refused() }
+func (s *Server) Refused() (total, perAddress uint64) {
+	total, perAddress = s.admission.Refused()
+	polls, pollsPerAddress := s.pollers.Refused()
+	return total + polls, perAddress + pollsPerAddress
+}
 
 // refuse answers a client that exceeds a connection limit, and closes its connection.
 // It waits for the request first, because clients treat an answer that arrives before

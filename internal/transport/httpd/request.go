@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/http/httputil"
 	"os"
+	"time"
 )
 
 // requestFault is the reason why a request cannot be read. Status 0 means that the
@@ -145,7 +147,7 @@ func (c *conn) readBody() *requestFault {
 	most := c.x.route.MaxBodyBytes
 	streamed := most > 0
 	if !streamed {
-		most = int64(c.server.cfg.MaxBodyBytes)
+		most = int64(c.maxBody())
 	}
 	if int64(length) > most {
 		return c.bodyTooLarge()
@@ -159,6 +161,9 @@ func (c *conn) readBody() *requestFault {
 	}
 	c.sendContinue()
 	c.limit = c.started.Add(c.server.cfg.HeaderTimeout + c.server.cfg.BodyTimeout)
+	if c.x.route.MaxFormBytes > 0 {
+		c.limit = c.limit.Add(time.Duration(length/streamRate) * time.Second)
+	}
 	if length == chunked {
 		return c.readChunked()
 	}
@@ -179,7 +184,13 @@ func (c *conn) sendContinue() {
 	}
 }
 
+// maxBody returns the limit for a body that is kept in memory.
+func (c *conn) maxBody() int { return max(c.server.cfg.MaxBodyBytes, c.x.route.MaxFormBytes) }
+
 func (c *conn) bodyTooLarge() *requestFault {
+	if c.x.route.MaxFormBytes > 0 {
+		return refused(413, fmt.Sprintf("the request body has %d bytes or more, and the limit is %d", max(c.x.head.length, c.maxBody()+1), c.maxBody()))
+	}
 	return refused(413, "the request body is larger than the server takes")
 }
 
@@ -217,10 +228,11 @@ func (c *conn) growBody(b []byte, most int) ([]byte, *requestFault) {
 }
 
 // reserveBody changes this connection's part of the memory for large bodies to size
-// bytes. It returns false if that would exceed the limit.
+// bytes. It returns false if that would exceed the limit. A form with a document may exceed
+// it while it is the only large body.
 func (c *conn) reserveBody(size int64) bool {
 	more := size - c.reserved
-	if c.server.largeBody.Add(more) > c.server.cfg.MaxBodyMemory {
+	if used := c.server.largeBody.Add(more); used > c.server.cfg.MaxBodyMemory && (used > size || c.x.route.MaxFormBytes == 0) {
 		c.server.largeBody.Add(-more)
 		return false
 	}
@@ -238,7 +250,7 @@ func (c *conn) releaseBody() {
 // readChunked reads a chunked body and skips its trailer.
 func (c *conn) readChunked() *requestFault {
 	chunks := httputil.NewChunkedReader(c.reader)
-	b, most := c.x.body[:0], c.server.cfg.MaxBodyBytes
+	b, most := c.x.body[:0], c.maxBody()
 	for {
 		if len(b) == cap(b) {
 			var f *requestFault

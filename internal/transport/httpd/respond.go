@@ -57,6 +57,11 @@ func (x *Exchange) Answer(status int, contentType string, body []byte) {
 	x.answer.set(status, contentType, body)
 }
 
+// AnswerString is like Answer, and does not copy body either.
+func (x *Exchange) AnswerString(status int, contentType, body string) {
+	x.answer.set(status, contentType, bytesOf(body))
+}
+
 // Empty answers a status without a body.
 func (x *Exchange) Empty(status int) { x.answer.set(status, "", nil) }
 

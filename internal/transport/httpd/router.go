@@ -38,6 +38,10 @@ type Route struct {
 	// body is then not kept in memory: the handler reads it from [Exchange.BodyReader]
 	// while it arrives, and Params has only the parameters of the query.
 	MaxBodyBytes int64
+	// MaxFormBytes, if not 0, is for routes whose forms carry documents. It raises the
+	// server's limit for the body, which is kept in memory as usual. The form may be
+	// multipart and have files; see [Params.Exact].
+	MaxFormBytes int
 }
 
 // Get returns a GET route that needs the permission to read.

@@ -23,6 +23,7 @@ type Server struct {
 	log    *slog.Logger
 
 	admission *admission.Limiter
+	pollers   *admission.Limiter // connections that have made a long poll
 	date      atomic.Pointer[dateLine]
 	panics    atomic.Uint64 // number of recovered panics, for their ids
 	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes
@@ -47,6 +48,7 @@ func New(cfg Config, router *Router, log *slog.Logger) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, router: router, log: log.With("component", "httpapi")}
 	s.admission = admission.New(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.pollers = admission.New(pollersFactor*cfg.MaxConns, pollersFactor*cfg.MaxConnsPerIP)
 	s.answers.init(cfg.MaxAnswerMemory)
 	s.exchanges.New = func() any { return newExchange() }
 	s.readers.New = func() any { return bufio.NewReaderSize(nil, readerBytes) }
@@ -90,11 +92,11 @@ func (s *Server) ServeConn(ctx context.Context, nc net.Conn, prefix []byte) {
 		s.refuse(nc, prefix, r)
 		return
 	}
-	defer s.admission.Release(peer.Addr())
+	c := newConn(s, nc, peer, prefix)
+	defer c.leave()
 	defer func() { _ = nc.Close() }()
 
-	c := newConn(s, nc, peer, prefix)
-	c.work, c.draining = work, ctx.Done()
+	c.work, c.serving, c.draining = work, ctx, ctx.Done()
 	defer context.AfterFunc(ctx, c.drain)()
 	defer context.AfterFunc(work, func() { _ = nc.Close() })()
 	c.serve()

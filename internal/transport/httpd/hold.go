@@ -1,0 +1,67 @@
+package httpd
+
+import (
+	"context"
+	"time"
+)
+
+// pollersFactor is how many times the limits for connections the connections with long polls
+// may have. They are counted apart, so that they cannot use up those of other requests.
+const pollersFactor = 3
+
+// Hold runs wait, the waiting part of a long poll. The context of wait ends when the client
+// disconnects or the server begins to stop.
+//
+// Hold first drops the buffers of the request, so the handler must have copied what it needs of
+// the body and the parameters, and wait must not use x. If too many connections have long polls,
+// Hold returns an error for the client instead of running wait.
+func (x *Exchange) Hold(wait func(ctx context.Context)) error {
+	c := x.conn
+	if !c.polls {
+		if refusal := c.server.pollers.Admit(c.peer.Addr()); refusal != nil {
+			return refusal
+		}
+		c.server.admission.Release(c.peer.Addr())
+		c.polls = true
+	}
+	ctx, cancel := context.WithCancel(c.serving)
+	defer cancel()
+	if c.flush() != nil { // answers to earlier pipelined requests must not wait
+		cancel()
+	}
+	x.body, x.Scratch, x.out, x.params = nil, nil, nil, Params{}
+	c.releaseBody()
+	if c.reader == nil { // otherwise the next request has arrived, and reading would not find the end
+		defer c.watch(cancel)()
+	}
+	wait(ctx)
+	return nil
+}
+
+// watch calls gone if the connection ends before stop is called. It takes a buffer only if data
+// arrives, and leaves the data for the next request.
+func (c *conn) watch(gone func()) (stop func()) {
+	c.armed = time.Time{}
+	_ = c.nc.SetReadDeadline(c.armed) // if the connection has failed, so does Await
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if c.source.Await() != nil {
+			gone()
+		}
+	}()
+	return func() {
+		c.armed = time.Unix(1, 0)
+		_ = c.nc.SetReadDeadline(c.armed)
+		<-done
+	}
+}
+
+// leave removes the connection from the count of its limit.
+func (c *conn) leave() {
+	if c.polls {
+		c.server.pollers.Release(c.peer.Addr())
+	} else {
+		c.server.admission.Release(c.peer.Addr())
+	}
+}
