@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/cs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/legacy"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
@@ -158,9 +159,13 @@ func (s *Server) assembleHTTP(p *parts) error {
 	if err != nil {
 		return err
 	}
+	nacosConfigs := cs.New(cs.Deps{Store: p.configs, Log: s.log, HasNamespace: func(id string) bool {
+		_, ok := p.store.NamespaceByID(id)
+		return ok
+	}})
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), a.ops.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, a.v1.Routes(), a.legacy.Routes(),
-		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), s.configRoutes(p), pages.Routes(), accounts)
+		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), nacosConfigs.Routes(), s.configRoutes(p), pages.Routes(), accounts)
 	if err != nil {
 		return err
 	}

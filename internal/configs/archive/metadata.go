@@ -25,16 +25,26 @@ func encodeMetadata(format Format, list []Config) string {
 	if len(list) == 0 {
 		return "metadata: []\n"
 	}
-	// Go's quoted strings are valid in YAML, and no reader takes them for numbers or dates.
 	b.WriteString("metadata:\n")
 	for _, c := range list {
-		fmt.Fprintf(&b, "- appName: %q\n  dataId: %q\n", c.App, c.DataID)
+		fmt.Fprintf(&b, "- appName: %s\n  dataId: %s\n", scalar(c.App), scalar(c.DataID))
 		if c.Description != "" {
-			b.WriteString("  desc: " + strconv.Quote(c.Description) + "\n")
+			fmt.Fprintf(&b, "  desc: %s\n", scalar(c.Description))
 		}
-		fmt.Fprintf(&b, "  group: %q\n  type: %q\n", c.Group, cmp.Or(c.Type, "text"))
+		fmt.Fprintf(&b, "  group: %s\n  type: %s\n", scalar(c.Group), scalar(cmp.Or(c.Type, "text")))
 	}
 	return b.String()
+}
+
+// scalar returns a text in YAML, on one line, with the quotes that Nacos would use.
+func scalar(s string) string {
+	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(s) // Go's escapes are valid in YAML
+	}
+	if plain, err := yaml.Marshal(s); err == nil && string(plain) == s+"\n" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", "''") + "'"
 }
 
 // oldKey returns the key of a configuration's application in the old metadata.
@@ -46,15 +56,24 @@ func oldKey(c Config) string {
 	return c.Group + "." + id + ".app"
 }
 
-// decodeOld returns the applications by their [oldKey].
-func decodeOld(text string) map[string]string {
+// decodeOld returns the applications of found by their [oldKey].
+func decodeOld(text string, found []Config) (map[string]string, error) {
 	apps := map[string]string{}
+	for _, c := range found {
+		apps[oldKey(c)] = ""
+	}
+	number := 0
 	for line := range strings.Lines(text) {
-		if key, app, ok := strings.Cut(strings.TrimRight(line, "\r\n"), "="); ok {
+		number++
+		key, app, ok := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
+		if !ok && strings.TrimSpace(line) != "" {
+			return nil, fmt.Errorf("%w: line %d is not of the form GROUP.DATAID.app=NAME", ErrMetadata, number)
+		}
+		if _, wanted := apps[key]; wanted {
 			apps[key] = app
 		}
 	}
-	return apps
+	return apps, nil
 }
 
 // decodeCurrent returns the configurations of the metadata, without contents. entries is the

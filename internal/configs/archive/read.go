@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ const MaxSize = 64 << 20
 // Errors of [Read] wrap one of these.
 var (
 	ErrUnreadable = errors.New("the archive cannot be read")
-	ErrMetadata   = errors.New("the archive's .metadata.yml is invalid")
+	ErrMetadata   = errors.New("the archive's metadata is invalid")
 	ErrEncoding   = errors.New("the archive has text that is not UTF-8")
 	ErrTooLarge   = errors.New("the archive is too large")
 )
@@ -46,8 +47,8 @@ type Archive struct {
 	// Configs are in the order of the metadata, or else of the entries. Their names are valid
 	// and distinct, and their contents are UTF-8 and not blank.
 	Configs []Config
-	// Skipped names each file that is not in Configs, and each item of the metadata without a
-	// file.
+	// Skipped names each file that is not in Configs, in their order, and then each item of the
+	// metadata without a file.
 	Skipped []Skipped
 }
 
@@ -57,6 +58,13 @@ type Skipped struct {
 	// Harmless is set for files that macOS and Windows add.
 	Harmless bool
 }
+
+// Values of Skipped.Reason that Nacos knows too.
+const (
+	ReasonPath     = "its path is not GROUP/DATAID"
+	ReasonUnlisted = ".metadata.yml does not list it"
+	ReasonNoFile   = ".metadata.yml lists it, but there is no such file"
+)
 
 // entry is a file in an archive.
 type entry struct {
@@ -69,6 +77,7 @@ type reader struct {
 	Archive
 	limits   Limits
 	unpacked int64
+	places   map[string]int // of the entries by name, from 1
 }
 
 // Read unpacks an archive. It refuses the whole archive if a configuration could only be stored
@@ -98,7 +107,10 @@ func Read(data []byte, limits Limits) (*Archive, error) {
 		}
 	} else {
 		r.Format = Old
-		apps := decodeOld(text)
+		apps, err := decodeOld(text, found)
+		if err != nil {
+			return nil, err
+		}
 		for i := range found {
 			found[i].App, found[i].Type = apps[oldKey(found[i])], configs.TypeByEnding(found[i].DataID)
 		}
@@ -108,6 +120,8 @@ func Read(data []byte, limits Limits) (*Archive, error) {
 			return nil, err
 		}
 	}
+	place := func(s Skipped) int { return cmp.Or(r.places[s.Name], math.MaxInt) }
+	slices.SortStableFunc(r.Skipped, func(a, b Skipped) int { return cmp.Compare(place(a), place(b)) })
 	return &r.Archive, nil
 }
 
@@ -130,11 +144,13 @@ func (r *reader) list(data []byte) ([]entry, error) {
 		return nil, fmt.Errorf("%w: it is not a ZIP file, or it is incomplete", ErrUnreadable)
 	}
 	var files []entry
-	for _, f := range z.File {
+	r.places = make(map[string]int, len(z.File))
+	for i, f := range z.File {
 		name, ok := decodeName(f.Name)
 		if !ok {
 			return nil, fmt.Errorf("%w: the name %.300q is neither UTF-8 nor GBK; pack it with UTF-8 names", ErrEncoding, f.Name)
 		}
+		r.places[name] = i + 1
 		switch parts := strings.Split(name, "/"); {
 		case strings.HasSuffix(name, "/") || f.Mode().IsDir():
 		case isSystemFile(parts):
@@ -202,7 +218,7 @@ func (r *reader) candidates(files []entry, root string, metadata *entry) (found 
 		switch err := configs.CheckKey(catalog.Key{Group: group, DataID: dataID}); {
 		case metadata != nil && f.File == metadata.File:
 		case !inside || strings.Count(name, "/") != 1:
-			r.skip(f.name, "its path is not %sGROUP/DATAID", root)
+			r.skip(f.name, ReasonPath)
 		case err != nil:
 			r.skip(f.name, "%v", err)
 		case byName[name].File != nil:
@@ -228,14 +244,14 @@ func (r *reader) described(metadata string, found []Config, byName map[string]en
 		case listed[name]:
 			r.skip(name, ".metadata.yml lists it twice; the first item counts")
 		case byName[name].File == nil:
-			r.skip(name, ".metadata.yml lists it, but there is no such file")
+			r.skip(name, ReasonNoFile)
 		default:
 			listed[name], both = true, append(both, c)
 		}
 	}
 	for _, c := range found {
 		if name := c.entryName(); !listed[name] {
-			r.skip(byName[name].name, ".metadata.yml does not list it")
+			r.skip(byName[name].name, ReasonUnlisted)
 		}
 	}
 	return both, nil

@@ -1,5 +1,5 @@
 // Package integration answers calls that clients and tools of Nacos make although they are
-// not about naming: configurations, service discovery for Prometheus, the list of servers,
+// not about naming: service discovery for Prometheus, the list of servers,
 // the health of the process, and the root page. The answers keep these callers working and
 // do not make them retry; docs/divergence.md lists those that differ from Nacos.
 //

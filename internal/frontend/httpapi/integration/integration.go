@@ -28,7 +28,7 @@ func (a *API) Routes() []httpd.Route {
 		httpd.Get("/actuator", httpd.Open, a.actuator),
 		httpd.Get("/actuator/health", httpd.Open, a.health),
 	}
-	return slices.Concat(discoveryRoutes(a), routes, a.configRoutes())
+	return slices.Concat(discoveryRoutes(a), routes)
 }
 
 // serverList answers GET /serverlist, from which clients learn the addresses of the

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -111,103 +110,6 @@ func (s *testServer) send(ctx context.Context, t testing.TB, method, target, for
 		t.Fatalf("%s %s: %v", method, target, err)
 	}
 	return reply{resp.StatusCode, resp.Header.Get("Content-Type"), string(body), resp.Header, time.Since(began)}
-}
-
-// TestConfigurations checks the answers of each API to requests for configurations, which do
-// not exist, and to attempts to create them. Source: Nacos 1.4.8 (ConfigServletInner), 2.5.1
-// (ConfigControllerV2) and 3.0.3 (ConfigOpenApiController, ConfigControllerV3).
-func TestConfigurations(t *testing.T) {
-	s := newTestServer(t)
-	const (
-		refusedResult = `{"code":30000,"message":"server error","data":"Rollcall is a service registry and keeps no configurations"}`
-		refusedV1     = "caused: Rollcall is a service registry and keeps no configurations;"
-		none          = `{"code":20004,"message":"resource not found","data":`
-		noneV3        = none + `"Config not exist, please publish Config first."}`
-	)
-	for _, tt := range []struct {
-		method, target string
-		status         int
-		body           string
-	}{
-		{"GET", "/nacos/v1/cs/configs?dataId=a&group=DEFAULT_GROUP", 404, "config data not exist"},
-		{"GET", "/v1/cs/configs?dataId=a&group=DEFAULT_GROUP&tenant=dev", 404, "config data not exist"},
-		{
-			"GET", "/nacos/v1/cs/configs?dataId=&group=&search=blur&pageNo=1&pageSize=10", 200,
-			`{"totalCount":0,"pageNumber":1,"pagesAvailable":0,"pageItems":[]}`,
-		},
-		{"GET", "/nacos/v1/cs/configs?show=all&dataId=a&group=b", 200, ""},
-		{"POST", "/nacos/v1/cs/configs?dataId=a&group=b&content=c", 501, refusedV1},
-		{"DELETE", "/nacos/v1/cs/configs?dataId=a&group=b", 501, refusedV1},
-		{"PUT", "/nacos/v1/cs/configs", 500, "caused: Request method 'PUT' not supported;"},
-		{"GET", "/nacos/v2/cs/config?dataId=a&group=b", 404, none + `"config data not exist"}`},
-		{"POST", "/nacos/v2/cs/config?dataId=a&group=b&content=c", 501, refusedResult},
-		{"DELETE", "/nacos/v2/cs/config?dataId=a&group=b", 501, refusedResult},
-		{"GET", "/nacos/v3/client/cs/config?dataId=a&groupName=b", 200, none + "null}"},
-		{"GET", "/nacos/v3/admin/cs/config?dataId=a&groupName=b", 404, noneV3},
-		{"POST", "/nacos/v3/admin/cs/config?dataId=a&groupName=b&content=c", 501, refusedResult},
-		{"DELETE", "/nacos/v3/admin/cs/config?dataId=a&groupName=b", 501, refusedResult},
-		{"GET", "/nacos/v3/console/cs/config?dataId=a&groupName=b", 404, noneV3},
-		{"POST", "/nacos/v3/console/cs/config?dataId=a&groupName=b&content=c", 501, refusedResult},
-		{"GET", "/nacos/serverlist", 200, "10.0.0.1:8848\n[::1]:8848\n"},
-		{"GET", "/nacos/serverlist?namespace=dev", 200, "10.0.0.1:8848\n[::1]:8848\n"},
-		{"GET", "/nacos/actuator/health", 200, `{"status":"UP"}`},
-		{"GET", "/nacos/actuator/zzz", 404, ""},
-	} {
-		got := s.send(t.Context(), t, tt.method, tt.target, "")
-		if got.status != tt.status || tt.body != "" && got.body != tt.body {
-			t.Errorf("%s %s: got %d %q, want %d %q", tt.method, tt.target, got.status, got.body, tt.status, tt.body)
-		}
-	}
-}
-
-// TestListener checks how long a long poll for configurations is held. Clients repeat it as
-// soon as it is answered. Source: Nacos 1.4.8 (LongPollingService).
-func TestListener(t *testing.T) {
-	const configs = "Listening-Configs=a%02DEFAULT_GROUP%02%01"
-	for _, tt := range []struct {
-		name    string
-		form    string
-		headers []string
-		status  int
-		after   time.Duration
-	}{
-		{"as Java clients send it", configs, []string{"Long-Pulling-Timeout", "30000"}, 200, 29500 * time.Millisecond},
-		{"a new listener", configs, []string{"Long-Pulling-Timeout", "30000", "Long-Pulling-Timeout-No-Hangup", "true"}, 200, 0},
-		{"not a new listener", configs, []string{"Long-Pulling-Timeout", "30000", "Long-Pulling-Timeout-No-Hangup", "false"}, 200, 29500 * time.Millisecond},
-		{"a short time", configs, []string{"Long-Pulling-Timeout", "600"}, 200, 590 * time.Millisecond},
-		{"a long time", configs, []string{"Long-Pulling-Timeout", "9223372036854775807"}, 200, 59 * time.Second},
-		{"no long poll", configs, nil, 200, 0},
-		{"not a number", configs, []string{"Long-Pulling-Timeout", "soon"}, 200, 0},
-		{"negative", configs, []string{"Long-Pulling-Timeout", "-30000"}, 200, 0},
-		{"nothing to listen to", "", []string{"Long-Pulling-Timeout", "30000"}, 400, 0},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ctx, stop := context.WithCancel(t.Context())
-				defer stop()
-				got := newTestServer(t).send(ctx, t, "POST", "/nacos/v1/cs/configs/listener", tt.form, tt.headers...)
-				if got.status != tt.status || got.after != tt.after {
-					t.Errorf("got %d after %v, want %d after %v", got.status, got.after, tt.status, tt.after)
-				}
-				if got.status == 200 && got.body != "" {
-					t.Errorf("got %q, want an empty list of changes", got.body)
-				}
-			})
-		})
-	}
-}
-
-// TestListenerAtShutdown checks that a long poll is answered when the server stops.
-func TestListenerAtShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithCancel(t.Context())
-		time.AfterFunc(3*time.Second, stop)
-		got := newTestServer(t).send(ctx, t, "POST", "/nacos/v1/cs/configs/listener",
-			"Listening-Configs=a", "Long-Pulling-Timeout", "30000")
-		if got.status != 200 || got.after != 3*time.Second {
-			t.Errorf("got %d after %v, want 200 after 3s", got.status, got.after)
-		}
-	})
 }
 
 // TestPrometheus checks the format of http_sd. Source of the labels: Nacos 2.x

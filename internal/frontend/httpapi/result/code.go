@@ -17,6 +17,7 @@ const (
 	ParameterInvalid  Code = 20002
 	MediaType         Code = 20003
 	ResourceNotFound  Code = 20004
+	ResourceConflict  Code = 20005
 	WeightError       Code = 21001
 	InstanceNotFound  Code = 21003
 	InstanceError     Code = 21004
@@ -46,6 +47,8 @@ func (c Code) Message() string {
 		return "MediaType Error"
 	case ResourceNotFound:
 		return "resource not found"
+	case ResourceConflict:
+		return "resource conflict"
 	case WeightError:
 		return "weight error"
 	case InstanceNotFound:

@@ -1,0 +1,197 @@
+package cs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+const (
+	typeText = "text/plain;charset=UTF-8"
+	typeJSON = "application/json"
+)
+
+// envelope surrounds the data of v2 and v3, and that of some calls of v1.
+type envelope struct {
+	Code    int     `json:"code"`
+	Message *string `json:"message"`
+	Data    any     `json:"data"`
+}
+
+// orNull returns nil for the empty text.
+func orNull(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func (c call) send(value any) error {
+	body, err := json.Marshal(value)
+	if err == nil {
+		c.x.JSON(200, body)
+	}
+	return err
+}
+
+// answer sends data, which may be nil. v1 has no envelope, and an empty body for nil.
+func (c call) answer(data any) error {
+	switch {
+	case c.version > 1:
+		return c.send(envelope{0, new("success"), data})
+	case data == nil:
+		c.x.JSON(200, nil)
+		return nil
+	}
+	return c.send(data)
+}
+
+// answerRest is like answer, for the calls of v1 that have an envelope with a message.
+func (c call) answerRest(message string, data any) error {
+	if c.version > 1 {
+		return c.answer(data)
+	}
+	return c.send(envelope{200, orNull(message), data})
+}
+
+// sendPage answers with the page of items that the request asks for. Pages can hold many large
+// contents, so they are sent while they are encoded.
+func sendPage[T any](c call, items []T, maxSize int, show func(T) any) error {
+	number, err := c.positive("pageNo", 1)
+	if err != nil {
+		return err
+	}
+	size, err := c.positive("pageSize", 100)
+	if err != nil {
+		return err
+	}
+	size = min(size, maxSize)
+	total := len(items)
+	items = items[min((number-1)*size, total):min(number*size, total)]
+	begin, end := "", "]}"
+	if c.version > 1 {
+		begin, end = string(result.Begin(nil)), "]}}"
+	}
+	_ = c.x.Stream(typeJSON, func(w io.Writer) error { // fails only if the connection does
+		_, err := fmt.Fprintf(w, `%s{"totalCount":%d,"pageNumber":%d,"pagesAvailable":%d,"pageItems":[`, begin, total, number, (total+size-1)/size)
+		for i := 0; i < len(items) && err == nil; i++ {
+			if i > 0 {
+				_, _ = io.WriteString(w, ",")
+			}
+			var item []byte
+			if item, err = json.Marshal(show(items[i])); err == nil {
+				_, err = w.Write(item)
+			}
+		}
+		if err == nil {
+			_, err = io.WriteString(w, end)
+		}
+		return err
+	})
+	return nil
+}
+
+func (c call) positive(name string, def int) (int, error) {
+	n, err := c.x.Params().Int(name, def)
+	if err == nil && n < 1 {
+		err = result.Invalid(fmt.Sprintf("Required parameter '%s' should be positive integer, current is %d", name, n))
+	}
+	return n, err
+}
+
+// fail answers with an error.
+func (c call) fail(err error) {
+	if errors.Is(err, errAnswered) {
+		return
+	}
+	fault, _ := errors.AsType[*result.Fault](err)
+	if e, ok := errors.AsType[*command.Error](err); ok {
+		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(e.Msg))
+		if text := illegalName(e); text != "" {
+			contentType := ""
+			if c.version == 1 {
+				contentType = typeJSON
+			}
+			c.x.AnswerString(400, contentType, text)
+			return
+		}
+		fault = c.faultOf(e)
+	} else if e, ok := errors.AsType[*httpd.ParamError](err); ok {
+		fault = &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: e.Error()}
+	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		fault = &result.Fault{Status: 503, Code: result.ServerError, Data: "the server is stopping; try another one"}
+	} else if fault == nil {
+		c.Log.Error("request failed", "method", c.x.Method(), "path", c.x.Route().Path, "err", err)
+		fault = &result.Fault{Status: 500, Code: result.ServerError, Data: "internal error, see the server's log"}
+	}
+	if c.version == 1 || c.client {
+		c.x.AnswerString(fault.Status, typeText, "caused: "+httpd.ErrorText(fault.Data)+";")
+		return
+	}
+	body, _ := json.Marshal(envelope{int(fault.Code), new(fault.Code.Message()), httpd.ErrorText(fault.Data)})
+	c.x.JSON(fault.Status, body)
+}
+
+// illegalName returns the answer of Nacos to an invalid name in a key, or "" for other errors.
+func illegalName(e *command.Error) string {
+	param := e.Param
+	switch param {
+	case "namespace":
+		param = "namespaceId/tenant"
+	case "dataId", "group":
+	default:
+		return ""
+	}
+	if e.Code == command.InvalidConfigName {
+		return "Param '" + param + "' is illegal, illegal characters should not appear in the param.\r\n"
+	} else if e.Code == command.ValueTooLong {
+		return "Param '" + param + "' is illegal, the param length should not exceed " + e.Value + ".\r\n"
+	}
+	return ""
+}
+
+// faultOf returns the answer to an error of the store, in the words of Nacos where it has some.
+func (c call) faultOf(e *command.Error) *result.Fault {
+	f := &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: e.Msg}
+	switch code := e.Code; {
+	case code == command.Unavailable:
+		f.Status, f.Code = 503, result.ServerError
+	case code == command.ConfigConflict:
+		f.Status, f.Code, f.Data = 500, result.ResourceConflict, "Cas publish fail, server md5 may have changed."
+	case code == command.LimitExceeded && e.Param == "gray":
+		f.Data = "gray config version is over max count :" + strconv.Itoa(catalog.MaxGray)
+	case code == command.InvalidConfigName:
+		f.Data = "invalid " + e.Param + " : " + e.Value
+	case code == command.ValueTooLong && e.Param == "config_tags":
+		f.Data = "too much config_tags, over " + e.Value
+	case code == command.ValueTooLong:
+		f.Data = "too long " + e.Param + ", over " + e.Value
+	case code == command.ValueMissing:
+		param := e.Param
+		if param == "group" {
+			param = c.group
+		}
+		value, sent := c.x.Params().Raw(param)
+		switch {
+		case c.version == 1 && param == "content":
+			f.Data = "content is blank : " + value
+		case c.version == 1, c.version == 2 && sent && c.x.Method() != "POST":
+			f.Data = "invalid " + param + " : " + value
+		default:
+			f.Code, f.Data = result.ParameterMissing, "Required parameter '"+param+"' type String is not present"
+		}
+	}
+	return f
+}
+
+func notFound(text string) error {
+	return &result.Fault{Status: 404, Code: result.ResourceNotFound, Data: text}
+}

@@ -1,0 +1,68 @@
+package cs
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+)
+
+// listenersOfKey answers with the MD5 that each address holds of a configuration.
+func (c call) listenersOfKey() error {
+	key, err := c.permittedKey(auth.Read)
+	if err != nil {
+		return err
+	}
+	return c.sendListeners("config", configs.HolderQuery{Key: key}, func(h *configs.Holder) string { return h.Address })
+}
+
+// listenersAtAddress answers with the MD5 that an address holds of each configuration. As in
+// Nacos, the default namespace is always included.
+func (c call) listenersAtAddress() error {
+	address, namespace, all := c.param("ip"), c.param(c.namespace), c.param("all") == "true"
+	if address == "" {
+		return result.Missing("ip")
+	}
+	rights := c.x.Caller().Rights()
+	return c.sendListeners("ip", configs.HolderQuery{Address: address}, func(h *configs.Holder) string {
+		key := h.Key
+		selected := all || key.Namespace == catalog.DefaultNamespace || key.Namespace == namespace
+		if !selected || !rights.Allow(auth.Read, resource(key)) {
+			return ""
+		}
+		if c.version < 3 {
+			key.Namespace = tenant(key)
+		}
+		return strings.TrimSuffix(key.DataID+"+"+key.Group+"+"+key.Namespace, "+")
+	})
+}
+
+// sendListeners answers with the MD5s of the listens, by their labels. It leaves out those
+// without a label. If several have one label, a client that is behind takes precedence.
+func (c call) sendListeners(kind string, q configs.HolderQuery, label func(*configs.Holder) string) error {
+	q.Limit = configs.MaxReported
+	var holders []configs.Holder
+	if c.param("aggregation") == "false" {
+		holders = c.Store.Holders(q)
+	} else {
+		report := c.Store.Report(c.x.Context(), q)
+		if holders = report.Holders; len(report.Missing) > 0 {
+			c.x.SetHeader("X-Rollcall-Reason", "members that did not answer: "+strconv.Itoa(len(report.Missing)))
+		}
+	}
+	sums := map[string]string{}
+	for i := range holders {
+		h := &holders[i]
+		name := label(h)
+		if _, seen := sums[name]; name != "" && !h.Idle && (!seen || !h.Current) {
+			sums[name] = h.MD5
+		}
+	}
+	if c.version == 3 {
+		return c.answer(map[string]any{"queryType": kind, "listenersStatus": sums})
+	}
+	return c.answer(map[string]any{"collectStatus": 200, "lisentersGroupkeyStatus": sums}) // so spelled
+}

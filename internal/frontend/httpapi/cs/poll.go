@@ -1,0 +1,158 @@
+package cs
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+)
+
+// The separators in probes and their answers.
+const (
+	fieldEnd = "\x02"
+	entryEnd = "\x01"
+)
+
+const (
+	// A poll is answered pollMargin before the client gives up. As in Nacos it is held for at
+	// least minHold.
+	pollMargin = 500 * time.Millisecond
+	minHold    = 10 * time.Second
+	maxHold    = 10 * time.Minute
+	// maxEntry is the length of the longest valid entry of a probe, in bytes.
+	maxEntry = 4*(256+128+128) + 64
+)
+
+// parseProbe decodes the field Listening-Configs. The keys share no memory with it.
+func parseProbe(probe string, limit int) ([]configs.Held, error) {
+	invalid := result.Invalid("invalid probeModify")
+	if strings.Contains(probe, "%") { // some clients encode it twice
+		if again, err := url.QueryUnescape(probe); err == nil {
+			probe = again
+		}
+	}
+	count := strings.Count(probe, entryEnd)
+	if count > limit {
+		return nil, result.Invalid(fmt.Sprintf("invalid probeModify: it has %d keys, and the limit is %d (configs.max-client-listens)", count, limit))
+	} else if isBlank(probe) {
+		return nil, invalid
+	}
+	keys := make([]configs.Held, count)
+	for i := range keys { // as in Nacos, a last entry without its end is ignored
+		var entry string
+		entry, probe, _ = strings.Cut(probe, entryEnd)
+		if n := strings.Count(entry, fieldEnd); n < 2 || n > 3 || len(entry) > maxEntry {
+			return nil, invalid
+		}
+		key := &keys[i].Key
+		key.DataID, entry, _ = strings.Cut(strings.Clone(entry), fieldEnd)
+		key.Group, entry, _ = strings.Cut(entry, fieldEnd)
+		entry, key.Namespace, _ = strings.Cut(entry, fieldEnd)
+		if entry != "null" { // how some SDKs write the MD5 of a missing configuration
+			keys[i].MD5 = catalog.ParseMD5(entry)
+		}
+	}
+	return keys, nil
+}
+
+// encodeChanged returns the keys as the answer to a probe.
+func encodeChanged(keys []catalog.Key) string {
+	var b strings.Builder
+	for _, key := range keys {
+		b.WriteString(key.DataID + fieldEnd + key.Group)
+		if key.Namespace != "" {
+			b.WriteString(fieldEnd + key.Namespace)
+		}
+		b.WriteString(entryEnd)
+	}
+	return url.QueryEscape(b.String())
+}
+
+// holdTime returns how long to hold a poll with the header Long-Pulling-Timeout.
+func holdTime(timeout string) (time.Duration, error) {
+	millis, err := strconv.ParseInt(timeout, 10, 64)
+	if err != nil {
+		return 0, result.Invalid(fmt.Sprintf("the header Long-Pulling-Timeout is %.40q; give a number of milliseconds", timeout))
+	}
+	return max(time.Duration(min(max(millis, 0), maxHold.Milliseconds()))*time.Millisecond-pollMargin, minHold), nil
+}
+
+// poll answers with the keys of a probe whose content has changed, and waits if there are none.
+func (c call) poll() error {
+	x := c.x
+	keys, err := parseProbe(c.param("Listening-Configs"), c.Store.Config().MaxClientListens)
+	if err != nil {
+		return err
+	}
+	var hold time.Duration
+	timeout := x.Header("Long-Pulling-Timeout")
+	if timeout != "" && !strings.EqualFold(x.Header("Long-Pulling-Timeout-No-Hangup"), "true") {
+		if hold, err = holdTime(timeout); err != nil {
+			return err
+		}
+	}
+	client := c.reader()
+	client.Program = x.UserAgent()
+	keys = c.dropForbidden(keys, &client)
+
+	var changed []catalog.Key
+	wait := func(ctx context.Context) { changed, err = c.Store.Poll(ctx, client, keys, hold) }
+	if hold == 0 {
+		wait(x.Context())
+	} else if full := x.Hold(wait); full != nil {
+		err = full
+	}
+	if err != nil { // a limit of this server; the client tries another one
+		x.SetHeader("Retry-After", "2")
+		return &result.Fault{Status: 503, Code: result.ServerError, Data: "the poll is refused: " + err.Error()}
+	}
+	rights := x.Caller().Rights() // they may have ended meanwhile
+	changed = slices.DeleteFunc(changed, func(key catalog.Key) bool { return !rights.Allow(auth.Read, resource(key)) })
+
+	c.noCache()
+	body := ""
+	if timeout == "" {
+		c.setProbeHeaders(changed)
+	} else if len(changed) > 0 {
+		body = encodeChanged(changed) + "\n"
+	}
+	x.AnswerString(200, typeJSON, body)
+	return nil
+}
+
+// dropForbidden removes the keys that the caller may not read, so that they count as unchanged.
+// Those that exist are reported to operators.
+func (c call) dropForbidden(keys []configs.Held, client *catalog.Client) []configs.Held {
+	rights, reported := c.x.Caller().Rights(), false
+	return slices.DeleteFunc(keys, func(h configs.Held) bool {
+		if rights.Allow(auth.Read, resource(h.Key)) {
+			return false
+		}
+		if c.Store.Peek(h.Key).Exists() {
+			c.Store.NoteRefusal(h.Key, client)
+			if !reported {
+				c.x.Caller().Report(c.cause("listen"), auth.Read, resource(h.Key))
+				reported = true
+			}
+		}
+		return true
+	})
+}
+
+// setProbeHeaders answers a poll without a timeout, as the predecessor of Nacos made them.
+func (c call) setProbeHeaders(changed []catalog.Key) {
+	var old strings.Builder
+	for _, key := range changed {
+		old.WriteString(key.DataID + ":" + key.Group + ";")
+	}
+	c.x.SetHeader("Probe-Modify-Response", old.String())
+	c.x.SetHeader("Probe-Modify-Response-New", encodeChanged(changed))
+}

@@ -1,0 +1,135 @@
+package cs
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+)
+
+// reader describes the caller for the choice of a gray version.
+func (c call) reader() catalog.Client {
+	client := catalog.Client{Address: c.x.StatedClient().String(), App: c.x.Header("Client-AppName"), User: c.x.User()}
+	if !c.client { // the route of 3.x knows no tags
+		client.Tag = c.x.Header("Vipserver-Tag")
+	}
+	return client
+}
+
+// read answers with the version that the caller gets.
+func (c call) read() error {
+	key, err := c.key()
+	if err != nil {
+		return err
+	}
+	client := c.reader()
+	if tag := c.param("tag"); tag != "" && !c.client {
+		if err := configs.CheckTag(tag); err != nil {
+			return err
+		}
+		client.Tag, client.TagRequired = tag, true
+	}
+	if !c.x.Caller().May(auth.Read, resource(key)) {
+		// Frameworks ask for many configurations that do not exist, and do not start after a
+		// refusal. So only an existing one is refused.
+		stored, err := c.Store.Get(c.x.Context(), key)
+		if err != nil {
+			return err
+		} else if !stored.Exists() {
+			return c.missing()
+		}
+		c.Store.NoteRefusal(key, &client)
+		if err := c.permit(auth.Read, key); err != nil {
+			return err
+		}
+	}
+	found, err := c.Store.Read(c.x.Context(), key, &client)
+	v := found.Version
+	switch {
+	case err != nil:
+		return err
+	case v == nil:
+		return c.missing()
+	case c.client:
+		return c.sendV3(found)
+	}
+	x := c.x
+	var room [32]byte
+	x.SetHeader("Content-MD5", string(v.MD5.Append(room[:0])))
+	x.SetHeader("Config-Type", cmp.Or(found.Type, "text"))
+	x.SetHeader("Encrypted-Data-Key", v.DataKey)
+	x.SetHeader("Last-Modified", string(time.UnixMilli(v.At).UTC().AppendFormat(room[:0], http.TimeFormat)))
+	c.noCache()
+	if isBeta(v) {
+		x.SetHeader("isBeta", "true")
+	} else if v.Gray != nil {
+		x.SetHeader("Vipserver-Tag", v.Gray.Tag)
+	}
+	if c.version == 1 {
+		x.AnswerString(200, typeText, v.Content)
+	} else {
+		x.Scratch = append(result.Begin(x.Scratch[:0]), '}')
+		last := len(x.Scratch) - 1
+		x.JSONParts(200, x.Scratch[:last], contentJSON(v), x.Scratch[last:])
+	}
+	return nil
+}
+
+func isBeta(v *catalog.Version) bool { return v.Gray != nil && v.Gray.Addresses != "" }
+
+func (c call) noCache() {
+	c.x.SetHeader("Pragma", "no-cache")
+	c.x.SetHeader("Cache-Control", "no-cache,no-store")
+	c.x.SetHeader("Expires", "Thu, 01 Jan 1970 00:00:00 GMT")
+}
+
+// contentJSON returns the content as a JSON string, which all readers share.
+func contentJSON(v *catalog.Version) []byte {
+	return v.Encoded("http", func() []byte {
+		b, _ := json.Marshal(v.Content) // a string always encodes
+		return b
+	})
+}
+
+// sendV3 answers a read of /v3/client.
+func (c call) sendV3(found configs.Answer) error {
+	v := found.Version
+	rest, err := json.Marshal(struct {
+		ResultCode   int     `json:"resultCode"`
+		ErrorCode    int     `json:"errorCode"`
+		Message      *string `json:"message"`
+		RequestID    *string `json:"requestId"`
+		DataKey      string  `json:"encryptedDataKey"`
+		ContentType  *string `json:"contentType"`
+		MD5          string  `json:"md5"`
+		LastModified int64   `json:"lastModified"`
+		Tag          *string `json:"tag"`
+		Beta         bool    `json:"beta"`
+		Success      bool    `json:"success"`
+	}{ResultCode: 200, DataKey: v.DataKey, ContentType: orNull(found.Type), MD5: v.MD5.String(), LastModified: v.At, Beta: isBeta(v), Success: true})
+	if err != nil {
+		return err
+	}
+	rest[0] = ',' // the object begins with the shared content
+	c.x.Scratch = append(result.Begin(c.x.Scratch[:0]), `{"content":`...)
+	c.x.JSONParts(200, c.x.Scratch, contentJSON(v), append(rest, '}'))
+	return nil
+}
+
+// missing answers a read of a configuration that does not exist.
+func (c call) missing() error {
+	switch c.version {
+	case 1:
+		c.x.AnswerString(404, typeJSON, "config data not exist\n")
+	case 2:
+		c.x.AnswerString(404, "", `{"code":20004,"message":"resource not found","data":"config data not exist"}`)
+	default:
+		c.answers.FailCode(c.x, result.ResourceNotFound)
+	}
+	return nil
+}

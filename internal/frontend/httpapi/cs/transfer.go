@@ -1,0 +1,352 @@
+package cs
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// export answers with an archive of the configurations with the parameter ids, or else of those
+// that match the filters.
+func (c call) export() error {
+	found, err := c.exported()
+	if err != nil {
+		return err
+	}
+	list, names := make([]archive.Config, len(found)), map[[2]string]bool{}
+	for i, config := range found {
+		name := [2]string{config.Key.Group, config.Key.DataID}
+		if names[name] {
+			return result.Invalid(fmt.Sprintf("the ids select %s/%s in several namespaces; export each namespace separately", name[0], name[1]))
+		}
+		list[i], names[name] = archive.FromVersion(config.Key, config.Current), true
+	}
+	if err := archive.Check(list); err != nil {
+		return result.Invalid(err.Error())
+	}
+	format, now := archive.Current, time.Now()
+	if c.version == 1 && c.param("exportV2") != "true" {
+		format = archive.Old
+	}
+	c.x.SetHeader("Content-Disposition", "attachment;filename=nacos_config_export_"+now.Format("20060102150405")+".zip")
+	_ = c.x.Stream("application/octet-stream", func(w io.Writer) error { // fails only if the connection does
+		return archive.Write(w, format, list, now)
+	})
+	return nil
+}
+
+func (c call) exported() ([]*catalog.Config, error) {
+	ids, err := c.ids()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.sync(); err != nil { // an export is a backup, and must not be stale
+		return nil, err
+	} else if len(ids) > 0 {
+		return c.byIDs(auth.Read, ids)
+	}
+	namespace, err := c.namespaceIn(c.namespace, true)
+	if err != nil {
+		return nil, err
+	}
+	found, err := c.find(configs.Query{Namespace: namespace, Group: c.param(c.group), DataID: c.param("dataId"), App: c.param("appName"), Wildcards: true})
+	return found.Configs, err
+}
+
+func (c call) sync() error {
+	if !c.Store.Sync(c.x.Context()) {
+		return command.Refuse(command.Unavailable, "", "", "this member cannot reach a quorum, so its configurations may be outdated; try again or ask another member")
+	}
+	return nil
+}
+
+// failure is an import or clone that stored nothing. Nacos answers it with status 200.
+type failure struct {
+	code       int
+	v1, modern string // the messages
+}
+
+var (
+	noNamespace = failure{100001, "目标 namespace 不存在", "namespace not exist"}
+	badMetadata = failure{100002, "导入的元数据非法", "Imported metadata is invalid"}
+	noData      = failure{100005, "导入的文件数据为空", "Imported file data is empty"}
+	noSelection = failure{100006, "没有选择任何配置", "No configuration selected"}
+)
+
+// refuse answers with a failure and returns errAnswered. The reason goes in a header.
+func (c call) refuse(f failure, reason string) error {
+	if reason != "" {
+		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(reason))
+	}
+	return c.refuseWith(f, map[string]int{"succCount": 0})
+}
+
+func (c call) refuseWith(f failure, data any) error {
+	answer := envelope{f.code, &f.v1, data}
+	if c.version == 3 {
+		if answer.Message = &f.modern; f == noNamespace {
+			answer.Code = int(result.NamespaceNotExist)
+		}
+	}
+	return cmp.Or(c.send(answer), errAnswered)
+}
+
+// target returns the namespace that an import or clone writes to.
+func (c call) target(param string) (string, error) {
+	namespace, err := c.namespaceIn(param, true)
+	if err == nil {
+		err = c.permitSome(auth.Write, namespace)
+	}
+	if err == nil && namespace != catalog.DefaultNamespace && !c.HasNamespace(namespace) {
+		// It may have been created through another member just now.
+		if err = c.sync(); err == nil && !c.HasNamespace(namespace) {
+			err = c.refuse(noNamespace, "")
+		}
+	}
+	return namespace, err
+}
+
+// The policies for keys that exist.
+const (
+	abort     = "ABORT"
+	skip      = "SKIP"
+	overwrite = "OVERWRITE"
+)
+
+func (c call) policy() (string, error) {
+	policy := cmp.Or(c.param("policy"), abort)
+	if policy != abort && policy != skip && policy != overwrite {
+		return "", &httpd.ParamError{Name: "policy", Reason: "it must be ABORT, SKIP or OVERWRITE"}
+	}
+	return policy, nil
+}
+
+// summary is the result of an import or clone.
+type summary struct {
+	Stored            int            `json:"succCount"`
+	SkipCount         int            `json:"skipCount"`
+	Failed            []entryName    `json:"failData,omitempty"`
+	Skipped           []entryName    `json:"skipData,omitempty"`
+	UnrecognizedCount int            `json:"unrecognizedCount,omitempty"`
+	Unrecognized      []unrecognized `json:"unrecognizedData,omitempty"`
+}
+
+type entryName struct {
+	DataID string `json:"dataId"`
+	Group  string `json:"group"`
+}
+
+type unrecognized struct {
+	Name string `json:"itemName"`
+}
+
+// store writes the changes with one command. With the policy ABORT, those are the changes before
+// the first key that exists.
+func (c call) store(changes []catalog.Change, policy, message string) (s summary, err error) {
+	size := 0
+	for i := range changes {
+		if err := c.permit(auth.Write, changes[i].Key); err != nil {
+			return s, err
+		}
+		size += len(changes[i].Content)
+		changes[i].KeepExisting = policy != overwrite
+	}
+	if size > configs.MaxWriteSize {
+		return s, result.Invalid(fmt.Sprintf("the configurations have %d bytes, and the limit for one request is %d; split them", size, configs.MaxWriteSize))
+	}
+	var rest []catalog.Change
+	if policy == abort {
+		if err := c.sync(); err != nil {
+			return s, err
+		}
+		for i, change := range changes {
+			if c.Store.Peek(change.Key).Live("") != nil {
+				changes, rest = changes[:i], changes[i+1:]
+				s.Failed = []entryName{{change.Key.DataID, change.Key.Group}}
+				break
+			}
+		}
+	}
+	outcomes, err := c.Store.Write(c.x.Context(), configs.Request{Changes: changes, Author: c.author(), Message: message})
+	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
+		return s, result.Invalid(invalid.Error()) // it names the key, which the texts of Nacos do not
+	}
+	for _, o := range outcomes {
+		if o.Op == catalog.Skipped {
+			s.Skipped = append(s.Skipped, entryName{o.Key.DataID, o.Key.Group})
+		} else {
+			s.Stored++
+		}
+	}
+	for _, change := range rest {
+		s.Skipped = append(s.Skipped, entryName{change.Key.DataID, change.Key.Group})
+	}
+	s.SkipCount = len(s.Skipped)
+	return s, err
+}
+
+func (c call) importArchive() error {
+	policy, err := c.policy()
+	if err != nil {
+		return err
+	}
+	data, sent := c.x.Params().File("file")
+	if !sent {
+		return c.refuseWith(noData, struct{}{})
+	}
+	param := c.namespace
+	if c.version == 1 {
+		param = "namespace"
+	}
+	namespace, err := c.target(param)
+	if err != nil {
+		return err
+	}
+	select {
+	case c.importing <- struct{}{}:
+		defer func() { <-c.importing }()
+	case <-c.x.Context().Done():
+		return c.x.Context().Err()
+	}
+	a, err := c.unpack(data)
+	if err != nil {
+		return err
+	}
+	changes := make([]catalog.Change, len(a.Configs))
+	for i, config := range a.Configs {
+		changes[i] = config.Change(namespace)
+	}
+	s, err := c.store(changes, policy, "import")
+	if err != nil {
+		return err
+	}
+	for _, skipped := range a.Skipped {
+		s.Unrecognized = append(s.Unrecognized, unrecognized{c.describe(skipped)})
+	}
+	s.UnrecognizedCount = len(s.Unrecognized)
+	return c.answerRest("import success", s)
+}
+
+// unpack returns an archive with at least one configuration, or answers why there is none.
+func (c call) unpack(data []byte) (*archive.Archive, error) {
+	a, err := archive.Read(data, archive.Limits{Content: c.Store.Config().MaxContent})
+	switch {
+	case errors.Is(err, archive.ErrMetadata):
+		return nil, c.refuse(badMetadata, err.Error())
+	case err != nil && !bytes.HasPrefix(data, []byte("PK")):
+		return nil, c.refuse(noData, err.Error())
+	case err != nil: // Nacos has no message for these
+		return nil, c.refuse(failure{noData.code, err.Error(), err.Error()}, "")
+	case len(a.Configs) > 0:
+		return a, nil
+	case len(a.Skipped) > 0:
+		return nil, c.refuse(noData, fmt.Sprintf("all %d entries were left out; the first is %q: %s", len(a.Skipped), a.Skipped[0].Name, a.Skipped[0].Reason))
+	}
+	return nil, c.refuse(noData, "")
+}
+
+// describe names an entry that was left out, in the words of Nacos where it has some.
+func (c call) describe(s archive.Skipped) string {
+	prefixes := map[string]string{archive.ReasonUnlisted: "未在元数据中找到: ", archive.ReasonNoFile: "未在文件中找到: "}
+	if c.version == 3 && !c.console {
+		prefixes = map[string]string{archive.ReasonUnlisted: "Item not found in metadata: ", archive.ReasonNoFile: "Item not found in file: "}
+	}
+	if prefix := prefixes[s.Reason]; prefix != "" || s.Harmless || s.Reason == archive.ReasonPath {
+		return prefix + s.Name
+	}
+	return s.Name + " (" + s.Reason + ")"
+}
+
+// cloneItem is an entry in the body of a clone. The admin route has its own names.
+type cloneItem struct {
+	CfgID        json.Number `json:"cfgId"`
+	DataID       string      `json:"dataId"`
+	Group        string      `json:"group"`
+	ConfigID     json.Number `json:"configId"`
+	TargetDataID string      `json:"targetDataId"`
+	TargetGroup  string      `json:"targetGroupName"`
+}
+
+// cloneItems decodes the body, and returns its items with their IDs.
+func (c call) cloneItems() (items []*cloneItem, ids []int64, err error) {
+	body := c.x.Body()
+	if bytes.Count(body, []byte(",")) > 3*configs.MaxChanges {
+		return nil, nil, result.Invalid(fmt.Sprintf("there are more than %d items; split the request", configs.MaxChanges))
+	}
+	if json.Unmarshal(body, &items) != nil {
+		return nil, nil, result.Invalid("the body must be a JSON array of objects with the IDs of configurations")
+	}
+	kept := items[:0]
+	for _, item := range items {
+		if item == nil { // the consoles send null for rows that are not selected
+			continue
+		}
+		id, err := parseID("cfgId", string(cmp.Or(item.ConfigID, item.CfgID)))
+		if err != nil {
+			return nil, nil, err
+		}
+		kept, ids = append(kept, item), append(ids, id)
+	}
+	return kept, ids, nil
+}
+
+func (c call) clone() error {
+	policy, err := c.policy()
+	if err != nil {
+		return err
+	}
+	items, ids, err := c.cloneItems()
+	if err != nil {
+		return err
+	} else if len(items) == 0 {
+		return c.refuse(noSelection, "")
+	}
+	param := c.namespace
+	if c.console {
+		param = "targetNamespaceId"
+	}
+	namespace, err := c.target(param)
+	if err != nil {
+		return err
+	}
+	if err := c.sync(); err != nil {
+		return err
+	}
+	found, err := c.byIDs(auth.Read, ids)
+	if err != nil {
+		return err
+	}
+	sources := map[int64]*catalog.Config{}
+	for _, config := range found {
+		sources[config.ID] = config
+	}
+	var changes []catalog.Change
+	for i, item := range items {
+		if source := sources[ids[i]]; source != nil {
+			key := catalog.Key{Group: cmp.Or(item.TargetGroup, item.Group, source.Key.Group), DataID: cmp.Or(item.TargetDataID, item.DataID, source.Key.DataID)}
+			change := archive.FromVersion(key, source.Current).Change(namespace)
+			change.DataKey = source.Current.DataKey
+			changes = append(changes, change)
+		}
+	}
+	if len(changes) == 0 {
+		return c.refuse(noData, "no configuration has one of the IDs")
+	}
+	s, err := c.store(changes, policy, "clone")
+	if err != nil {
+		return err
+	}
+	return c.answerRest("Clone Completed Successfully", s)
+}
