@@ -7,7 +7,8 @@ import (
 
 // light are the packages of the SDK that need no modules besides those of gRPC.
 var light = []string{
-	"client", "client/balance", "client/clienttest", "client/lifecycle", "client/rollcallgrpc", "client/rollcallhttp",
+	"client", "client/balance", "client/clienttest", "client/configs", "client/configs/configstest",
+	"client/lifecycle", "client/rollcallgrpc", "client/rollcallhttp",
 }
 
 // grpcModules are gRPC and the modules that it needs.

@@ -55,6 +55,7 @@ const pause = 5 * time.Second
 type Provider struct {
 	source Source
 	login  Login
+	sign   func(c *Credentials, resource string, now time.Time) []Field
 
 	gate chan struct{} // capacity 1: held while credentials are read or a login runs
 
@@ -71,7 +72,15 @@ type Provider struct {
 
 // New returns a provider. With a nil source, requests get no fields.
 func New(source Source, login Login) *Provider {
-	return &Provider{source: source, login: login, gate: make(chan struct{}, 1)}
+	return &Provider{source: source, login: login, sign: sign, gate: make(chan struct{}, 1)}
+}
+
+// NewForConfigs is [New] for requests about configurations, which are signed in another way.
+// Their resource is tenant+group, the group alone, or empty.
+func NewForConfigs(source Source, login Login) *Provider {
+	p := New(source, login)
+	p.sign = signConfig
+	return p
 }
 
 // Fields returns the fields for a request. resource is group@@service or empty; it is part of
@@ -148,7 +157,7 @@ func (p *Provider) usable(resource string) (fields []Field, ok bool) {
 	case !p.known:
 		return nil, false
 	case c.AccessKey != "":
-		return sign(c, resource, time.Now()), true
+		return p.sign(c, resource, time.Now()), true
 	case c.Token == "" && c.Username == "":
 		return nil, true
 	case p.token == "" || !p.ends.IsZero() && !time.Now().Before(p.ends):
@@ -203,11 +212,21 @@ func sign(c *Credentials, resource string, now time.Time) []Field {
 	if resource != "" {
 		data += "@@" + resource
 	}
+	return []Field{{fieldKey, c.AccessKey}, {fieldData, data}, {fieldSignature, signature(c, data)}}
+}
+
+// signConfig is sign for a request about configurations.
+func signConfig(c *Credentials, resource string, now time.Time) []Field {
+	timestamp := strconv.FormatInt(now.UnixMilli(), 10)
+	data := timestamp
+	if resource != "" {
+		data = resource + "+" + timestamp
+	}
+	return []Field{{"Spas-AccessKey", c.AccessKey}, {"Timestamp", timestamp}, {"Spas-Signature", signature(c, data)}}
+}
+
+func signature(c *Credentials, data string) string {
 	mac := hmac.New(sha1.New, []byte(c.SecretKey))
 	mac.Write([]byte(data))
-	return []Field{
-		{fieldKey, c.AccessKey},
-		{fieldData, data},
-		{fieldSignature, base64.StdEncoding.EncodeToString(mac.Sum(nil))},
-	}
+	return base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }

@@ -76,8 +76,12 @@ func read(path string) (raw []byte, at time.Time, err error) {
 }
 
 // Store replaces the list of a service atomically.
-func (d Dir) Store(ns, group, service string, raw []byte) (err error) {
-	path := d.list(ns, group, service)
+func (d Dir) Store(ns, group, service string, raw []byte) error {
+	return WriteFile(d.list(ns, group, service), oneLine(raw))
+}
+
+// WriteFile replaces a file atomically. Only its owner may read it.
+func WriteFile(path string, data []byte) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -91,7 +95,7 @@ func (d Dir) Store(ns, group, service string, raw []byte) (err error) {
 			_ = os.Remove(temp.Name())
 		}
 	}()
-	if _, err = temp.Write(oneLine(raw)); err != nil {
+	if _, err = temp.Write(data); err != nil {
 		return err
 	}
 	if err = temp.Close(); err != nil {

@@ -149,11 +149,17 @@ func (e errSlow) Error() string { return fmt.Sprintf("no answer within %v", e.li
 // ask sends a request and reads the answer, which may be a refusal. An error means that there
 // was no valid answer.
 func (c *conn) ask(ctx context.Context, limit time.Duration, message []byte) (grpcv2.Answer, error) {
+	var p grpcv2.Payload
+	return c.askPayload(ctx, limit, message, &p)
+}
+
+// askPayload is ask, and stores the whole answer in p.
+func (c *conn) askPayload(ctx context.Context, limit time.Duration, message []byte, p *grpcv2.Payload) (grpcv2.Answer, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, limit, errSlow{limit})
 	defer cancel()
+	*p = grpcv2.Payload{}
 	var b []byte
 	err := c.client.Invoke(limited, unaryMethod, message, &b)
-	var p grpcv2.Payload
 	switch {
 	case interrupted(ctx) != nil && err != nil:
 		return grpcv2.Answer{}, interrupted(ctx)
@@ -179,12 +185,18 @@ func (c *conn) ask(ctx context.Context, limit time.Duration, message []byte) (gr
 // call sends a request and returns a successful answer. If the server refuses the credentials,
 // it repeats the request once with new ones. resource is group@@service or empty.
 func (c *conn) call(ctx context.Context, kind, resource string, body []byte) (grpcv2.Answer, error) {
+	var p grpcv2.Payload
+	return c.callPayload(ctx, kind, resource, body, &p)
+}
+
+// callPayload is call, and stores the whole answer in p.
+func (c *conn) callPayload(ctx context.Context, kind, resource string, body []byte, p *grpcv2.Payload) (grpcv2.Answer, error) {
 	for again := false; ; again = true {
 		fields, err := c.cfg.Auth.Fields(ctx, resource)
 		if err != nil {
 			return grpcv2.Answer{}, c.noCredentials(ctx, err)
 		}
-		a, err := c.ask(ctx, c.cfg.Timeout, c.payload(kind, body, fields))
+		a, err := c.askPayload(ctx, c.cfg.Timeout, c.payload(kind, body, fields), p)
 		if err != nil {
 			if wire.KindOf(err) == wire.NotConnected && ctx.Err() == nil {
 				c.suspect()

@@ -43,9 +43,9 @@ const (
 
 // dial connects to a server, registers the connection and returns the abilities of the server.
 // Each step is limited by the timeout.
-func (t *Transport) dial(ctx context.Context, server servers.Server, h handler) (*conn, []string, error) {
+func dial(ctx context.Context, cfg *Config, server servers.Server, h handler) (*conn, []string, error) {
 	c := &conn{
-		cfg: &t.cfg, server: server, address: server.GRPC(), handler: h,
+		cfg: cfg, server: server, address: server.GRPC(), handler: h,
 		setup: make(chan []string, 1), ended: make(chan struct{}), begun: time.Now(),
 	}
 	if err := c.connect(ctx); err != nil {

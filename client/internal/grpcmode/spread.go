@@ -113,7 +113,7 @@ func (s *session) place(ctx context.Context, n int) (*conn, error) {
 			return s.extras[n-1], nil
 		}
 		s.mu.Unlock()
-		c, _, err := s.transport.dial(ctx, s.server, handler{
+		c, _, err := dial(ctx, &s.transport.cfg, s.server, handler{
 			request: s.request,
 			dropped: s.transport.events.Dropped,
 			lost:    s.main.fail, // the server has removed the instance: end the session, so that the engine publishes everything again

@@ -1,6 +1,7 @@
 package grpcmode
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -32,12 +33,14 @@ type Config struct {
 	// LocalIP is the address that the client reports as its own. If it is empty, the local
 	// address of the socket is used.
 	LocalIP string
+
+	module string // what the connection is for; empty for naming
 }
 
 // labels returns the labels of a connection. Those of the user get a prefix, as in Nacos
 // clients.
 func (c *Config) labels() map[string]string {
-	labels := map[string]string{"source": "sdk", "module": "naming"}
+	labels := map[string]string{"source": "sdk", "module": cmp.Or(c.module, "naming")}
 	if c.AppName != "" {
 		labels["AppName"] = c.AppName
 	}
@@ -316,7 +319,7 @@ func (t *Transport) await(ctx context.Context, s *session, lingering <-chan time
 // open creates a session with a server.
 func (t *Transport) open(ctx context.Context, server servers.Server) (*session, error) {
 	s := newSession(t, server)
-	main, abilities, err := t.dial(ctx, server, handler{
+	main, abilities, err := dial(ctx, &t.cfg, server, handler{
 		request: s.request,
 		dropped: t.events.Dropped,
 		lost:    func(cause error) { t.lost(s, cause) },

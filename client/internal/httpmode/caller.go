@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -48,11 +49,15 @@ type request struct {
 	body         url.Values // form fields; nil for no body
 	resource     string     // the text to sign: group@@service
 	bare         bool       // send no credentials
+	// header is nil in requests about services. Others also send their signatures in headers.
+	header http.Header
+	hold   time.Duration // how long the server may wait before it answers
 }
 
 // answer is an answer with status 200.
 type answer struct {
 	body   []byte
+	header http.Header
 	server servers.Server
 	from   netip.Addr // the server's IP address; invalid if unknown
 }
@@ -228,7 +233,7 @@ func (c *caller) authorized(ctx context.Context, server servers.Server, r *reque
 
 // once sends a request to one server.
 func (c *caller) once(ctx context.Context, server servers.Server, r *request, fields []auth.Field) (answer, *wire.Error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("no answer within %v", c.timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout+r.hold, fmt.Errorf("no answer within %v", c.timeout+r.hold))
 	defer cancel()
 	var from netip.Addr
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -256,7 +261,7 @@ func (c *caller) once(ctx context.Context, server servers.Server, r *request, fi
 		}
 		return answer{}, e
 	}
-	return answer{body, server, from}, nil
+	return answer{body, response.Header, server, from}, nil
 }
 
 // cause returns why a request failed, without the URL, which may contain secrets.
@@ -280,11 +285,14 @@ func (c *caller) build(ctx context.Context, server servers.Server, r *request, f
 	for k, v := range r.body {
 		form[k] = v
 	}
-	token := ""
+	token, header := "", r.header.Clone()
 	for _, f := range fields {
-		if f.Name == auth.FieldToken {
+		switch {
+		case f.Name == auth.FieldToken:
 			token = f.Value
-		} else {
+		case header != nil:
+			header.Set(f.Name, f.Value)
+		default:
 			query.Set(f.Name, f.Value)
 		}
 	}
@@ -307,6 +315,7 @@ func (c *caller) build(ctx context.Context, server servers.Server, r *request, f
 	if err != nil {
 		return nil, err
 	}
+	maps.Copy(req.Header, header)
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -315,9 +324,12 @@ func (c *caller) build(ctx context.Context, server servers.Server, r *request, f
 	}
 	req.Header.Set("User-Agent", agent)
 	req.Header.Set("Client-Version", agent)
-	req.Header.Set("Request-Module", "Naming")
+	if header == nil {
+		req.Header.Set("Request-Module", "Naming")
+	}
 	if c.appName != "" {
 		req.Header.Set("app", c.appName)
+		req.Header.Set("Client-AppName", c.appName)
 	}
 	// All requests are idempotent. This header lets net/http repeat a request if the server
 	// closed the idle connection at the same moment. A nil value is not sent.
@@ -389,7 +401,7 @@ const (
 
 func kindOf(status, code int, text string) wire.Kind {
 	switch {
-	case wire.OfOtherKind(text), code == codeConflict:
+	case wire.OfOtherKind(text), wire.ContentChanged(text), code == codeConflict:
 		return wire.Conflict
 	case code == codeInstanceNotFound:
 		return wire.NotFound

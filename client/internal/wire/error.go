@@ -86,6 +86,10 @@ func OfOtherKind(message string) bool {
 	return strings.Contains(message, "is persistent service") || strings.Contains(message, "is ephemeral service")
 }
 
+// ContentChanged reports whether a server refused a compare-and-set of a configuration. Nacos has
+// no error code for it.
+func ContentChanged(message string) bool { return strings.Contains(message, "Cas publish fail") }
+
 // NotLoggedIn reports whether a 403 means that the client has not logged in or that its
 // token has expired. Nacos answers these cases with 403, too, not only missing permissions.
 func NotLoggedIn(message string) bool {
