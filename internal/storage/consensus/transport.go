@@ -107,14 +107,13 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 			t.notices.acknowledged(id, args)
 		}
 		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
-		if err == nil && !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term && !heartbeat {
-			// The member cannot store the entries. The library would send older ones, which succeeds
-			// and ends its pauses, and then these again.
-			t.disk.wait(retryFollower)
-		}
-		if err == nil || heartbeat || !t.pause(id, args.Term) {
+		// If the member cannot store the entries, the library would go back to older ones and then to
+		// a snapshot, again and again.
+		unstored := err == nil && !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term
+		if err == nil && !unstored || heartbeat || !t.pause(id, args.Term) {
 			return err
 		}
+		*resp = raft.AppendEntriesResponse{}
 	}
 }
 
