@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -262,4 +263,38 @@ func TestLargeConfigsDoNotDisturbNaming(t *testing.T) {
 	if now := leaderOf(t, members); now != leader {
 		t.Errorf("the leader changed from %s to %s", leader.IP, now.IP)
 	}
+}
+
+// TestConfigStatusCoversAllMembers holds a long poll at each member, and then loses one member.
+func TestConfigStatusCoversAllMembers(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 3)
+	members[0].publish(t, "a", "a")
+	probe := url.Values{"Listening-Configs": {"a\x02DEFAULT_GROUP\x020cc175b9c0f1b6a831c399e269772661\x01"}}
+	var polls sync.WaitGroup
+	t.Cleanup(polls.Wait)
+	for _, m := range members {
+		polls.Go(func() {
+			request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+m.address()+"/nacos/v1/cs/configs/listener?"+probe.Encode(), http.NoBody)
+			request.Header.Set("Long-Pulling-Timeout", "120000")
+			if response, err := caller.Transport.RoundTrip(request); err == nil {
+				response.Body.Close()
+			}
+		})
+	}
+	await := func(listeners, unanswered int) {
+		t.Helper()
+		until(t, fmt.Sprintf("%d listeners and %d missing members", listeners, unanswered), func() bool {
+			var status opsv1.ConfigStatus
+			members[0].get(t, "/rollcall/v1/config/status?dataId=a", &status)
+			at := map[string]bool{}
+			for _, l := range status.Listeners {
+				at[l.Member] = true
+			}
+			return len(at) == listeners && status.Current == listeners && len(status.Unanswered) == unanswered
+		})
+	}
+	await(3, 0)
+	members[2].Stop(syscall.SIGKILL)
+	await(2, 1)
 }

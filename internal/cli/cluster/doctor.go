@@ -133,6 +133,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"logins", d.checkLogins},
 		{"members", d.checkMembers},
 		{"disk", one(d.checkDisk)},
+		{"configurations", d.checkConfigs},
 		{"certificate", one(d.checkCertificate)},
 		{"gRPC port", one(d.checkGRPC)},
 		{"HTTP/2", one(d.checkHTTP2)},

@@ -325,7 +325,7 @@ func FuzzDecodeApply(f *testing.F) {
 	f.Add(`{"namespace":"dev","changes":[{"dataId":"a","content":"[,\"","gray":{"percent":5},"past":[{"delete":true,"original":{"from":"::1"}}]}]}`)
 	f.Add(`{"changes":[null,{"dataId":"b"}]}`)
 	f.Fuzz(func(t *testing.T, body string) {
-		if _, changes, err := decodeApply(body); err == nil && len(changes) > arrayElements(body) {
+		if _, changes, err := decodeApply(body, ""); err == nil && len(changes) > arrayElements(body) {
 			t.Errorf("%d changes, but %d elements were counted", len(changes), arrayElements(body))
 		}
 	})

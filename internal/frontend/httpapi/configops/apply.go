@@ -17,16 +17,17 @@ import (
 
 // apply answers POST /configs/apply.
 func (a *API) apply(x *httpd.Exchange) (any, error) {
-	if !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig}) {
+	namespace := x.Params().Optional("namespace", "")
+	if !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
 		return nil, nil
 	}
 	for name := range x.Params().All() {
-		if name == "dryRun" || name == "prune" || name == "namespace" {
+		if name == "dryRun" || name == "prune" {
 			return nil, refuse(400, "%s belongs in the JSON body of this call", name)
 		}
 	}
 	return a.withBody(x, "the request", maxBody, func(body string) (any, error) {
-		request, changes, err := decodeApply(body)
+		request, changes, err := decodeApply(body, namespace)
 		if err != nil {
 			return nil, err
 		}
@@ -79,7 +80,8 @@ func (a *API) appendPruned(x *httpd.Exchange, request *opsv1.ConfigApply, change
 	return changes, err
 }
 
-func decodeApply(body string) (*opsv1.ConfigApply, []catalog.Change, error) {
+// decodeApply reads a request. namespace applies if the request names none.
+func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, error) {
 	body = strings.TrimPrefix(body, "\ufeff")
 	if !utf8.ValidString(body) {
 		return nil, nil, refuse(400, "the request is not valid UTF-8")
@@ -99,6 +101,7 @@ func decodeApply(body string) (*opsv1.ConfigApply, []catalog.Change, error) {
 	if strings.TrimSpace(body[decoder.InputOffset():]) != "" {
 		return nil, nil, refuse(400, "the request has more than one JSON value")
 	}
+	request.Namespace = cmp.Or(request.Namespace, namespace)
 	type release struct {
 		key  catalog.Key
 		gray string
