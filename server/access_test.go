@@ -142,7 +142,8 @@ func allowedGRPC(t *testing.T, client *grpctest.Client, c visitor, kind string) 
 	t.Helper()
 	m := grpctest.Message{
 		Head: grpcv2.Head{Type: kind, ClientIP: "127.0.0.1", Headers: map[string]string{"accessToken": c.token}},
-		Body: `{"namespace":"dev","groupName":"DEFAULT_GROUP","serviceName":"absent","groupKeyPattern":"dev>>DEFAULT_GROUP>>absent","watchType":"WATCH"}`,
+		Body: `{"namespace":"dev","groupName":"DEFAULT_GROUP","serviceName":"absent","groupKeyPattern":"dev>>DEFAULT_GROUP>>absent","watchType":"WATCH",` +
+			`"tenant":"dev","group":"DEFAULT_GROUP","dataId":"absent"}`,
 	}
 	answer, err := client.Try(m)
 	if err != nil {
