@@ -31,9 +31,12 @@ func (s *Step) call(ctx context.Context, address string, n names) Answer {
 	if err != nil {
 		return Answer{Body: fmt.Sprintf("no answer: %v", err)}
 	}
+	if answer.ZIP = unpack(body, n); answer.ZIP != nil {
+		return answer
+	}
 	// the conversion replaces invalid UTF-8 by the replacement character
 	text := n.unfill.Replace(string([]rune(string(body))))
-	if trimmed := strings.TrimSpace(text); strings.HasPrefix(trimmed, "{") || strings.HasPrefix(trimmed, "[") {
+	if trimmed := strings.TrimSpace(text); !s.Exact && (strings.HasPrefix(trimmed, "{") || strings.HasPrefix(trimmed, "[")) {
 		if value, err := decodeJSON([]byte(trimmed)); err == nil {
 			answer.JSON = jsonValue{value, true}
 			return answer
@@ -64,6 +67,13 @@ func (s *Step) exchange(ctx context.Context, address string, n names) (head Answ
 	defer resp.Body.Close()
 	mediaType, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
 	head = Answer{Status: resp.StatusCode, Type: strings.ToLower(strings.TrimSpace(mediaType))}
+	head.Headers = map[string]any{}
+	for _, name := range s.AnswerHeaders {
+		head.Headers[name] = nil
+		if values := resp.Header.Values(name); len(values) > 0 {
+			head.Headers[name] = n.unfill.Replace(values[0])
+		}
+	}
 	body, err = io.ReadAll(io.LimitReader(resp.Body, maxBody))
 	return head, body, err
 }
@@ -89,6 +99,8 @@ func (s *Step) request(address string, n names) string {
 	}
 	if s.Form != nil {
 		header("Content-Type", "application/x-www-form-urlencoded")
+	} else if s.Upload != nil {
+		header("Content-Type", uploadType)
 	}
 	for _, h := range s.Headers {
 		fmt.Fprintf(&b, "%s: %s\r\n", h.name, n.fill.Replace(h.value))
@@ -102,6 +114,8 @@ func (s *Step) body(n names) (body string, hasLength bool) {
 	switch {
 	case s.Form != nil:
 		return s.Form.encode(n), true
+	case s.Upload != nil:
+		return s.Upload.body(n), true
 	case s.Body != nil:
 		return n.fill.Replace(*s.Body), true
 	default:

@@ -10,7 +10,8 @@
 // The field volatile of a step relaxes the comparison. For a key, only the type of its value is
 // compared; with "*", only the status, the content type and the keys; with "body", only the status.
 // The field unordered names keys whose arrays have no order, as those of "hosts"; the empty name
-// stands for arrays that are not the value of a key.
+// stands for arrays that are not the value of a key. Keys in the field ignore are not compared at
+// all. ZIP answers are compared by the names and texts of their entries.
 package golden
 
 import (
@@ -28,6 +29,8 @@ type Case struct {
 	ID    string `json:"id"`
 	About string `json:"about"`
 	Steps []Step `json:"steps"`
+
+	repeats []string // its placeholders of the form {x*500}
 }
 
 // Step is a request with its recorded answer.
@@ -42,6 +45,19 @@ type Step struct {
 	Volatile  []string `json:"volatile"`
 	Unordered []string `json:"unordered"`
 	Expect    *Answer  `json:"expect"` // nil if the answer is not compared
+
+	Ignore        []string `json:"ignore"`
+	AnswerHeaders []string `json:"answer_headers"` // names of the headers that are compared
+	Exact         bool     `json:"exact"`          // the body is text, even if it looks like JSON
+	// Save maps placeholders to paths in the answer, such as "data.pageItems.0.id". Later steps
+	// get the values.
+	Save   map[string]string `json:"save"`
+	Upload *upload           `json:"upload"` // replaces Body
+	// Background lets the next steps begin before the answer has arrived.
+	Background bool `json:"background"`
+	// Seconds has the least and the most time that the answer took. A busy machine can exceed
+	// any time, so only the least is checked, and only for polls that time out.
+	Seconds [2]float64 `json:"seconds"`
 }
 
 // Answer is the part of a response that is compared.
@@ -50,6 +66,9 @@ type Answer struct {
 	Type   string    `json:"type"`
 	JSON   jsonValue `json:"json"`
 	Body   string    `json:"body"`
+
+	Headers map[string]any `json:"headers"` // nil values stand for absent headers
+	ZIP     map[string]any `json:"zip"`
 }
 
 // jsonValue is a decoded JSON document.
@@ -144,6 +163,7 @@ func Cases(root fs.FS) ([]Case, error) {
 		if err := json.Unmarshal(data, &c); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+		c.repeats = repeatPattern.FindAllString(string(data), -1)
 		cases = append(cases, c)
 		return nil
 	})

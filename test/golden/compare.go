@@ -24,6 +24,10 @@ func (s *Step) differences(got Answer) []string {
 	if want.Status != got.Status {
 		out = append(out, fmt.Sprintf("status %d, want %d (body %s)", got.Status, want.Status, got.text()))
 	}
+	var exact comparison
+	exact.compareObjects("headers", want.Headers, got.Headers)
+	exact.compareObjects("zip", want.ZIP, got.ZIP)
+	out = append(out, exact.found...)
 	if slices.Contains(s.Volatile, volatileBody) {
 		return out
 	}
@@ -39,12 +43,43 @@ func (s *Step) differences(got Answer) []string {
 	case want.JSON.present && !got.JSON.present:
 		out = append(out, fmt.Sprintf("body %s, want JSON %s", got.text(), want.text()))
 	case want.JSON.present:
-		c.compare("", "", want.JSON.value, got.JSON.value)
+		c.compare("", "", s.plain("", want.JSON.value), s.plain("", got.JSON.value))
 		out = append(out, c.found...)
 	case got.JSON.present, !sameText(want.Body, got.Body) && !c.keysOnly:
 		out = append(out, fmt.Sprintf("body %s, want %s", got.text(), want.text()))
 	}
 	return out
+}
+
+// plain returns v without the ignored keys, and without what depends on the database of the
+// recorded server: the order of keys in JSON that is sent as text, and the padding of opType.
+func (s *Step) plain(key string, v any) any {
+	switch v := v.(type) {
+	case map[string]any:
+		kept := make(map[string]any, len(v))
+		for k, one := range v {
+			if !slices.Contains(s.Ignore, k) {
+				kept[k] = s.plain(k, one)
+			}
+		}
+		return kept
+	case []any:
+		kept := make([]any, len(v))
+		for i, one := range v {
+			kept[i] = s.plain("", one)
+		}
+		return kept
+	case string:
+		if key == "opType" {
+			return strings.TrimSpace(v)
+		} else if key != "extInfo" && key != "grayRule" && key != "gray_rule" {
+			return v
+		}
+		if inner, err := decodeJSON([]byte(v)); err == nil {
+			return map[string]any{"as JSON": s.plain("", inner)}
+		}
+	}
+	return v
 }
 
 // comparison compares two JSON values and collects the differences.

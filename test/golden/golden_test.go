@@ -243,7 +243,10 @@ func TestPlayReportsTheStep(t *testing.T) {
 // them or a recording of the gRPC protocol.
 func TestRecordings(t *testing.T) {
 	ids := make(map[string]bool)
-	for dir, atLeast := range map[string]int{"v1-1.4.8": 190, "v1-1.4.8-serial": 14, "legacy-0.9.0": 20, "v2-2.5.1": 127, "v3-3.0.3": 74, "v3-console-3.0.3": 9, "v1-1.4.8-auth": 10, "auth-2.5.1": 8, "auth-3.0.3": 7} {
+	for dir, atLeast := range map[string]int{
+		"v1-1.4.8": 190, "v1-1.4.8-serial": 14, "legacy-0.9.0": 20, "v2-2.5.1": 127, "v3-3.0.3": 74, "v3-console-3.0.3": 9, "v1-1.4.8-auth": 10, "auth-2.5.1": 8, "auth-3.0.3": 7,
+		"config-v1-2.5.1": 94, "config-v1-1.4.8": 8, "config-v2-2.5.1": 32, "config-v3-3.0.3": 63, "config-v3-console-3.0.3": 35, "config-auth-2.5.1": 8,
+	} {
 		cases, err := Cases(os.DirFS("testdata/" + dir))
 		if err != nil {
 			t.Fatal(err)

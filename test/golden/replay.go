@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
+	"sync"
 	"testing"
 	"time"
 )
@@ -19,6 +20,8 @@ type Options struct {
 	Except map[string]string
 	// Serial replays one case after another, for cases that change the whole server.
 	Serial bool
+	// Together replays all cases at once, so that their waits overlap whatever -parallel is.
+	Together bool
 	// SkipSlow skips the cases that wait longer than a second.
 	SkipSlow bool
 	// ShortWaits keeps waits of up to a second. Without it they are left out, since Rollcall
@@ -45,11 +48,13 @@ func Replay(t *testing.T, baseURL string, root fs.FS, opts Options) {
 	if len(cases) == 0 {
 		t.Fatal("no cases found")
 	}
+	var running sync.WaitGroup
+	defer running.Wait()
 	for _, c := range cases {
 		if opts.Prepare != nil {
 			opts.Prepare(&c)
 		}
-		t.Run(c.ID, func(t *testing.T) {
+		test := func(t *testing.T) {
 			if reason, left := opts.Except[c.ID]; left {
 				t.Skip("known difference: " + reason)
 			}
@@ -57,20 +62,25 @@ func Replay(t *testing.T, baseURL string, root fs.FS, opts Options) {
 				if opts.SkipSlow {
 					t.Skip("the case waits longer than a second")
 				}
-				if !opts.Serial {
+				if !opts.Serial && !opts.Together {
 					t.Parallel()
 				}
 			}
 			for _, difference := range c.play(t.Context(), base.Host, opts.ShortWaits) {
 				t.Error(difference)
 			}
-		})
+		}
+		if opts.Together {
+			running.Go(func() { t.Run(c.ID, test) })
+		} else {
+			t.Run(c.ID, test)
+		}
 	}
 }
 
 func (c *Case) slow() bool {
 	for _, s := range c.Steps {
-		if s.Wait > longWait {
+		if s.Wait > longWait || s.Seconds[0] > longWait {
 			return true
 		}
 	}
@@ -79,23 +89,50 @@ func (c *Case) slow() bool {
 
 // play replays the steps of c against the server at address and returns all differences.
 func (c *Case) play(ctx context.Context, address string, shortWaits bool) (found []string) {
-	n := freshNames()
+	n := freshNames(c.repeats...)
+	byStep := make([][]string, len(c.Steps))
+	var background sync.WaitGroup
 	for i := range c.Steps {
 		s := &c.Steps[i]
-		if s.Wait > longWait || shortWaits {
-			if !sleep(ctx, time.Duration(s.Wait*float64(time.Second))) {
-				return append(found, fmt.Sprintf("step %d: %v", i+1, context.Cause(ctx)))
-			}
+		if (s.Wait > longWait || shortWaits) && !sleep(ctx, time.Duration(s.Wait*float64(time.Second))) {
+			byStep[i] = []string{context.Cause(ctx).Error()}
+			break
 		}
-		got := s.call(ctx, address, n)
-		if s.Expect == nil {
+		if s.Background {
+			shortWaits = true // they let the request arrive
+			current := n
+			background.Go(func() { _, byStep[i] = s.play(ctx, address, current) })
 			continue
 		}
-		for _, difference := range s.differences(got) {
-			found = append(found, fmt.Sprintf("step %d %s %s: %s", i+1, s.Method, short(s.Path), difference))
+		var got Answer
+		got, byStep[i] = s.play(ctx, address, n)
+		for placeholder, path := range s.Save {
+			n = n.saving(placeholder, path, got.JSON.value)
+		}
+	}
+	background.Wait()
+	for i, differences := range byStep {
+		for _, difference := range differences {
+			found = append(found, fmt.Sprintf("step %d %s %s: %s", i+1, c.Steps[i].Method, short(c.Steps[i].Path), difference))
 		}
 	}
 	return found
+}
+
+// pollTimeout is less than the time, in seconds, of each recorded poll that times out.
+const pollTimeout = 5
+
+// play replays one step, and returns the answer with its differences.
+func (s *Step) play(ctx context.Context, address string, n names) (got Answer, found []string) {
+	start := time.Now()
+	got = s.call(ctx, address, n)
+	if took := time.Since(start).Seconds(); s.Seconds[0] > pollTimeout && took < s.Seconds[0] {
+		found = append(found, fmt.Sprintf("took %.1f s, want at least %v", took, s.Seconds[0]))
+	}
+	if s.Expect != nil {
+		found = append(found, s.differences(got)...)
+	}
+	return got, found
 }
 
 // sleep waits for d. It returns false if ctx ended first.

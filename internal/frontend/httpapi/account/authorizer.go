@@ -140,9 +140,11 @@ func aboutAccounts(r httpd.Resource) bool {
 }
 
 // reasonText returns the text of a refusal that Nacos sends for the path. Sources: the
-// recordings v1-1.4.8-auth, auth-2.5.1 and auth-3.0.3.
+// recordings v1-1.4.8-auth, config-auth-2.5.1, auth-2.5.1 and auth-3.0.3.
 func reasonText(path string, e *auth.Error) string {
 	switch {
+	case strings.HasPrefix(path, "/v1/cs/"):
+		return nacosReason(e, "user not found!", "token invalid!")
 	case strings.HasPrefix(path, "/v1/"):
 		return nacosReason(e, "unknown user!", "token invalid!")
 	case strings.HasPrefix(path, "/v2/"):

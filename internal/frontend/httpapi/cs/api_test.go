@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 )
@@ -191,6 +193,24 @@ func TestUserOfNamingKeepsWorking(t *testing.T) {
 		t.Errorf("refusals: %+v", refusals)
 	}
 	r.ask(403, "GET /v1/cs/configs?tenant=dev&group=G&dataId=absent", "")
+}
+
+func TestSignatures(t *testing.T) {
+	r := newRig(t, true)
+	r.accounts.AddUser("u", "rw dev:*:config/*")
+	r.accounts.Apply(&auth.AddAccessKey{AccessKey: auth.AccessKey{ID: "key", Secret: "secret", User: "u"}})
+	signed := func(secret, prefix string) rig {
+		s := r
+		for name, value := range authtest.ConfigHeaders("key", secret, prefix) {
+			s = s.with(name, value)
+		}
+		return s
+	}
+	signed("secret", "dev+G+").ask(200, postV1, "tenant=dev&content=1")
+	signed("secret", "dev+G+").ask(200, "GET /v3/client/cs/config?namespaceId=dev&groupName=G&dataId=a", "")
+	signed("secret", "dev+").polling().expect(200, pollRequest, "tenant=dev&"+probe("dev/G/a", ""), "a%02G%02dev%01")
+	signed("secret", "dev+other+").ask(403, getV1+"&tenant=dev", "")
+	signed("wrong", "dev+G+").ask(403, getV1+"&tenant=dev", "")
 }
 
 func BenchmarkRead(b *testing.B) {

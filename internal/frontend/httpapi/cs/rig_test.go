@@ -1,12 +1,17 @@
 package cs
 
 import (
+	"bufio"
 	"bytes"
+	"io"
 	"log/slog"
 	"mime/multipart"
+	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
@@ -59,11 +64,29 @@ func (r rig) as(user string, permissions ...string) rig {
 func (r rig) ask(status int, request, body string) string {
 	r.t.Helper()
 	method, target, _ := strings.Cut(request, " ")
-	got := httpapitest.Ask(r.t, r.server, httpapitest.WireRequest{Method: method, Target: target, Body: body, Headers: r.headers})
-	if got.Status != status {
-		r.t.Errorf("%s: got %d %.300q, want %d", request, got.Status, got.Body, status)
+	req, err := http.NewRequest(method, "http://server"+target, strings.NewReader(body))
+	if err != nil {
+		r.t.Fatal(err)
 	}
-	return got.Body
+	for pair := range slices.Chunk(r.headers, 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
+	near, far := net.Pipe() // it stays open, as polls need
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer func() { _ = far.Close() }()
+	running.Go(func() { r.server.ServeConn(r.t.Context(), near, nil) })
+	running.Go(func() { _ = req.Write(far) })
+	resp, err := http.ReadResponse(bufio.NewReader(far), req)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	got, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != status {
+		r.t.Errorf("%s: got %d %.300q, %v, want %d", request, resp.StatusCode, got, err, status)
+	}
+	return string(got)
 }
 
 // expect is ask, and checks that the answer contains a text.
