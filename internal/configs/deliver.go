@@ -71,7 +71,7 @@ func (s *Store) compareChanged() (wait time.Duration) {
 	t.mu.Unlock()
 	for _, tp := range ready {
 		t.locked(func() (woken []*Listener) {
-			c, listeners := s.catalog.Get(tp.key()), time.Duration(0)
+			c, listeners := s.catalog.Get(tp.key()), 0
 			for e := tp.first; e != nil; e = e.next {
 				listeners++
 				if c.Choose(&e.listener.client).Sum() == e.held && e.flags&told == 0 {
@@ -83,7 +83,7 @@ func (s *Store) compareChanged() (wait time.Duration) {
 					woken = append(woken, e.listener)
 				}
 			}
-			if pause := min(listeners*mergePerListener, maxMerge); pause >= time.Millisecond {
+			if pause := min(time.Duration(listeners)*mergePerListener, maxMerge); pause >= time.Millisecond {
 				t.busy[tp] = now.Add(pause)
 			}
 			return woken

@@ -81,8 +81,14 @@ func wireOutcome(o *catalog.Outcome) opsv1.ConfigOutcome {
 	}
 	a, b := o.Before.Attributes(), o.Version.Attributes()
 	for _, attribute := range [][3]string{
-		{"type", a.Type, b.Type}, {"app", a.App, b.App}, {"description", a.Description, b.Description}, {"tags", a.Tags, b.Tags},
-		{"use", a.Use, b.Use}, {"effect", a.Effect, b.Effect}, {"schema", a.Schema, b.Schema}, {"dataKey", o.Before.DataKey, o.Version.DataKey},
+		{"type", a.Type, b.Type},
+		{"app", a.App, b.App},
+		{"description", a.Description, b.Description},
+		{"tags", a.Tags, b.Tags},
+		{"use", a.Use, b.Use},
+		{"effect", a.Effect, b.Effect},
+		{"schema", a.Schema, b.Schema},
+		{"dataKey", o.Before.DataKey, o.Version.DataKey},
 	} {
 		if attribute[1] != attribute[2] {
 			outcome.Attributes = append(outcome.Attributes, attribute[0])
