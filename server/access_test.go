@@ -101,13 +101,14 @@ func letThrough(visitors []visitor, allowed func(visitor) bool) string {
 	return string(letters)
 }
 
-// aboutDev returns parameters that name a service in the namespace dev, with the parameter
-// names of all APIs.
+// aboutDev returns parameters that name a service and a configuration in the namespace dev, with
+// the parameter names of all APIs.
 func aboutDev() url.Values {
 	const service = "DEFAULT_GROUP@@absent"
 	return url.Values{
 		"namespaceId": {"dev"}, "namespace": {"dev"}, "groupName": {"DEFAULT_GROUP"}, "serviceName": {service},
 		"dom": {"absent"}, "service": {service}, "key": {"dev##" + service},
+		"tenant": {"dev"}, "group": {"DEFAULT_GROUP"}, "dataId": {"absent"},
 	}
 }
 
