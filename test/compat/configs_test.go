@@ -184,9 +184,7 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	}
 	c.awaitContent(dataID, "a", noticeWait)
 	c.config("remove", dataID, "")
-	if !b.driver.missesRemoval {
-		c.awaitContent(dataID, "", noticeWait)
-	}
+	c.awaitContent(dataID, "", noticeWait)
 	if got := c.configOp("get", dataID, "", ""); got.Text != "" {
 		t.Errorf("a removed configuration: got %+v", got)
 	}
@@ -196,7 +194,7 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	if got[0] == "" { // some SDKs report that it is missing at first
 		got = got[1:]
 	}
-	if want := []string{first, "a", "", "b"}; !slices.Equal(got, want) && !b.driver.missesRemoval {
+	if want := []string{first, "a", "", "b"}; !slices.Equal(got, want) {
 		t.Errorf("the listener got %q, want %q", got, want)
 	}
 }
@@ -214,7 +212,10 @@ func configForbidden(t *testing.T, b *bench) {
 		if got := c.configOp("get", dataID, "", ""); got.Text != "" || dataID == "missing" && got.Error != "" && b.driver.grpc {
 			t.Errorf("get %s: got %+v", dataID, got)
 		}
-		c.config("listen", dataID, "")
+		// The old Python SDK reads a configuration first, and reports the refusal.
+		if got := c.configOp("listen", dataID, "", ""); got.Error != "" && (dataID == "missing" || b.driver.grpc) {
+			t.Errorf("listen to %s: %s", dataID, got.Error)
+		}
 	}
 	admin.publish("secret", "2")
 	s.expectIdle()
@@ -270,6 +271,7 @@ func configIdle(t *testing.T, b *bench) {
 			}
 			for dataID := range want {
 				p.publish(dataID, "old")
+				c.config("listen", dataID, "")
 			}
 			p.publish("beta", "gray", "betaIps", ownAddresses(t))
 			p.publish("other-beta", "gray", "betaIps", "127.18.0.9")
@@ -279,7 +281,6 @@ func configIdle(t *testing.T, b *bench) {
 			}
 			c.config("listen", "missing", "")
 			for dataID := range want {
-				c.config("listen", dataID, "")
 				p.publish(dataID, "a")
 			}
 			for dataID, content := range want {

@@ -46,8 +46,6 @@ type driver struct {
 	noClusters bool
 	// labels: the SDK sends labels of the application in the setup of a configuration connection.
 	labels bool
-	// missesRemoval: the SDK does not tell a listener that its configuration was removed.
-	missesRemoval bool
 }
 
 // drivers returns all drivers, each with the version of its SDK.
