@@ -248,6 +248,9 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
 			c.conn, c.due = conn, time.Now().Add(simBeat)
 			c.registered.Store(true)
+			if slices.ContainsFunc(c.former, (*simConn).carries) {
+				c.steady.set(false) // the close may be committed before a provisional registration
+			}
 			c.leaveFormer(true)
 		} else {
 			c.former = append(c.former, conn)
