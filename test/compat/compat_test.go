@@ -112,7 +112,7 @@ func scenarios() []scenario {
 		{name: "slow", run: slow, needs: speaksGRPC, without: noConnection},
 		{name: "config", run: config, needs: func(d *driver) bool { return d.configures }, without: "has no configuration client"},
 		{name: "config-calls", run: configCalls, needs: hasConfigCommands, without: noConfigCommands},
-		{name: "config-signed", run: configSigned, needs: func(d *driver) bool { return hasConfigCommands(d) && d.signs }, without: "has no access keys, or " + noConfigCommands},
+		{name: "config-signed", run: configSigned, needs: func(d *driver) bool { return hasConfigCommands(d) && d.signs && !d.unsignedPolls }, without: "does not sign all requests with an access key, or " + noConfigCommands},
 		{name: "config-forbidden", run: configForbidden, needs: func(d *driver) bool { return hasConfigCommands(d) && d.logsIn }, without: "has no login, or " + noConfigCommands},
 		{name: "config-burst", run: configBurst, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-idle", run: configIdle, needs: hasConfigCommands, without: noConfigCommands},

@@ -46,6 +46,8 @@ type driver struct {
 	noClusters bool
 	// labels: the SDK sends labels of the application in the setup of a configuration connection.
 	labels bool
+	// unsignedPolls: the SDK does not sign its long polls, so it cannot listen with an access key.
+	unsignedPolls bool
 }
 
 // drivers returns all drivers, each with the version of its SDK.
@@ -68,12 +70,12 @@ func drivers() []*driver {
 		{
 			// Writes two lines for each call, and polls every 2 s. It sends user and password with
 			// look-ups and heartbeats, but not with registrations.
-			name: "python-0.1", tools: []string{"python3"}, prepare: preparePython("0.1.14", "driver.py"), lines: 180,
+			name: "python-0.1", tools: []string{"python3"}, prepare: preparePython("0.1.14", "driver.py"), unsignedPolls: true, lines: 180,
 			groups: true, namespaces: true, updates: true, cluster: "None", configures: true, signs: true,
 		},
 		{
 			// If an instance has no cluster, its heartbeats create another one in DEFAULT.
-			name: "python-1.0", tools: []string{"python3"}, prepare: preparePython("1.0.0", "driver.py"),
+			name: "python-1.0", tools: []string{"python3"}, prepare: preparePython("1.0.0", "driver.py"), unsignedPolls: true,
 			groups: true, namespaces: true, updates: true, cluster: "None", configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
