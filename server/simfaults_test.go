@@ -158,7 +158,7 @@ func ifRunning(s *site, begin func(*simRun) (end func())) (end func()) {
 func pause(_ *world, s *site, _ *rand.Rand) (end func()) { return ifRunning(s, (*simRun).pause) }
 
 func stepClock(_ *world, s *site, random *rand.Rand) (end func()) {
-	by := int64(pick[time.Duration](random, -2, -1, 1, 2) * simClockError)
+	by := pick[int64](random, -2, -1, 1, 2) * int64(simClockError)
 	s.skew.Add(by)
 	return func() { s.skew.Add(-by * random.Int64N(2)) }
 }
