@@ -139,9 +139,9 @@ func checkXML(text string) *Error {
 		start := int(decoder.InputOffset())
 		token, err := decoder.Token()
 		switch {
-		case err == io.EOF && roots == 0:
+		case errors.Is(err, io.EOF) && roots == 0:
 			return errorAt(text, start, "there is no root element")
-		case err == io.EOF:
+		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
 			return errorAt(text, int(decoder.InputOffset())-1, xmlProblem(err))

@@ -152,7 +152,8 @@ func illegalName(e *command.Error) string {
 	}
 	if e.Code == command.InvalidConfigName {
 		return "Param '" + param + "' is illegal, illegal characters should not appear in the param.\r\n"
-	} else if e.Code == command.ValueTooLong {
+	}
+	if e.Code == command.ValueTooLong {
 		return "Param '" + param + "' is illegal, the param length should not exceed " + e.Value + ".\r\n"
 	}
 	return ""

@@ -85,6 +85,8 @@ func (c call) sendRow(param string, matches func(v *catalog.Version, id int64) b
 	return c.answer(nil)
 }
 
+var opTypes = map[catalog.Op]string{catalog.Created: "I", catalog.Updated: "U", catalog.Deleted: "D"}
+
 // changeFields are the fields of a row in all versions.
 type changeFields struct {
 	Address     string  `json:"srcIp"`
@@ -104,12 +106,7 @@ type stateFields struct {
 // showRow returns a row for an answer. Only a whole row has the content.
 func (c call) showRow(r row, whole bool) any {
 	key, v, app := r.config.Key, r.change, r.shown.Attributes().App
-	change := changeFields{addressOf(v), orNull(userOf(v)), "U", "formal"}
-	if v.Op == catalog.Created {
-		change.Op = "I"
-	} else if v.Op == catalog.Deleted {
-		change.Op = "D"
-	}
+	change := changeFields{addressOf(v), orNull(userOf(v)), opTypes[v.Op], "formal"}
 	if v.Gray != nil {
 		change.PublishType = "gray"
 	}

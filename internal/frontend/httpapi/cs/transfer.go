@@ -202,13 +202,13 @@ func (c call) importArchive() error {
 	if err != nil {
 		return err
 	}
-	data, sent := c.x.Params().File("file")
-	if !sent {
-		return c.refuseWith(noData, struct{}{})
-	}
 	param := c.namespace
 	if c.version == 1 {
 		param = "namespace"
+	}
+	data, sent := c.x.Params().File("file")
+	if !sent {
+		return c.refuseWith(noData, struct{}{})
 	}
 	namespace, err := c.target(param)
 	if err != nil {
