@@ -92,6 +92,8 @@ type Config struct {
 	// gray one, or else the deletion.
 	ConfigVersion
 	Created int64 `json:"created"`
+	// Newest is the highest version number, which may be that of a gray release or a deletion.
+	Newest int64 `json:"newest"`
 	// Source is the label of the apply that created the configuration.
 	Source string `json:"source,omitempty"`
 	// Releases are the current versions of the gray releases, in order of precedence.

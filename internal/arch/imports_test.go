@@ -19,6 +19,7 @@ type row struct {
 var rows = []row{
 	{"cmd", []string{"internal/cli"}, "main only starts the command line"},
 	{"internal/cli", []string{"server", "internal/cmdline", "client", "api", "internal/tools/bench", "internal/tools/login", "internal/tools/mirror", "internal/textfile", "internal/textvalue", "internal/transport/certs"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
+	{"internal/cli/config", []string{"internal/cli", "client", "api", "internal/configs", "internal/textfile"}, "it checks names, syntax and archives by the server's rules before it sends them"},
 	{"server", []string{"internal", "api"}, "it creates and connects all parts"},
 	{"servertest", []string{"server", "client", "api", "internal"}, "it starts whole servers"},
 	{"client", []string{"api"}, "the SDK must build without the server"},
@@ -82,7 +83,7 @@ var libraries = []struct {
 	{"github.com/hashicorp/raft", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
 	{"github.com/hashicorp/raft-boltdb", []string{"internal/storage/consensus"}, "one package uses the Raft library"},
 	{"github.com/spf13", []string{"internal/cli"}, "only the command line reads flags"},
-	{"go.yaml.in/yaml", []string{"internal/configs/syntax", "internal/configs/archive", "internal/cli/settings", "internal/tools/bench/plan"}, "settings and configurations are each parsed in one place"},
+	{"go.yaml.in/yaml", []string{"internal/configs/syntax", "internal/configs/archive", "internal/cli/config/folder", "internal/cli/settings", "internal/tools/bench/plan"}, "settings and configurations are each parsed in one place"},
 	{"github.com/KimMachineGun/automemlimit", []string{"internal/cli"}, "the limit belongs to the process, not to a server in it"},
 	{"github.com/prometheus", []string{"internal/metrics", "internal/tools/bench/process", "client/rollcallprom"}, "other parts use internal/metrics; bench reads /proc with it; a program should get the library only with the package that needs it"},
 	{"go.opentelemetry.io", []string{"client/rollcallotel"}, "a program should get the library only with the package that needs it"},

@@ -8,6 +8,7 @@
 //	1  failure: the server could not start, continue or stop in time; a running
 //	   server could not be reached or refused the request; the object does not exist
 //	2  usage error: an unknown command, or an invalid flag or setting
+//	3  a comparison or a dry run of configurations found differences
 //
 // This package only assembles the commands. They are in the packages below it, as functions
 // that return a *cobra.Command, and build on program, remote and table. Each [Run]
@@ -29,9 +30,10 @@ import (
 
 // The exit codes of the process.
 const (
-	exitOK     = 0
-	exitFailed = 1
-	exitUsage  = 2
+	exitOK      = 0
+	exitFailed  = 1
+	exitUsage   = 2
+	exitDiffers = 3
 )
 
 // Run executes the command that p.Args name and returns the exit code. It
@@ -49,6 +51,9 @@ func Run(ctx context.Context, p Process) int {
 	}
 	if errors.Is(err, program.ErrReported) {
 		return exitFailed
+	}
+	if errors.Is(err, program.ErrDiffers) {
+		return exitDiffers
 	}
 	var misuse *program.UsageError
 	if a.started && !errors.As(err, &misuse) {
@@ -95,7 +100,7 @@ func (a *app) rootCommand() (*cobra.Command, error) {
 		Short: "A service registry that speaks every generation of the Nacos protocol",
 		Long: `Rollcall is a service registry that speaks every generation of the Nacos protocol.
 
-Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting).`,
+Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting), 3 configurations differ.`,
 		Example: `  rollcall serve
   rollcall register --beat orders 10.0.0.7:8080
   rollcall instances orders

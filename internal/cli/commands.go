@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/backup"
 	"github.com/rollcall-registry/rollcall/internal/cli/bench"
 	"github.com/rollcall-registry/rollcall/internal/cli/cluster"
+	"github.com/rollcall-registry/rollcall/internal/cli/config"
 	"github.com/rollcall-registry/rollcall/internal/cli/migrate"
 	"github.com/rollcall-registry/rollcall/internal/cli/namespaces"
 	"github.com/rollcall-registry/rollcall/internal/cli/serve"
@@ -62,6 +63,7 @@ func commandGroups(p *Process) ([]commandGroup, error) {
 			services.LabelCommand(p),
 			services.ResetCommand(p),
 		}},
+		{"Configurations", []*cobra.Command{config.Command(p)}},
 		{"Access", []*cobra.Command{
 			access.LoginCommand(p),
 			access.LogoutCommand(p),

@@ -165,10 +165,16 @@ func (s *Store) checkValues(c *catalog.Change) error {
 }
 
 func (s *Store) checkContent(content string) error {
-	switch {
-	case int64(len(content)) > s.cfg.MaxContent:
+	if int64(len(content)) > s.cfg.MaxContent {
 		return command.Refuse(command.ContentTooLarge, "content", strconv.FormatInt(s.cfg.MaxContent, 10),
 			"the content has %d bytes, and the limit is %d (configs.max-content)", len(content), s.cfg.MaxContent)
+	}
+	return CheckText(content)
+}
+
+// CheckText returns an error unless a content is UTF-8 and not blank.
+func CheckText(content string) error {
+	switch {
 	case isBlank(content):
 		return command.Refuse(command.ValueMissing, "content", "", "the content is blank, which most SDKs cannot tell from a missing configuration; add a comment, or delete the configuration")
 	case utf8.ValidString(content):

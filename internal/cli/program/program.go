@@ -45,6 +45,9 @@ func (p *Process) Getenv(name string) string {
 // why it failed.
 var ErrReported = errors.New("already reported")
 
+// ErrDiffers makes the exit code 3 without a message: the command has printed differences.
+var ErrDiffers = errors.New("there are differences")
+
 // UsageError marks an error that the user made in arguments or settings.
 type UsageError struct{ Err error }
 

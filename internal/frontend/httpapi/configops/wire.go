@@ -50,7 +50,7 @@ func shown(c *catalog.Config) *catalog.Version {
 func wireConfig(c *catalog.Config, v *catalog.Version, rights *auth.Rights, content bool) opsv1.Config {
 	config := opsv1.Config{
 		ConfigKey: opsv1.ConfigKey(c.Key), ConfigVersion: wireVersion(c, v, content), Created: c.Created, Source: c.Source,
-		Writable: rights.Allow(auth.Write, resource(c.Key)),
+		Newest: c.Versions[len(c.Versions)-1].Number, Writable: rights.Allow(auth.Write, resource(c.Key)),
 	}
 	for _, gray := range c.Gray {
 		config.Releases = append(config.Releases, wireVersion(c, gray, content))

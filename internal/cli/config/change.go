@@ -1,0 +1,280 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// changeFlags are the flags of all commands that change configurations.
+type changeFlags struct {
+	message      string
+	dryRun, diff bool
+	force        bool // only for commands that send contents
+	wait         bool
+	waitTimeout  time.Duration
+}
+
+func addChangeFlags(cmd *cobra.Command) *changeFlags {
+	f, flags := addMessageFlag(cmd), cmd.Flags()
+	flags.BoolVar(&f.dryRun, "dry-run", false, "Show the difference and change nothing. The exit code is 3 if something would change.")
+	flags.BoolVar(&f.diff, "diff", false, "Show the difference. Contents may have secrets, so they are not printed by default.")
+	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients have fetched the change. Name those that have not, and fail.")
+	return f
+}
+
+// addMessageFlag adds --message and --wait-timeout.
+func addMessageFlag(cmd *cobra.Command) *changeFlags {
+	f := new(changeFlags)
+	cmd.Flags().StringVarP(&f.message, "message", "m", "", "A `text` for the history that says why.")
+	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", time.Minute, "How long to wait for clients.")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		f.wait = f.wait || cmd.Flags().Changed("wait-timeout")
+		switch {
+		case f.waitTimeout <= 0:
+			return program.Usagef("wait-timeout: %v is not above 0; write a duration such as 30s", f.waitTimeout)
+		case !utf8.ValidString(f.message):
+			return program.Usagef("message: it is not valid UTF-8; check the encoding of the terminal")
+		}
+		return nil
+	}
+	return f
+}
+
+func (f *changeFlags) addForce(cmd *cobra.Command) *changeFlags {
+	cmd.Flags().BoolVar(&f.force, "force", false, "Store content that has syntax errors.")
+	return f
+}
+
+// request returns an apply with the options of the flags.
+func (f *changeFlags) request() *opsv1.ConfigApply {
+	return &opsv1.ConfigApply{Message: f.message, Force: f.force, DryRun: f.dryRun, Diff: f.diff || f.dryRun}
+}
+
+// largeRequest is the size from which a request takes long enough to announce it, in bytes.
+const largeRequest = 8 << 20
+
+// write sends drafts that were checked, with the options in r.
+func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*draft) (opsv1.ConfigOutcomes, error) {
+	size := 0
+	r.Namespace, r.Changes = s.NamespaceID(), make([]opsv1.ConfigChange, len(drafts))
+	for i, d := range drafts {
+		r.Changes[i], size = d.ConfigChange, size+len(d.Content)
+	}
+	if size > largeRequest {
+		s.note("sending %s with %s", count(len(drafts), "configuration"), formatSize(size))
+	}
+	var done opsv1.ConfigOutcomes
+	err := s.Call(ctx, http.MethodPost, "/configs/apply", nil, r, &done)
+	status, problem := remote.ConfigProblem(err)
+	i := slices.IndexFunc(drafts, func(d *draft) bool { return problem.Key != nil && d.ConfigKey == *problem.Key })
+	switch v := problem.Current; {
+	case status == http.StatusConflict && v != nil:
+		err = fmt.Errorf("%w (version %d is by %s, at %s)", err, v.Version, table.Printable(formatAuthor(v.Author)), table.Stamp(v.Time))
+	case problem.Syntax && i >= 0:
+		err = fmt.Errorf("%s: %w; %w", drafts[i].file, err, errSyntax)
+	}
+	return done, err
+}
+
+// change sends a request without a content for one configuration. pairs are further parameters.
+func (s *session) change(ctx context.Context, method, path string, key opsv1.ConfigKey, f *changeFlags, pairs ...string) (done opsv1.ConfigOutcome, err error) {
+	pairs = append(pairs, "message", f.message, "dryRun", strconv.FormatBool(f.dryRun), "diff", strconv.FormatBool(f.diff || f.dryRun))
+	err = s.Call(ctx, method, path, keyQuery(key, pairs...), nil, &done)
+	return done, err
+}
+
+// isChange reports whether an outcome makes a version.
+func isChange(o *opsv1.ConfigOutcome) bool {
+	return o.Change != opsv1.ConfigUnchanged && o.Change != opsv1.ConfigSkipped
+}
+
+// formatOutcome returns a line for an outcome, followed by its difference.
+func (s *session) formatOutcome(o *opsv1.ConfigOutcome, dryRun bool) string {
+	change, what := s.paintChange(o.Change), s.name(o.ConfigKey)
+	if o.Gray != "" {
+		change = strings.Replace(change, opsv1.ConfigDeleted, "ended", 1)
+		what = "gray release " + table.Printable(o.Gray) + " of " + what
+	}
+	line := change + " " + what
+	if dryRun && isChange(o) {
+		line = "would be " + change + ": " + what
+	}
+	if o.Version != 0 && (!dryRun || !isChange(o)) {
+		line += ", version " + number(o.Version)
+	}
+	if len(o.Attributes) > 0 {
+		line += " (other " + strings.Join(o.Attributes, ", ") + ")"
+	}
+	if o.DiffOmitted {
+		line += " (the difference is too large to show)"
+	}
+	if o.Warning != "" {
+		line += "; " + s.paint(yellow, "warning: "+table.Printable(o.Warning))
+	}
+	return line + "\n" + s.formatDiff(o.Diff)
+}
+
+// finish prints the outcome for one configuration, and waits if the flags say so.
+func (s *session) finish(ctx context.Context, f *changeFlags, o *opsv1.ConfigOutcome) error {
+	result := &struct {
+		*opsv1.ConfigOutcome
+		DryRun bool `json:"dryRun,omitempty"`
+		delivery
+	}{ConfigOutcome: o, DryRun: f.dryRun}
+	return s.conclude(ctx, f, result, &result.delivery, s.formatOutcome(o, f.dryRun), []opsv1.ConfigOutcome{*o})
+}
+
+// conclude prints text, and waits for the clients of outcomes if the flags say so. With --json it
+// prints result instead, after the waiting has filled d, which is a part of result.
+func (s *session) conclude(ctx context.Context, f *changeFlags, result any, d *delivery, text string, outcomes []opsv1.ConfigOutcome) (err error) {
+	if !s.JSON {
+		if err := s.print(nil, text); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.dryRun && slices.ContainsFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return isChange(&o) }):
+		err = program.ErrDiffers
+	case f.wait && !f.dryRun:
+		err = s.awaitDelivery(ctx, outcomes, f.waitTimeout, d)
+	}
+	if s.JSON {
+		return cmp.Or(s.Show(result, nil), err)
+	}
+	return err
+}
+
+func deleteCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Delete a configuration",
+		Long:    `Delete a configuration and end its gray releases. On Rollcall, "config rollback" brings it back.`,
+		Example: `  rollcall config delete -m "the service is gone" orders.yaml`,
+		Args:    program.Args(1, 1),
+	}
+	f := addChangeFlags(cmd)
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		done, err := s.change(ctx, http.MethodDelete, "/config", key, f)
+		if s.isNacos(err) {
+			done, err = s.nacosDelete(ctx, key, f)
+		}
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		if !f.dryRun && !s.nacos && done.Before != 0 {
+			defer s.note("to bring it back: %s", s.hint("rollback", key, nil))
+		}
+		return s.finish(ctx, f, &done)
+	})
+}
+
+func rollbackCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rollback NAME [VERSION]",
+		Short: "Go back to an earlier version",
+		Long: `Publish the content of an earlier version as a new one. By default this is the last content that
+differs from the current one, so a second rollback undoes the first. A deleted configuration comes back.
+An unfinished rollout is ended with "config abort" instead.`,
+		Example: `  rollcall config rollback --dry-run orders.yaml
+  rollcall config rollback --wait orders.yaml 41`,
+		Args: program.Args(1, 2),
+	}
+	f := addChangeFlags(cmd)
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) (err error) {
+		var target int64
+		if len(rest) > 0 {
+			if target, err = parseVersion(rest[0]); err != nil {
+				return err
+			}
+		}
+		var status opsv1.ConfigStatus
+		if err := s.ask(ctx, "/config/status", keyQuery(key, "limit", "1"), &status); err != nil {
+			return err
+		}
+		c := cmp.Or(status.Config, new(opsv1.Config))
+		if g := liveVersion(c, rolloutRelease); g != nil && target == 0 {
+			// A rollback would take the clients that are well to older content, and leave the others.
+			return fmt.Errorf("%s has an unfinished rollout to %s. To take that back, run `%s`; to change the version of the other clients, name a version",
+				s.name(key), formatRule(g.Gray), s.hint("abort", key, []string{"--gray", rolloutRelease}))
+		}
+		// With the condition, a request that is repeated at another member does not go back twice.
+		current := cmp.Or(liveVersion(c, ""), new(opsv1.ConfigVersion)).Version
+		done, err := s.change(ctx, http.MethodPost, "/config/rollback", key, f, "version", number(target), "ifVersion", strconv.FormatInt(current, 10))
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		s.noteReleases(c)
+		return s.finish(ctx, f, &done)
+	})
+}
+
+// liveVersion returns the version that the clients of a gray release get, or for the empty name
+// all others. It returns nil if there is none.
+func liveVersion(c *opsv1.Config, gray string) *opsv1.ConfigVersion {
+	if c == nil {
+		return nil
+	}
+	if gray == "" && c.Live && c.Gray == nil {
+		return &c.ConfigVersion
+	}
+	for i := range c.Releases {
+		if c.Releases[i].Gray.Name == gray {
+			return &c.Releases[i]
+		}
+	}
+	return nil
+}
+
+// noteReleases says which clients do not get the normal version.
+func (s *session) noteReleases(c *opsv1.Config) {
+	for i := range c.Releases {
+		g := c.Releases[i].Gray
+		s.note("note: the gray release for %s stays; to end it: %s", formatRule(g), s.hint("abort", c.ConfigKey, []string{"--gray", g.Name}))
+	}
+}
+
+func promoteCommand(p *program.Process) *cobra.Command {
+	return releaseCommand(p, http.MethodPost, "/config/promote", &cobra.Command{
+		Use:     "promote NAME",
+		Short:   "Give the content of a rollout or gray release to all clients",
+		Long:    `Make the content of a gray release, such as an unfinished rollout, the normal one, and end the release.`,
+		Example: `  rollcall config promote --wait orders.yaml`,
+	})
+}
+
+func abortCommand(p *program.Process) *cobra.Command {
+	return releaseCommand(p, http.MethodDelete, "/config/gray", &cobra.Command{
+		Use:     "abort NAME",
+		Short:   "Take back a rollout or gray release",
+		Long:    `End a gray release, such as an unfinished rollout. Its clients return to the normal version.`,
+		Example: `  rollcall config abort --wait orders.yaml`,
+	})
+}
+
+// releaseCommand completes a command that ends a gray release.
+func releaseCommand(p *program.Process, method, path string, cmd *cobra.Command) *cobra.Command {
+	cmd.Args = program.Args(1, 1)
+	f := addChangeFlags(cmd)
+	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		done, err := s.change(ctx, method, path, key, f, "gray", *gray)
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		return s.finish(ctx, f, &done)
+	})
+}

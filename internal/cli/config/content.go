@@ -1,0 +1,123 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+)
+
+// draft is a change with the file that its content comes from.
+type draft struct {
+	opsv1.ConfigChange
+	file string // for messages
+	// ifUnchanged makes Nacos, which has no versions, refuse the change if the content is no longer
+	// the one that was read.
+	ifUnchanged bool
+}
+
+// stdinName stands for standard input in messages.
+const stdinName = "standard input"
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// readFile reads a file of up to limit bytes, or standard input for "-".
+func (s *session) readFile(ctx context.Context, file string, limit int64) ([]byte, error) {
+	type result struct {
+		data []byte
+		err  error
+	}
+	done := make(chan result, 1)
+	// A read of a pipe or terminal cannot be interrupted. After a signal, the end of the process
+	// ends the goroutine.
+	go func() {
+		in := s.In
+		if file != "-" {
+			f, err := os.Open(file)
+			if err != nil {
+				done <- result{nil, err}
+				return
+			}
+			defer f.Close()
+			in = f
+		}
+		data, err := io.ReadAll(io.LimitReader(in, limit+1))
+		done <- result{data, err}
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	case r := <-done:
+		if int64(len(r.data)) > limit {
+			return nil, fmt.Errorf("%s has more than %d MiB, which no server accepts", fileName(file), limit>>20)
+		}
+		return r.data, r.err
+	}
+}
+
+func fileName(file string) string {
+	if file == "-" {
+		return stdinName
+	}
+	return table.Printable(file)
+}
+
+// readDraft returns the publish of the file in operands, or of standard input.
+func (s *session) readDraft(ctx context.Context, key opsv1.ConfigKey, operands []string) (*draft, error) {
+	file := "-"
+	if in, ok := s.In.(*os.File); len(operands) > 0 {
+		file = operands[0]
+	} else if ok && term.IsTerminal(int(in.Fd())) {
+		return nil, program.Usagef("the content is missing; name a file after %s, or write - to type it", s.name(key))
+	}
+	content, err := s.readFile(ctx, file, configs.MaxWriteSize)
+	if err == nil && len(content) == 0 && len(operands) == 0 {
+		return nil, program.Usagef("the content is missing; name a file after %s, or pipe it in", s.name(key))
+	}
+	return &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: key, Content: string(content)}, file: fileName(file)}, err
+}
+
+// errSyntax is matched by the errors for contents that do not parse.
+var errSyntax = errors.New("--force stores it anyway")
+
+// check returns an error if a server would refuse the content, or if it could only be sent
+// damaged. current is the configuration on the server, and has no MD5 if there is none.
+func (d *draft) check(current *opsv1.Config, force bool) error {
+	if err := configs.CheckText(d.Content); err != nil {
+		return fmt.Errorf("%s: %w", d.file, err)
+	}
+	typ := *cmp.Or(d.Type, &current.Type)
+	unchanged := current.MD5 == catalog.Sum(d.Content).String() && typ == current.Type
+	if force || unchanged || d.KeepExisting && current.MD5 != "" || isEncrypted(d.DataID, d.DataKey) {
+		return nil
+	}
+	if bad, ok := errors.AsType[*syntax.Error](syntax.Check(typ, d.DataID, d.Content)); ok {
+		return fmt.Errorf("%s:%d:%d: invalid %s: %s; %w", d.file, bad.Line, bad.Column, bad.Format, table.Printable(bad.Problem), errSyntax)
+	}
+	return nil
+}
+
+// isEncrypted reports whether an SDK has encrypted a content.
+func isEncrypted(dataID, dataKey string) bool {
+	return dataKey != "" || strings.HasPrefix(dataID, "cipher-")
+}

@@ -1,0 +1,289 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff"
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// otherSide holds the flags that name another namespace or server.
+type otherSide struct{ server, namespace, user, passwordFile, tokenFile string }
+
+func diffCommand(p *program.Process) *cobra.Command {
+	var other otherSide
+	cmd := &cobra.Command{
+		Use:   "diff [NAME [VERSION [VERSION] | FILE] | DIR]",
+		Short: "Compare versions, a file, a folder, namespaces or servers",
+		Long: `Show differences. This needs only the permission to read.
+
+  diff NAME [VERSION]              what the current version, or VERSION, changed
+  diff NAME VERSION VERSION        from the first version to the second
+  diff NAME FILE                   what publishing FILE would change
+  diff DIR                         what "config apply --prune DIR" would change
+  diff [NAME] --from-namespace ID  what copying from that namespace would change
+  diff [NAME] --from SERVER        what copying from that Rollcall or Nacos server would change
+
+Except between versions, the exit code is 3 if something differs.`,
+		Example: `  rollcall config diff orders.yaml
+  rollcall config diff -n prod ./prod
+  rollcall config diff -n prod --from-namespace staging
+  rollcall config diff --from nacos.internal:8848 orders.yaml`,
+		Args:              program.Args(0, 3),
+		ValidArgsFunction: completeName(p, true),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&other.namespace, "from-namespace", "", "Compare with the namespace with this `ID`.")
+	flags.StringVar(&other.server, "from", "", "Compare with this `server`. It gets the login below, or its own stored session.")
+	flags.StringVar(&other.user, "from-user", "", "The `name` to log in with at that server.")
+	flags.StringVar(&other.passwordFile, "from-password-file", "", "The `file` with that password.")
+	flags.StringVar(&other.tokenFile, "from-token-file", "", "The `file` with a token for that server.")
+	source := addSourceFlag(cmd)
+	_ = cmd.RegisterFlagCompletionFunc("from-namespace", program.Completer(p, remote.CompleteNamespaces)) // fails only for an unknown flag
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		switch {
+		case other != otherSide{}:
+			return s.diffOther(ctx, &other, args)
+		case len(args) == 0:
+			return program.Usagef("config diff: name a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
+		case len(args) == 1 && isDir(args[0]):
+			return s.diffFolder(ctx, args[0], *source)
+		case len(args) == 1 && strings.HasPrefix(args[0], "./") && !isFile(args[0]):
+			return fmt.Errorf("there is no folder %s", fileName(args[0]))
+		}
+		key, err := s.key(args[0])
+		if err != nil {
+			return err
+		}
+		if _, notVersion := parseVersion(args[len(args)-1]); len(args) == 2 && notVersion != nil {
+			return s.diffFile(ctx, key, args[1])
+		}
+		return s.diffVersions(ctx, key, args[1:])
+	})
+}
+
+func (s *session) diffVersions(ctx context.Context, key opsv1.ConfigKey, versions []string) error {
+	q := keyQuery(key)
+	for i, name := range []string{"from", "to"}[2-len(versions):] {
+		version, err := parseVersion(versions[i])
+		if err != nil {
+			return err
+		}
+		q.Set(name, number(version))
+	}
+	var d opsv1.ConfigDiff
+	if err := s.ask(ctx, "/config/diff", q, &d); err != nil {
+		return s.withNamesakes(ctx, err)
+	}
+	if d.Diff == "" {
+		s.note("the contents are equal")
+	}
+	return s.print(d, s.formatDiff(d.Diff))
+}
+
+func (s *session) diffFile(ctx context.Context, key opsv1.ConfigKey, file string) error {
+	d, err := s.readDraft(ctx, key, []string{file})
+	if err != nil {
+		return err
+	}
+	current, err := s.lookUp(ctx, key)
+	if err != nil {
+		return err
+	}
+	if err := d.check(current, true); err != nil {
+		return err
+	}
+	d.DataKey = current.DataKey
+	return s.showDifferences(ctx, []opsv1.ConfigOutcome{compare(current, d)}, nil)
+}
+
+func (s *session) diffFolder(ctx context.Context, dir, source string) error {
+	b, err := s.readFolder(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if source, err = sourceOf(dir, source); err != nil {
+		return err
+	}
+	current, err := s.currentByKey(ctx, true)
+	if err != nil {
+		return err
+	}
+	if err := b.check(current, true); err != nil {
+		return err
+	}
+	var outcomes []opsv1.ConfigOutcome
+	for _, d := range b.drafts {
+		outcomes = append(outcomes, compare(current.of(d.ConfigKey), d))
+	}
+	own, foreign := b.missing(current, source)
+	for _, c := range own {
+		outcomes = append(outcomes, compare(c, nil))
+	}
+	s.noteForeign(foreign, dir)
+	if err := b.check(current, false); err != nil {
+		for line := range strings.Lines(err.Error()) {
+			s.note("warning: %s", strings.TrimSuffix(strings.TrimSpace(line), "; "+errSyntax.Error()))
+		}
+	}
+	return s.showDifferences(ctx, outcomes, b)
+}
+
+// open returns a session for the other side.
+func (o *otherSide) open(s *session) (*session, error) {
+	other := *s
+	other.Client = new(*s.Client)
+	if o.server == "" && (o.user != "" || o.passwordFile != "" || o.tokenFile != "") || (o.user == "") != (o.passwordFile == "") {
+		return nil, program.Usagef("a login for the other server needs --from, and --from-user with --from-password-file, or --from-token-file")
+	}
+	if o.server != "" {
+		servers, err := remote.ParseServers(strings.TrimPrefix(o.server, "nacos://"))
+		if err != nil {
+			return nil, program.Usagef("from: %w", err)
+		}
+		login := &remote.Login{User: o.user}
+		switch {
+		case o.tokenFile != "":
+			login.Token, err = textfile.ReadSecret(o.tokenFile)
+		case o.user != "":
+			login.Password, err = textfile.ReadSecret(o.passwordFile)
+		default:
+			login, err = remote.StoredSession(s.process, servers)
+		}
+		if err != nil {
+			return nil, &program.UsageError{Err: err}
+		}
+		other.Client = s.Source(servers, login)
+	}
+	other.Namespace = cmp.Or(o.namespace, s.Namespace)
+	return &other, nil
+}
+
+// diffOther compares the namespace, or one configuration of it, with another namespace or server.
+func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) error {
+	if len(args) > 1 {
+		return program.Usagef("config diff: --from and --from-namespace take at most a NAME")
+	}
+	var key opsv1.ConfigKey
+	if len(args) == 1 {
+		var err error
+		if key, err = s.key(args[0]); err != nil {
+			return err
+		}
+		s.Namespace = key.Namespace
+	}
+	other, err := o.open(s)
+	if err != nil {
+		return err
+	}
+	defer other.HTTP.CloseIdleConnections()
+	defer other.close()
+	var sides [2]snapshot
+	for i, side := range []*session{s, other} {
+		if sides[i], err = side.snapshotOf(ctx, key); err != nil {
+			return err
+		}
+		if len(sides[i]) == 0 {
+			side.NoteNamespace(ctx)
+		}
+	}
+	if len(args) == 1 && len(sides[0])+len(sides[1]) == 0 {
+		return fmt.Errorf("%w %s on either side", errNotFound, s.name(key))
+	}
+	var outcomes []opsv1.ConfigOutcome
+	for _, c := range sides[1] {
+		d := copyOf(c)
+		if d.Namespace = s.NamespaceID(); o.server != "" {
+			d.file = other.Server().Host + " " + d.file
+		}
+		if d.Type = given(c.Type); sides[0].of(d.ConfigKey).Type == "" { // Nacos may have no type
+			d.Type = nil
+		}
+		outcomes = append(outcomes, compare(sides[0].of(d.ConfigKey), d))
+		delete(sides[0], d.ConfigKey)
+	}
+	for _, c := range sides[0] {
+		outcomes = append(outcomes, compare(c, nil))
+	}
+	return s.showDifferences(ctx, outcomes, nil)
+}
+
+// snapshotOf returns the configuration with the group and data ID of key, or without a data ID all.
+func (s *session) snapshotOf(ctx context.Context, key opsv1.ConfigKey) (snapshot, error) {
+	if key.DataID == "" {
+		return s.currentByKey(ctx, true)
+	}
+	key.Namespace = s.NamespaceID()
+	c, err := s.get(ctx, key)
+	if isNotFound(err) {
+		return snapshot{}, nil
+	}
+	return snapshot{key: c}, err
+}
+
+// copyOf returns the publish of a configuration with all its attributes.
+func copyOf(c *opsv1.Config) *draft {
+	return &draft{file: c.ConfigKey.String(), ConfigChange: opsv1.ConfigChange{
+		ConfigKey: c.ConfigKey, Content: c.Content, DataKey: c.DataKey,
+		Type: &c.Type, App: &c.App, Description: &c.Description, Tags: &c.Tags, Use: &c.Use, Effect: &c.Effect, Schema: &c.Schema,
+	}}
+}
+
+// noFile is the label of a side of a difference that does not exist.
+const noFile = "/dev/null"
+
+// compare returns what d would do to current, which has no MD5 if it does not exist. A nil d
+// deletes.
+func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
+	o := opsv1.ConfigOutcome{ConfigKey: current.ConfigKey, Change: opsv1.ConfigUnchanged, Before: current.Version}
+	label := strings.TrimSuffix(current.ConfigKey.String()+" version "+number(current.Version), " version ")
+	switch {
+	case d == nil:
+		o.Change, o.Diff = opsv1.ConfigDeleted, unified(label, noFile, current.Content, "")
+		return o
+	case current.MD5 == "":
+		o.Change, o.Diff = opsv1.ConfigCreated, unified(noFile, d.file, "", d.Content)
+		return o
+	}
+	for _, a := range []struct {
+		name string
+		was  string
+		is   *string
+	}{
+		{"type", current.Type, d.Type}, {"app", current.App, d.App}, {"description", current.Description, d.Description}, {"tags", current.Tags, d.Tags},
+		{"use", current.Use, d.Use}, {"effect", current.Effect, d.Effect}, {"schema", current.Schema, d.Schema}, {"dataKey", current.DataKey, &d.DataKey},
+	} {
+		if a.is != nil && *a.is != a.was {
+			o.Attributes = append(o.Attributes, a.name)
+		}
+	}
+	if current.Content != d.Content || len(o.Attributes) > 0 {
+		o.Change, o.Diff = opsv1.ConfigUpdated, unified(label, d.file, current.Content, d.Content)
+	}
+	return o
+}
+
+// unified returns the difference of two texts by lines.
+func unified(fromLabel, toLabel, from, to string) string {
+	if from == to {
+		return ""
+	}
+	diff, _ := udiff.ToUnified(fromLabel, toLabel, from, udiff.Lines(from, to), udiff.DefaultContextLines) // fails only for edits of another text
+	return diff
+}
+
+// showDifferences prints outcomes as those of a dry run. b is where they come from, or nil.
+func (s *session) showDifferences(ctx context.Context, outcomes []opsv1.ConfigOutcome, b *batch) error {
+	slices.SortFunc(outcomes, func(x, y opsv1.ConfigOutcome) int { return catalog.Key(x.ConfigKey).Compare(catalog.Key(y.ConfigKey)) })
+	return s.finishAll(ctx, &changeFlags{dryRun: true}, outcomes, cmp.Or(b, new(batch)).leftOut)
+}

@@ -1,0 +1,103 @@
+package folder
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// MetadataFile has the attributes of the configurations that need any. It has the name and the
+// form of the file in the archives of Nacos, so an unpacked archive is a valid folder.
+const MetadataFile = ".metadata.yml"
+
+// Attributes are what a configuration has besides its content. nil means not given.
+type Attributes struct {
+	Type        *string `yaml:"type,omitempty"`
+	App         *string `yaml:"appName,omitempty"`
+	Description *string `yaml:"desc,omitempty"`
+	Tags        *string `yaml:"configTags,omitempty"`
+	Use         *string `yaml:"use,omitempty"`
+	Effect      *string `yaml:"effect,omitempty"`
+	Schema      *string `yaml:"schema,omitempty"`
+	DataKey     string  `yaml:"encryptedDataKey,omitempty"`
+}
+
+type metadataEntry struct {
+	Group      string `yaml:"group"`
+	DataID     string `yaml:"dataId"`
+	Attributes `yaml:",inline"`
+}
+
+type metadata struct {
+	Entries []metadataEntry `yaml:"metadata"`
+}
+
+// readMetadata returns no entries if the file does not exist.
+func (r *reader) readMetadata() ([]metadataEntry, error) {
+	info, err := r.root.Stat(MetadataFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case err != nil:
+		return nil, cause(err)
+	case !info.Mode().IsRegular() || info.Size() > r.room:
+		return nil, errors.New("it is too large, or not a regular file")
+	}
+	text, err := r.content(MetadataFile)
+	if err != nil {
+		return nil, cause(err)
+	}
+	var m metadata
+	decoder := yaml.NewDecoder(textfile.NewReader(strings.NewReader(text)))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&m); err != nil && !errors.Is(err, io.EOF) {
+		text := strings.NewReplacer("yaml: ", "", "unmarshal errors:", "", " in type folder.metadataEntry", "", " in type folder.metadata", "").Replace(err.Error())
+		return nil, errors.New(strings.Join(strings.Fields(text), " "))
+	}
+	return m.Entries, nil
+}
+
+// addMetadata gives the files their attributes.
+func (r *reader) addMetadata() {
+	entries, err := r.readMetadata()
+	if err != nil {
+		r.refuse(MetadataFile, "%v", err)
+	}
+	byName := make(map[Name]Attributes, len(entries))
+	for _, e := range entries {
+		name := Name{e.Group, e.DataID}
+		if _, twice := byName[name]; twice {
+			r.refuse(MetadataFile, "it has two entries for %q", name)
+		}
+		if byName[name] = e.Attributes; r.paths[name] == "" {
+			r.leaveOut(MetadataFile, "its entry for "+name.String()+" has no file", false)
+		}
+	}
+	for i := range r.Files {
+		r.Files[i].Attributes = byName[r.Files[i].Name]
+	}
+}
+
+// encodeMetadata returns the content of [MetadataFile], or "" if no file has attributes.
+func encodeMetadata(files []File) (string, error) {
+	var m metadata
+	for i := range files {
+		if f := &files[i]; f.Attributes != (Attributes{}) {
+			m.Entries = append(m.Entries, metadataEntry{f.Group, f.DataID, f.Attributes})
+		}
+	}
+	if len(m.Entries) == 0 {
+		return "", nil
+	}
+	var b bytes.Buffer
+	encoder := yaml.NewEncoder(&b)
+	encoder.SetIndent(2)
+	err := errors.Join(encoder.Encode(m), encoder.Close())
+	return b.String(), err
+}

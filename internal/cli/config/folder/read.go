@@ -1,0 +1,222 @@
+// Package folder stores the configurations of a namespace as files GROUP/DATAID, for example in
+// git. Contents are kept byte for byte. Nothing outside the folder is read or written, whatever
+// the names and symbolic links say. The package has no state and does not talk to servers.
+package folder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// File is a configuration in a folder.
+type File struct {
+	Name
+	// Path is set by [Read]. It includes the folder.
+	Path    string
+	Content string
+	// Attributes are those in [MetadataFile].
+	Attributes
+}
+
+// Folder is the result of [Read].
+type Folder struct {
+	Files []File
+	// LeftOut has the entries that are no configurations.
+	LeftOut []opsv1.LeftOut
+}
+
+const (
+	// maxDepth is more than the longest group and data ID need.
+	maxDepth = 32
+	// maxProblems limits the problems that an error lists.
+	maxProblems = 20
+)
+
+// reader holds the state of one [Read].
+type reader struct {
+	Folder
+	root     *os.Root
+	progress func(files int)
+	problems []error
+	entries  int
+	room     int64 // bytes that may still be read
+	paths    map[Name]string
+}
+
+// Read reads all configurations in dir, and calls progress after each. If files cannot be stored
+// as they are, the error lists them.
+func Read(ctx context.Context, dir string, progress func(files int)) (*Folder, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	r, err := scan(ctx, root, progress)
+	if err != nil {
+		return nil, err
+	}
+	return &r.Folder, nil
+}
+
+func scan(ctx context.Context, root *os.Root, progress func(files int)) (*reader, error) {
+	r := &reader{root: root, progress: progress, room: configs.MaxWriteSize, paths: map[Name]string{}}
+	if err := r.walk(ctx, ".", false); err != nil {
+		return nil, err
+	}
+	r.addMetadata()
+	return r, Problems(r.problems)
+}
+
+// Problems joins the errors of several files. It lists the first ones and counts the others.
+func Problems(all []error) error {
+	if len(all) <= maxProblems {
+		return errors.Join(all...)
+	}
+	return fmt.Errorf("%d files have problems; the first are:\n%w", len(all), errors.Join(all[:maxProblems]...))
+}
+
+// shown returns the path of an entry for messages.
+func (r *reader) shown(entry string) string {
+	name := filepath.Join(r.root.Name(), filepath.FromSlash(entry))
+	if quoted := fmt.Sprintf("%q", entry); quoted[1:len(quoted)-1] != entry {
+		return fmt.Sprintf("%q", name)
+	}
+	return name
+}
+
+func (r *reader) refuse(entry, format string, args ...any) {
+	r.problems = append(r.problems, fmt.Errorf("%s: %s", r.shown(entry), fmt.Sprintf(format, args...)))
+}
+
+func (r *reader) leaveOut(entry, reason string, harmless bool) {
+	r.LeftOut = append(r.LeftOut, opsv1.LeftOut{Name: r.shown(entry), Reason: reason, Harmless: harmless})
+}
+
+// walk reads the entries of dir. inGroup says whether the path has a complete group.
+func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
+	entries, err := fs.ReadDir(r.root.FS(), dir)
+	if err != nil {
+		r.refuse(dir, "%v", cause(err))
+	}
+	spellings := map[string]string{}
+	for _, e := range entries {
+		if r.entries++; r.entries > 2*configs.MaxChanges || r.room < 0 {
+			return r.tooLarge()
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		name, entry := e.Name(), path.Join(dir, e.Name())
+		if r.skip(entry) {
+			continue
+		}
+		info, err := r.root.Stat(entry)
+		if !inGroup && (err == nil && !info.IsDir() || err != nil && isProse(name)) {
+			r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP", isProse(name))
+			continue
+		}
+		if other := spellings[fold(name)]; other != "" {
+			r.refuse(entry, "it differs from %q only in case, which macOS and Windows cannot keep apart; if both are meant, rename %q to %s",
+				other, other, escape(other, true))
+		}
+		spellings[fold(name)] = name
+		switch more := strings.HasSuffix(name, continued); {
+		case err != nil && e.Type()&fs.ModeSymlink != 0:
+			r.refuse(entry, "a symbolic link must be relative and lead to a file within the folder (%v)", cause(err))
+		case err != nil:
+			r.refuse(entry, "%v", cause(err))
+		case info.Mode().IsRegular():
+			r.readFile(entry)
+		case !info.IsDir():
+			r.refuse(entry, "it is not a regular file")
+		case inGroup && !more || strings.Count(entry, "/") > maxDepth:
+			r.refuse(entry, "a group cannot have folders; name the folder of one namespace, whose files are GROUP/DATAID")
+		default:
+			if err := r.walk(ctx, entry, inGroup || !more); err != nil {
+				return err
+			}
+		}
+	}
+	if r.room < 0 {
+		return r.tooLarge()
+	}
+	return nil
+}
+
+func (r *reader) tooLarge() error {
+	return fmt.Errorf("%s has more than %d configurations or %d MiB, which is the limit for one change; split it", r.root.Name(), configs.MaxChanges, configs.MaxWriteSize>>20)
+}
+
+// skip reports whether an entry is ignored because of its name.
+func (r *reader) skip(entry string) bool {
+	switch name := path.Base(entry); {
+	case entry == MetadataFile:
+	case strings.HasPrefix(name, "."):
+		harmless := path.Dir(entry) == "." && name != ".meta.yml" || strings.HasPrefix(name, ".git") || strings.HasPrefix(name, "._") || name == ".DS_Store"
+		r.leaveOut(entry, "it is hidden; if a name begins with a dot, write %2E for it", harmless)
+	case isLitter(name):
+		r.leaveOut(entry, "it is a backup or a temporary file", false)
+	default:
+		return false
+	}
+	return true
+}
+
+// isProse reports whether a file is documentation, as repositories have it.
+func isProse(name string) bool {
+	name = fold(name)
+	return path.Ext(name) == ".md" || strings.HasPrefix(name, "readme") || strings.HasPrefix(name, "license") || name == "codeowners"
+}
+
+func (r *reader) readFile(entry string) {
+	name, err := NameOf(entry)
+	if err == nil {
+		err = configs.CheckKey(catalog.Key{Group: name.Group, DataID: name.DataID})
+	}
+	if err != nil {
+		r.refuse(entry, "%v", err)
+		return
+	}
+	if other := r.paths[name]; other != "" {
+		r.refuse(entry, "it names the same configuration as %s", r.shown(other))
+		return
+	}
+	r.paths[name] = entry
+	content, err := r.content(entry)
+	if err != nil {
+		r.refuse(entry, "%v", cause(err))
+		return
+	}
+	r.Files = append(r.Files, File{Name: name, Path: r.shown(entry), Content: content})
+	r.progress(len(r.Files))
+}
+
+func (r *reader) content(entry string) (string, error) {
+	f, err := r.root.Open(entry)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, r.room+1))
+	r.room -= int64(len(content))
+	return string(content), err
+}
+
+// cause returns an error without its operation and path.
+func cause(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
+}

@@ -1,0 +1,292 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// filter selects configurations of the namespace. group and dataID may contain *.
+type filter struct {
+	group, dataID, search, text string
+	app, tag, typ               string
+	gray, deleted               bool
+	content                     bool // asks for the contents
+	// current refuses the list of a member that has no contact with a leader.
+	current bool
+}
+
+// list returns all configurations that f selects.
+func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
+	f.group = cmp.Or(f.group, s.group)
+	q := remote.Query("namespace", s.Namespace, "group", f.group, "dataId", f.dataID, "search", f.search, "text", f.text, "app", f.app, "tag", f.tag, "type", f.typ,
+		"gray", strconv.FormatBool(f.gray), "deleted", strconv.FormatBool(f.deleted), "content", strconv.FormatBool(f.content), "limit", "5000")
+	all, progress := []opsv1.Config{}, s.progress("read %d configurations")
+	for {
+		var page opsv1.Configs
+		switch err := s.ask(ctx, "/configs", q, &page); {
+		case s.isNacos(err):
+			return s.nacosList(ctx, f)
+		case err != nil:
+			return nil, err
+		case page.Stale && f.current:
+			return nil, fmt.Errorf("%s has no contact with a leader, so its configurations may be outdated; try again, or ask another member", s.Server())
+		case page.Stale && len(all) == 0:
+			s.note("note: %s has no contact with a leader; recent changes may be missing", s.Server())
+		}
+		if all = append(all, page.Configs...); page.Next == "" {
+			return all, nil
+		}
+		q.Set("after", page.Next)
+		progress(len(all))
+	}
+}
+
+// get returns the normal version of a configuration with its content.
+func (s *session) get(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Config, error) {
+	var c opsv1.Config
+	switch err := s.ask(ctx, "/config", keyQuery(key), &c); {
+	case s.isNacos(err):
+		return s.nacosGet(ctx, key)
+	case err != nil:
+		return nil, err
+	case c.Gray != nil:
+		return nil, fmt.Errorf("%w %s for all clients, only the gray release %s", errNotFound, s.name(key), table.Printable(c.Gray.Name))
+	}
+	return &c, nil
+}
+
+// lookUp is like [session.get], but returns an empty configuration if there is none.
+func (s *session) lookUp(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Config, error) {
+	c, err := s.get(ctx, key)
+	if isNotFound(err) {
+		return &opsv1.Config{ConfigKey: key}, nil
+	}
+	return c, err
+}
+
+func addFilterFlags(cmd *cobra.Command, f *filter) {
+	cmd.Flags().StringVar(&f.app, "app", "", "Only configurations of this `application`.")
+	cmd.Flags().StringVar(&f.tag, "tag", "", "Only configurations with this `tag`.")
+	cmd.Flags().StringVar(&f.typ, "type", "", "Only configurations of this `type`, such as yaml.")
+}
+
+func listCommand(p *program.Process) *cobra.Command {
+	var f filter
+	cmd := &cobra.Command{
+		Use:   "list [PATTERN]",
+		Short: "List configurations",
+		Long: `List the configurations of a namespace, or with -n '*' of all. PATTERN is a part of a data ID or
+group, or a whole NAME in which * stands for any text.`,
+		Example: `  rollcall config list -n prod
+  rollcall config list orders
+  rollcall config list 'SHOP/*.yaml'`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: completeName(p, false),
+	}
+	addFilterFlags(cmd, &f)
+	cmd.Flags().BoolVar(&f.gray, "gray", false, "Only configurations with a gray release, such as an unfinished rollout.")
+	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "Also deleted configurations that a rollback can bring back.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		pattern := strings.Join(args, "")
+		if group, dataID, ok := strings.Cut(pattern, "/"); ok {
+			f.group, f.dataID = group, dataID
+		} else if strings.Contains(pattern, "*") {
+			f.dataID = pattern
+		} else {
+			f.search = pattern
+		}
+		return s.showList(ctx, f)
+	})
+}
+
+func (s *session) showList(ctx context.Context, f filter) error {
+	found, err := s.list(ctx, f)
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 {
+		s.NoteNamespace(ctx)
+		s.note("no configurations match in namespace %s", s.NamespaceID())
+	}
+	return s.Show(opsv1.Configs{Configs: found, Total: len(found)}, func(w io.Writer) {
+		if len(found) > 0 && s.nacos {
+			table.Row(w, "CONFIGURATION", "TYPE", "APP")
+		} else if len(found) > 0 {
+			table.Row(w, "CONFIGURATION", "TYPE", "VERSION", "SIZE", "TIME", "BY", "REMARKS")
+		}
+		for i := range found {
+			c := &found[i]
+			if s.nacos {
+				table.Row(w, s.name(c.ConfigKey), c.Type, c.App)
+				continue
+			}
+			var remarks []string
+			if c.Change == opsv1.ConfigDeleted {
+				remarks = append(remarks, "deleted")
+			}
+			for j := range c.Releases {
+				remarks = append(remarks, "gray release for "+formatRule(c.Releases[j].Gray))
+			}
+			table.Row(w, s.name(c.ConfigKey), c.Type, number(c.Version), formatSize(c.Size), table.Stamp(c.Time), formatAuthor(c.Author), joined(append(remarks, c.Warning)...))
+		}
+	})
+}
+
+func getCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "get NAME [VERSION]",
+		Short: "Print a configuration",
+		Long: `Print the content of a configuration, or of an earlier version. A file or pipe gets it byte for byte.
+On a terminal, control characters are spelled out. --json adds the attributes.`,
+		Example: `  rollcall config get orders.yaml
+  rollcall config get -n prod SHOP/orders.yaml 41 > orders.yaml`,
+		Args: program.Args(1, 2),
+	}
+	gray := cmd.Flags().String("gray", "", "Print the gray release with this `name`, such as percent.")
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) (err error) {
+		c := new(opsv1.Config)
+		switch {
+		case len(rest) > 0 && *gray != "":
+			return program.Usagef("gray: it cannot be combined with a version; leave one of them out")
+		case len(rest) > 0:
+			var version int64
+			if version, err = parseVersion(rest[0]); err == nil {
+				err = s.ask(ctx, "/config", keyQuery(key, "version", number(version)), c)
+			}
+		case *gray != "":
+			err = s.ask(ctx, "/config", keyQuery(key, "gray", *gray), c)
+		default:
+			c, err = s.get(ctx, key)
+		}
+		switch {
+		case err != nil:
+			return s.withNamesakes(ctx, err)
+		case s.JSON:
+			return s.Show(c, nil)
+		case c.Change == opsv1.ConfigDeleted:
+			return fmt.Errorf("version %d of %s is a deletion and has no content", c.Version, s.name(key))
+		case p.OnTerminal():
+			c.Content = strings.TrimSuffix(visible(strings.ReplaceAll(c.Content, "\r\n", "\n")), "\n") + "\n"
+		}
+		_, err = io.WriteString(s.Out, c.Content)
+		return err
+	})
+}
+
+func searchCommand(p *program.Process) *cobra.Command {
+	var f filter
+	cmd := &cobra.Command{
+		Use:   "search TEXT",
+		Short: "Find configurations that contain a text",
+		Long: `Find the configurations of a namespace, or with -n '*' of all, that contain a text in upper or lower
+case. The first three lines with it are shown for each.`,
+		Example:           `  rollcall config search -n '*' db-1.internal`,
+		Args:              program.Args(1, 1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	addFilterFlags(cmd, &f)
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		if f.text = args[0]; f.text == "" || strings.Contains(f.text, "\n") {
+			return program.Usagef("search: the text must be one line and not empty")
+		}
+		found, err := s.list(ctx, f)
+		if err != nil {
+			return err
+		}
+		if len(found) == 0 {
+			s.NoteNamespace(ctx)
+			s.note("no configuration in namespace %s contains the text", s.NamespaceID())
+		}
+		var b strings.Builder
+		for i := range found {
+			for _, m := range found[i].Matches {
+				fmt.Fprintf(&b, "%s:%d: %s\n", s.paint(cyan, s.name(found[i].ConfigKey)), m.Line, visible(m.Text))
+			}
+		}
+		return s.print(opsv1.Configs{Configs: found, Total: len(found)}, b.String())
+	})
+}
+
+// print prints v as JSON, or else text. Unlike Show, it does not take tabs for columns.
+func (s *session) print(v any, text string) error {
+	if s.JSON {
+		return s.Show(v, nil)
+	}
+	_, err := io.WriteString(s.Out, text)
+	return err
+}
+
+func historyCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "history NAME",
+		Short: "List the versions of a configuration",
+		Long: `List the versions of a configuration with their authors and messages, oldest first. A star marks
+those that clients get now. "config diff NAME VERSION" shows what a version changed.`,
+		Example: `  rollcall config history orders.yaml`,
+		Args:    program.Args(1, 1),
+	}
+	limit := cmd.Flags().Int("limit", 20, "Maximum number of versions to show.")
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		if *limit < 1 {
+			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		}
+		var all opsv1.ConfigVersions
+		if err := s.ask(ctx, "/config/versions", keyQuery(key, "limit", strconv.Itoa(min(*limit, maxPage))), &all); err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		if n := all.Total - len(all.Versions); n > 0 {
+			s.note("%s not shown; see --limit", count(n, "older version"))
+		}
+		return s.Show(all, func(w io.Writer) {
+			table.Row(w, "VERSION", "TIME", "CHANGE", "SIZE", "BY", "WHY")
+			for i := range slices.Backward(all.Versions) {
+				v := &all.Versions[i]
+				version := number(v.Version)
+				if v.Live {
+					version += " *"
+				}
+				table.Row(w, version, table.Stamp(v.Time), changeOf(v), formatSize(v.Size), formatAuthor(v.Author), reasonOf(v))
+			}
+		})
+	})
+}
+
+// maxPage is the largest page of the operator API.
+const maxPage = 10_000
+
+// changeOf says in a word or two what a version did.
+func changeOf(v *opsv1.ConfigVersion) string {
+	switch {
+	case v.Gray == nil:
+		return v.Change
+	case v.Change == opsv1.ConfigDeleted:
+		return "gray ended"
+	case v.Gray.Percent > 0:
+		return fmt.Sprintf("gray %d%%", v.Gray.Percent)
+	}
+	return "gray " + v.Gray.Name
+}
+
+// reasonOf returns the message of a version and where it came from.
+func reasonOf(v *opsv1.ConfigVersion) string {
+	texts := []string{v.Message}
+	if v.CopyOf != 0 {
+		texts = append(texts, "copy of version "+number(v.CopyOf))
+	}
+	if v.Author.Source != "" {
+		texts = append(texts, "from "+v.Author.Source)
+	}
+	return joined(append(texts, v.Warning)...)
+}

@@ -1,0 +1,429 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// rolloutRelease is the name of the gray release that a rollout uses.
+const rolloutRelease = "percent"
+
+func rolloutCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rollout NAME FILE",
+		Short: "Publish to a growing share of the clients, and stop if they fail",
+		Long: `Publish FILE to a growing share of the gRPC clients. Each step waits until they have fetched it, and
+then watches them for the time of --hold. After the last step, all clients get it.
+
+The rollout stops and takes the content back if the addresses that fetched it fail more often than
+those of the other listeners: their instances are removed or turn unhealthy, or they stop listening.
+Clients and instances are linked only by the address.
+
+This command drives the steps. If it is interrupted, the share stays as it is: run it again to
+continue, or finish with "config promote" or "config abort".`,
+		Example: `  rollcall config rollout --steps 10%,50% --hold 2m -m "new pool size" orders.yaml ./orders.yaml`,
+		Args:    program.Args(2, 2),
+	}
+	r, flags := &rollout{flags: addMessageFlag(cmd).addForce(cmd)}, cmd.Flags()
+	steps := flags.String("steps", "10%,50%", "The `shares` of the clients, in rising order.")
+	flags.DurationVar(&r.hold, "hold", 2*time.Minute, "How long to watch each step.")
+	flags.BoolVar(&r.keep, "keep", false, "If clients fail, leave them the new content, to examine them.")
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) (err error) {
+		if r.steps, err = parseSteps(*steps); err != nil {
+			return err
+		}
+		if r.hold < 0 {
+			return program.Usagef("hold: %v is negative; write a duration such as 2m", r.hold)
+		}
+		if r.draft, err = s.readDraft(ctx, key, rest); err != nil {
+			return err
+		}
+		r.session, r.result.ConfigKey = s, key
+		if err = r.run(ctx); s.JSON && r.result.State != "" {
+			return cmp.Or(err, s.Show(&r.result, nil))
+		}
+		return err
+	})
+}
+
+func parseSteps(text string) (steps []int, err error) {
+	for word := range strings.SplitSeq(text, ",") {
+		percent, ok := parsePercent(word)
+		if !ok || len(steps) > 0 && percent <= steps[len(steps)-1] {
+			return nil, program.Usagef("steps: %q is not a list of rising shares from 1%% to 100%%; write for example 10%%,50%%", text)
+		}
+		steps = append(steps, percent)
+	}
+	return steps, nil
+}
+
+// rollout is one run of `config rollout`.
+type rollout struct {
+	*session
+	flags *changeFlags
+	draft *draft
+	steps []int
+	hold  time.Duration
+	keep  bool
+
+	base    int64 // the normal version at the start, or 0
+	release int64 // the current version of the gray release, or 0
+	// since is when the release got this content, by the server's clock, and versions are its
+	// versions since then.
+	since    int64
+	versions []int64
+	fetches  historyCursor
+	failures historyCursor
+	cohorts  cohorts
+	status   opsv1.ConfigStatus // the last one
+
+	result struct {
+		opsv1.ConfigKey
+		// State is "unchanged", "promoted", "aborted", or "unfinished" if the gray release remains.
+		State   string `json:"state"`
+		Percent int    `json:"percent,omitempty"` // of the last step
+		Version int64  `json:"version,omitempty"` // after a promotion
+		verdict
+		delivery
+	}
+}
+
+// errHarmful ends a step in which the clients fail.
+var errHarmful = errors.New("clients fail")
+
+// say prints a line about the progress. It is the output, unless that is JSON.
+func (r *rollout) say(format string, args ...any) {
+	out := r.Out
+	if r.JSON {
+		out = r.Notes
+	}
+	fmt.Fprintf(out, "%s %s\n", time.Now().UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+func (r *rollout) run(ctx context.Context) error {
+	if err := r.prepare(ctx); err != nil || r.result.State == opsv1.ConfigUnchanged {
+		return err
+	}
+	err := r.runSteps(ctx)
+	if err == nil {
+		err = r.promote(ctx)
+	}
+	key := r.draft.ConfigKey
+	if errors.Is(err, errHarmful) {
+		err = r.stop(ctx)
+	}
+	if err != nil && r.result.State == "unfinished" {
+		return fmt.Errorf("the rollout is unfinished at %d%%:\n%w\nto see its state:  %s\nto give it to all: %s\nto take it back:   %s", r.result.Percent, err,
+			r.hint("status", key, nil), r.hint("promote", key, r.releaseFlag()), r.hint("abort", key, r.releaseFlag()))
+	}
+	return err
+}
+
+// releaseFlag returns the flag that promote and abort need if there are several releases.
+func (r *rollout) releaseFlag() []string {
+	if c := r.status.Config; c != nil && len(c.Releases) > 1 {
+		return []string{"--gray", rolloutRelease}
+	}
+	return nil
+}
+
+// prepare checks that the rollout can start, or continue one with the same content.
+func (r *rollout) prepare(ctx context.Context) error {
+	key, sum := r.draft.ConfigKey, catalog.Sum(r.draft.Content).String()
+	if err := r.ask(ctx, "/config/status", keyQuery(key, "limit", strconv.Itoa(maxPage)), &r.status); err != nil {
+		return err
+	}
+	c := r.status.Config
+	normal, gray := liveVersion(c, ""), liveVersion(c, rolloutRelease)
+	if normal == nil {
+		_, err := r.get(ctx, key)
+		return fmt.Errorf("%w; a rollout changes an existing configuration", r.withNamesakes(ctx, cmp.Or(err, errors.New("it was created just now"))))
+	}
+	if err := r.draft.check(c, r.flags.force); err != nil {
+		return err
+	}
+	switch r.base = normal.Version; {
+	case gray != nil && gray.MD5 != sum:
+		return fmt.Errorf("%s has an unfinished rollout of other content; see `%s`", r.name(key), r.hint("status", key, nil))
+	case gray != nil:
+		r.say("continuing the rollout of %s at %d%%", r.name(key), gray.Gray.Percent)
+		r.steps = slices.Insert(slices.DeleteFunc(r.steps, func(step int) bool { return step <= gray.Gray.Percent }), 0, gray.Gray.Percent)
+		if err := r.findStart(ctx, gray); err != nil {
+			return err
+		}
+	case normal.MD5 == sum:
+		r.result.State, r.result.Version = opsv1.ConfigUnchanged, normal.Version
+		r.say("%s already has this content, as version %d", r.name(key), normal.Version)
+		return nil
+	case !slices.ContainsFunc(r.status.Listeners, func(l opsv1.ConfigListener) bool { return l.Protocol == "grpc" && l.Gray == "" }):
+		return fmt.Errorf("no gRPC client listens to the normal version of %s, so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
+			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
+	}
+	r.cohorts.addStatus(&r.status, time.Now())
+	r.noteBlindness(ctx)
+	return nil
+}
+
+// findStart looks up the earlier steps of an interrupted rollout, so that failures since then count.
+func (r *rollout) findStart(ctx context.Context, gray *opsv1.ConfigVersion) error {
+	var all opsv1.ConfigVersions
+	err := r.ask(ctx, "/config/versions", keyQuery(r.draft.ConfigKey), &all)
+	for i := range all.Versions {
+		if v := &all.Versions[i]; v.Gray != nil && v.Gray.Name == rolloutRelease {
+			if v.MD5 != gray.MD5 {
+				break
+			}
+			r.since, r.versions = v.Time, append(r.versions, v.Version)
+		}
+	}
+	r.release, r.result.State, r.result.Percent = gray.Version, "unfinished", gray.Gray.Percent
+	return err
+}
+
+// noteBlindness warns if the user cannot see the instances that might fail.
+func (r *rollout) noteBlindness(ctx context.Context) {
+	var services opsv1.Services
+	if err := r.ask(ctx, "/services", remote.Query("namespace", "*", "limit", "1"), &services); isFinal(err) || err == nil && services.Total == 0 {
+		r.note("warning: there are no services that you may read, so the rollout notices only clients that stop listening")
+	}
+}
+
+func (r *rollout) runSteps(ctx context.Context) error {
+	for i := 0; i < len(r.steps); i++ {
+		percent, fetchedBefore := r.steps[i], r.cohorts.verdict().Fetched
+		if err := r.publishStep(ctx, i); err != nil {
+			return err
+		}
+		if err := r.awaitStep(ctx); err != nil {
+			return err
+		}
+		v := &r.result.verdict
+		step := fmt.Sprintf("%d%%: %d of %s fetched version %d", percent, v.Fetched, countAddresses(v.Fetched+v.Others), r.release)
+		switch {
+		case v.Fetched == 0 && percent == 100:
+			return errors.New("no client has fetched the content, so it is untested")
+		case v.Fetched == 0 || v.Fetched == fetchedBefore && i > 0:
+			// Addresses are selected by a hash, so a share of few clients can be empty.
+			r.say("%d%%: no further client is selected", percent)
+			if v.Fetched == 0 && i == len(r.steps)-1 {
+				r.steps = append(r.steps, min(percent+10, 100))
+			}
+			continue
+		}
+		r.say("%s; watching them for %v", step, r.hold)
+		if err := r.holdStep(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func countAddresses(n int) string { return strings.Replace(count(n, "address"), "sss", "sses", 1) }
+
+func (r *rollout) publishStep(ctx context.Context, i int) error {
+	d, f := *r.draft, *r.flags
+	d.Gray, d.IfVersion = &opsv1.GrayRule{Percent: r.steps[i]}, new(r.release)
+	f.message = cmp.Or(f.message, "rollout")
+	done, err := r.publish(ctx, &f, &d, r.status.Config)
+	if err != nil {
+		return err
+	}
+	r.release, r.versions = done.Version, append(r.versions, done.Version)
+	r.result.State, r.result.Percent = "unfinished", r.steps[i]
+	return nil
+}
+
+// awaitStep waits until the selected clients have fetched the content.
+func (r *rollout) awaitStep(ctx context.Context) error {
+	return r.watchUntil(ctx, time.Now().Add(r.flags.waitTimeout), func() bool {
+		n := r.status.Releases[rolloutRelease]
+		return n.Current == n.Total
+	})
+}
+
+// holdStep watches the clients for the time of --hold, and until it is clear whether those that
+// have left come back.
+func (r *rollout) holdStep(ctx context.Context) error {
+	end := time.Now().Add(r.hold)
+	progress := time.Now()
+	return r.watchUntil(ctx, end.Add(goneAfter+r.flags.waitTimeout), func() bool {
+		if v := &r.result.verdict; time.Since(progress) >= 30*time.Second && time.Until(end) > time.Second {
+			progress = time.Now()
+			r.say("%d%%: %d failed with the new content, %d without; %v to go", r.result.Percent, len(v.Failures), v.OthersFailed, time.Until(end).Round(time.Second))
+		}
+		return time.Now().After(end) && !r.result.undecided
+	})
+}
+
+// watchUntil observes the clients until done reports true for an observation of all members. It
+// tolerates servers that do not answer until the deadline.
+func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func() bool) error {
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		unanswered, err := r.observe(ctx)
+		if err == nil {
+			if err := r.checkUndisturbed(); err != nil {
+				return err
+			}
+		}
+		r.result.verdict = r.cohorts.verdict()
+		switch {
+		case r.result.harmful():
+			return errHarmful
+		case err == nil && len(unanswered) == 0 && done():
+			return nil
+		case err != nil && (isFinal(err) || time.Now().After(deadline)):
+			return err
+		case time.Now().After(deadline) && r.result.undecided && len(unanswered) == 0:
+			return errors.New("clients that have fetched the content keep disconnecting")
+		case time.Now().After(deadline):
+			late := slices.DeleteFunc(behind(&r.status), func(l opsv1.ConfigListener) bool { return l.Gray != rolloutRelease })
+			r.result.delivery = delivery{Listeners: new(r.status.Releases[rolloutRelease]), Behind: late[:min(len(late), 100)], Unanswered: unanswered}
+			return r.explainDelay(&r.result.delivery, r.flags.waitTimeout)
+		}
+		r.NoteUnanswered(unanswered)
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// observe reads the listeners, and the fetches and failures since the last call. The history is
+// needed for fetches too, because a client may crash before any status shows it.
+func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, err error) {
+	key := r.draft.ConfigKey
+	var status opsv1.ConfigStatus
+	if err := r.ask(ctx, "/config/status", keyQuery(key, "limit", strconv.Itoa(maxPage)), &status); err != nil {
+		return nil, err
+	}
+	r.status = status
+	r.cohorts.addStatus(&status, time.Now())
+	if v := liveVersion(status.Config, rolloutRelease); v != nil && r.since == 0 {
+		r.since = v.Time
+	}
+	since := number(r.since - clockSlack)
+	if r.since == 0 {
+		return nil, nil // the release is gone
+	}
+	missing, err := r.fetches.read(ctx, r.session, keyQuery(key, "kind", "config-fetched", "since", since), func(e *opsv1.Event) {
+		if e.Config != nil && slices.Contains(r.versions, e.Config.Version) {
+			r.cohorts.addFetch(e.Cause.From, e.Time)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	more, err := r.failures.read(ctx, r.session, remote.Query("kind", "removed,unhealthy", "since", number(r.since)), func(e *opsv1.Event) {
+		if e.Instance != nil {
+			r.cohorts.addEvent(e)
+		}
+	})
+	if status, _ := remote.ConfigProblem(err); status == http.StatusForbidden {
+		err = nil // noteBlindness has warned
+	}
+	for _, members := range [][]opsv1.Unanswered{status.Unanswered, missing, more} {
+		if len(members) > 0 {
+			return members, err
+		}
+	}
+	return nil, err
+}
+
+// checkUndisturbed returns an error if someone else has changed the configuration. Promoting would
+// overwrite that change.
+func (r *rollout) checkUndisturbed() error {
+	switch gray, normal := liveVersion(r.status.Config, rolloutRelease), liveVersion(r.status.Config, ""); {
+	case gray == nil:
+		r.result.State = "ended by someone else"
+		return fmt.Errorf("someone else has ended the rollout; see `%s`", r.hint("history", r.draft.ConfigKey, nil))
+	case gray.Version != r.release:
+		return fmt.Errorf("%s has changed the gray release meanwhile", table.Printable(formatAuthor(gray.Author)))
+	case normal != nil && normal.Version != r.base:
+		return fmt.Errorf("%s has published version %d meanwhile, which a promotion would overwrite", table.Printable(formatAuthor(normal.Author)), normal.Version)
+	}
+	return nil
+}
+
+func (r *rollout) promote(ctx context.Context) error {
+	done, err := r.change(ctx, http.MethodPost, "/config/promote", r.draft.ConfigKey, r.flags, "gray", rolloutRelease, "ifVersion", number(r.release))
+	if err != nil {
+		return err
+	}
+	r.result.State, r.result.Version = "promoted", done.Version
+	r.say("%s %s to all clients as version %d", r.paint(green, "promoted"), r.name(done.ConfigKey), done.Version)
+	defer r.note("to go back: %s", r.hint("rollback", done.ConfigKey, nil, number(r.base)))
+	return r.awaitDelivery(ctx, []opsv1.ConfigOutcome{done}, r.flags.waitTimeout, &r.result.delivery)
+}
+
+// stop takes the content back, unless --keep is given, and names the failures.
+func (r *rollout) stop(ctx context.Context) error {
+	v, key := &r.result.verdict, r.draft.ConfigKey
+	reason := fmt.Sprintf("%d of %s failed after fetching the new content, and %d of the %d others", len(v.Failures), countAddresses(v.Fetched), v.OthersFailed, v.Others)
+	var err error
+	if !r.keep {
+		_, err = r.change(ctx, http.MethodDelete, "/config/gray", key, &changeFlags{message: "rollout stopped: " + reason}, "gray", rolloutRelease, "ifVersion", number(r.release))
+	}
+	r.say("%s at %d%%; clients and instances are linked only by the address", r.paint(red, "stopped"), r.result.Percent)
+	if !r.JSON {
+		_ = r.Show(nil, func(w io.Writer) { failureRows(w, v.Failures) }) // the error below matters more
+	}
+	switch {
+	case r.keep:
+		return errors.New(reason)
+	case err != nil:
+		return fmt.Errorf("%s\nit could not be taken back: %w", reason, err)
+	}
+	r.result.State = "aborted"
+	return fmt.Errorf("%s; the rollout was taken back, and clients of %s get version %d again", reason, r.name(key), r.base)
+}
+
+func failureRows(w io.Writer, failures []failure) {
+	table.Row(w, "INSTANCE", "APP", "SERVICE", "EVENT", "AFTER", "WHY")
+	for i := range failures {
+		f := &failures[i]
+		service := "-"
+		if f.Service != nil {
+			service = strings.TrimPrefix(f.Service.Group+"@@", remote.DefaultGroup+"@@") + f.Service.Service
+		}
+		table.Row(w, cmp.Or(f.Instance, f.Address), cmp.Or(f.App, "-"), service, f.Kind, table.Age(new(max(f.Time-f.Fetched, 0))), f.Cause)
+	}
+}
+
+// historyCursor is a place in the history of a server, or in those of all members.
+type historyCursor struct{ at string }
+
+// read calls visit for the entries after the cursor that q selects, and moves the cursor.
+func (c *historyCursor) read(ctx context.Context, s *session, q url.Values, visit func(*opsv1.Event)) ([]opsv1.Unanswered, error) {
+	for {
+		maps.Copy(q, remote.Query("order", "oldest", "cursor", c.at, "limit", strconv.Itoa(remote.PageSize)))
+		var page opsv1.History
+		if err := s.ask(ctx, "/history", q, &page); err != nil {
+			return nil, err
+		}
+		last := page.Next
+		for i := range page.Events {
+			visit(&page.Events[i])
+			last = max(last, page.Events[i].Seq)
+		}
+		if c.at = cmp.Or(page.Position, number(int64(last)), c.at); page.Next == 0 { //nolint:gosec // sequence numbers stay far below 2^63
+			return page.Unanswered, nil
+		}
+	}
+}

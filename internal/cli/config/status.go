@@ -1,0 +1,148 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func statusCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "status [NAME]",
+		Short: "Show which client holds which version",
+		Long: `Show which listening client holds which version since when, on all members, and any unfinished
+rollout. Without NAME, show the listeners of the whole namespace. Clients that are behind come first.
+The server knows what a client has fetched, not whether its application has applied it.`,
+		Example: `  rollcall config status orders.yaml
+  rollcall config status -n prod --ip 10.0.0.7`,
+		Args:              program.Args(0, 1),
+		ValidArgsFunction: completeName(p, false),
+	}
+	address := cmd.Flags().String("ip", "", "Only clients with this `address`.")
+	limit := cmd.Flags().Int("limit", 100, "Maximum number of clients to show.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		if *limit < 1 {
+			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		}
+		path, q, title := "/configs/listeners", remote.Query("namespace", s.Namespace), ""
+		var key opsv1.ConfigKey
+		if len(args) > 0 {
+			var err error
+			if key, err = s.key(args[0]); err != nil {
+				return err
+			}
+			path, q, title = "/config/status", keyQuery(key), s.name(key)
+		} else if s.group != "" {
+			return program.Usagef("group: it needs a NAME; the listeners of a namespace are shown for all groups")
+		}
+		maps.Copy(q, remote.Query("address", *address, "limit", strconv.Itoa(min(*limit, maxPage))))
+		var status opsv1.ConfigStatus
+		if err := s.ask(ctx, path, q, &status); err != nil {
+			return err
+		}
+		if title != "" && status.Config == nil && status.Total == 0 {
+			if _, err := s.get(ctx, key); err != nil {
+				return s.withNamesakes(ctx, err)
+			}
+		}
+		s.NoteUnanswered(status.Unanswered)
+		return s.Show(status, func(w io.Writer) {
+			if title != "" {
+				s.describeVersions(w, key, &status)
+			}
+			s.describeListeners(w, &status, title == "")
+		})
+	})
+}
+
+// describeVersions says which versions clients get, and how to finish each gray release.
+func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *opsv1.ConfigStatus) {
+	describe := func(v *opsv1.ConfigVersion) string {
+		return table.Printable(joined(fmt.Sprintf("version %d, by %s at %s", v.Version, formatAuthor(v.Author), table.Stamp(v.Time)), reasonOf(v)))
+	}
+	c := cmp.Or(status.Config, new(opsv1.Config))
+	switch name := s.paint(bold, s.name(key)); {
+	case liveVersion(c, "") != nil:
+		fmt.Fprintf(w, "%s: %s\n", name, describe(&c.ConfigVersion))
+	case c.Change == opsv1.ConfigDeleted:
+		fmt.Fprintf(w, "%s was deleted with %s\n", name, describe(&c.ConfigVersion))
+	default:
+		fmt.Fprintf(w, "%s has no version for all clients\n", name)
+	}
+	for i := range c.Releases {
+		v := &c.Releases[i]
+		n := status.Releases[v.Gray.Name]
+		var flags []string
+		if len(c.Releases) > 1 {
+			flags = []string{"--gray", v.Gray.Name}
+		}
+		fmt.Fprintf(w, "\n%s for %s: %s\n", s.paint(yellow, "Gray release "+table.Printable(v.Gray.Name)), table.Printable(formatRule(v.Gray)), describe(v))
+		fmt.Fprintf(w, "  It selects %d of %s, of which %d fetched it.\n", n.Total, count(status.Total, "listener"), n.Current)
+		if v.Gray.Name == rolloutRelease {
+			fmt.Fprintln(w, "  Only a running `config rollout` advances it. If that was interrupted, run it again to continue.")
+		}
+		fmt.Fprintf(w, "  To give it to all: %s\n  To take it back:   %s\n", s.hint("promote", key, flags), s.hint("abort", key, flags))
+	}
+	if len(c.Releases) > 0 {
+		fmt.Fprintln(w)
+	}
+}
+
+func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, withKeys bool) {
+	if status.Total == 0 {
+		fmt.Fprintln(w, "No client listens.")
+		return
+	}
+	colour := green
+	if !isDelivered(status) {
+		colour = red
+	}
+	fmt.Fprintf(w, "%s\n\n", s.paint(colour, fmt.Sprintf("Up to date: %d of %s", status.Current, count(status.Total, "listener"))))
+	if len(status.Listeners) < status.Total {
+		table.Row(w, "APP", "LISTENERS", "UP TO DATE")
+		for _, app := range slices.Sorted(maps.Keys(status.Apps)) {
+			table.Row(w, cmp.Or(app, "-"), strconv.Itoa(status.Apps[app].Total), strconv.Itoa(status.Apps[app].Current))
+		}
+		fmt.Fprintln(w)
+	}
+	s.listenerRows(w, status.Listeners, withKeys)
+	if n := status.Total - len(status.Listeners); n > 0 {
+		fmt.Fprintf(w, "and %d more; see --limit\n", n)
+	}
+}
+
+func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, withKeys bool) {
+	inCluster := slices.ContainsFunc(listeners, func(l opsv1.ConfigListener) bool { return l.Member != "" })
+	table.Row(w, slices.Concat(table.Optional(withKeys, "CONFIGURATION"), []string{"APP", "ADDRESS", "HOLDS", "SINCE"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "REMARKS"})...)
+	for i := range listeners {
+		l := &listeners[i]
+		holds := cmp.Or(number(l.Version), "unknown")
+		if l.MD5 == "" {
+			holds = "nothing"
+		}
+		var remarks []string
+		if !l.Current {
+			remarks = append(remarks, "has not fetched "+cmp.Or(strings.TrimSuffix("version "+number(l.Wanted), "version "), "the deletion"))
+		}
+		if l.Looping {
+			remarks = append(remarks, "fetches again and again; check its encoding")
+		}
+		if l.Gray != "" {
+			remarks = append(remarks, "gray release "+l.Gray)
+		}
+		table.Row(w, slices.Concat(table.Optional(withKeys, s.name(l.ConfigKey)), []string{cmp.Or(l.App, "-"), l.Address, holds, table.Stamp(l.Since)},
+			table.Optional(inCluster, l.Member), []string{cmp.Or(l.Agent, l.Protocol), joined(remarks...)})...)
+	}
+}

@@ -1,0 +1,129 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// The colours, as parameters of the ANSI sequence.
+const (
+	bold   = "1"
+	red    = "31"
+	green  = "32"
+	yellow = "33"
+	cyan   = "36"
+)
+
+// paint colours a text if the output is a terminal.
+func (s *session) paint(colour, text string) string {
+	if !s.colour || colour == "" || text == "" {
+		return text
+	}
+	return "\x1b[" + colour + "m" + text + "\x1b[0m"
+}
+
+// paintChange colours the word for the effect of a change.
+func (s *session) paintChange(change string) string {
+	return s.paint(map[string]string{opsv1.ConfigCreated: green, opsv1.ConfigUpdated: yellow, opsv1.ConfigDeleted: red}[change], change)
+}
+
+// visible spells out the characters that a terminal would interpret or not show, except for line
+// feeds and tabs.
+func visible(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		switch {
+		case r == '\n' || r == '\t':
+			b.WriteRune(r)
+		case r < ' ':
+			b.WriteString("^" + string(r+'@'))
+		case unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\ufeff' || r == '\u200b':
+			fmt.Fprintf(&b, "<%U>", r)
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+// formatDiff returns a unified difference as it is printed.
+func (s *session) formatDiff(diff string) string {
+	var b strings.Builder
+	for i, line := range strings.Split(strings.TrimSuffix(visible(diff), "\n"), "\n") {
+		if line == "" {
+			continue
+		}
+		colour := map[byte]string{'+': green, '-': red, '@': cyan}[line[0]]
+		if i < 2 {
+			colour = bold
+		}
+		b.WriteString(s.paint(colour, line) + "\n")
+	}
+	return b.String()
+}
+
+// count returns a number with its noun: "1 client", "2 clients".
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(n) + " " + noun
+}
+
+// someOf lists the first names, and counts the rest.
+func someOf(names []string) string {
+	const most = 5
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+func formatSize(bytes int) string {
+	switch {
+	case bytes >= 1<<20:
+		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+	case bytes >= 1<<10:
+		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
+	}
+	return fmt.Sprintf("%d B", bytes)
+}
+
+// formatAuthor returns the user, or else the address, and the name that the client stated.
+func formatAuthor(a opsv1.ConfigAuthor) string {
+	who := cmp.Or(a.User, a.From, "-")
+	if a.Stated != "" && a.Stated != a.User {
+		who += " as " + a.Stated
+	}
+	return who
+}
+
+func formatRule(g *opsv1.GrayRelease) string { return new(catalog.Rule(g.GrayRule)).String() }
+
+// joined joins the texts that are not empty.
+func joined(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(t string) bool { return t == "" }), "; ")
+}
+
+// progressInterval is the time between two lines about long work.
+const progressInterval = 2 * time.Second
+
+// progress returns a function that prints how far some work is, if it takes long. format has one
+// verb, for the count.
+func (s *session) progress(format string) func(n int) {
+	last := time.Now()
+	return func(n int) {
+		if time.Since(last) >= progressInterval {
+			last = time.Now()
+			s.note(format, n)
+		}
+	}
+}

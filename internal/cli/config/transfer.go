@@ -1,0 +1,209 @@
+package config
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/config/folder"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+func exportCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "export DIR|FILE.zip",
+		Short: "Write the configurations of a namespace to a folder or a ZIP file",
+		Long: `Write the current configurations of a namespace as files DIR/GROUP/DATAID, or as a ZIP file in the
+format of Nacos. Their attributes go to .metadata.yml. Old versions and gray releases are not written;
+"rollcall backup" saves everything. Contents are written in the clear, including passwords.`,
+		Example: `  rollcall config export -n prod ./prod
+  rollcall config export -s nacos.internal:8848 -g SHOP shop.zip`,
+		Args: program.Args(1, 1),
+	}
+	overwrite := cmd.Flags().Bool("overwrite", false, "Replace existing files that differ.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		path := args[0]
+		if path == "-" {
+			return program.Usagef("config export: name a folder or a ZIP file; `rollcall config get` prints one configuration")
+		}
+		current, err := s.currentByKey(ctx, true)
+		if err != nil {
+			return err
+		}
+		list := current.sorted()
+		if len(list) == 0 {
+			s.NoteNamespace(ctx)
+			return fmt.Errorf("namespace %s has no configurations that match and that you may read", s.NamespaceID())
+		}
+		if gray := selected(list, func(c *opsv1.Config) bool { return len(c.Releases) > 0 }); len(gray) > 0 {
+			s.note("note: the gray releases of %s are not exported", s.names(gray))
+		}
+		if strings.EqualFold(filepath.Ext(path), ".zip") {
+			err = s.exportArchive(path, list, *overwrite)
+		} else {
+			err = s.exportFolder(ctx, path, list, *overwrite)
+		}
+		if err != nil {
+			return err
+		}
+		return s.print(map[string]any{"namespace": s.NamespaceID(), "path": path, "configs": len(list)},
+			fmt.Sprintf("exported %s of namespace %s to %s\n", count(len(list), "configuration"), s.NamespaceID(), table.Printable(path)))
+	})
+}
+
+func selected(list []*opsv1.Config, keep func(*opsv1.Config) bool) []*opsv1.Config {
+	return slices.DeleteFunc(slices.Clone(list), func(c *opsv1.Config) bool { return !keep(c) })
+}
+
+// given returns nil for the empty text.
+func given(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}
+
+func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Config, overwrite bool) error {
+	files := make([]folder.File, len(list))
+	for i, c := range list {
+		files[i] = folder.File{Name: folder.Name{Group: c.Group, DataID: c.DataID}, Content: c.Content, Attributes: folder.Attributes{
+			App: given(c.App), Description: given(c.Description), Tags: given(c.Tags), Use: given(c.Use), Effect: given(c.Effect), Schema: given(c.Schema), DataKey: c.DataKey,
+		}}
+		if c.Type != configs.TypeByEnding(c.DataID) && configs.IsType(c.Type) {
+			files[i].Type = &c.Type
+		}
+		if err := configs.CheckKey(catalog.Key(c.ConfigKey)); err != nil {
+			return fmt.Errorf("%s cannot be a file: %w", s.name(c.ConfigKey), err)
+		}
+	}
+	others, err := folder.Write(ctx, dir, files, overwrite, s.progress("wrote %d files"))
+	if errors.Is(err, folder.ErrDiffers) {
+		return fmt.Errorf("nothing was exported; `config diff` shows the differences, and --overwrite replaces these files:\n%w", err)
+	}
+	var names []string
+	for _, name := range others {
+		if s.group == "" || s.group == name.Group {
+			names = append(names, name.String())
+		}
+	}
+	if len(names) > 0 {
+		s.note("note: %s also has %s that the server lacks: %s", dir, count(len(names), "configuration"), someOf(names))
+	}
+	return err
+}
+
+func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite bool) error {
+	if isFile(file) && !overwrite {
+		return fmt.Errorf("%s exists; --overwrite replaces it", fileName(file))
+	}
+	entries := make([]archive.Config, len(list))
+	for i, c := range list {
+		entries[i] = archive.Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.App, Description: c.Description}
+	}
+	var b bytes.Buffer
+	if err := archive.Write(&b, archive.Current, entries, time.Now()); err != nil {
+		return fmt.Errorf("%w, or export to a folder", err)
+	}
+	if more := selected(list, func(c *opsv1.Config) bool { return c.Tags+c.Use+c.Effect+c.Schema+c.DataKey != "" }); len(more) > 0 {
+		s.note("note: a ZIP file has no place for the tags, schemas and data keys of %s; a folder keeps them", s.names(more))
+	}
+	return program.ReplaceFile(file, &b)
+}
+
+func importCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import DIR|FILE.zip",
+		Short: "Publish the configurations of a folder or of a ZIP file of Nacos",
+		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If one
+exists with another content, nothing is imported, unless a flag decides. On Rollcall the import is one
+atomic change. Unlike "config apply", it does not make the folder the source of what it creates.`,
+		Example: `  rollcall config import -n prod --dry-run nacos_config_export.zip
+  rollcall config import -n staging --overwrite ./prod`,
+		Args: program.Args(1, 1),
+	}
+	f := addChangeFlags(cmd).addForce(cmd)
+	overwrite := cmd.Flags().Bool("overwrite", false, "Update configurations that exist.")
+	skip := cmd.Flags().Bool("skip-existing", false, "Keep configurations that exist.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		if *overwrite && *skip {
+			return program.Usagef("overwrite: it cannot be combined with --skip-existing; leave one of them out")
+		}
+		read := s.readArchive
+		if isDir(args[0]) {
+			read = s.readFolder
+		}
+		b, err := read(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		current, err := s.currentByKey(ctx, true)
+		if err != nil {
+			return err
+		}
+		var conflicts []*opsv1.Config
+		for _, d := range b.drafts {
+			c := current.of(d.ConfigKey)
+			if d.KeepExisting = *skip; *skip || *overwrite {
+				continue
+			}
+			if d.ifUnchanged = true; !s.nacos {
+				d.IfVersion = &c.Version
+			}
+			if c.MD5 != "" && c.Content != d.Content {
+				conflicts = append(conflicts, c)
+			}
+		}
+		if len(conflicts) > 0 {
+			return fmt.Errorf("nothing was imported, because the server has other content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
+		}
+		if err := b.check(current, f.force); err != nil {
+			return err
+		}
+		var done opsv1.ConfigOutcomes
+		if s.nacos {
+			done.Outcomes, err = s.nacosPublishAll(ctx, f, b.drafts, current)
+		} else {
+			done, err = s.write(ctx, f.request(), b.drafts...)
+		}
+		if err != nil {
+			return err
+		}
+		return s.finishAll(ctx, f, done.Outcomes, b.leftOut)
+	})
+}
+
+func (s *session) readArchive(ctx context.Context, file string) (*batch, error) {
+	data, err := s.readFile(ctx, file, archive.MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	found, err := archive.Read(data, archive.Limits{Content: configs.MaxWriteSize})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", fileName(file), table.Printable(err.Error()))
+	}
+	b := new(batch)
+	for _, skipped := range found.Skipped {
+		b.leftOut = append(b.leftOut, opsv1.LeftOut{Name: skipped.Name, Reason: skipped.Reason, Harmless: skipped.Harmless})
+	}
+	for _, c := range found.Configs {
+		if !configs.IsType(c.Type) {
+			c.Type = configs.TypeByEnding("." + c.Type) // yml is yaml, and other words are text
+		}
+		s.add(b, &draft{file: fileName(file) + ":" + c.Group + "/" + c.DataID, ConfigChange: opsv1.ConfigChange{
+			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, Type: &c.Type, App: given(c.App), Description: given(c.Description),
+		}})
+	}
+	return b, s.finishReading(ctx, b, file)
+}
