@@ -18,7 +18,7 @@ type row struct {
 // registry.
 var rows = []row{
 	{"cmd", []string{"internal/cli"}, "main only starts the command line"},
-	{"internal/cli", []string{"server", "internal/cmdline", "client", "api", "internal/tools/bench", "internal/tools/login", "internal/tools/mirror", "internal/textfile", "internal/textvalue", "internal/transport/certs"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
+	{"internal/cli", []string{"server", "internal/cmdline", "client", "api", "internal/tools/bench", "internal/tools/admin", "internal/tools/login", "internal/tools/mirror", "internal/tools/transfer", "internal/textfile", "internal/textvalue", "internal/transport/certs"}, "a command turns flags into a configuration or a call; the rules of the registry are elsewhere"},
 	{"internal/cli/config", []string{"internal/cli", "client", "api", "internal/configs", "internal/textfile"}, "it checks names, syntax and archives by the server's rules before it sends them"},
 	{"server", []string{"internal", "api"}, "it creates and connects all parts"},
 	{"servertest", []string{"server", "client", "api", "internal"}, "it starts whole servers"},
@@ -44,7 +44,9 @@ var rows = []row{
 	{"internal/transport/peer", nil, "it connects members without knowing their messages"},
 	{"internal/metrics", nil, "the parts that count import it, not the other way round"},
 	{"internal/tools/login", nil, "it logs in to any server"},
-	{"internal/tools/mirror", []string{"client"}, "it is a client of both registries"},
+	{"internal/tools/admin", []string{"api", "client"}, "it asks any server, only through the protocols"},
+	{"internal/tools/transfer", []string{"api", "client", "internal/tools/admin"}, "it is a client of both servers"},
+	{"internal/tools/mirror", []string{"client", "internal/tools/admin"}, "it is a client of both registries"},
 	{"internal/tools/bench", []string{"api", "internal/tools/login"}, "it measures any server, only through the protocols"},
 	{"internal/arch", nil, "it has only tests"},
 

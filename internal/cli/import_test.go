@@ -20,7 +20,7 @@ func TestImportGoesOn(t *testing.T) {
 	}
 	post(t, from, "/nacos/v1/ns/service", url.Values{"groupName": {"h@"}, "serviceName": {"odd"}})
 	got := run(t, Process{}, "import", "--from", from.Addr(), "--server", to.Addr(), "--via", "http")
-	if got.code != exitFailed || !strings.Contains(got.stdout, "2 persistent instances") || !strings.Contains(got.stderr, "public/g/e") {
+	if got.code != exitFailed || !strings.Contains(got.stdout, "2 instances") || !strings.Contains(got.stderr, "public/g/e") {
 		t.Errorf("import: %+v, want a summary, and a failure that names the service", got)
 	}
 	if !strings.Contains(got.stderr, "public/h@/odd") {

@@ -34,7 +34,7 @@ func TestImport(t *testing.T) {
 	})
 	post(t, from, "/nacos/v1/ns/instance", url.Values{"serviceName": {"db"}, "ip": {"127.0.0.1"}, "port": {"5433"}})
 
-	for _, want := range []string{"imported 1 namespaces, the settings of 1 services and 1 persistent", "imported 0 namespaces"} {
+	for _, want := range []string{"imported 1 namespace, 2 services, 1 instance\n", "imported nothing"} {
 		if got := run(t, Process{}, "import", "--from", "nacos://"+from.Addr(), "--server", to.Addr(), "--via", "http"); got.code != 0 || !strings.Contains(got.stdout, want) {
 			t.Fatalf("import: %+v, want %q", got, want)
 		}

@@ -3,229 +3,244 @@ package migrate
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
-	"strconv"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	rollcall "github.com/rollcall-registry/rollcall/client"
-	"github.com/rollcall-registry/rollcall/internal/cli/namespaces"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/tools/transfer"
 )
 
+// patience is how long an import waits for a server that has stopped answering.
+const patience = 2 * time.Minute
+
+// importFlags are the flags of `rollcall import`.
+type importFlags struct {
+	sourceFlags
+	dryRun, verify bool
+	options        transfer.Options
+}
+
+// ImportCommand returns `rollcall import`.
 func ImportCommand(p *program.Process) *cobra.Command {
-	f := &mirrorFlags{}
+	f := &importFlags{}
 	cmd := &cobra.Command{
 		Use:   "import --from SERVER",
-		Short: "Copy the stored data of another registry",
-		Long: `Take over once what another registry stores for good: its namespaces, the settings of
-its services (protect threshold, metadata, selector) and its persistent instances.
-Instances with a running client come by "rollcall mirror". What is at --server
-already stays; importing again changes what has changed there. Services that cannot
-be imported are skipped and named at the end; the exit status is then 1.`,
-		Example: `  rollcall import --from nacos://10.0.0.1:8848`,
+		Short: "Copy the stored data of another registry, or check that nothing is missing",
+		Long: `Copy what another registry stores: namespaces, services, the probes of clusters,
+persistent instances, configurations with their gray releases, users, roles,
+permissions and switches. Instances of running clients come with "rollcall mirror".
+
+An import can be interrupted and repeated. It deletes nothing, and keeps
+configurations that were edited in Rollcall. It names whatever it leaves out, and
+then exits with 1.
+
+--verify changes nothing. It lists the differences and the clients that still use the
+other registry, and exits with 0 only if there are none. docs/moving.md describes a
+whole move.`,
+		Example: `  rollcall import --from nacos://10.0.0.1:8848 --dry-run
+  rollcall import --from nacos://10.0.0.1:8848 --from-user nacos --from-password-file old-password --history
+  rollcall import --from nacos://10.0.0.1:8848 --verify`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || f.from == "" {
 				return errors.New("import: name the other registry with --from")
 			}
-			return nil
+			return f.check()
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
-	flags.StringVar(&f.user, "from-user", "", "The user to log in there as.")
-	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
-	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error {
-		from, err := sourceRegistry(c, f)
-		if err != nil {
-			return &program.UsageError{Err: err}
-		}
-		return importFrom(ctx, c, from)
-	})
+	f.add(flags, "all")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be imported, and change nothing.")
+	flags.BoolVar(&f.verify, "verify", false, "Check whether the other registry can be switched off, and change nothing.")
+	flags.BoolVar(&f.options.History, "history", false, "Also import the old versions of configurations that are new to Rollcall.")
+	flags.BoolVar(&f.options.Overwrite, "overwrite", false, "Replace configurations and instances that were edited in Rollcall.")
+	flags.StringSliceVar(&f.options.Skip, "skip", nil, "The `parts` to leave out, with commas: services, configs, accounts, switches.")
+	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runImport(ctx, c, f) })
 }
 
-// imported counts what has been taken over.
-type imported struct {
+func (f *importFlags) check() error {
+	for _, part := range f.options.Skip {
+		if !slices.Contains([]string{transfer.Services, transfer.Configs, transfer.Accounts, transfer.Switches}, part) {
+			return fmt.Errorf("skip: %q is none of services, configs, accounts and switches", part)
+		}
+	}
+	switch {
+	case f.verify && (f.dryRun || f.options.Overwrite):
+		return errors.New("verify: it changes nothing, so it takes neither --dry-run nor --overwrite")
+	case f.verify:
+		f.options.Mode = transfer.Verify
+	case f.dryRun:
+		f.options.Mode = transfer.DryRun
+	}
+	return nil
+}
+
+func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
+	source, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	from, closeFrom := source.Admin(patience)
+	defer closeFrom()
+	to, closeTo := c.Admin(patience)
+	defer closeTo()
+	if f.options.Namespaces, err = f.chosenNamespaces("", nil); err != nil {
+		return err
+	}
+	f.options.OwnApp, f.options.Progress = ownApp, progress(c.Notes)
+	report, failure := transfer.Run(ctx, from, to, f.options)
+	if failure != nil && len(report.Compared) == 0 {
+		return failure
+	}
+	if err := c.Show(summarize(report), func(w io.Writer) { f.print(w, &report) }); err != nil {
+		return err
+	}
+	switch {
+	case failure != nil:
+		return fmt.Errorf("not finished; run the command again to complete it: %w", failure)
+	case f.verify && len(report.Changes)+len(report.LeftOut)+len(report.Clients) > 0:
+		return fmt.Errorf("do not switch %s off yet: %s, and %s", from.Name,
+			counted(len(report.Changes)+len(report.LeftOut), "difference"), counted(len(report.Clients), "client host"))
+	case f.verify:
+		fmt.Fprintf(c.Notes, "%s has nothing that %s lacks, and lists no clients%s\n", from.Name, to.Name, f.scope())
+	case len(report.LeftOut) > 0:
+		lines := []string{"left out:"}
+		for _, item := range report.LeftOut {
+			lines = append(lines, table.Printable(item.Kind+" "+item.Name+": "+item.Detail))
+		}
+		return errors.New(strings.Join(lines, "\n"))
+	}
+	return nil
+}
+
+// scope ends the verdict of a verification.
+func (f *importFlags) scope() string {
+	if f.options.Namespaces != nil || len(f.options.Skip) > 0 {
+		return ", in the parts that were compared"
+	}
+	return "; it can be switched off"
+}
+
+// progress returns a function that prints how far a long run is.
+func progress(w io.Writer) func(what string, done, total int) {
+	last := time.Now()
+	return func(what string, done, total int) {
+		if time.Since(last) >= 2*time.Second {
+			last = time.Now()
+			fmt.Fprintf(w, "%s: %d of %d\n", what, done, total)
+		}
+	}
+}
+
+// summary is the report as JSON.
+type summary struct {
+	// The numbers of changed objects.
 	Namespaces int `json:"namespaces"`
 	Services   int `json:"services"`
 	Instances  int `json:"instances"`
-	// Failed names the services that were not imported, or only in part.
+	Configs    int `json:"configs"`
+	Users      int `json:"users"`
+	// Failed has the names in LeftOut.
 	Failed []string `json:"failed,omitempty"`
-	faults []string // one line for each of them
+	transfer.Report
 }
 
-// fail records that a service was not imported.
-func (i *imported) fail(service rollcall.Service, err error) {
-	i.Failed = append(i.Failed, service.String())
-	i.faults = append(i.faults, table.Printable(fmt.Sprintf("%s: %v", service, err)))
+func changesByKind(report *transfer.Report) map[string]int {
+	counts := make(map[string]int)
+	for _, item := range report.Changes {
+		counts[item.Kind]++
+	}
+	return counts
 }
 
-func importFrom(ctx context.Context, c *remote.Client, from *remote.Client) error {
-	var done imported
-	list, err := from.Namespaces(ctx)
-	if err != nil {
-		return err
+func summarize(report transfer.Report) summary {
+	n := changesByKind(&report)
+	s := summary{
+		Namespaces: n[transfer.KindNamespace], Services: n[transfer.KindService], Instances: n[transfer.KindInstance],
+		Configs: n[transfer.KindConfig], Users: n[transfer.KindUser], Report: report,
 	}
-	for _, n := range list {
-		if n.ID == remote.PublicNamespace {
-			continue
-		}
-		there, err := namespaces.Exists(ctx, c, n.ID)
-		if err != nil {
-			return err
-		}
-		if !there {
-			if n.Description, err = namespaces.Description(ctx, from, n); err != nil {
-				return err
-			}
-			if err := quietly(c, func(c *remote.Client) error { return namespaces.Create(ctx, c, n.ID, n.Name, n.Description) }); err != nil {
-				return err
-			}
-			done.Namespaces++
-		}
+	for _, item := range report.LeftOut {
+		s.Failed = append(s.Failed, item.Name)
 	}
-	err = from.WithFailoverSDK(ctx, func(theirs *rollcall.Client) error {
-		return c.WithFailoverSDK(ctx, func(ours *rollcall.Client) error {
-			for _, n := range list {
-				if err := importServices(ctx, c, from, theirs, ours, n.ID, &done); err != nil {
-					return fmt.Errorf("namespace %s: %w", n.ID, err)
-				}
-			}
-			return nil
-		})
-	})
-	if err != nil {
-		return err
-	}
-	err = c.Show(done, func(w io.Writer) {
-		fmt.Fprintf(w, "imported %d namespaces, the settings of %d services and %d persistent instances\n", done.Namespaces, done.Services, done.Instances)
-	})
-	if err != nil || len(done.faults) == 0 {
-		return err
-	}
-	return fmt.Errorf("these services were not imported, or only in part:\n%s", strings.Join(done.faults, "\n"))
+	return s
 }
 
-// quietly calls f with a client that prints nothing.
-func quietly(c *remote.Client, f func(c *remote.Client) error) error {
-	silent := *c
-	silent.Out = io.Discard
-	return f(&silent)
+func (f *importFlags) print(w io.Writer, report *transfer.Report) {
+	if f.options.Mode == transfer.Import {
+		fmt.Fprintln(w, "imported "+listCounts(changesByKind(report)))
+		return
+	}
+	items := report.Changes
+	if f.verify {
+		items = slices.Concat(items, report.LeftOut, report.Extra)
+	}
+	for n, item := range items {
+		if n == 0 {
+			table.Row(w, "KIND", "NAME", "IN ROLLCALL")
+		}
+		table.Row(w, item.Kind, item.Name, item.Detail)
+	}
+	if !f.verify {
+		fmt.Fprintln(w, "would import "+listCounts(changesByKind(report)))
+		return
+	}
+	fmt.Fprintln(w, "compared "+listCounts(report.Compared))
+	for n, c := range report.Clients {
+		if n == 0 {
+			table.Row(w, "CLIENT", "PROGRAM", "USE")
+		}
+		table.Row(w, c.Address, strings.Join(c.Programs, " "), uses(c.Uses))
+	}
 }
 
-// importServices takes over the services of a namespace.
-func importServices(ctx context.Context, c *remote.Client, from *remote.Client, theirs, ours *rollcall.Client, namespace string, done *imported) error {
-	names, err := theirs.WatchServices(ctx, rollcall.Pattern{Namespace: namespace, Group: "*"})
-	if err != nil {
-		return from.WithAdvice(ctx, err)
-	}
-	defer names.Close()
-	for _, service := range names.Services() {
-		switch err := importService(ctx, c, from, theirs, ours, service, done); {
-		case err == nil:
-		case ctx.Err() == nil && concernsOne(err):
-			done.fail(service, err)
-		default:
-			return fmt.Errorf("%s: %w", service, err)
+// uses describes what a client does, with the first names of each kind.
+func uses(names map[string][]string) string {
+	const shown = 3
+	var parts []string
+	for _, verb := range slices.Sorted(maps.Keys(names)) {
+		list := names[verb]
+		text := verb + " " + strings.Join(list[:min(len(list), shown)], ", ")
+		if len(list) > shown {
+			text += fmt.Sprintf(" and %d more", len(list)-shown)
 		}
+		parts = append(parts, text)
 	}
-	return nil
+	if parts == nil {
+		return "is connected"
+	}
+	return strings.Join(parts, "; ")
 }
 
-// importService takes over the settings and the persistent instances of a service.
-func importService(ctx context.Context, c *remote.Client, from *remote.Client, theirs, ours *rollcall.Client, service rollcall.Service, done *imported) error {
-	if strings.HasSuffix(service.Group, "@") { // g@@@s would be read as service @s of group g
-		return fmt.Errorf("%w: the group ends with @", rollcall.ErrInvalidArgument)
-	}
-	// The look-up comes first because it checks the name. With @@ in it, the request for
-	// the settings would name another service.
-	instances, err := theirs.Lookup(ctx, service)
-	if err != nil {
-		return from.WithAdvice(ctx, err)
-	}
-	changed, err := importSettings(ctx, c, from, service)
-	if err != nil {
-		return err
-	}
-	if changed {
-		done.Services++
-	}
-	for instance := range instances.All() {
-		if instance.Ephemeral || instance.Metadata[rollcall.MirroredFrom] != "" {
-			continue
-		}
-		if _, err := ours.Register(ctx, service, *instance); err != nil {
-			return c.WithAdvice(ctx, err)
-		}
-		done.Instances++
-	}
-	return nil
-}
-
-// concernsOne reports whether other services may be imported after err. They cannot if a server
-// is unavailable or refuses the user.
-func concernsOne(err error) bool {
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok {
-		return !refused.Denied() && refused.Status <= http.StatusInternalServerError
-	}
-	for _, general := range []error{rollcall.ErrUnauthorized, rollcall.ErrForbidden, rollcall.ErrServerNotReady} {
-		if errors.Is(err, general) {
-			return false
+func listCounts(counts map[string]int) string {
+	var parts []string
+	for _, kind := range []string{
+		transfer.KindNamespace, transfer.KindService, transfer.KindCluster, transfer.KindInstance, transfer.KindConfig,
+		transfer.KindUser, transfer.KindRole, transfer.KindPermission, transfer.KindSwitch,
+	} {
+		if counts[kind] > 0 {
+			parts = append(parts, counted(counts[kind], kind))
 		}
 	}
-	_, refused := errors.AsType[*rollcall.ServerError](err)
-	return refused || errors.Is(err, rollcall.ErrInvalidArgument) || errors.Is(err, rollcall.ErrConflict)
+	if parts == nil {
+		return "nothing"
+	}
+	return strings.Join(parts, ", ")
 }
 
-// serviceSettings are what can be set for a service. 1.x to 3.x name them alike.
-type serviceSettings struct {
-	ProtectThreshold float64           `json:"protectThreshold"`
-	Metadata         map[string]string `json:"metadata"`
-	Selector         json.RawMessage   `json:"selector"`
-}
-
-// standard reports whether nobody has set anything.
-func (s *serviceSettings) standard() bool {
-	var selector struct{ Type string }
-	_ = json.Unmarshal(s.Selector, &selector) // one that cannot be read is not standard
-	return s.ProtectThreshold == 0 && len(s.Metadata) == 0 && (selector.Type == "" || selector.Type == "none")
-}
-
-func importSettings(ctx context.Context, c *remote.Client, from *remote.Client, service rollcall.Service) (changed bool, err error) {
-	name := url.Values{"namespaceId": {service.Namespace}, "groupName": {service.Group}, "serviceName": {service.Name}}
-	answer, err := from.CallNacos(ctx, "service settings",
-		remote.Call{Method: http.MethodGet, Path: "/nacos/v1/ns/service", Query: name}, remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/ns/service", Query: name})
-	if err != nil {
-		return false, err
+func counted(n int, noun string) string {
+	switch {
+	case n == 1:
+		return "1 " + noun
+	case strings.HasSuffix(noun, "ch"):
+		noun += "e"
 	}
-	var settings serviceSettings
-	if err := json.Unmarshal(answer, &settings); err != nil {
-		return false, from.ReadError(ctx, err)
-	}
-	if settings.standard() {
-		return false, nil
-	}
-	metadata, err := json.Marshal(settings.Metadata)
-	if err != nil {
-		return false, err
-	}
-	name.Set("protectThreshold", strconv.FormatFloat(settings.ProtectThreshold, 'g', -1, 64))
-	name.Set("metadata", string(metadata))
-	if len(settings.Selector) > 0 {
-		name.Set("selector", string(settings.Selector))
-	}
-	const path = "/nacos/v1/ns/service"
-	_, err = c.Read(ctx, http.MethodPost, path, name)
-	if _, refused := errors.AsType[*remote.StatusError](err); refused { // it is there already
-		_, err = c.Read(ctx, http.MethodPut, path, name)
-	}
-	return err == nil, err
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -10,8 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,17 +19,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/textfile"
 	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
 )
 
 // mirrorFlags are the flags of `rollcall mirror`.
 type mirrorFlags struct {
-	from, user, passwordFile string
-	bothWays, dryRun         bool
-	namespaces, groups       []string
-	status                   string
-	grace                    time.Duration
+	sourceFlags
+	bothWays, dryRun bool
+	groups           []string
+	status           string
+	grace            time.Duration
 }
 
 // mirrorStatus is where a mirror shows its state unless told otherwise.
@@ -60,12 +57,9 @@ restarts. "rollcall mirror status" shows how far a running mirror is.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
-	flags.StringVar(&f.user, "from-user", "", "The user to log in there as.")
-	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
+	f.add(flags, remote.PublicNamespace)
 	flags.BoolVar(&f.bothWays, "both-ways", false, "Also copy instances to the other registry.")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be copied, and change nothing.")
-	flags.StringSliceVar(&f.namespaces, "namespaces", []string{remote.PublicNamespace}, "The namespaces to mirror, with commas.")
 	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
 	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Where the state is served: /status for `rollcall mirror status`, /metrics for Prometheus.")
 	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile.")
@@ -82,15 +76,16 @@ restarts. "rollcall mirror status" shows how far a running mirror is.`,
 }
 
 func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
-	from, err := sourceRegistry(c, f)
+	from, err := f.connect(ctx, c)
 	if err != nil {
-		return &program.UsageError{Err: err}
+		return err
 	}
-	if address := commonServer(ctx, from.Servers, c.Servers); address != "" {
-		return program.Usagef("from: --from and --server both name %s; a mirror needs two registries", address)
+	namespaces, err := f.chosenNamespaces(c.Namespace, []string{remote.PublicNamespace})
+	if err != nil {
+		return err
 	}
 	cfg := mirror.Config{BothWays: f.bothWays, Grace: f.grace}
-	for _, namespace := range f.namespaces {
+	for _, namespace := range namespaces {
 		for _, group := range f.groups {
 			cfg.Patterns = append(cfg.Patterns, rollcall.Pattern{Namespace: namespace, Group: group})
 		}
@@ -124,36 +119,6 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 	return m.Run(ctx)
 }
 
-// commonServer returns a server that is in both lists, perhaps under another name; "" if there
-// is none.
-func commonServer(ctx context.Context, one, other []*url.URL) string {
-	known := make(map[string]bool)
-	for _, server := range one {
-		for _, address := range addressesOf(ctx, server) {
-			known[address] = true
-		}
-	}
-	for _, server := range other {
-		if slices.ContainsFunc(addressesOf(ctx, server), func(address string) bool { return known[address] }) {
-			return server.Host
-		}
-	}
-	return ""
-}
-
-// addressesOf returns the IP addresses of a server with port and path. If its name cannot be
-// resolved, it returns the name.
-func addressesOf(ctx context.Context, server *url.URL) []string {
-	hosts, err := net.DefaultResolver.LookupHost(ctx, server.Hostname())
-	if err != nil {
-		hosts = []string{strings.ToLower(server.Hostname())}
-	}
-	for i, host := range hosts {
-		hosts[i] = net.JoinHostPort(host, server.Port()) + server.Path
-	}
-	return hosts
-}
-
 // hidesCopies reports whether the server lists a copy only while no client has registered the
 // instance itself; see [mirror.Side].
 func hidesCopies(ctx context.Context, c *remote.Client) (bool, error) {
@@ -185,23 +150,6 @@ func checkListing(ctx context.Context, c *remote.Client, patterns []rollcall.Pat
 		}
 		return nil
 	})
-}
-
-// sourceRegistry returns the client for the registry of --from, with a login of its own.
-func sourceRegistry(c *remote.Client, f *mirrorFlags) (*remote.Client, error) {
-	address := strings.TrimPrefix(f.from, "nacos://")
-	servers, err := remote.ParseServers(address)
-	if err != nil {
-		return nil, fmt.Errorf("from: %w", err)
-	}
-	if f.user == "" {
-		return c.Source(servers, nil), nil
-	}
-	password, err := textfile.ReadSecret(f.passwordFile)
-	if err != nil {
-		return nil, fmt.Errorf("from-password-file: %w", err)
-	}
-	return c.Source(servers, &remote.Login{User: f.user, Password: password}), nil
 }
 
 func showDifferences(ctx context.Context, c *remote.Client, sides [2]mirror.Side, cfg mirror.Config) error {

@@ -1,0 +1,115 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+	"github.com/spf13/pflag"
+)
+
+// ownApp is the application name of commands that use the SDK.
+const ownApp = "rollcall-cli"
+
+// allNamespaces is the value of --namespaces that selects all.
+const allNamespaces = "*"
+
+// sourceFlags name the other registry, and the namespaces to take from it.
+type sourceFlags struct {
+	from, user, passwordFile string
+	namespaces               []string
+	flags                    *pflag.FlagSet
+}
+
+// add adds the flags. byDefault describes the default of --namespaces.
+func (f *sourceFlags) add(flags *pflag.FlagSet, byDefault string) {
+	f.flags = flags
+	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
+	flags.StringVar(&f.user, "from-user", "", "The user to log in there as.")
+	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
+	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "The `IDs` of the namespaces, with commas, or * for all (default "+byDefault+").")
+}
+
+// connect returns the client for the other registry, with a login of its own.
+func (f *sourceFlags) connect(ctx context.Context, c *remote.Client) (*remote.Client, error) {
+	servers, err := remote.ParseServers(strings.TrimPrefix(f.from, "nacos://"))
+	if err != nil {
+		return nil, program.Usagef("from: %w", err)
+	}
+	if address := commonServer(ctx, servers, c.Servers); address != "" {
+		return nil, program.Usagef("from: --from and --server both name %s; the command needs two registries", address)
+	}
+	if (f.user == "") != (f.passwordFile == "") {
+		return nil, program.Usagef("from-user: a login needs both --from-user and --from-password-file")
+	}
+	if f.user == "" {
+		return c.Source(servers, nil), nil
+	}
+	password, err := textfile.ReadSecret(f.passwordFile)
+	if err != nil {
+		return nil, program.Usagef("from-password-file: %w", err)
+	}
+	return c.Source(servers, &remote.Login{User: f.user, Password: password}), nil
+}
+
+// chosenNamespaces returns the namespaces of --namespaces or --namespace, or nil for all. Without
+// these flags it returns configured, the namespace from other settings, or else byDefault.
+func (f *sourceFlags) chosenNamespaces(configured string, byDefault []string) ([]string, error) {
+	one := f.flags.Lookup(remote.FlagNamespace)
+	chosen := f.namespaces
+	switch {
+	case one.Changed && len(chosen) > 0:
+		return nil, program.Usagef("namespace: use either --namespace or --namespaces")
+	case one.Changed:
+		chosen = []string{one.Value.String()}
+	case len(chosen) > 0:
+	case configured != "":
+		chosen = []string{configured}
+	default:
+		return byDefault, nil
+	}
+	if slices.Contains(chosen, allNamespaces) {
+		return nil, nil
+	}
+	for n := range chosen {
+		chosen[n] = cmp.Or(strings.TrimSpace(chosen[n]), remote.PublicNamespace)
+	}
+	slices.Sort(chosen)
+	return slices.Compact(chosen), nil
+}
+
+// commonServer returns a server that is in both lists, perhaps under another name; "" if there
+// is none.
+func commonServer(ctx context.Context, one, other []*url.URL) string {
+	known := make(map[string]bool)
+	for _, server := range one {
+		for _, address := range addressesOf(ctx, server) {
+			known[address] = true
+		}
+	}
+	for _, server := range other {
+		if slices.ContainsFunc(addressesOf(ctx, server), func(address string) bool { return known[address] }) {
+			return server.Host
+		}
+	}
+	return ""
+}
+
+// addressesOf returns the IP addresses of a server with port and path. If its name cannot be
+// resolved, it returns the name.
+func addressesOf(ctx context.Context, server *url.URL) []string {
+	hosts, err := net.DefaultResolver.LookupHost(ctx, server.Hostname())
+	if err != nil {
+		hosts = []string{strings.ToLower(server.Hostname())}
+	}
+	for i, host := range hosts {
+		hosts[i] = net.JoinHostPort(host, server.Port()) + server.Path
+	}
+	return hosts
+}

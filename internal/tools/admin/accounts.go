@@ -1,0 +1,100 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// Accounts are the users of a server, and what they may do.
+type Accounts struct {
+	Users       []User
+	Roles       []Role
+	Permissions []opsv1.Permission
+}
+
+// User is a user.
+type User struct {
+	Name string `json:"username"`
+	Hash string `json:"password"` // bcrypt; empty if the server does not show it
+}
+
+// Role says that a user has a role.
+type Role struct {
+	Role string
+	User string `json:"username"`
+}
+
+// ErrLoginOff is returned for a Rollcall server that requires no login. It manages no accounts.
+var ErrLoginOff = errors.New("its login is off")
+
+// Accounts returns the users, roles and permissions.
+func (s *Server) Accounts(ctx context.Context) (a Accounts, err error) {
+	d, err := s.dialect(ctx)
+	if err != nil {
+		return a, err
+	}
+	prefix, suffix := "/nacos/v1/auth/", "s"
+	switch d {
+	case rollcall:
+		return s.rollcallAccounts(ctx)
+	case rnacos:
+		return a, refuse("r-nacos does not show its users on this port; create them with `rollcall users add`")
+	case nacos3:
+		prefix, suffix = "/nacos/v3/auth/", "/list"
+	case nacos1:
+	}
+	query := values("search", "accurate")
+	if a.Users, err = list(ctx, s, prefix+"user"+suffix, query, itself[User]); err != nil {
+		return a, err
+	}
+	if a.Roles, err = list(ctx, s, prefix+"role"+suffix, query, itself[Role]); err != nil {
+		return a, err
+	}
+	a.Permissions, err = list(ctx, s, prefix+"permission"+suffix, query, itself[opsv1.Permission])
+	return a, err
+}
+
+func (s *Server) rollcallAccounts(ctx context.Context) (a Accounts, err error) {
+	var self opsv1.Self
+	if err := s.get(ctx, operatorAPI+"/self", nil, &self); err != nil {
+		return a, err
+	}
+	if !self.Auth {
+		return a, ErrLoginOff
+	}
+	var users opsv1.Users
+	if err := s.get(ctx, operatorAPI+"/users", nil, &users); err != nil {
+		return a, err
+	}
+	for _, u := range users.Users {
+		a.Users = append(a.Users, User{Name: u.Name})
+		for _, role := range u.Roles {
+			a.Roles = append(a.Roles, Role{role, u.Name})
+		}
+	}
+	var permissions opsv1.Permissions
+	err = s.get(ctx, operatorAPI+"/permissions", nil, &permissions)
+	a.Permissions = permissions.Permissions
+	return a, err
+}
+
+// AddUser creates a user in Rollcall.
+func (s *Server) AddUser(ctx context.Context, u User) error {
+	if u.Hash == "" {
+		return refuse("its password hash is not shown; create the user with `rollcall users add`, and import again")
+	}
+	return s.submit(ctx, http.MethodPost, operatorAPI+"/users", values("name", u.Name, "passwordHash", u.Hash))
+}
+
+// AddRole gives a role to a user in Rollcall.
+func (s *Server) AddRole(ctx context.Context, r Role) error {
+	return s.submit(ctx, http.MethodPost, operatorAPI+"/roles", values("role", r.Role, "user", r.User))
+}
+
+// AddPermission gives a permission to a role in Rollcall.
+func (s *Server) AddPermission(ctx context.Context, p opsv1.Permission) error {
+	return s.submit(ctx, http.MethodPost, operatorAPI+"/permissions", values("role", p.Role, "resource", p.Resource, "action", p.Action))
+}

@@ -1,0 +1,224 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5" //nolint:gosec // the protocol identifies contents by MD5
+	"encoding/hex"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// Key names a configuration. The default namespace is [Public].
+type Key = opsv1.ConfigKey
+
+// Config is a configuration with its gray releases. The zero value is a missing one.
+type Config struct {
+	// Versions has the normal version under the name "", and the gray ones under the names of
+	// their releases.
+	Versions map[string]Version
+	// Edited is true if the server knows that somebody other than an import or a mirror made the
+	// last change, which may be the deletion. Copied is true if it knows the opposite.
+	Edited, Copied bool
+	// Hidden is true if Nacos has another row with another content under the tenant "public",
+	// besides this one under the empty tenant.
+	Hidden bool
+}
+
+// Version is a version of a configuration, or of one of its gray releases.
+type Version struct {
+	Content, DataKey string
+	// ConfigAttributes are empty for gray versions.
+	opsv1.ConfigAttributes
+	// Partial is true if the server does not show Use, Effect and Schema.
+	Partial  bool
+	Gray     opsv1.GrayRule
+	Original opsv1.ConfigOriginal
+	// Deleted is set for deletions in a history.
+	Deleted bool
+
+	number int64 // in Rollcall
+}
+
+// MD5 returns the checksum of the content.
+func (v *Version) MD5() string {
+	sum := md5.Sum([]byte(v.Content)) //nolint:gosec // see the import
+	return hex.EncodeToString(sum[:])
+}
+
+// Exists reports whether the configuration has any version.
+func (c Config) Exists() bool { return len(c.Versions) > 0 }
+
+// releases returns the names of the versions of both configurations, the normal one first.
+func releases(a, b Config) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(a.Versions)), maps.Keys(b.Versions)))))
+}
+
+// Differences names what differs between two configurations.
+func Differences(a, b Config) (parts []string) {
+	for _, name := range releases(a, b) {
+		x, inA := a.Versions[name]
+		y, inB := b.Versions[name]
+		switch {
+		case inA == inB && x.equal(&y):
+		case name != "":
+			parts = append(parts, "gray release "+name)
+		case x.Content != y.Content || x.DataKey != y.DataKey:
+			parts = append(parts, "content")
+		default:
+			parts = append(parts, "attributes")
+		}
+	}
+	return parts
+}
+
+func (v *Version) equal(other *Version) bool {
+	a, b := v.ConfigAttributes, other.ConfigAttributes
+	if v.Partial || other.Partial {
+		a.Use, a.Effect, a.Schema = b.Use, b.Effect, b.Schema
+	}
+	a.Tags, b.Tags = sortedList(a.Tags), sortedList(b.Tags)
+	ruleA, ruleB := v.Gray, other.Gray
+	ruleA.Addresses, ruleB.Addresses = sortedList(ruleA.Addresses), sortedList(ruleB.Addresses)
+	return v.Content == other.Content && v.DataKey == other.DataKey && a == b && ruleA == ruleB
+}
+
+// sortedList returns the canonical form of a list with commas.
+func sortedList(text string) string {
+	items := strings.Split(text, ",")
+	for i := range items {
+		items[i] = strings.TrimSpace(items[i])
+	}
+	slices.Sort(items)
+	return strings.Trim(strings.Join(slices.Compact(items), ","), ",")
+}
+
+// Listed is an entry in the list of configurations.
+type Listed struct {
+	Key
+	// Twice is true if Nacos has rows under both the empty tenant and "public".
+	Twice bool
+}
+
+// Configs lists the configurations of the namespaces. If these are all that the server lists, set
+// unlisted to get those of other namespaces as well.
+func (s *Server) Configs(ctx context.Context, namespaces []string, unlisted bool) ([]Listed, error) {
+	d, err := s.dialect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if unlisted && d != rnacos {
+		all, err := s.configsOf(ctx, d, "*")
+		if !hasStatus(err, http.StatusBadRequest) { // newer versions may refuse the pattern
+			return all, err
+		}
+	}
+	var all []Listed
+	for _, namespace := range namespaces {
+		some, err := s.configsOf(ctx, d, namespace)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func (s *Server) configsOf(ctx context.Context, d dialect, namespace string) ([]Listed, error) {
+	if d == rollcall {
+		return s.rollcallConfigs(ctx, namespace)
+	}
+	return s.nacosConfigs(ctx, d, namespace)
+}
+
+// CountConfigs returns the number of configurations in a namespace. It is cheaper than listing
+// them.
+func (s *Server) CountConfigs(ctx context.Context, namespace string) (int, error) {
+	d, err := s.dialect(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if d == rollcall {
+		var answer opsv1.Configs
+		err := s.get(ctx, operatorAPI+"/configs", values("namespace", namespace, "limit", "1"), &answer)
+		return answer.Total, err
+	}
+	var answer struct{ TotalCount int }
+	path, query := searchOf(d, tenantsOf(d, namespace)[0])
+	err = s.get(ctx, path, with(query, "pageNo", "1", "pageSize", "1"), &answer)
+	return answer.TotalCount, err
+}
+
+// Config returns a configuration. Nacos does not list tagged releases, so Config looks for those
+// that its history names and those that hint has.
+func (s *Server) Config(ctx context.Context, key Listed, hint Config) (Config, error) {
+	d, err := s.dialect(ctx)
+	switch {
+	case err != nil:
+		return Config{}, err
+	case d == rollcall:
+		return s.rollcallConfig(ctx, key.Key)
+	default:
+		return s.nacosConfig(ctx, d, key, hint)
+	}
+}
+
+// Change replaces one state of a configuration by another.
+type Change struct {
+	Key
+	// Have is what Config returned. The write fails if the content has changed since, as far as the
+	// server can check that.
+	Have, Want Config
+	// Past are old versions, oldest first. Rollcall stores them if the key has no versions.
+	Past []Version
+}
+
+// Write changes configurations. Rollcall makes all changes or none.
+func (s *Server) Write(ctx context.Context, changes ...Change) error {
+	d, err := s.dialect(ctx)
+	if err != nil {
+		return err
+	}
+	if d == rollcall {
+		return s.rollcallWrite(ctx, changes)
+	}
+	for i := range changes {
+		if err := s.nacosWrite(ctx, d, &changes[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// differing returns the names of the versions that a change publishes or deletes.
+func (c *Change) differing() []string {
+	return slices.DeleteFunc(releases(c.Have, c.Want), func(name string) bool {
+		have, had := c.Have.Versions[name]
+		want, wanted := c.Want.Versions[name]
+		return had == wanted && have.equal(&want)
+	})
+}
+
+// History returns the normal versions before the current one, oldest first, with deletions.
+func (s *Server) History(ctx context.Context, key Key) ([]Version, error) {
+	d, err := s.dialect(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case d == rollcall:
+		return s.rollcallHistory(ctx, key)
+	case d == rnacos:
+		return nil, refuse("r-nacos does not show histories on this port")
+	default:
+		return s.nacosHistory(ctx, d, key)
+	}
+}
+
+// CompareKeys orders keys by namespace, group and data ID.
+func CompareKeys(a, b Key) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.DataID, b.DataID))
+}

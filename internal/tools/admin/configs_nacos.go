@@ -1,0 +1,379 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+const (
+	configsV1 = "/nacos/v1/cs/configs"
+	configsV3 = "/nacos/v3/admin/cs/config"
+	// maxHistory limits the versions of one configuration that are read. It is the largest page
+	// of Nacos.
+	maxHistory = 500
+	tagPrefix  = "tag_"
+)
+
+// tenantsOf returns the tenants under which Nacos may store the configurations of a namespace, the
+// usual one first.
+func tenantsOf(d dialect, namespace string) []string {
+	switch {
+	case namespace != Public || d == nacos3:
+		return []string{namespace}
+	case d == nacos1:
+		return []string{"", Public}
+	default:
+		return []string{""}
+	}
+}
+
+func tenantOf(key Key) string { return tenantsOf(nacos1, key.Namespace)[0] }
+
+func keyV1(key Key, tenant string) url.Values {
+	return values("tenant", tenant, "group", key.Group, "dataId", key.DataID)
+}
+
+func keyV3(key Key) url.Values {
+	return values("namespaceId", key.Namespace, "groupName", key.Group, "dataId", key.DataID)
+}
+
+// row is a configuration or an entry of its history, in the forms of all versions.
+type row struct {
+	ID                                            json.Number
+	Tenant, NamespaceID, Group, GroupName, DataID string
+	Content, EncryptedDataKey                     string
+	Type, AppName, Desc, ConfigTags               string
+	Use, Effect, Schema                           string
+	ModifyTime                                    int64
+	CreateUser, CreateIP                          string
+	BetaIps, GrayRule                             string
+
+	OpType, PublishType, GrayName, ExtInfo string
+	SrcUser, SrcIP                         string
+	LastModifiedTime                       any // a text or milliseconds
+}
+
+// version returns the normal version in a row.
+func (r *row) version(d dialect) Version {
+	return Version{
+		Content: r.Content, DataKey: r.EncryptedDataKey, Partial: d != nacos1, Original: r.original(),
+		ConfigAttributes: opsv1.ConfigAttributes{
+			Type: knownType(r.Type), App: r.AppName, Description: r.Desc, Tags: r.ConfigTags, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
+		},
+	}
+}
+
+// knownType returns the type as a publish would store it. Imports into Nacos store any text.
+func knownType(name string) string {
+	switch name = strings.ToLower(name); name {
+	case "json", "xml", "yaml", "html", "properties", "toml", "unset":
+		return name
+	case "yml":
+		return "yaml"
+	default:
+		return "text"
+	}
+}
+
+func (r *row) original() opsv1.ConfigOriginal {
+	o := opsv1.ConfigOriginal{Time: r.ModifyTime, By: cmp.Or(r.SrcUser, r.CreateUser), From: ipOf(cmp.Or(r.SrcIP, r.CreateIP))}
+	switch at := r.LastModifiedTime.(type) {
+	case float64:
+		o.Time = int64(at)
+	case string:
+		for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05.999-0700"} {
+			if t, err := time.Parse(layout, at); err == nil {
+				o.Time = t.UnixMilli()
+			}
+		}
+	}
+	return o
+}
+
+// ipOf returns the IP address in a text, or "". Nacos stores whatever a header says.
+func ipOf(text string) string {
+	if a, err := netip.ParseAddrPort(text); err == nil {
+		return a.Addr().String()
+	}
+	if _, err := netip.ParseAddr(text); err != nil {
+		return ""
+	}
+	return text
+}
+
+// searchOf returns the request that lists a tenant, which may be *.
+func searchOf(d dialect, tenant string) (path string, query url.Values) {
+	search := "accurate"
+	if tenant == "*" {
+		search = "blur"
+	}
+	switch d {
+	case nacos3:
+		return configsV3 + "/list", values("search", search, "namespaceId", tenant, "dataId", "", "groupName", "")
+	case rnacos: // it takes empty filters literally
+		return configsV1, values("search", search, "tenant", tenant)
+	default:
+		return configsV1, values("search", search, "tenant", tenant, "dataId", "", "group", "")
+	}
+}
+
+func (s *Server) nacosConfigs(ctx context.Context, d dialect, namespace string) ([]Listed, error) {
+	type entry struct{ Tenant, NamespaceID, Group, GroupName, DataID string }
+	rows := make(map[Key]int)
+	for _, tenant := range tenantsOf(d, namespace) {
+		path, query := searchOf(d, tenant)
+		entries, err := list(ctx, s, path, query, itself[entry])
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			rows[Key{Namespace: cmp.Or(e.Tenant, e.NamespaceID, Public), Group: cmp.Or(e.Group, e.GroupName), DataID: e.DataID}]++
+		}
+	}
+	var all []Listed
+	for _, key := range slices.SortedFunc(maps.Keys(rows), CompareKeys) {
+		all = append(all, Listed{key, rows[key] > 1 && d == nacos1}) // 3.x keeps both rows equal
+	}
+	return all, nil
+}
+
+// detail returns the row of a configuration, or nil.
+func (s *Server) detail(ctx context.Context, d dialect, key Key, tenant string) (r *row, err error) {
+	switch d {
+	case nacos3:
+		if err = s.get(ctx, configsV3, keyV3(key), &r); absent(err) {
+			err = nil
+		}
+	case rnacos:
+		var p page[*row]
+		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "search", "accurate"), &p)
+		if len(p.PageItems) > 0 {
+			r = p.PageItems[0]
+		}
+	default:
+		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "show", "all"), &r)
+	}
+	if err == nil && r != nil && r.DataID == "" {
+		return nil, refuse("the answer of %s is no configuration", s.Name)
+	}
+	return r, err
+}
+
+// locate returns the row of a configuration with its tenant. If there is no row, the tenant is the
+// usual one.
+func (s *Server) locate(ctx context.Context, d dialect, key Key) (*row, string, error) {
+	tenants := tenantsOf(d, key.Namespace)
+	for _, tenant := range tenants {
+		if r, err := s.detail(ctx, d, key, tenant); r != nil || err != nil {
+			return r, tenant, err
+		}
+	}
+	return nil, tenants[0], nil
+}
+
+func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Config) (Config, error) {
+	r, tenant, err := s.locate(ctx, d, key.Key)
+	if r == nil || err != nil {
+		return Config{}, err // Nacos serves no gray version without a normal one
+	}
+	c := Config{Versions: map[string]Version{"": r.version(d)}, Copied: r.CreateUser == copySource}
+	if d == rnacos {
+		return c, nil
+	}
+	if key.Twice {
+		other, err := s.detail(ctx, d, key.Key, Public)
+		if err != nil {
+			return Config{}, err
+		}
+		c.Hidden = other != nil && other.Content != r.Content
+	}
+	if err := s.readBeta(ctx, d, key.Key, tenant, c); err != nil {
+		return Config{}, err
+	}
+	return c, s.readTagged(ctx, d, key.Key, tenant, c, hint)
+}
+
+// readBeta adds the beta release to c, if there is one.
+func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string, c Config) (err error) {
+	answer := struct {
+		Code int
+		Data *row
+	}{Code: http.StatusOK}
+	if d == nacos3 {
+		err = s.get(ctx, configsV3+"/beta", keyV3(key), &answer.Data)
+	} else {
+		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "beta", "true"), &answer)
+	}
+	switch {
+	case err != nil && !absent(err):
+		return err
+	case answer.Code != http.StatusOK:
+		return refuse("%s answered code %d for the beta release", s.Name, answer.Code)
+	case answer.Data != nil:
+		r := answer.Data
+		var rule struct{ Expr string }
+		_ = json.Unmarshal([]byte(r.GrayRule), &rule) // only 3.x has it
+		c.Versions["beta"] = Version{
+			Content: r.Content, DataKey: r.EncryptedDataKey, Original: r.original(), Gray: opsv1.GrayRule{Addresses: cmp.Or(r.BetaIps, rule.Expr)},
+		}
+	}
+	return nil
+}
+
+// readTagged adds the tagged releases to c that its history or hint names.
+func (s *Server) readTagged(ctx context.Context, d dialect, key Key, tenant string, c, hint Config) error {
+	rows, err := s.historyRows(ctx, d, key, tenant)
+	if err != nil {
+		return err
+	}
+	names := slices.Collect(maps.Keys(hint.Versions))
+	for _, r := range rows {
+		if r.PublishType == "gray" && r.GrayName == "" { // 3.x has the name only in the details
+			if r, err = s.historyRow(ctx, d, key, tenant, r.ID); err != nil {
+				return err
+			}
+		}
+		names = append(names, r.GrayName)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		tag, tagged := strings.CutPrefix(name, tagPrefix)
+		if !tagged {
+			continue
+		}
+		content, err := s.send(ctx, Request{Method: http.MethodGet, Path: configsV1, Query: with(keyV1(key, tenant), "tag", tag)})
+		switch {
+		case absent(err):
+		case err != nil:
+			return err
+		case !utf8.Valid(content):
+			return refuse("the gray release %s is not UTF-8", name)
+		default:
+			c.Versions[name] = Version{Content: string(content), Gray: opsv1.GrayRule{Tag: tag}}
+		}
+	}
+	return nil
+}
+
+// historyRows returns the history without contents, newest first.
+func (s *Server) historyRows(ctx context.Context, d dialect, key Key, tenant string) ([]row, error) {
+	path, query := "/nacos/v1/cs/history", with(keyV1(key, tenant), "search", "accurate")
+	if d == nacos3 {
+		path, query = "/nacos/v3/admin/cs/history/list", keyV3(key)
+	}
+	return list(ctx, s, path, query, func(r row) json.Number { return r.ID })
+}
+
+func (s *Server) historyRow(ctx context.Context, d dialect, key Key, tenant string, id json.Number) (r row, err error) {
+	path, query := "/nacos/v1/cs/history", keyV1(key, tenant)
+	if d == nacos3 {
+		path, query = "/nacos/v3/admin/cs/history", keyV3(key)
+	}
+	err = s.get(ctx, path, with(query, "nid", id.String()), &r)
+	return r, err
+}
+
+// nacosHistory converts the history of Nacos. The row of an update or deletion has the content
+// from before it, so the time and author of that content are those of the previous row.
+func (s *Server) nacosHistory(ctx context.Context, d dialect, key Key) (past []Version, err error) {
+	_, tenant, err := s.locate(ctx, d, key)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.historyRows(ctx, d, key, tenant)
+	if err != nil {
+		return nil, err
+	}
+	rows = slices.DeleteFunc(rows, func(r row) bool { return r.PublishType == "gray" })
+	var previous opsv1.ConfigOriginal
+	for _, listed := range slices.Backward(rows[:min(len(rows), maxHistory)]) {
+		written, op := previous, strings.TrimSpace(listed.OpType)
+		if previous = listed.original(); op == "I" {
+			continue
+		}
+		r, err := s.historyRow(ctx, d, key, tenant, listed.ID)
+		if err != nil {
+			return nil, err
+		}
+		if strings.TrimSpace(r.Content) == "" { // the row has just expired
+			continue
+		}
+		var extra map[string]string
+		_ = json.Unmarshal([]byte(r.ExtInfo), &extra) // versions before 2.5 have none
+		r.Type, r.ConfigTags, r.Desc = extra["type"], extra["config_tags"], extra["c_desc"]
+		r.Use, r.Effect, r.Schema = extra["c_use"], extra["effect"], extra["c_schema"]
+		v := r.version(d)
+		v.Original = written
+		v.Original.Time = cmp.Or(written.Time, previous.Time) // the previous row has expired
+		if past = append(past, v); op == "D" {
+			past = append(past, Version{Deleted: true, Original: previous})
+		}
+	}
+	return past, nil
+}
+
+func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
+	_, tenant, err := s.locate(ctx, d, c.Key)
+	if err != nil {
+		return err
+	}
+	key, names := keyV1(c.Key, tenant), c.differing()
+	if !c.Want.Exists() {
+		slices.Reverse(names) // gray releases outlive the normal version
+	}
+	for _, name := range names {
+		have, had := c.Have.Versions[name]
+		want, wanted := c.Want.Versions[name]
+		switch {
+		case wanted:
+			condition := "0" // no content has this checksum
+			if had {
+				condition = have.MD5()
+			}
+			err = s.nacosPublish(ctx, d, key, name, &want, condition)
+		case name == "":
+			err = s.submit(ctx, http.MethodDelete, configsV1, key)
+		case have.Gray.Tag != "": // since 2.5 the parameter is the name of the release
+			err = cmp.Or(s.submit(ctx, http.MethodDelete, configsV1, with(key, "tag", name)),
+				s.submit(ctx, http.MethodDelete, configsV1, with(key, "tag", have.Gray.Tag)))
+		case d == nacos3:
+			err = s.submit(ctx, http.MethodDelete, configsV3+"/beta", keyV3(c.Key))
+		default:
+			err = s.submit(ctx, http.MethodDelete, configsV1, with(key, "beta", "true"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, name string, v *Version, condition string) error {
+	form := with(key, "content", v.Content, "encryptedDataKey", v.DataKey, "src_user", copySource)
+	header := http.Header{}
+	switch {
+	case name == "":
+		form = with(form, "type", v.Type, "appName", v.App, "desc", v.Description, "config_tags", v.Tags, "use", v.Use, "effect", v.Effect, "schema", v.Schema)
+		header.Set("casMd5", condition)
+	case d != rnacos && v.Gray.Addresses != "":
+		header.Set("betaIps", sortedList(v.Gray.Addresses))
+	case d != rnacos && v.Gray.Tag != "":
+		form.Set("tag", v.Gray.Tag)
+	default:
+		return refuse("%s has no gray releases such as %s", s.Name, name)
+	}
+	r := formRequest(http.MethodPost, configsV1, form)
+	maps.Copy(r.Header, header)
+	return s.call(ctx, r, nil)
+}

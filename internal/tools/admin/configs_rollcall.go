@@ -1,0 +1,162 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// copySource labels the versions that an import or a mirror has written. It is the author's name
+// in Nacos, which has no labels.
+const copySource = "rollcall-import"
+
+func keyQuery(key Key) url.Values {
+	return values("namespace", key.Namespace, "group", key.Group, "dataId", key.DataID)
+}
+
+func (s *Server) rollcallConfigs(ctx context.Context, namespace string) (all []Listed, err error) {
+	query := values("namespace", namespace, "limit", "2000")
+	for {
+		var answer opsv1.Configs
+		switch err := s.get(ctx, operatorAPI+"/configs", query, &answer); {
+		case unknownPath(err) && all == nil: // a version without configurations
+			return nil, nil
+		case err != nil:
+			return nil, err
+		case answer.Stale:
+			return nil, fmt.Errorf("%s has no contact with its leader, so its list of configurations may be out of date", s.Name)
+		}
+		for i := range answer.Configs {
+			all = append(all, Listed{Key: answer.Configs[i].ConfigKey})
+		}
+		if answer.Next == "" || answer.Next == query.Get("after") {
+			return all, nil
+		}
+		query.Set("after", answer.Next)
+	}
+}
+
+func versionOf(v *opsv1.ConfigVersion) Version {
+	version := Version{
+		Content: v.Content, DataKey: v.DataKey, number: v.Version, Deleted: v.Change == opsv1.ConfigDeleted,
+		Original: opsv1.ConfigOriginal{Time: v.Time, By: v.Author.Stated, From: ipOf(v.Author.From), Message: v.Message},
+	}
+	if version.Original.By == "" {
+		version.Original.By = v.Author.User
+	}
+	if v.Gray != nil {
+		version.Gray = v.Gray.GrayRule
+	} else {
+		version.ConfigAttributes = v.ConfigAttributes
+	}
+	return version
+}
+
+func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
+	var answer opsv1.Config
+	err := s.get(ctx, operatorAPI+"/config", keyQuery(key), &answer)
+	if err != nil && !absent(err) {
+		return Config{}, err
+	}
+	if err != nil || answer.Change == opsv1.ConfigDeleted {
+		last, err := s.rollcallVersions(ctx, key, 1)
+		return Config{Edited: len(last) > 0 && last[0].Author.Source != copySource}, err
+	}
+	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource}
+	if answer.Gray == nil {
+		c.Versions[""] = versionOf(&answer.ConfigVersion)
+	}
+	for i := range answer.Releases {
+		name := answer.Releases[i].Gray.Name
+		var gray opsv1.Config
+		if err := s.get(ctx, operatorAPI+"/config", with(keyQuery(key), "gray", name), &gray); err != nil {
+			return Config{}, err
+		}
+		c.Versions[name] = versionOf(&gray.ConfigVersion)
+		c.Copied = c.Copied && gray.Author.Source == copySource
+	}
+	c.Edited = !c.Copied
+	return c, nil
+}
+
+// rollcallVersions returns the newest versions without their contents.
+func (s *Server) rollcallVersions(ctx context.Context, key Key, limit int) ([]opsv1.ConfigVersion, error) {
+	var answer opsv1.ConfigVersions
+	err := s.get(ctx, operatorAPI+"/config/versions", with(keyQuery(key), "limit", strconv.Itoa(limit)), &answer)
+	if absent(err) {
+		return nil, nil
+	}
+	return answer.Versions, err
+}
+
+func (s *Server) rollcallHistory(ctx context.Context, key Key) (past []Version, err error) {
+	versions, err := s.rollcallVersions(ctx, key, maxHistory)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range slices.Backward(versions) {
+		if v.Live || v.Gray != nil {
+			continue
+		}
+		old := opsv1.Config{ConfigVersion: v}
+		if v.Change != opsv1.ConfigDeleted {
+			if err := s.get(ctx, operatorAPI+"/config", with(keyQuery(key), "version", strconv.FormatInt(v.Version, 10)), &old); err != nil {
+				return nil, err
+			}
+		}
+		past = append(past, versionOf(&old.ConfigVersion))
+	}
+	return past, nil
+}
+
+func (v *Version) change() opsv1.ConfigChange {
+	change := opsv1.ConfigChange{Content: v.Content, DataKey: v.DataKey, Delete: v.Deleted, Original: &v.Original}
+	switch {
+	case v.Gray != opsv1.GrayRule{}:
+		change.Gray = &v.Gray
+	case !v.Deleted:
+		change.Type, change.App, change.Description, change.Tags = &v.Type, &v.App, &v.Description, &v.Tags
+		if !v.Partial {
+			change.Use, change.Effect, change.Schema = &v.Use, &v.Effect, &v.Schema
+		}
+	}
+	return change
+}
+
+func (s *Server) rollcallWrite(ctx context.Context, changes []Change) error {
+	// Clients get a content with syntax errors from the other server as well.
+	request := opsv1.ConfigApply{Source: copySource, Force: true}
+	for i := range changes {
+		c := &changes[i]
+		for _, name := range c.differing() {
+			have := c.Have.Versions[name]
+			want, wanted := c.Want.Versions[name]
+			if !wanted {
+				want = Version{Deleted: true, Gray: have.Gray}
+			}
+			change := want.change()
+			change.ConfigKey, change.IfVersion = c.Key, &have.number
+			for n := range c.Past {
+				if name == "" {
+					change.Past = append(change.Past, c.Past[n].change())
+				}
+			}
+			request.Changes = append(request.Changes, change)
+			if name == "" && !c.Want.Exists() {
+				break // the deletion ends the gray releases
+			}
+		}
+	}
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	header := http.Header{"Content-Type": {"application/json"}}
+	return s.call(ctx, Request{Method: http.MethodPost, Path: operatorAPI + "/configs/apply", Header: header, Body: body}, nil)
+}

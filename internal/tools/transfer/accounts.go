@@ -1,0 +1,76 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// firstAdmin is the user that every server creates by itself.
+const firstAdmin = "nacos"
+
+// accounts adds the missing users, roles and permissions. Existing users keep their passwords.
+func (r *run) accounts(ctx context.Context, _ []string) error {
+	theirs, err := r.from.Accounts(ctx)
+	if errors.Is(err, admin.ErrLoginOff) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	r.count(KindUser, len(theirs.Users))
+	r.count(KindRole, len(theirs.Roles))
+	r.count(KindPermission, len(theirs.Permissions))
+	ours, err := r.to.Accounts(ctx)
+	if errors.Is(err, admin.ErrLoginOff) {
+		for _, u := range theirs.Users {
+			if u.Name != firstAdmin {
+				r.leaveOut(KindUser, u.Name, "the login of Rollcall is off; start it with --auth=on, or import with --skip accounts")
+			}
+		}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, u := range theirs.Users {
+		if !slices.ContainsFunc(ours.Users, func(o admin.User) bool { return o.Name == u.Name }) {
+			if err := r.mend(Item{KindUser, u.Name, missing}, func() error { return r.to.AddUser(ctx, u) }); err != nil {
+				return err
+			}
+		}
+	}
+	for _, role := range theirs.Roles {
+		if !slices.Contains(ours.Roles, role) {
+			if err := r.mend(Item{KindRole, role.Role + " of " + role.User, missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
+				return err
+			}
+		}
+	}
+	granted := make(map[opsv1.Permission]bool)
+	for _, p := range ours.Permissions {
+		granted[canonical(p)] = true
+	}
+	for _, p := range theirs.Permissions {
+		if !granted[canonical(p)] {
+			granted[canonical(p)] = true
+			item := Item{KindPermission, p.Role + " " + p.Action + " " + p.Resource, missing}
+			if err := r.mend(item, func() error { return r.to.AddPermission(ctx, p) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// canonical spells out the default namespace in a permission.
+func canonical(p opsv1.Permission) opsv1.Permission {
+	if strings.HasPrefix(p.Resource, ":") {
+		p.Resource = admin.Public + p.Resource
+	}
+	return p
+}

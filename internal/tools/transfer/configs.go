@@ -1,0 +1,138 @@
+package transfer
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// A batch is written when it has this many configurations or bytes.
+const (
+	batchSize  = 200
+	batchBytes = 4 << 20
+)
+
+// batch collects changes of configurations. Each write waits for the disks of the cluster.
+type batch struct {
+	mu      sync.Mutex
+	changes []admin.Change
+	bytes   int
+}
+
+// add adds a change. If the batch is full, it returns all changes and empties it.
+func (b *batch) add(c admin.Change) (full []admin.Change) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.changes = append(b.changes, c)
+	for _, v := range c.Want.Versions {
+		b.bytes += len(v.Content)
+	}
+	for i := range c.Past {
+		b.bytes += len(c.Past[i].Content)
+	}
+	if len(b.changes) >= batchSize || b.bytes >= batchBytes {
+		full, b.changes, b.bytes = b.changes, nil, 0
+	}
+	return full
+}
+
+func (r *run) configs(ctx context.Context, namespaces []string) error {
+	keys, err := r.from.Configs(ctx, namespaces, r.Namespaces == nil)
+	if err != nil {
+		return err
+	}
+	var b batch
+	err = each(ctx, r, "configurations", workers, keys, func(ctx context.Context, key admin.Listed) error {
+		change, err := r.config(ctx, key)
+		if change == nil {
+			return r.tolerate(KindConfig, key.String(), err)
+		}
+		return r.write(ctx, b.add(*change))
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.write(ctx, b.changes); err != nil || r.Mode != Verify {
+		return err
+	}
+	ours, err := r.to.Configs(ctx, namespaces, r.Namespaces == nil)
+	if err != nil {
+		return err
+	}
+	listed := make(map[admin.Key]bool, len(keys))
+	for _, key := range keys {
+		listed[key.Key] = true
+	}
+	for _, key := range ours {
+		if !listed[key.Key] {
+			r.extra(KindConfig, key.String())
+		}
+	}
+	return r.listeners(ctx, keys)
+}
+
+// config compares a configuration, and returns the change that it needs, or nil.
+func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Change, err error) {
+	ours, err := r.to.Config(ctx, admin.Listed{Key: key.Key}, admin.Config{})
+	if err != nil {
+		return nil, err
+	}
+	theirs, err := r.from.Config(ctx, key, ours)
+	if err != nil || !theirs.Exists() { // it was just deleted
+		return nil, err
+	}
+	r.count(KindConfig, 1)
+	if theirs.Hidden {
+		r.leaveOut(KindConfig, key.String(), `there are two with different contents; the one of the empty namespace is taken, `+
+			`and the one of the namespace "public" is not. Delete one of them, or make them equal`)
+	}
+	change = &admin.Change{Key: key.Key, Have: ours, Want: theirs}
+	switch {
+	case len(admin.Differences(theirs, ours)) == 0:
+		return nil, nil //nolint:nilnil // there is no change
+	case ours.Edited && !r.Overwrite:
+		what := "was deleted in "
+		if ours.Exists() {
+			what = describe(change) + ", and was edited in "
+		}
+		r.leaveOut(KindConfig, key.String(), what+r.to.Name+"; --overwrite replaces that")
+		return nil, nil //nolint:nilnil // there is no change
+	case r.History && r.Mode == Import && !ours.Exists():
+		// A configuration without its history would count as complete in the next import.
+		if change.Past, err = r.from.History(ctx, key.Key); err != nil {
+			return nil, err
+		}
+	}
+	return change, nil
+}
+
+func describe(c *admin.Change) string {
+	if !c.Have.Exists() {
+		return missing
+	}
+	return "differs in " + strings.Join(admin.Differences(c.Want, c.Have), ", ")
+}
+
+// write makes changes. If Rollcall refuses them, it tries both halves, to find the cause.
+func (r *run) write(ctx context.Context, changes []admin.Change) (err error) {
+	if r.Mode == Import && len(changes) > 0 {
+		err = r.to.Write(ctx, changes...)
+	}
+	if admin.Refused(err) && len(changes) > 1 {
+		for half := range slices.Chunk(changes, (len(changes)+1)/2) {
+			if err := r.write(ctx, half); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for i := range changes {
+		if err := r.mend(Item{KindConfig, changes[i].String(), describe(&changes[i])}, func() error { return err }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,210 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// listServices returns the services of the source that are in the namespaces.
+func (r *run) listServices(ctx context.Context, namespaces []string) (map[rollcall.Service]int, error) {
+	all := make(map[rollcall.Service]int)
+	for _, namespace := range namespaces {
+		counts, err := r.from.Counts(ctx, namespace)
+		if err := r.tolerate(KindService, namespace+"/*", err); err != nil {
+			return nil, err
+		}
+		maps.Copy(all, counts)
+	}
+	return all, nil
+}
+
+func (r *run) services(ctx context.Context, namespaces []string) error {
+	theirs, err := r.listServices(ctx, namespaces)
+	if err != nil {
+		return err
+	}
+	return each(ctx, r, "services", workers, slices.Collect(maps.Keys(theirs)), func(ctx context.Context, name rollcall.Service) error {
+		return r.tolerate(KindService, name.String(), r.service(ctx, name))
+	})
+}
+
+// service compares a service. Probes come before instances, which would otherwise be probed in the
+// wrong way.
+func (r *run) service(ctx context.Context, name rollcall.Service) error {
+	theirs, err := r.from.Service(ctx, name)
+	if theirs == nil { // Nacos removes empty services at any time
+		return err
+	}
+	r.count(KindService, 1)
+	r.count(KindCluster, len(theirs.Clusters))
+	ours, err := r.to.Service(ctx, name)
+	if err != nil {
+		return err
+	}
+	exists := ours != nil
+	ours = cmp.Or(ours, &admin.Service{})
+	if !theirs.Equal(ours.Settings) || !exists && !comesWithClients(theirs) {
+		item := Item{KindService, name.String(), missing}
+		if exists {
+			item.Detail = "differs in protect threshold, metadata or selector"
+		}
+		if err := r.mend(item, func() error { return r.to.PutService(ctx, name, theirs.Settings, exists) }); err != nil {
+			return err
+		}
+	}
+	for _, c := range theirs.Clusters {
+		have := admin.DefaultCluster(c.Name)
+		if n := slices.IndexFunc(ours.Clusters, func(o admin.Cluster) bool { return o.Name == c.Name }); n >= 0 {
+			have = ours.Clusters[n]
+		}
+		if !c.Equal(have) {
+			item := Item{KindCluster, name.String() + " " + c.Name, "differs in probe or metadata"}
+			if err := r.mend(item, func() error { return r.to.PutCluster(ctx, name, c) }); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.instances(ctx, name, theirs.Instances, ours.Instances); err != nil || r.Mode != Verify {
+		return err
+	}
+	for _, i := range ours.Instances {
+		same := func(o rollcall.Instance) bool { return o.IP == i.IP && o.Port == i.Port && o.Cluster == i.Cluster }
+		if !i.Ephemeral && !slices.ContainsFunc(theirs.Instances, same) {
+			r.extra(KindInstance, instanceName(name, &i))
+		}
+	}
+	return r.subscribers(ctx, name)
+}
+
+// comesWithClients reports whether a service exists only because running clients have registered.
+// An import does not create it, since it would then stay for good.
+func comesWithClients(s *admin.Service) bool {
+	return len(s.Instances) > 0 &&
+		!slices.ContainsFunc(s.Instances, func(i rollcall.Instance) bool { return !i.Ephemeral }) &&
+		!slices.ContainsFunc(s.Clusters, func(c admin.Cluster) bool { return !c.Equal(admin.DefaultCluster(c.Name)) })
+}
+
+func instanceName(service rollcall.Service, i *rollcall.Instance) string {
+	return service.String() + " " + i.Addr() + "/" + i.Cluster
+}
+
+func (r *run) instances(ctx context.Context, name rollcall.Service, theirs, ours []rollcall.Instance) error {
+	listed := make(map[string]*rollcall.Instance, len(ours))
+	for n := range ours {
+		listed[instanceName(name, &ours[n])] = &ours[n]
+	}
+	r.count(KindInstance, len(theirs))
+	for _, i := range theirs {
+		item := Item{KindInstance, instanceName(name, &i), missing}
+		have := listed[item.Name]
+		if have != nil {
+			item.Detail = instanceDifference(&i, have)
+		}
+		var err error
+		switch {
+		case i.Ephemeral:
+			err = r.ephemeral(ctx, name, item, &i, have)
+		case have == nil:
+			err = r.mend(item, func() error { return r.to.Register(ctx, name, admin.Unmarked(i)) })
+		case item.Detail != "":
+			err = r.mend(item, func() error { return r.replace(ctx, name, admin.Unmarked(i)) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// instanceDifference describes how have differs from want; "" if it does not.
+func instanceDifference(want, have *rollcall.Instance) string {
+	switch {
+	case admin.SameValues(want, have):
+		return ""
+	case want.Enabled != have.Enabled:
+		return fmt.Sprintf("enabled is %t instead of %t", have.Enabled, want.Enabled)
+	case want.Weight != have.Weight:
+		return fmt.Sprintf("weight is %g instead of %g", have.Weight, want.Weight)
+	case want.Ephemeral != have.Ephemeral:
+		return fmt.Sprintf("ephemeral is %t instead of %t", have.Ephemeral, want.Ephemeral)
+	default:
+		return "differs in metadata"
+	}
+}
+
+// replace registers a persistent instance again. An override in Rollcall hides the new values.
+func (r *run) replace(ctx context.Context, name rollcall.Service, want rollcall.Instance) error {
+	if err := r.to.Register(ctx, name, want); err != nil {
+		return err
+	}
+	now, err := r.to.Instances(ctx, name)
+	switch {
+	case err != nil || slices.ContainsFunc(now, func(i rollcall.Instance) bool {
+		return instanceName(name, &i) == instanceName(name, &want) && admin.SameValues(&i, &want)
+	}):
+		return err
+	case r.Overwrite:
+		return r.to.Update(ctx, name, want)
+	default:
+		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite replaces that", r.to.Name)}
+	}
+}
+
+// ephemeral handles an instance that belongs to a running client, which registers it again. Only
+// the decision to take it out of service would be lost.
+func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i, have *rollcall.Instance) error {
+	if admin.IsCopy(i) {
+		return nil
+	}
+	if r.Mode == Verify {
+		r.noteClient(admin.Client{IP: i.IP}, "registers", name.String())
+	}
+	switch {
+	case admin.InService(i):
+		if have == nil && r.Mode == Verify {
+			item.Detail = "missing; it comes with its client, or with the mirror"
+			return r.mend(item, nil)
+		}
+	case have == nil:
+		r.leaveOut(item.Kind, item.Name, "it is out of service, which Rollcall can record only while it has the instance; the mirror does that, or import again after the client has moved")
+	case admin.InService(have):
+		return r.mend(item, func() error { return r.to.TakeOut(ctx, name, *i) })
+	}
+	return nil
+}
+
+// Unmark removes the marks of the mirror from the persistent instances of a server, and returns
+// how many had one.
+func Unmark(ctx context.Context, s *admin.Server) (int, error) {
+	namespaces, err := s.Namespaces(ctx)
+	if err != nil {
+		return 0, err
+	}
+	r := &run{report: Report{Compared: make(map[string]int)}}
+	for _, n := range namespaces {
+		counts, err := s.Counts(ctx, n.ID)
+		if err != nil {
+			return 0, err
+		}
+		err = each(ctx, r, "", workers, slices.Collect(maps.Keys(counts)), func(ctx context.Context, name rollcall.Service) error {
+			instances, err := s.Instances(ctx, name)
+			for _, i := range instances {
+				if err == nil && !i.Ephemeral && admin.IsCopy(&i) {
+					err = s.Register(ctx, name, admin.Unmarked(i))
+					r.count(KindInstance, 1)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	return r.report.Compared[KindInstance], nil
+}

@@ -1,0 +1,268 @@
+// Package transfer imports what another server stores into Rollcall, and verifies that nothing is
+// missing. Both are the same comparison: an import mends each difference that it finds, so it can
+// be interrupted and repeated.
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// Mode says what [Run] does.
+type Mode int
+
+const (
+	// Import changes the target.
+	Import Mode = iota
+	// DryRun reports what Import would do.
+	DryRun
+	// Verify also reports what an import does not take: ephemeral instances and clients.
+	Verify
+)
+
+// The parts that [Options.Skip] can name.
+const (
+	Services = "services"
+	Configs  = "configs"
+	Accounts = "accounts"
+	Switches = "switches"
+)
+
+// Options say what is compared and changed.
+type Options struct {
+	Mode Mode
+	// Namespaces limits the services and configurations; nil means all.
+	Namespaces []string
+	Skip       []string
+	// History also imports the old versions of configurations.
+	History bool
+	// Overwrite replaces configurations and overrides that were edited in the target.
+	Overwrite bool
+	// OwnApp is the application name of the mirror, which does not count as a client.
+	OwnApp string
+	// Progress is called after each service and configuration, by one goroutine at a time. It may
+	// be nil.
+	Progress func(what string, done, total int)
+}
+
+// The kinds of objects.
+const (
+	KindNamespace  = "namespace"
+	KindService    = "service"
+	KindCluster    = "cluster"
+	KindInstance   = "instance"
+	KindConfig     = "configuration"
+	KindUser       = "user"
+	KindRole       = "role"
+	KindPermission = "permission"
+	KindSwitch     = "switch"
+)
+
+// missing is the detail of an object that the target does not have.
+const missing = "missing"
+
+// Item is an object that differs.
+type Item struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Detail string `json:"detail"`
+}
+
+// Report is the result of [Run].
+type Report struct {
+	// Changes are the differences that an import has mended, or would mend.
+	Changes []Item `json:"changes"`
+	// LeftOut is what an import cannot take or read, with the reason.
+	LeftOut []Item `json:"leftOut"`
+	// Extra are configurations and persistent instances that only the target has. They are new, or
+	// were deleted from the source after an import. Only Verify looks for them.
+	Extra []Item `json:"extra,omitempty"`
+	// Clients still use the source. Only Verify looks for them.
+	Clients []Client `json:"clients,omitempty"`
+	// Compared counts the objects of the source by kind.
+	Compared map[string]int `json:"compared"`
+}
+
+// workers is the number of services or configurations that are read at once.
+const workers = 12
+
+// run is one import or verification.
+type run struct {
+	Options
+	from, to *admin.Server
+
+	mu      sync.Mutex
+	report  Report
+	clients map[string]*Client
+}
+
+// Run compares two servers. It continues after a refused entry, and ends with an error if a
+// server is unavailable. The report is valid in both cases.
+func Run(ctx context.Context, from, to *admin.Server, options Options) (Report, error) {
+	r := &run{Options: options, from: from, to: to, clients: make(map[string]*Client)}
+	r.report = Report{Changes: []Item{}, LeftOut: []Item{}, Compared: make(map[string]int)}
+	err := r.all(ctx)
+	for _, items := range [][]Item{r.report.Changes, r.report.LeftOut, r.report.Extra} {
+		slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	}
+	r.report.Clients = r.sortedClients()
+	return r.report, err
+}
+
+func (r *run) all(ctx context.Context) error {
+	if _, err := r.from.IsRollcall(ctx); err != nil {
+		return err
+	}
+	if ok, err := r.to.IsRollcall(ctx); err != nil || !ok {
+		return cmp.Or(err, fmt.Errorf("%s is not Rollcall, and an import needs its operator API", r.to.Name))
+	}
+	namespaces, err := r.namespaces(ctx)
+	if err != nil {
+		return err
+	}
+	for _, part := range []struct {
+		name, kind string
+		run        func(context.Context, []string) error
+	}{
+		{Accounts, KindUser, r.accounts}, {Switches, KindSwitch, r.switches}, {Configs, KindConfig, r.configs}, {Services, KindService, r.services},
+	} {
+		if slices.Contains(r.Skip, part.name) {
+			continue
+		}
+		if err := r.tolerate(part.kind, "*", part.run(ctx, namespaces)); err != nil {
+			return err
+		}
+	}
+	if r.Mode == Verify {
+		return r.connections(ctx)
+	}
+	return nil
+}
+
+// mend records a difference. An import first calls fix, and records a refusal instead.
+func (r *run) mend(item Item, fix func() error) error {
+	if r.Mode == Import {
+		if err := fix(); err != nil {
+			return r.tolerate(item.Kind, item.Name, err)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Changes = append(r.report.Changes, item)
+	return nil
+}
+
+// tolerate records a refusal. It returns other errors, which end the run.
+func (r *run) tolerate(kind, name string, err error) error {
+	switch {
+	case err == nil:
+	case admin.Refused(err):
+		r.leaveOut(kind, name, err.Error())
+	default:
+		return fmt.Errorf("%s %s: %w", kind, name, err)
+	}
+	return nil
+}
+
+func (r *run) leaveOut(kind, name, reason string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.LeftOut = append(r.report.LeftOut, Item{kind, name, reason})
+}
+
+func (r *run) extra(kind, name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Extra = append(r.report.Extra, Item{kind, name, "only here, which loses nothing"})
+}
+
+func (r *run) count(kind string, n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Compared[kind] += n
+}
+
+// each calls f for all items, limit at a time, and reports the progress.
+func each[T any](ctx context.Context, r *run, what string, limit int, items []T, f func(context.Context, T) error) error {
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(limit)
+	done := 0
+	for _, item := range items {
+		if running.Err() != nil {
+			break
+		}
+		group.Go(func() error {
+			err := f(running, item)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if done++; r.Progress != nil && err == nil {
+				r.Progress(what, done, len(items))
+			}
+			return err
+		})
+	}
+	return cmp.Or(group.Wait(), context.Cause(ctx))
+}
+
+// namespaces compares the namespaces, and returns their IDs.
+func (r *run) namespaces(ctx context.Context) (ids []string, err error) {
+	theirs, err := r.from.Namespaces(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ours, err := r.to.Namespaces(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ids = slices.Clone(r.Namespaces)
+	for _, n := range theirs {
+		if r.Namespaces == nil {
+			ids = append(ids, n.ID)
+		}
+		if !n.Listed || n.ID == admin.Public || !slices.Contains(ids, n.ID) {
+			continue
+		}
+		r.count(KindNamespace, 1)
+		n.Name = cmp.Or(n.Name, n.ID)
+		if slices.Contains(ours, n) {
+			continue
+		}
+		item := Item{KindNamespace, n.ID, missing}
+		exists := slices.ContainsFunc(ours, func(o admin.Namespace) bool { return o.ID == n.ID && o.Listed })
+		if exists {
+			item.Detail = "differs in name or description"
+		}
+		if err := r.mend(item, func() error { return r.to.PutNamespace(ctx, n, exists) }); err != nil {
+			return nil, err
+		}
+	}
+	return ids, nil
+}
+
+func (r *run) switches(ctx context.Context, _ []string) error {
+	theirs, err := r.from.Switches(ctx)
+	if err != nil {
+		return err
+	}
+	ours, err := r.to.Switches(ctx)
+	if err != nil {
+		return err
+	}
+	r.count(KindSwitch, len(theirs))
+	for name, value := range theirs {
+		if ours[name] != value {
+			item := Item{KindSwitch, name, fmt.Sprintf("%s instead of %s", ours[name], value)}
+			if err := r.mend(item, func() error { return r.to.SetSwitch(ctx, name, value) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
