@@ -53,6 +53,7 @@ longer has. It never deletes what was published in another way.`,
 		if s.nacos {
 			return fmt.Errorf("%s is Nacos, which has no atomic changes; `%s` publishes the files one by one", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
 		}
+		s.noteNewNamespace(ctx, current)
 		if err := b.check(current, f.force); err != nil {
 			return err
 		}
@@ -133,7 +134,7 @@ func (s *session) add(b *batch, d *draft) {
 
 // finishReading names the entries that were left out, and refuses an empty batch: it is more likely
 // a wrong path than the wish to delete everything.
-func (s *session) finishReading(ctx context.Context, b *batch, path string) error {
+func (s *session) finishReading(b *batch, path string) error {
 	for _, l := range b.leftOut {
 		if !l.Harmless {
 			s.note("left out %s: %s", l.Name, l.Reason)
@@ -142,14 +143,20 @@ func (s *session) finishReading(ctx context.Context, b *batch, path string) erro
 	if len(b.drafts) == 0 {
 		return fmt.Errorf("%s has no configurations; they are files such as %s/orders.yaml", fileName(path), cmp.Or(s.group, remote.DefaultGroup))
 	}
-	// A mistyped namespace would get all configurations, and the applications none.
+	return nil
+}
+
+// noteNewNamespace warns before the first configurations go to a namespace that may be mistyped.
+func (s *session) noteNewNamespace(ctx context.Context, current snapshot) {
+	if len(current) > 0 {
+		return
+	}
 	switch problem, unknown := s.NamespaceProblem(ctx, s.Namespace); {
 	case problem != "":
 		s.note("note: %s", problem)
 	case unknown:
 		s.note("note: nobody has created a namespace %s; `rollcall namespaces` lists them", s.Namespace)
 	}
-	return nil
 }
 
 func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
@@ -168,7 +175,7 @@ func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
 			Type: f.Type, App: f.App, Description: f.Description, Tags: f.Tags, Use: f.Use, Effect: f.Effect, Schema: f.Schema,
 		}})
 	}
-	return b, s.finishReading(ctx, b, dir)
+	return b, s.finishReading(b, dir)
 }
 
 // check returns the problems of all drafts.

@@ -117,8 +117,7 @@ func (s *session) showList(ctx context.Context, f filter) error {
 		return err
 	}
 	if len(found) == 0 {
-		s.NoteNamespace(ctx)
-		s.note("no configurations match in namespace %s", s.NamespaceID())
+		s.noteNoMatch(ctx)
 	}
 	return s.Show(opsv1.Configs{Configs: found, Total: len(found)}, func(w io.Writer) {
 		if len(found) > 0 && s.nacos {
@@ -142,6 +141,15 @@ func (s *session) showList(ctx context.Context, f filter) error {
 			table.Row(w, s.name(c.ConfigKey), c.Type, number(c.Version), formatSize(c.Size), table.Stamp(c.Time), formatAuthor(c.Author), joined(append(remarks, c.Warning)...))
 		}
 	})
+}
+
+func (s *session) noteNoMatch(ctx context.Context) {
+	s.NoteNamespace(ctx)
+	if s.Login == nil {
+		s.note("no configurations match in namespace %s", s.NamespaceID())
+	} else {
+		s.note("no configurations that you may read match in namespace %s", s.NamespaceID())
+	}
 }
 
 func getCommand(p *program.Process) *cobra.Command {
@@ -206,8 +214,7 @@ case. The first three lines with it are shown for each.`,
 			return err
 		}
 		if len(found) == 0 {
-			s.NoteNamespace(ctx)
-			s.note("no configuration in namespace %s contains the text", s.NamespaceID())
+			s.noteNoMatch(ctx)
 		}
 		var b strings.Builder
 		for i := range found {

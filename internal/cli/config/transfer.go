@@ -152,6 +152,7 @@ atomic change. Unlike "config apply", it does not make the folder the source of 
 		if err != nil {
 			return err
 		}
+		s.noteNewNamespace(ctx, current)
 		var conflicts []*opsv1.Config
 		for _, d := range b.drafts {
 			c := current.of(d.ConfigKey)
@@ -205,5 +206,5 @@ func (s *session) readArchive(ctx context.Context, file string) (*batch, error) 
 			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, Type: &c.Type, App: given(c.App), Description: given(c.Description),
 		}})
 	}
-	return b, s.finishReading(ctx, b, file)
+	return b, s.finishReading(b, file)
 }

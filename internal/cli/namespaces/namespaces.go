@@ -41,7 +41,7 @@ func Command(p *program.Process) *cobra.Command {
 	})
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete ID",
-		Short:   "Delete a namespace",
+		Short:   "Delete a namespace that has no configurations",
 		Example: `  rollcall namespaces delete dev`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -125,6 +125,9 @@ func deleteNamespace(ctx context.Context, c *remote.Client, id string) error {
 	if !there {
 		return fmt.Errorf("%s has no namespace %s", c.Server(), id)
 	}
+	if err := checkNoConfigs(ctx, c, id); err != nil {
+		return err
+	}
 	q := remote.Query("namespaceId", id)
 	return changeNamespaces(ctx, c, "deleted", id,
 		remote.Call{Method: http.MethodDelete, Path: remote.NamespacesV1, Query: q},
@@ -132,6 +135,18 @@ func deleteNamespace(ctx context.Context, c *remote.Client, id string) error {
 		remote.Call{Method: http.MethodDelete, Path: remote.NamespaceConsoleV3, Query: q})
 }
 
+// checkNoConfigs returns an error if a namespace has configurations. The routes of Nacos would
+// delete it and keep them, where no console shows them.
+func checkNoConfigs(ctx context.Context, c *remote.Client, id string) error {
+	list, err := c.Namespaces(ctx)
+	if i := slices.IndexFunc(list, func(n remote.Namespace) bool { return n.ID == id }); i >= 0 && list[i].Configs > 0 {
+		return fmt.Errorf("namespace %s has configurations (%d); delete them first, or keep it; `%s` shows them",
+			id, list[i].Configs, program.CommandLine("config list", []string{"-n", id}))
+	}
+	return err
+}
+
+// Exists reports whether the server lists a namespace.
 func Exists(ctx context.Context, c *remote.Client, id string) (bool, error) {
 	list, err := c.Namespaces(ctx)
 	return slices.ContainsFunc(list, func(n remote.Namespace) bool { return n.ID == id }), err

@@ -18,6 +18,7 @@ type Namespace struct {
 	Name        string `json:"name"`
 	Description string `json:"description,omitempty"`
 	Described   bool   `json:"-"` // whether the list of the server has descriptions
+	Configs     int    `json:"-"`
 }
 
 // Namespaces returns the namespaces of the server.
@@ -32,6 +33,7 @@ func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 	type listed struct {
 		Namespace, NamespaceShowName string
 		NamespaceDesc                json.RawMessage // absent, null or a string
+		ConfigCount                  int
 	}
 	var list []listed
 	if err := json.Unmarshal(answer, &list); err != nil { // 1.x returns an object with the list in data
@@ -43,7 +45,7 @@ func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 	}
 	views := []Namespace{}
 	for _, n := range list {
-		views = append(views, Namespace{cmp.Or(n.Namespace, PublicNamespace), n.NamespaceShowName, table.Plain(n.NamespaceDesc), n.NamespaceDesc != nil})
+		views = append(views, Namespace{cmp.Or(n.Namespace, PublicNamespace), n.NamespaceShowName, table.Plain(n.NamespaceDesc), n.NamespaceDesc != nil, n.ConfigCount})
 	}
 	return views, nil
 }

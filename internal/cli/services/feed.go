@@ -23,6 +23,8 @@ type entry struct {
 	push  *opsv1.Push
 	// before is the state of the instance before the event, if known; see [linkStates].
 	before *opsv1.ChangedInstance
+	// fetch is the configuration that the address of a failed instance fetched; see [linkFetches].
+	fetch *opsv1.Event
 }
 
 // page is one page of a history. next is the cursor of the next page, or empty if there is
@@ -186,6 +188,11 @@ func (e *entry) row(w io.Writer, shown entryColumns) {
 	name := ""
 	if service.Service != "" {
 		name = nameOf(service)
+	} else if e.event != nil && e.event.Config != nil {
+		name, service.Namespace = configName(e.event.Config), e.event.Config.Namespace
+	}
+	if after := e.afterFetch(); after != "" {
+		why = after + "; " + why
 	}
 	table.Row(w, slices.Concat([]string{table.Stamp(e.time), kind}, table.Optional(shown.namespace, service.Namespace),
 		[]string{name, about}, table.Optional(shown.member, e.member()), []string{why})...)
@@ -223,6 +230,10 @@ func (e *entry) words() (kind string, service opsv1.Service, about, why string) 
 		return p.Kind, p.Service, about, why
 	}
 	v := e.event
+	if v.Config != nil {
+		about, why = configWords(v)
+		return v.Kind, v.Service, about, why
+	}
 	if v.Instance != nil {
 		about = table.HostPort(v.Instance.IP, v.Instance.Port)
 	}

@@ -33,6 +33,7 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 	}
 	shown := entryColumns{namespace: f.showsNamespace(c), member: inCluster}
 	layout := &table.Layout{Width: c.Width, Stream: true}
+	linkFetches(ctx, c, entries)
 	if err := showMore(c, layout, entries, shown, true); err != nil {
 		return err
 	}
@@ -52,6 +53,7 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 			fmt.Fprintf(c.Notes, "%s following %s again\n", table.Now(), c.Server())
 		}
 		failing = err != nil
+		linkFetches(ctx, c, entries)
 		if err := showMore(c, layout, entries, shown, false); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ import (
 // historyFlags holds the filters of `rollcall history`.
 type historyFlags struct {
 	service, group, cluster, ip, port string
-	actor                             string
+	actor, config                     string
 	kinds                             []string
 	since, until                      string
 	limit                             int
@@ -36,6 +36,9 @@ func HistoryCommand(p *program.Process) *cobra.Command {
 		Long: `Show the latest changes of the registry with their time and cause, in order of time.
 Without a service and --namespace, the changes in all namespaces are shown. Of a cluster,
 the histories of all members are shown, with the member that recorded each change.
+
+New versions of configurations are changes too. An instance that fails within ten minutes after
+its address has fetched a version is shown with that version.
 
 --since and --until take an age such as 15m, a time such as
 2006-01-02T15:04:05Z, or milliseconds since 1970.`,
@@ -54,6 +57,7 @@ the histories of all members are shown, with the member that recorded each chang
 	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
 	flags.StringVar(&f.actor, "actor", "", "Only what this `user` did or was refused, or token:NAME.")
+	flags.StringVar(&f.config, "config", "", "Only changes and fetches of the configuration with this `name`.")
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
 	flags.StringVar(&f.since, "since", "", "Only events since this time.")
 	flags.StringVar(&f.until, "until", "", "Only events until this time.")
@@ -85,6 +89,7 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions([]cobra.Completion{
 		"registered", "updated", "removed", "healthy", "unhealthy", "service-created", "service-updated", "service-removed",
 		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
+		"config-changed", "config-fetched",
 	}, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -95,6 +100,9 @@ func (f *historyFlags) read(args []string) error {
 			return program.Usagef("history: %q is also given by a flag; leave out --service and --ip", args[i])
 		}
 		*filter = args[i]
+	}
+	if group, dataID, ok := strings.Cut(f.config, "/"); ok {
+		f.group, f.config = group, dataID
 	}
 	if _, err := netip.ParseAddr(f.ip); f.ip == "" || err == nil {
 		return nil
@@ -122,6 +130,8 @@ func (f *historyFlags) check() error {
 	switch {
 	case f.limit <= 0:
 		return fmt.Errorf("limit: %d is too small; write 1 or more", f.limit)
+	case f.config != "" && (f.service != "" || f.pushes):
+		return errors.New("config: it cannot be combined with a service or --pushes; leave one of them out")
 	case f.follow && f.until != "":
 		return errors.New("until: it cannot be combined with --follow; leave one of them out")
 	case f.pushes && (f.ip != "" || f.port != "" || f.cluster != "" || f.actor != "" || len(f.kinds) > 0):
@@ -138,7 +148,7 @@ func (f *historyFlags) query(c *remote.Client) url.Values {
 // feeds returns the histories to read.
 func (f *historyFlags) feeds(c *remote.Client) []*feed {
 	q := f.query(c)
-	for name, value := range remote.Query("cluster", f.cluster, "ip", f.ip, "port", f.port, "actor", f.actor, "kind", strings.Join(f.kinds, ",")) {
+	for name, value := range remote.Query("cluster", f.cluster, "ip", f.ip, "port", f.port, "actor", f.actor, "dataId", f.config, "kind", strings.Join(f.kinds, ",")) {
 		q[name] = value
 	}
 	feeds := []*feed{{read: eventPage, client: c, query: q}}
@@ -171,6 +181,7 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	if f.showsAllChanges() {
 		linkStates(entries)
 	}
+	linkFetches(ctx, c, entries)
 	hint := ""
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
@@ -183,7 +194,7 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 		shown := entryColumns{namespace: f.showsNamespace(c)}
 		for i := range entries {
 			shown.member = shown.member || entries[i].member() != ""
-			if e := entries[i].event; e != nil && e.Namespace != "" && e.Namespace != c.NamespaceID() {
+			if e := entries[i].event; e != nil && (e.Namespace != "" && e.Namespace != c.NamespaceID() || e.Config != nil && e.Config.Namespace != c.NamespaceID()) {
 				shown.namespace = true
 			}
 		}
@@ -191,5 +202,6 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 		for i := range entries {
 			entries[i].row(w, shown)
 		}
+		noteLink(w, entries)
 	})
 }

@@ -24,8 +24,8 @@ func WhyCommand(p *program.Process) *cobra.Command {
 		Short: "Explain why an instance is listed or missing",
 		Long: `Explain for each instance of a service whether a look-up returns it, and by which rule.
 For one instance, also explain why it is registered or who removed it and when, and which
-subscribers have received that change. The exit code is 1 if the service or the given
-instance does not exist.`,
+subscribers have received that change, and which configurations its address fetched before it
+failed. The exit code is 1 if the service or the given instance does not exist.`,
 		Example: `  rollcall why orders
   rollcall why --healthy orders 10.0.0.7:8080
   rollcall why --cluster east billing@@orders '[2001:db8::7]:8080'`,
@@ -137,6 +137,10 @@ func historyRows(w io.Writer, e *opsv1.Explanation) {
 		entries = append(entries, entry{time: e.History[i].Time, event: &e.History[i]})
 	}
 	linkStates(entries)
+	for i := range slices.Backward(e.Fetches) {
+		entries = slices.Insert(entries, len(e.Fetches)-1-i, entry{time: e.Fetches[i].Time, event: &e.Fetches[i]})
+	}
+	inTime(entries)
 	for i := range entries {
 		entries[i].row(w, shown)
 	}

@@ -82,11 +82,11 @@ func columnFor(heading string) tableColumn {
 		return tableColumn{kind: textColumn}
 	case "WHY", "REMARKS", "LOOK-UP":
 		return tableColumn{kind: sentenceColumn}
-	case "SERVICE":
+	case "SERVICE", "CONFIGURATION":
 		return tableColumn{kind: nameColumn}
 	case "NAMESPACE":
 		return tableColumn{kind: nameColumn, usual: "public"}
-	case "TIME", "AT":
+	case "TIME", "AT", "SINCE":
 		return tableColumn{kind: timeColumn}
 	case "CLUSTER":
 		return tableColumn{usual: "DEFAULT"}

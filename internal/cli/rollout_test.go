@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/client/configs"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+)
+
+// startApps starts applications that listen to o.yaml and register an instance of orders. One that
+// gets the content "crash" ends at once. The function returns how many have ended.
+func (w *workplace) startApps(n int) (crashed *atomic.Int32) {
+	w.t.Helper()
+	crashed = new(atomic.Int32)
+	var running sync.WaitGroup
+	w.t.Cleanup(running.Wait)
+	for i := range n {
+		ip := fmt.Sprint("127.21.0.", i+1)
+		options := []rollcall.Option{
+			rollcall.WithServers(w.server.Addr()), rollcall.WithGRPCPort(w.grpcPort()), rollcall.WithProtocol(rollcall.GRPC),
+			rollcall.WithNamespace("prod"), rollcall.WithLocalIP(ip), rollcall.WithAppName("shop"), rollcall.WithTimeout(patience),
+		}
+		naming, err := rollcall.New(options...)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		client, err := configs.New(options...)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		stop := func() { client.Close(); _ = naming.Close() }
+		w.t.Cleanup(stop)
+		watch, err := client.Watch(w.t.Context(), configs.Key{DataID: "o.yaml"})
+		if err == nil {
+			_, err = naming.Register(w.t.Context(), rollcall.Service{Name: "orders"}, rollcall.NewInstance(ip, 8080))
+		}
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		running.Go(func() {
+			for c := range watch.Changes() {
+				if c.Content == "crash" {
+					crashed.Add(1)
+					stop()
+				}
+			}
+		})
+	}
+	eventually(w.t, "all applications listen", func() bool {
+		return strings.Contains(w.run("config status o.yaml", exitOK).stdout, fmt.Sprintf("Up to date: %d of %[1]d", n))
+	})
+	return crashed
+}
+
+func TestConfigWait(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	w.startApps(3)
+	w.pipe("a: 2", "config publish o.yaml --wait", exitOK, "3 of 3 listeners")
+	w.run("config status", exitOK, "o.yaml", "shop", "127.21.0.3")
+
+	// This client listens, and never fetches.
+	stuck := grpctest.Dial(t, w.server.Addr())
+	stream := stuck.Open(t)
+	stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"module":"config","AppName":"stuck"},"abilityTable":{}}`)
+	stream.Expect(t, grpcv2.SetupAck)
+	if _, err := stuck.Try(grpctest.Message{
+		Head: grpcv2.Head{Type: grpcv2.ConfigListen}, Body: `{"configListenContexts":[{"tenant":"prod","group":"DEFAULT_GROUP","dataId":"o.yaml","md5":""}]}`,
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.pipe("a: 3", "config publish o.yaml --wait-timeout 100ms", exitFailed, "the change is stored", "stuck", "has not fetched version 3")
+	w.write("next", "a: 4")
+	w.run("config rollout o.yaml @next --steps 100 --hold 0s --wait-timeout 100ms", exitFailed, "unfinished at 100%", "stuck")
+	w.wantContent("o.yaml", "a: 3")
+
+	w.run("config abort o.yaml", exitOK)
+	waiting := startWith(t, w.environ, w.words("config publish --wait o.yaml @next")...)
+	waiting.waitFor("waiting")
+	w.pipe("a: 5", "config publish o.yaml", exitOK)
+	waiting.waitFor("has replaced version 6")
+}
+
+func TestRollout(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.write("next", "a: 2")
+	w.run("config rollout o.yaml @next", exitFailed, "existing configuration")
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	w.run("config rollout o.yaml @next", exitFailed, "would test nothing")
+	w.run("config rollout o.yaml @next --steps 50%,10%", exitUsage, "rising")
+	w.startApps(6)
+
+	interrupted := startWith(t, w.environ, w.words("config rollout o.yaml @next --steps 50% --hold 1h")...)
+	interrupted.waitFor("watching them")
+	if got := interrupted.interrupt(); got.code != exitFailed || !strings.Contains(got.stderr, "rollcall config abort o.yaml") {
+		t.Errorf("after an interruption: %+v", got)
+	}
+	w.run("config status o.yaml", exitOK, "50% of the gRPC clients", "run it again", "rollcall config promote o.yaml")
+	w.run("config rollback o.yaml", exitFailed, "unfinished rollout")
+	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "other content")
+	w.run("config rollout o.yaml @next --steps 10%,90% --hold 0s", exitOK, "continuing the rollout of o.yaml at 50%", "promoted", "6 of 6 listeners")
+	w.wantContent("o.yaml", "a: 2")
+
+	w.write("next", "a: 3")
+	overtaken := startWith(t, w.environ, w.words("config rollout o.yaml @next --steps 50% --hold 1h")...)
+	overtaken.waitFor("watching them")
+	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients stays")
+	overtaken.waitFor("which a promotion would overwrite")
+	w.run("config promote o.yaml --wait", exitOK, "6 of 6")
+	w.wantContent("o.yaml", "a: 3")
+}
+
+func TestRolloutStopsAndExplains(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	crashed := w.startApps(6)
+	// 1% selects none of these addresses, so the share has to grow.
+	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "no further client", "linked only by the address", "taken back", "orders", "removed")
+	if n := crashed.Load(); n < 1 || n > 3 {
+		t.Errorf("%d of 6 applications crashed", n)
+	}
+	w.wantContent("o.yaml", "a: 1")
+	w.run("config abort o.yaml", exitFailed, "no gray release")
+
+	instance := regexp.MustCompile(`127\.21\.0\.\d:8080`).FindString(got.stdout)
+	w.run("why orders "+instance, exitFailed, "config fetched", "o.yaml", "linked only by the address")
+	w.run("history orders", exitOK, "after its address fetched version", "of o.yaml", "linked only by the address")
+}

@@ -1,0 +1,82 @@
+package services
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+const (
+	kindFetched = "config fetched"
+	// fetchWindow is how long before a failure a fetch is mentioned, in milliseconds.
+	fetchWindow = 10 * 60 * 1000
+	// maxLinked limits the failures for which one command asks the server.
+	maxLinked = 20
+)
+
+func isFailure(e *opsv1.Event) bool {
+	return e != nil && e.Instance != nil && (e.Kind == "removed" || e.Kind == "unhealthy")
+}
+
+// linkFetches gives the newest failures of instances the last configuration that their address
+// fetched shortly before. The links are an addition, so an error only ends the search.
+func linkFetches(ctx context.Context, c *remote.Client, entries []entry) {
+	asked := 0
+	for i := range slices.Backward(entries) {
+		e := entries[i].event
+		if c.JSON || !isFailure(e) {
+			continue
+		}
+		var found opsv1.History
+		q := remote.Query("kind", kindFetched, "ip", e.Instance.IP, "limit", "1",
+			"since", strconv.FormatInt(e.Time-fetchWindow, 10), "until", strconv.FormatInt(e.Time, 10))
+		if asked++; asked > maxLinked || c.Get(ctx, "/history", q, &found) != nil {
+			return
+		}
+		if len(found.Events) > 0 && found.Events[0].Config != nil {
+			entries[i].fetch = &found.Events[0]
+		}
+	}
+}
+
+// afterFetch says how long after a fetch the entry happened, or returns "".
+func (e *entry) afterFetch() string {
+	if e.fetch == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s after its address fetched version %d of %s", table.Age(new(e.time-e.fetch.Time)), e.fetch.Config.Version, configName(e.fetch.Config))
+}
+
+// configName returns the name of a configuration as `rollcall config` takes it.
+func configName(c *opsv1.EventConfig) string {
+	return strings.TrimPrefix(c.Group+"/", remote.DefaultGroup+"/") + c.DataID
+}
+
+// configWords returns the subject and the cause of an event about a configuration.
+func configWords(v *opsv1.Event) (about, why string) {
+	// The detail names the version and the key, which have their own columns.
+	version := fmt.Sprintf("version %d", v.Config.Version)
+	what := strings.Replace(v.Detail, " of "+v.Config.ConfigKey.String(), "", 1)
+	if v.Kind != kindFetched {
+		return version, joined(strings.Replace(what, ": "+version, "", 1), v.Cause.Text)
+	}
+	if v.Cause.Detail != "" {
+		what += ", by " + v.Cause.Detail
+	}
+	return v.Cause.From, what
+}
+
+// noteLink says how fetches relate to instances, if entries have both.
+func noteLink(w io.Writer, entries []entry) {
+	fetches := slices.ContainsFunc(entries, func(e entry) bool { return e.fetch != nil || e.event != nil && e.event.Kind == kindFetched })
+	if fetches && slices.ContainsFunc(entries, func(e entry) bool { return isFailure(e.event) }) {
+		fmt.Fprintln(w, "\nFetches and instances are linked only by the address, which several applications may share.")
+	}
+}
