@@ -40,13 +40,13 @@ func read(t *testing.T, path string) string {
 // TestAlertsLeadToHelp looks for the section that each alert links to.
 func TestAlertsLeadToHelp(t *testing.T) {
 	t.Parallel()
-	manual := read(t, "../docs/operations.md")
+	manual := read(t, "../docs/monitoring.md")
 	for _, a := range alerts(t) {
-		if want := "docs/operations.md#" + strings.ToLower(a[1]); !strings.HasSuffix(a[3], want) {
+		if want := "docs/monitoring.md#" + strings.ToLower(a[1]); !strings.HasSuffix(a[3], want) {
 			t.Errorf("%s links to %s, want %s", a[1], a[3], want)
 		}
-		if !strings.Contains(manual, "\n#### "+a[1]+"\n") {
-			t.Errorf("docs/operations.md does not say what to do about %s", a[1])
+		if !strings.Contains(manual, "\n### "+a[1]+"\n") {
+			t.Errorf("docs/monitoring.md does not say what to do about %s", a[1])
 		}
 	}
 }

@@ -93,7 +93,7 @@ func (o grpcObserver) PushEnded(outcome string, sinceChange time.Duration) {
 	}
 }
 
-// declareSeries creates the series that the alerts in docs/operations.md use with the value
+// declareSeries creates the series that the alerts in docs/monitoring.md use with the value
 // 0. Without it, Prometheus would miss the first increase.
 func declareSeries(m *metrics.Metrics) {
 	m.DeclareProtocol(protocolHTTP)

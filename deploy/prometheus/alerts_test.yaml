@@ -19,7 +19,7 @@ tests:
             exp_annotations:
               summary: a:8848 refuses persistent changes
               description: The disk does not take writes of durable data. Look-ups, heartbeats, ephemeral registrations and pushes go on.
-              runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/operations.md#rollcalldurablewritesfail
+              runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcalldurablewritesfail
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 8m

@@ -54,42 +54,42 @@ func spans(text string) []string {
 	return found
 }
 
-// TestDivergencesAreDocumented checks that docs/divergence.md names exactly the recorded cases
+// TestDivergencesAreDocumented checks that docs/internals/differences.md names exactly the recorded cases
 // that Rollcall answers differently from Nacos, which are listed in except.txt.
 func TestDivergencesAreDocumented(t *testing.T) {
 	const list = "test/golden/testdata/except.txt"
 	named := make(map[string]bool)
-	for n, line := range document(t, "docs/divergence.md") {
+	for n, line := range document(t, "docs/internals/differences.md") {
 		row := cells(line)
 		if len(row) == 0 || row[0] == "Nacos" {
 			continue
 		}
 		if len(row) != 4 {
-			t.Errorf("docs/divergence.md:%d: %d cells, want 4", n+1, len(row))
+			t.Errorf("docs/internals/differences.md:%d: %d cells, want 4", n+1, len(row))
 			continue
 		}
 		for _, id := range spans(row[3]) {
 			named[id] = true
 			if !slices.ContainsFunc(document(t, list), func(line string) bool { return strings.HasPrefix(line, id+" ") }) {
-				t.Errorf("docs/divergence.md:%d: %s is not listed in %s", n+1, id, list)
+				t.Errorf("docs/internals/differences.md:%d: %s is not listed in %s", n+1, id, list)
 			}
 		}
 	}
 	for _, line := range document(t, list) {
 		id, _, _ := strings.Cut(line, " ")
 		if id != "" && id != "#" && !named[id] {
-			t.Errorf("docs/divergence.md has no row that names %s", id)
+			t.Errorf("docs/internals/differences.md has no row that names %s", id)
 		}
 	}
 }
 
 var metricName = regexp.MustCompile(`rollcall_([a-z_]+)`)
 
-// TestMetricsExist checks that the code has each metric that docs/operations.md names. Names of
+// TestMetricsExist checks that the code has each metric that docs/monitoring.md names. Names of
 // histograms may have the suffixes that Prometheus adds.
 func TestMetricsExist(t *testing.T) {
 	existing := literals(t, "internal/metrics", "server")
-	for n, line := range document(t, "docs/operations.md") {
+	for n, line := range document(t, "docs/monitoring.md") {
 		for _, match := range metricName.FindAllStringSubmatch(line, -1) {
 			name := match[1]
 			for _, suffix := range []string{"_bucket", "_count", "_sum"} {
@@ -98,7 +98,7 @@ func TestMetricsExist(t *testing.T) {
 				}
 			}
 			if !existing[name] {
-				t.Errorf("docs/operations.md:%d: there is no metric rollcall_%s", n+1, name)
+				t.Errorf("docs/monitoring.md:%d: there is no metric rollcall_%s", n+1, name)
 			}
 		}
 	}

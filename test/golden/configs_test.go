@@ -61,7 +61,7 @@ func readUploads(t *testing.T, dir string, c *Case) {
 func TestConfigsAuth(t *testing.T) {
 	t.Parallel()
 	url := servertest.New(t, withAdmin("nacos-pw-1")).URL()
-	// These steps get 403 from Nacos; see docs/divergence.md.
+	// These steps get 403 from Nacos; see docs/internals/differences.md.
 	differs := map[string]map[int]int{
 		"cfg-auth-naming-only": {7: 404},
 		"cfg-auth-read-only":   {12: 404, 13: 404},

@@ -3,7 +3,7 @@ package registry
 import "strings"
 
 // Policy is how an API applies the protect threshold. Nacos 1.x and 2.x differ, and
-// clients rely on the rule of their version; see docs/divergence.md.
+// clients rely on the rule of their version; see docs/internals/differences.md.
 type Policy uint8
 
 const (

@@ -5,7 +5,7 @@
 //
 // Clients of 1.0.0 and later get the answers of 1.4.8 to the calls that 1.4.8 still has;
 // see [Shared]. Answers that intentionally differ from 0.9.0 are listed in
-// docs/divergence.md.
+// docs/internals/differences.md.
 //
 // An [API] is safe for concurrent use and starts no goroutine.
 package legacy

@@ -22,7 +22,7 @@ func TestRecordings(t *testing.T) {
 }
 
 // TestLaterRecordings replays the recordings of Nacos 1.4.8 that use paths of 0.9, except those
-// that docs/divergence.md covers.
+// that docs/internals/differences.md covers.
 func TestLaterRecordings(t *testing.T) {
 	cases := fstest.MapFS{}
 	for _, name := range []string{"legacy-alldomnames.json", "legacy-srvipxt-udp.json", "legacy-twins.json"} {

@@ -4,7 +4,7 @@
 // package also encodes the UDP packets that are pushed to 1.x clients.
 //
 // Naming rules are in packages naming and registry. Answers that intentionally differ
-// from 1.4.8 are listed in docs/divergence.md.
+// from 1.4.8 are listed in docs/internals/differences.md.
 //
 // An [API] is safe for concurrent use and starts no goroutine.
 package v1
