@@ -18,6 +18,8 @@ type Self struct {
 	// Namespaces are the namespaces in the user's permissions; * stands for any characters.
 	// Administrators may access all namespaces.
 	Namespaces []string `json:"namespaces,omitempty"`
+	// Grants are the permissions of a user who is no administrator.
+	Grants []Grant `json:"grants,omitempty"`
 	// HidesCopies is true if the server lists an instance as its client has registered it, even
 	// if `rollcall mirror` has registered a copy later. Older servers do not.
 	HidesCopies bool `json:"hidesCopies"`

@@ -246,6 +246,8 @@ type Subscription struct {
 // Subscriber is a client that subscribed to a service.
 type Subscriber struct {
 	Subscription
+	// App is the application that a gRPC client reports.
+	App string `json:"app,omitempty"`
 	// Since is when the subscription began.
 	Since int64 `json:"since,omitempty"`
 	// Gone is true if its subscription has ended since the change was pushed.

@@ -212,7 +212,20 @@ func (g *search) findConnection(s *candidate) (there bool) {
 }
 
 func (g *search) chosen(s *candidate) bool {
-	return s.fits && s.speaks(g.filter.Protocol) && g.filter.coversAgent(s.agent)
+	return s.fits && s.speaks(g.filter.Protocol) && g.filter.coversAgent(s.agent) && s.contains(g.filter.Search)
+}
+
+// contains reports whether the address or the application of a client contains a text in lower case.
+func (s *candidate) contains(text string) bool {
+	has := func(field string) bool { return strings.Contains(strings.ToLower(field), text) }
+	switch {
+	case text == "":
+		return true
+	case s.connection != nil:
+		return has(s.connection.App) || has(s.connection.IP) || has(s.connection.Peer.String())
+	default:
+		return !s.recalled && has(s.key.address())
+	}
 }
 
 func (s *candidate) speaks(p registry.Protocol) bool {

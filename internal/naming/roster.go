@@ -109,6 +109,8 @@ type ClientFilter struct {
 	// Namespace, Group and Service match the instances and subscriptions of a client.
 	// Namespace also matches the one that a client named when it connected.
 	Namespace, Group, Service string
+	// Search is a part of the address or the application, in lower case.
+	Search string `json:",omitempty"`
 	// Visible, if set, must also accept the service, or the whole namespace of an idle client.
 	Visible func(registry.ServiceKey) bool `json:"-"`
 }
@@ -231,6 +233,12 @@ func (r *Roster) Client(ctx context.Context, id string, offset, limit int) (c Cl
 func (r *Roster) Agent(id registry.ClientID) string {
 	c, _ := r.connected.Connection(id)
 	return c.Version
+}
+
+// App returns the application that a connection reports, empty when it is closed.
+func (r *Roster) App(id registry.ClientID) string {
+	c, _ := r.connected.Connection(id)
+	return c.App
 }
 
 func (r *Roster) begin(ctx context.Context) error {

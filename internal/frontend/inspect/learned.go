@@ -35,6 +35,9 @@ func (in *Inspector) subscribers(ctx context.Context, key registry.ServiceKey, c
 			Subscription: wireSubscription(s.Protocol, s.SubscriberKey), Since: s.Since.Wall, Refused: s.Refused,
 			Acknowledged: receipt.Revision, Failed: receipt.Failed,
 		}
+		if app := in.cfg.Roster.App(s.Client); app != noApp {
+			sub.App = app
+		}
 		sub.Learned = learned(s, receipt, pushed[sub.Subscription], change)
 		delete(pushed, sub.Subscription)
 		out = append(out, sub)
@@ -43,6 +46,12 @@ func (in *Inspector) subscribers(ctx context.Context, key registry.ServiceKey, c
 		out = append(out, opsv1.Subscriber{Subscription: s, Gone: true, Learned: pushed[s]})
 	}
 	return out, nil
+}
+
+// lateFirst moves the subscribers that lack the latest change to the beginning.
+func lateFirst(list []opsv1.Subscriber) {
+	late := func(s opsv1.LearnedState) int { return btoi(s == opsv1.Failed || s == opsv1.Waiting) }
+	slices.SortStableFunc(list, func(a, b opsv1.Subscriber) int { return late(b.Learned.State) - late(a.Learned.State) })
 }
 
 func compareSubscription(a, b opsv1.Subscription) int {

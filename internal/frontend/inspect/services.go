@@ -29,7 +29,9 @@ type ServiceQuery struct {
 	// Problems leaves out services whose instances all get traffic.
 	Problems bool
 	// Order is one of the orders, [ByName] if empty. All but that begin with the greatest.
-	Order         string
+	Order string
+	// Reverse reverses the order.
+	Reverse       bool
 	Offset, Limit int
 }
 
@@ -38,7 +40,7 @@ type ServiceQuery struct {
 // all members.
 func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Services {
 	byName := q.Order == "" || q.Order == ByName
-	if q.Search == "" && !q.Problems && byName && in.visibility()(registry.ServiceKey{Namespace: q.Namespace, Group: q.Group}) {
+	if q.Search == "" && !q.Problems && byName && !q.Reverse && in.visibility()(registry.ServiceKey{Namespace: q.Namespace, Group: q.Group}) {
 		keys, total := in.servicesByName(q)
 		return in.servicePage(ctx, in.summaries(keys), total)
 	}
@@ -53,6 +55,9 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 			}
 		}
 	}
+	if q.Reverse {
+		slices.Reverse(found)
+	}
 	if byName {
 		return in.servicePage(ctx, in.summaries(page(found, q.Offset, q.Limit)), len(found))
 	}
@@ -61,7 +66,12 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 	if q.Order == BySubscribers {
 		missing = in.addSubscribers(ctx, list)
 	}
-	slices.SortStableFunc(list, func(a, b opsv1.ServiceSummary) int { return cmp.Compare(rank(&b, q.Order), rank(&a, q.Order)) })
+	slices.SortStableFunc(list, func(a, b opsv1.ServiceSummary) int {
+		if q.Reverse {
+			a, b = b, a
+		}
+		return cmp.Compare(rank(&b, q.Order), rank(&a, q.Order))
+	})
 	if q.Order == BySubscribers {
 		return opsv1.Services{Services: page(list, q.Offset, q.Limit), Total: len(list), Unanswered: missing}
 	}
@@ -85,7 +95,9 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 	case ByInstances:
 		return int64(s.Instances)
 	case ByProblems:
-		return int64(s.Problems)
+		// Services without a usable instance come first, then failures before what operators did.
+		down := s.Instances > 0 && s.Problems == s.Instances
+		return int64(btoi(down))<<60 | int64(s.Instances-s.Healthy)<<30 | int64(s.Problems)
 	case BySubscribers:
 		return int64(s.Subscribers)
 	case ByChange:
@@ -147,7 +159,10 @@ type InstanceQuery struct {
 	// any case.
 	Search string
 	// Problems leaves out instances that get traffic.
-	Problems      bool
+	Problems bool
+	// Order is [ByAddress], which is the default, [ByProblems] or [ByWeight].
+	Order         string
+	Reverse       bool
 	Offset, Limit int
 }
 
@@ -185,7 +200,9 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 	}
 	names := in.agents()
 	q.Search = strings.ToLower(q.Search)
-	for _, st := range reader.InstanceStatuses(key, in.cfg.Naming.Now()) {
+	statuses := reader.InstanceStatuses(key, in.cfg.Naming.Now())
+	sortInstances(statuses, q.Order, q.Reverse)
+	for _, st := range statuses {
 		if !q.matches(st.Instance) {
 			continue
 		}
@@ -240,6 +257,7 @@ func (in *Inspector) Subscribers(ctx context.Context, key registry.ServiceKey, o
 	if in.cfg.Ask != nil {
 		list, out.Total, out.Unanswered = in.subscribersInCluster(ctx, key, list, offset+limit)
 	}
+	lateFirst(list)
 	out.Subscribers = page(list, offset, limit)
 	return out, nil
 }

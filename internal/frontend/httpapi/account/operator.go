@@ -159,6 +159,7 @@ func (a *API) selfOf(name string) opsv1.Self {
 	for _, p := range a.accounts.Permissions() {
 		if namespace, _, _ := strings.Cut(p.Resource, ":"); roles[p.Role] {
 			self.Namespaces = append(self.Namespaces, registry.NamespaceID(namespace))
+			self.Grants = append(self.Grants, opsv1.Grant{Resource: p.Resource, Action: p.Action})
 		}
 	}
 	slices.Sort(self.Namespaces)

@@ -39,10 +39,7 @@ func groupTarget(x *httpd.Exchange) auth.Resource {
 // rules of [API.commonFilter].
 func historyTarget(x *httpd.Exchange) auth.Resource {
 	p := x.Params()
-	key := service(p)
-	if key.Name == "" {
-		key.Namespace = p.Optional("namespace", "")
-	}
+	key := selection(p)
 	if dataID := p.Optional("dataId", ""); dataID != "" && key.Name == "" {
 		return auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace, Group: key.Group, Name: dataID}
 	}

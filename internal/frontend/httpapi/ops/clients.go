@@ -11,7 +11,7 @@ import (
 )
 
 // clients answers GET /rollcall/v1/clients. Parameters: sdk, version (2.5 matches every 2.5.x),
-// protocol (grpc, http or udp), service, group, namespace, within, offset, limit. Without a namespace it
+// protocol (grpc, http or udp), search, service, group, namespace, within, offset, limit. Without a namespace it
 // lists the clients of all namespaces, or of the public one if a service is given.
 func (a *API) clients(x *httpd.Exchange) {
 	p := x.Params()
@@ -34,14 +34,12 @@ func (a *API) clients(x *httpd.Exchange) {
 }
 
 func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
-	key := service(p)
+	key := selection(p)
 	f := naming.ClientFilter{
 		Protocol: registry.Protocol(p.Optional("protocol", "")), SDK: p.Optional("sdk", ""),
 		Version:   strings.TrimPrefix(p.Optional("version", ""), "v"),
 		Namespace: key.Namespace, Group: key.Group, Service: key.Name,
-	}
-	if key.Name == "" && p.Optional("namespace", "") == "" {
-		f.Namespace = ""
+		Search: strings.ToLower(p.Optional("search", "")),
 	}
 	if namespace := within(p); namespace != "" {
 		f.Namespace = namespace

@@ -71,11 +71,8 @@ func (a *API) events(x *httpd.Exchange) {
 func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
 	p := x.Params()
 	f := inspect.Follow{Idle: eventsIdle, Stop: x.Draining()}
-	key := service(p)
-	f.Filter.Namespace, f.Filter.Group, f.Filter.Service = p.Optional("namespace", ""), key.Group, key.Name
-	if key.Name != "" {
-		f.Filter.Namespace = key.Namespace
-	}
+	key := selection(p)
+	f.Filter.Namespace, f.Filter.Group, f.Filter.Service = key.Namespace, key.Group, key.Name
 	if err := changeFilter(p, &f.Filter); err != nil {
 		return f, err
 	}

@@ -68,11 +68,8 @@ func (a *API) pushes(x *httpd.Exchange) {
 // to ask, and the position in the histories of a cluster where the page begins.
 func (a *API) commonFilter(x *httpd.Exchange) (f history.Filter, in *inspect.Inspector, from inspect.Position, err error) {
 	p, now := x.Params(), x.Received()
-	key := service(p)
-	f = history.Filter{Namespace: p.Optional("namespace", ""), Group: key.Group, Service: key.Name}
-	if f.Service != "" {
-		f.Namespace = key.Namespace
-	}
+	key := selection(p)
+	f = history.Filter{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
 	if f.Since, err = instant(p, "since", now); err != nil {
 		return f, nil, from, err
 	}

@@ -103,6 +103,9 @@ func (a *API) routes() []httpd.Route {
 	return []httpd.Route{
 		listOf(groupTarget, "/services", a.services),
 		on(serviceTarget, httpd.Get(base+"/instances", httpd.Naming, a.instances)),
+		on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.instanceCounts)),
+		listOf(groupTarget, "/addresses", a.addresses),
+		httpd.Get(base+"/about", httpd.LoggedIn, a.about),
 		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.changeInstances)),
 		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.deregister)),
 		on(serviceTarget, httpd.Get(base+"/service", httpd.Naming, a.settings)),

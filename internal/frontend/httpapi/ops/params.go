@@ -29,6 +29,19 @@ func service(p *httpd.Params) registry.ServiceKey {
 	}
 }
 
+// selection reads service, group and namespace as a filter, in which an empty field matches all
+// values. That is so for the value *, and without a service for a missing namespace.
+func selection(p *httpd.Params) registry.ServiceKey {
+	key := service(p)
+	if key.Namespace == "*" || key.Name == "" && p.Optional("namespace", "") == "" {
+		key.Namespace = ""
+	}
+	if key.Group == "*" {
+		key.Group = ""
+	}
+	return key
+}
+
 // list reads a parameter with values separated by commas.
 func list(p *httpd.Params, name string) []string {
 	var parts []string

@@ -29,7 +29,7 @@ func (a *API) inspector(x *httpd.Exchange) (*inspect.Inspector, error) {
 }
 
 // services answers GET /rollcall/v1/services. Parameters: namespace (* for all), group
-// (all when absent), search, problems, order, offset, limit; see [inspect.ServiceQuery].
+// (all when absent), search, problems, order, reverse, offset, limit; see [inspect.ServiceQuery].
 func (a *API) services(x *httpd.Exchange) {
 	p := x.Params()
 	offset, limit, err := window(p)
@@ -45,9 +45,11 @@ func (a *API) services(x *httpd.Exchange) {
 		refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
 		return
 	}
+	var reverseErr error
 	q.Problems, err = boolean(p, "problems")
+	q.Reverse, reverseErr = boolean(p, "reverse")
 	in, localErr := a.inspector(x)
-	if err = cmp.Or(err, localErr); err != nil {
+	if err = cmp.Or(err, reverseErr, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
 	}
@@ -99,7 +101,7 @@ func (a *API) overview(x *httpd.Exchange) {
 }
 
 // instances answers GET /rollcall/v1/instances. Parameters: service, group,
-// namespace, cluster (all when absent), search, problems, offset, limit; see
+// namespace, cluster (all when absent), search, problems, order, reverse, offset, limit; see
 // [inspect.InstanceQuery].
 func (a *API) instances(x *httpd.Exchange) {
 	p := x.Params()
@@ -108,13 +110,18 @@ func (a *API) instances(x *httpd.Exchange) {
 		refuse(x, 400, "service: the name of the service is missing")
 		return
 	}
-	q := inspect.InstanceQuery{Cluster: p.Optional("cluster", ""), Search: p.Optional("search", "")}
-	var err error
+	q := inspect.InstanceQuery{Cluster: p.Optional("cluster", ""), Search: p.Optional("search", ""), Order: p.Optional("order", inspect.ByAddress)}
+	if orders := []string{inspect.ByAddress, inspect.ByProblems, inspect.ByWeight}; !slices.Contains(orders, q.Order) {
+		refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
+		return
+	}
+	var err, reverseErr error
+	q.Reverse, reverseErr = boolean(p, "reverse")
 	if q.Offset, q.Limit, err = window(p); err == nil {
 		q.Problems, err = boolean(p, "problems")
 	}
 	in, localErr := a.inspector(x)
-	if err = cmp.Or(err, localErr); err != nil {
+	if err = cmp.Or(err, reverseErr, localErr); err != nil {
 		refuse(x, 400, err.Error())
 		return
 	}

@@ -54,6 +54,9 @@ func TestAnswersShowWhatTheUserMayRead(t *testing.T) {
 	for _, tt := range []struct{ target, shows string }{
 		{"services?namespace=prod", `"total":1`},
 		{"services?namespace=*&order=instances", `"total":1`},
+		{"addresses?namespace=*&search=127", `"total":1`},
+		{"about?", `"id":"prod"`},
+		{"history?namespace=*&group=*&service=payment-eu", "payment-eu"},
 		{"history?", "payment-eu"},
 		{"history?namespace=prod&limit=1", "payment-eu"},
 		{"clients?", "payment-eu"},

@@ -1,0 +1,40 @@
+package opsv1
+
+// About is the answer of GET /rollcall/v1/about: what every user may know about the server.
+type About struct {
+	Version string `json:"version,omitempty"`
+	// Server is the member that answers, as host:port for clients.
+	Server  string `json:"server"`
+	Members int    `json:"members"` // 1 for a standalone server
+	// Down has the members that are down, as host:port for clients.
+	Down []string `json:"down,omitempty"`
+	// Leaderless is set if the member that answers has no contact with a leader.
+	Leaderless bool `json:"leaderless,omitempty"`
+	// Namespaces are those in which the caller has a permission, without their counts.
+	Namespaces []Namespace `json:"namespaces"`
+}
+
+// Addresses is the answer of GET /rollcall/v1/addresses.
+type Addresses struct {
+	Instances []ClientInstance `json:"instances"`
+	Total     int              `json:"total"` // on all pages
+}
+
+// InstanceCounts is the answer of GET /rollcall/v1/instances/counts.
+type InstanceCounts struct {
+	// Key is the key of the metadata by which the instances are counted. It is empty if none was
+	// requested and no instance has a version.
+	Key string `json:"key,omitempty"`
+	// Keys are the first 100 keys in the metadata of the instances.
+	Keys []string `json:"keys"`
+	// Values are the 100 most frequent values. The empty one stands for instances without the key.
+	Values []InstanceCount `json:"values"`
+}
+
+// InstanceCount counts the instances that have a value in their metadata.
+type InstanceCount struct {
+	Value     string `json:"value"`
+	Instances int    `json:"instances"`
+	// Problems are the instances that are unhealthy, disabled or drained.
+	Problems int `json:"problems"`
+}

@@ -1,0 +1,27 @@
+package ops
+
+import (
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// about answers GET /rollcall/v1/about.
+func (a *API) about(x *httpd.Exchange) {
+	members := a.cfg.Members.List(x.Context()).Members
+	out := opsv1.About{Members: len(members), Leaderless: a.cfg.Members.Leaderless(), Namespaces: []opsv1.Namespace{}}
+	for i := range members {
+		switch m := &members[i]; {
+		case m.Self:
+			out.Version, out.Server = m.Version, m.Server
+		case m.State != "up":
+			out.Down = append(out.Down, m.Server)
+		}
+	}
+	rights := x.Caller().Rights()
+	for _, n := range a.cfg.Inspector.Namespaces().Namespaces {
+		if rights.InNamespace(n.ID) {
+			out.Namespaces = append(out.Namespaces, opsv1.Namespace{ID: n.ID, Name: n.Name, Description: n.Description, Listed: n.Listed})
+		}
+	}
+	a.answer(x, out)
+}
