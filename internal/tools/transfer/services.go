@@ -30,14 +30,17 @@ func (r *run) services(ctx context.Context, namespaces []string) error {
 		return err
 	}
 	return each(ctx, r, "services", workers, slices.Collect(maps.Keys(theirs)), func(ctx context.Context, name rollcall.Service) error {
-		return r.tolerate(KindService, name.String(), r.service(ctx, name))
+		return r.tolerate(KindService, name.String(), r.service(ctx, name, theirs[name]))
 	})
 }
 
 // service compares a service. Probes come before instances, which would otherwise be probed in the
 // wrong way.
-func (r *run) service(ctx context.Context, name rollcall.Service) error {
+func (r *run) service(ctx context.Context, name rollcall.Service, instances int) error {
 	theirs, err := r.from.Service(ctx, name)
+	if theirs == nil && err == nil && instances > 0 {
+		r.leaveOut(KindService, name.String(), "it is listed with instances, but not found under that name; its real name may contain @@")
+	}
 	if theirs == nil { // Nacos removes empty services at any time
 		return err
 	}
