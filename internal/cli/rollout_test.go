@@ -25,7 +25,7 @@ func (w *workplace) startApps(n int) (crashed *atomic.Int32) {
 		ip := fmt.Sprint("127.21.0.", i+1)
 		options := []rollcall.Option{
 			rollcall.WithServers(w.server.Addr()), rollcall.WithGRPCPort(w.grpcPort()), rollcall.WithProtocol(rollcall.GRPC),
-			rollcall.WithNamespace("prod"), rollcall.WithLocalIP(ip), rollcall.WithAppName("shop"), rollcall.WithTimeout(patience),
+			rollcall.WithNamespace("prod"), rollcall.WithLocalIP(ip), rollcall.WithAppName([]string{"shop", "unknown"}[i%2]), rollcall.WithTimeout(patience),
 		}
 		naming, err := rollcall.New(options...)
 		if err != nil {
@@ -65,7 +65,7 @@ func TestConfigWait(t *testing.T) {
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.startApps(3)
 	w.pipe("a: 2", "config publish o.yaml --wait", exitOK, "3 of 3 listeners")
-	w.run("config status", exitOK, "o.yaml", "shop", "127.21.0.3")
+	w.run("config status", exitOK, "o.yaml", "shop", "(orders)", "127.21.0.3")
 
 	// This client listens, and never fetches.
 	stuck := grpctest.Dial(t, w.server.Addr())
@@ -78,6 +78,11 @@ func TestConfigWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.pipe("a: 3", "config publish o.yaml --wait-timeout 100ms", exitFailed, "the change is stored", "stuck", "has not fetched version 3")
+	w.write("git/G/unheard", "x")
+	w.write("git/G/too", "x")
+	w.run("config apply --wait @git", exitOK, "no client listens")
+	w.write("git/DEFAULT_GROUP/o.yaml", "a: 3")
+	w.run("config apply --wait-timeout 100ms @git", exitFailed, "3 unchanged", "stuck", "of 4 listeners did not fetch")
 	w.write("next", "a: 4")
 	w.run("config rollout o.yaml @next --steps 100 --hold 0s --wait-timeout 100ms", exitFailed, "unfinished at 100%", "stuck")
 	w.wantContent("o.yaml", "a: 3")

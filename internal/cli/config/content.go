@@ -75,6 +75,11 @@ func (s *session) readFile(ctx context.Context, file string, limit int64) ([]byt
 	}
 }
 
+func (s *session) inputIsTerminal() bool {
+	in, ok := s.In.(*os.File)
+	return ok && term.IsTerminal(int(in.Fd()))
+}
+
 func fileName(file string) string {
 	if file == "-" {
 		return stdinName
@@ -85,9 +90,9 @@ func fileName(file string) string {
 // readDraft returns the publish of the file in operands, or of standard input.
 func (s *session) readDraft(ctx context.Context, key opsv1.ConfigKey, operands []string) (*draft, error) {
 	file := "-"
-	if in, ok := s.In.(*os.File); len(operands) > 0 {
+	if len(operands) > 0 {
 		file = operands[0]
-	} else if ok && term.IsTerminal(int(in.Fd())) {
+	} else if s.inputIsTerminal() {
 		return nil, program.Usagef("the content is missing; name a file after %s, or write - to type it", s.name(key))
 	}
 	content, err := s.readFile(ctx, file, configs.MaxWriteSize)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 )
 
@@ -105,9 +104,12 @@ func (s *session) editUntilPublished(ctx context.Context, f *changeFlags, base *
 			s.showConcurrentChange(base, now)
 			base, err = now, fmt.Errorf("%s has changed while you edited it, so nothing was published; add that change to your text", s.name(base.ConfigKey))
 		}
-		answer, noAnswer := s.process.Ask(table.Printable(err.Error()) + "\nEdit again? [Y/n] ")
-		if noAnswer != nil || strings.HasPrefix(strings.ToLower(answer), "n") || ctx.Err() != nil {
+		if !s.inputIsTerminal() || ctx.Err() != nil {
 			return nil, base, err
+		}
+		s.note("%v", err)
+		if answer, err := s.process.Ask("Edit again? [Y/n] "); err != nil || strings.HasPrefix(strings.ToLower(answer), "n") {
+			return nil, base, program.ErrReported
 		}
 	}
 }

@@ -216,7 +216,7 @@ func (r *rollout) runSteps(ctx context.Context) error {
 			return err
 		}
 		v := &r.result.verdict
-		step := fmt.Sprintf("%d%%: %d of %s fetched version %d", percent, v.Fetched, countAddresses(v.Fetched+v.Others), r.release)
+		step := fmt.Sprintf("%d%%: %d of %s fetched version %d", percent, v.Fetched, count(v.Fetched+v.Others, "address"), r.release)
 		switch {
 		case v.Fetched == 0 && percent == 100:
 			return errors.New("no client has fetched the content, so it is untested")
@@ -235,8 +235,6 @@ func (r *rollout) runSteps(ctx context.Context) error {
 	}
 	return nil
 }
-
-func countAddresses(n int) string { return strings.Replace(count(n, "address"), "sss", "sses", 1) }
 
 func (r *rollout) publishStep(ctx context.Context, i int) error {
 	d, f := *r.draft, *r.flags
@@ -295,8 +293,8 @@ func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func(
 			return errors.New("clients that have fetched the content keep disconnecting")
 		case time.Now().After(deadline):
 			late := slices.DeleteFunc(behind(&r.status), func(l opsv1.ConfigListener) bool { return l.Gray != rolloutRelease })
-			r.result.delivery = delivery{Listeners: new(r.status.Releases[rolloutRelease]), Behind: late[:min(len(late), 100)], Unanswered: unanswered}
-			return r.explainDelay(&r.result.delivery, r.flags.waitTimeout)
+			r.result.delivery = delivery{Listeners: new(r.status.Releases[rolloutRelease]), Behind: late[:min(len(late), maxBehind)], Unanswered: unanswered}
+			return r.explainDelay(ctx, &r.result.delivery, r.flags.waitTimeout)
 		}
 		r.NoteUnanswered(unanswered)
 		if err := sleep(ctx, pause); err != nil {
@@ -375,7 +373,7 @@ func (r *rollout) promote(ctx context.Context) error {
 // stop takes the content back, unless --keep is given, and names the failures.
 func (r *rollout) stop(ctx context.Context) error {
 	v, key := &r.result.verdict, r.draft.ConfigKey
-	reason := fmt.Sprintf("%d of %s failed after fetching the new content, and %d of the %d others", len(v.Failures), countAddresses(v.Fetched), v.OthersFailed, v.Others)
+	reason := fmt.Sprintf("%d of %s failed with the new content, and %d of %d without it", len(v.Failures), count(v.Fetched, "address"), v.OthersFailed, v.Others)
 	var err error
 	if !r.keep {
 		_, err = r.change(ctx, http.MethodDelete, "/config/gray", key, &changeFlags{message: "rollout stopped: " + reason}, "gray", rolloutRelease, "ifVersion", number(r.release))
@@ -395,14 +393,14 @@ func (r *rollout) stop(ctx context.Context) error {
 }
 
 func failureRows(w io.Writer, failures []failure) {
-	table.Row(w, "INSTANCE", "APP", "SERVICE", "EVENT", "AFTER", "WHY")
+	table.Row(w, "INSTANCE", "SERVICE", "EVENT", "AFTER", "WHY")
 	for i := range failures {
 		f := &failures[i]
-		service := "-"
+		service := cmp.Or(f.App, "-")
 		if f.Service != nil {
 			service = strings.TrimPrefix(f.Service.Group+"@@", remote.DefaultGroup+"@@") + f.Service.Service
 		}
-		table.Row(w, cmp.Or(f.Instance, f.Address), cmp.Or(f.App, "-"), service, f.Kind, table.Age(new(max(f.Time-f.Fetched, 0))), f.Cause)
+		table.Row(w, cmp.Or(f.Instance, f.Address), service, f.Kind, table.Age(new(max(f.Time-f.Fetched, 0))), f.Cause)
 	}
 }
 

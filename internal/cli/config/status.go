@@ -24,7 +24,8 @@ func statusCommand(p *program.Process) *cobra.Command {
 		Short: "Show which client holds which version",
 		Long: `Show which listening client holds which version since when, on all members, and any unfinished
 rollout. Without NAME, show the listeners of the whole namespace. Clients that are behind come first.
-The server knows what a client has fetched, not whether its application has applied it.`,
+The server knows what a client has fetched, not whether its application has applied it. For a
+client that does not name its application, the service at its address is shown in parentheses.`,
 		Example: `  rollcall config status orders.yaml
   rollcall config status -n prod --ip 10.0.0.7`,
 		Args:              program.Args(0, 1),
@@ -58,11 +59,12 @@ The server knows what a client has fetched, not whether its application has appl
 			}
 		}
 		s.NoteUnanswered(status.Unanswered)
+		services := s.servicesByAddress(ctx, status.Listeners)
 		return s.Show(status, func(w io.Writer) {
 			if title != "" {
 				s.describeVersions(w, key, &status)
 			}
-			s.describeListeners(w, &status, title == "")
+			s.describeListeners(w, &status, services, title == "")
 		})
 	})
 }
@@ -100,7 +102,7 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 	}
 }
 
-func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, withKeys bool) {
+func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, services map[string]string, withKeys bool) {
 	if status.Total == 0 {
 		fmt.Fprintln(w, "No client listens.")
 		return
@@ -117,13 +119,37 @@ func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, wit
 		}
 		fmt.Fprintln(w)
 	}
-	s.listenerRows(w, status.Listeners, withKeys)
+	s.listenerRows(w, status.Listeners, services, withKeys)
 	if n := status.Total - len(status.Listeners); n > 0 {
 		fmt.Fprintf(w, "and %d more; see --limit\n", n)
 	}
 }
 
-func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, withKeys bool) {
+// isUnnamed reports whether a client has not named its application. Java SDKs, also those of Spring
+// applications, send "unknown" then.
+func isUnnamed(l opsv1.ConfigListener) bool { return l.App == "" || l.App == "unknown" }
+
+// servicesByAddress returns a service for each address that has instances, if listeners need that
+// in place of a name. It leaves out addresses with several services, and is empty after an error.
+func (s *session) servicesByAddress(ctx context.Context, listeners []opsv1.ConfigListener) map[string]string {
+	var found opsv1.Clients
+	if s.JSON || !slices.ContainsFunc(listeners, isUnnamed) || s.ask(ctx, "/clients", remote.Query("limit", strconv.Itoa(maxPage)), &found) != nil {
+		return nil
+	}
+	services := map[string]string{}
+	for i := range found.Clients {
+		for _, in := range found.Clients[i].Instances {
+			address, name := canonical(in.IP), in.Service.Service
+			if other, seen := services[address]; seen && other != name {
+				name = ""
+			}
+			services[address] = name
+		}
+	}
+	return services
+}
+
+func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, services map[string]string, withKeys bool) {
 	inCluster := slices.ContainsFunc(listeners, func(l opsv1.ConfigListener) bool { return l.Member != "" })
 	table.Row(w, slices.Concat(table.Optional(withKeys, "CONFIGURATION"), []string{"APP", "ADDRESS", "HOLDS", "SINCE"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "REMARKS"})...)
 	for i := range listeners {
@@ -131,6 +157,10 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, wi
 		holds := cmp.Or(number(l.Version), "unknown")
 		if l.MD5 == "" {
 			holds = "nothing"
+		}
+		app := cmp.Or(l.App, "-")
+		if service := services[canonical(l.Address)]; isUnnamed(*l) && service != "" {
+			app = "(" + service + ")"
 		}
 		var remarks []string
 		if !l.Current {
@@ -142,7 +172,7 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, wi
 		if l.Gray != "" {
 			remarks = append(remarks, "gray release "+l.Gray)
 		}
-		table.Row(w, slices.Concat(table.Optional(withKeys, s.name(l.ConfigKey)), []string{cmp.Or(l.App, "-"), l.Address, holds, table.Stamp(l.Since)},
+		table.Row(w, slices.Concat(table.Optional(withKeys, s.name(l.ConfigKey)), []string{app, l.Address, holds, table.Stamp(l.Since)},
 			table.Optional(inCluster, l.Member), []string{cmp.Or(l.Agent, l.Protocol), joined(remarks...)})...)
 	}
 }

@@ -72,7 +72,11 @@ func (s *session) formatDiff(diff string) string {
 
 // count returns a number with its noun: "1 client", "2 clients".
 func count(n int, noun string) string {
-	if n != 1 {
+	switch {
+	case n == 1:
+	case strings.HasSuffix(noun, "s"):
+		noun += "es"
+	default:
 		noun += "s"
 	}
 	return strconv.Itoa(n) + " " + noun

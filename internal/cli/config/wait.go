@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -18,10 +19,13 @@ import (
 type delivery struct {
 	// Listeners counts the listeners of the changed configurations, and those that are up to date.
 	Listeners *opsv1.ConfigCount `json:"listeners,omitempty"`
-	// Behind has up to 100 listeners of each configuration that have not fetched it.
+	// Behind has the first listeners that have not fetched the change.
 	Behind     []opsv1.ConfigListener `json:"behind,omitempty"`
 	Unanswered []opsv1.Unanswered     `json:"unanswered,omitempty"`
 }
+
+// maxBehind limits the listeners that a failed wait names.
+const maxBehind = 100
 
 // Polls start quickly, because most clients fetch within milliseconds.
 const (
@@ -54,51 +58,90 @@ func isFinal(err error) bool {
 // awaitDelivery waits until all listeners of outcomes have fetched them, and fills d.
 func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, timeout time.Duration, d *delivery) error {
 	start, shown := time.Now(), opsv1.ConfigCount{}
-	var settled opsv1.ConfigCount // of the outcomes that are no longer pending
-	progress, pending := s.progress("asking for the listeners: %d configurations to go"), slices.Clone(outcomes)
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		*d = delivery{Listeners: new(opsv1.ConfigCount)}
-		var failure error
-		var still []opsv1.ConfigOutcome
-		for i := range pending {
-			var status opsv1.ConfigStatus
-			if failure = s.ask(ctx, "/config/status", keyQuery(pending[i].ConfigKey), &status); failure != nil {
-				still = append(still, pending[i:]...)
-				break
-			}
-			if err := s.checkNotReplaced(&pending[i], status.Config); err != nil {
-				return err
-			}
-			sum := &settled
-			if !isDelivered(&status) {
-				sum, still = d.Listeners, append(still, pending[i])
-				d.Behind, d.Unanswered = append(d.Behind, behind(&status)...), status.Unanswered
-			}
-			sum.Total, sum.Current = sum.Total+status.Total, sum.Current+status.Current
-			progress(len(pending) - i - 1)
+		status, err := s.listenersOf(ctx, outcomes)
+		if err == nil {
+			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered}
+			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
 		}
-		n := d.Listeners
-		pending, n.Total, n.Current = still, n.Total+settled.Total, n.Current+settled.Current
-		switch {
-		case len(pending) == 0 && n.Total == 0:
+		_, replaced := errors.AsType[replacedError](err)
+		switch late := time.Since(start) >= timeout; {
+		case replaced:
+			return err
+		case err != nil && (isFinal(err) || late):
+			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", err)
+		case err != nil: // another member may answer, or this one later
+		case isDelivered(status) && status.Total == 0:
 			s.note("no client listens")
 			return nil
-		case len(pending) == 0:
-			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), n.Current, count(n.Total, "listener"))
+		case isDelivered(status):
+			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
 			return nil
-		case failure != nil && (isFinal(failure) || time.Since(start) >= timeout):
-			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", failure)
-		case time.Since(start) >= timeout:
-			return fmt.Errorf("the change is stored, but %w", s.explainDelay(d, timeout))
-		case failure == nil && *n != shown:
-			shown = *n
-			s.note("waiting: %d of %s up to date", n.Current, count(n.Total, "listener"))
+		case late:
+			return fmt.Errorf("the change is stored, but %w", s.explainDelay(ctx, d, timeout))
+		case status.ConfigCount != shown:
+			shown = status.ConfigCount
+			s.note("waiting: %d of %s up to date", shown.Current, count(shown.Total, "listener"))
 		}
+		s.NoteUnanswered(d.Unanswered)
 		if err := sleep(ctx, pause); err != nil {
 			return fmt.Errorf("the change is stored, but the wait for it was %w", err)
 		}
 	}
 }
+
+// listenersOf returns the listeners of the configurations in outcomes.
+func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*opsv1.ConfigStatus, error) {
+	if len(outcomes) > 1 {
+		// One question for the namespace is much faster, but needs the permission to read all of it.
+		if all, err := s.listenersInNamespace(ctx, outcomes); all != nil || err != nil && !isFinal(err) {
+			return all, err
+		}
+	}
+	all, progress := new(opsv1.ConfigStatus), s.progress("asked for the listeners of %d configurations")
+	for i := 0; i < len(outcomes) && len(all.Unanswered) == 0; i++ {
+		var status opsv1.ConfigStatus
+		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey), &status); err != nil {
+			return nil, err
+		}
+		if err := s.checkNotReplaced(&outcomes[i], status.Config); err != nil {
+			return nil, err
+		}
+		all.Total, all.Current, all.Unanswered = all.Total+status.Total, all.Current+status.Current, status.Unanswered
+		all.Listeners = append(all.Listeners, behind(&status)...)
+		progress(i + 1)
+	}
+	return all, nil
+}
+
+// listenersInNamespace is like [session.listenersOf]. It returns nil if the namespace has too many
+// listeners that are behind. If it has more than one page in all, the counts are too low.
+func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*opsv1.ConfigStatus, error) {
+	var status opsv1.ConfigStatus
+	if err := s.ask(ctx, "/configs/listeners", remote.Query("namespace", s.Namespace, "limit", strconv.Itoa(maxPage)), &status); err != nil {
+		return nil, err
+	}
+	if len(behind(&status)) < status.Total-status.Current {
+		return nil, nil //nolint:nilnil // see above
+	}
+	awaited := make(map[opsv1.ConfigKey]*opsv1.ConfigOutcome, len(outcomes))
+	for i := range outcomes {
+		awaited[outcomes[i].ConfigKey] = &outcomes[i]
+	}
+	status.Listeners = slices.DeleteFunc(status.Listeners, func(l opsv1.ConfigListener) bool { return awaited[l.ConfigKey] == nil })
+	for i := range status.Listeners {
+		if l := &status.Listeners[i]; l.Gray == "" && l.Wanted > awaited[l.ConfigKey].Version {
+			return nil, replacedError(fmt.Sprintf("someone has replaced version %d of %s with version %d meanwhile", awaited[l.ConfigKey].Version, s.name(l.ConfigKey), l.Wanted))
+		}
+	}
+	status.Total, status.Current = len(status.Listeners), len(status.Listeners)-len(behind(&status))
+	return &status, nil
+}
+
+// replacedError says that clients get another version than the one that a command waits for.
+type replacedError string
+
+func (e replacedError) Error() string { return string(e) }
 
 func behind(status *opsv1.ConfigStatus) []opsv1.ConfigListener {
 	return slices.DeleteFunc(slices.Clone(status.Listeners), func(l opsv1.ConfigListener) bool { return l.Current })
@@ -108,22 +151,23 @@ func behind(status *opsv1.ConfigStatus) []opsv1.ConfigListener {
 // being up to date then says nothing about it.
 func (s *session) checkNotReplaced(o *opsv1.ConfigOutcome, c *opsv1.Config) error {
 	if v := liveVersion(c, o.Gray); v != nil && v.Version > o.Version {
-		return fmt.Errorf("%s has replaced version %d of %s with version %d meanwhile", table.Printable(formatAuthor(v.Author)), o.Version, s.name(o.ConfigKey), v.Version)
+		return replacedError(fmt.Sprintf("%s has replaced version %d of %s with version %d meanwhile", table.Printable(formatAuthor(v.Author)), o.Version, s.name(o.ConfigKey), v.Version))
 	} else if v == nil && o.Change != opsv1.ConfigDeleted {
-		return fmt.Errorf("version %d of %s was deleted or taken back meanwhile", o.Version, s.name(o.ConfigKey))
+		return replacedError(fmt.Sprintf("version %d of %s was deleted or taken back meanwhile", o.Version, s.name(o.ConfigKey)))
 	}
 	return nil
 }
 
 // explainDelay names the listeners and members that are missing, and returns an error that counts
 // them.
-func (s *session) explainDelay(d *delivery, timeout time.Duration) error {
+func (s *session) explainDelay(ctx context.Context, d *delivery, timeout time.Duration) error {
 	s.NoteUnanswered(d.Unanswered)
 	n := d.Listeners
 	if n.Current == n.Total {
 		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked")
 	}
+	services := s.servicesByAddress(ctx, d.Behind)
 	severalKeys := slices.ContainsFunc(d.Behind, func(l opsv1.ConfigListener) bool { return l.ConfigKey != d.Behind[0].ConfigKey })
-	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listenerRows(w, d.Behind, severalKeys) }) // the error below matters more
+	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listenerRows(w, d.Behind, services, severalKeys) }) // the error below matters more
 	return fmt.Errorf("%d of %s did not fetch it within %v", n.Total-n.Current, count(n.Total, "listener"), timeout)
 }

@@ -67,7 +67,7 @@ func configWords(v *opsv1.Event) (about, why string) {
 	if v.Kind != kindFetched {
 		return version, joined(strings.Replace(what, ": "+version, "", 1), v.Cause.Text)
 	}
-	if v.Cause.Detail != "" {
+	if v.Cause.Detail != "" && v.Cause.Detail != "unknown" { // the default of the Java SDK
 		what += ", by " + v.Cause.Detail
 	}
 	return v.Cause.From, what
