@@ -146,3 +146,16 @@ func FuzzMetadata(f *testing.F) {
 	f.Add("metadata:\n- {dataId: a, group: &g G, type: no, appName: *g, desc: \"\\0\\e\\u2028 1:2\"}")
 	f.Fuzz(func(t *testing.T, text string) { roundTrip(t, pack("G/a", "1", ".metadata.yml", text)) })
 }
+
+// Each item that has no file is named in the result, so aliases would multiply a long name.
+func TestAliasesInMetadata(t *testing.T) {
+	metadata := func(name string, items int) []byte {
+		return pack("G/a", "1", ".metadata.yml", "name: &n "+name+"\nmetadata:\n"+strings.Repeat("- {dataId: a, group: *n, type: text}\n", items))
+	}
+	if a, err := Read(metadata("G", 1), Limits{}); err != nil || len(a.Configs) != 1 {
+		t.Errorf("one alias: %+v, %v", a, err)
+	}
+	if _, err := Read(metadata(strings.Repeat("G", 1<<20), 40), Limits{}); !errors.Is(err, ErrMetadata) {
+		t.Errorf("aliases of 40 MiB: got %v, want %v", err, ErrMetadata)
+	}
+}

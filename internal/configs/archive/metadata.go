@@ -100,9 +100,11 @@ func decodeCurrent(text string, entries int) ([]Config, error) {
 		return fail(`it has no list "metadata"`)
 	}
 	var list []Config
+	size := 0 // of the texts, with aliases replaced
 	for _, item := range items.Content {
 		text := func(name string) string {
 			if v := member(item, name); v != nil && v.Tag != "!!null" {
+				size += len(v.Value)
 				return v.Value
 			}
 			return ""
@@ -110,6 +112,9 @@ func decodeCurrent(text string, entries int) ([]Config, error) {
 		c := Config{Group: text("group"), DataID: text("dataId"), Type: text("type"), App: text("appName"), Description: text("desc")}
 		if c.Group == "" || c.DataID == "" || c.Type == "" {
 			return fail("the item in line %d needs dataId, group and type", item.Line)
+		}
+		if size > maxMetadata {
+			return fail("its aliases expand to more than %d bytes", maxMetadata)
 		}
 		list = append(list, c)
 	}
