@@ -59,7 +59,12 @@ func TestQuota(t *testing.T) {
 	bubble(t, func(c *configs.Config) { c.MaxTotal, c.MaxCount = 10, 2 }, func(r rig) {
 		r.publish(key("a"), "12345")
 		r.publish(key("b"), "1234")
-		for _, change := range []catalog.Change{{Key: key("c"), Content: "1"}, {Key: key("b"), Content: "123456"}, {Key: key("a"), Content: "12", Gray: &catalog.Rule{Tag: "t"}}} {
+		for _, change := range []catalog.Change{
+			{Key: key("c"), Content: "1"},
+			{Key: key("b"), Content: "123456"},
+			{Key: key("a"), Content: "12", Gray: &catalog.Rule{Tag: "t"}},
+			{Key: key("a"), Content: "1", Gray: &catalog.Rule{Addresses: "10.0.0.1"}},
+		} {
 			if _, err := r.WriteOne(r.t.Context(), change, catalog.Author{}); codeOf(err) != command.LimitExceeded {
 				r.t.Errorf("%+v: got %v, want LimitExceeded", change, err)
 			}

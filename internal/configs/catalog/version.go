@@ -102,7 +102,11 @@ func (v *Version) GrayName() string { return v.Gray.Name() }
 // size is the number of bytes that count against the limits: those of the fields that can be
 // large.
 func (v *Version) size() int64 {
-	return int64(len(v.Content) + len(v.DataKey) + len(v.Attributes().Schema))
+	n := len(v.Content) + len(v.DataKey) + len(v.Attributes().Schema)
+	if v.Gray != nil {
+		n += len(v.Gray.Addresses)
+	}
+	return int64(n)
 }
 
 // oldSize is what an old version counts. It includes the memory of the version itself, so that
