@@ -127,10 +127,9 @@ func (t *table) allListeners() []*Listener {
 func (s *Store) checkTimed() {
 	t, now := &s.table, time.Now()
 	t.locked(func() (woken []*Listener) {
+		t.expirePolls(now)
 		for l := range t.timed {
-			if l.poll != nil {
-				l.expirePoll(now)
-			} else if l.repeatDue(now) {
+			if l.repeatDue(now) {
 				woken = append(woken, l)
 			}
 		}

@@ -384,3 +384,19 @@ func TestMemoryOfAListen(t *testing.T) {
 		t.Logf("%d bytes", each)
 	}
 }
+
+// Processes on one host have the same poll ID. Each listener ends 5 s after its own poll.
+func TestIdlePollsExpireInOrder(t *testing.T) {
+	bubble(t, nil, func(r rig) {
+		for _, hold := range []time.Duration{3 * time.Second, time.Second, 5 * time.Second} {
+			go func() { _, _ = r.Poll(r.t.Context(), catalog.Client{Address: "10.0.0.1"}, held(key("a"), ""), hold) }()
+		}
+		time.Sleep(5 * time.Second)
+		for want := 3; want >= 0; want-- {
+			if got := r.Stats().Listeners; got != want {
+				r.t.Errorf("%d listeners, want %d", got, want)
+			}
+			time.Sleep(2 * time.Second)
+		}
+	})
+}

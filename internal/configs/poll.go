@@ -3,6 +3,7 @@ package configs
 import (
 	"context"
 	"hash/maphash"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,7 @@ type poll struct {
 
 // Poll serves a long poll. It returns the keys whose MD5 differs, spelled as they were given. If
 // there are none, it waits up to hold for a change, and returns nil if there is none or ctx ends.
-// It keeps no memory of client or keys.
+// It copies what it keeps of client and keys, and does not refer to keys while it waits.
 //
 // If a limit is reached, Poll waits 2 s and returns an error with the code LimitExceeded.
 func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, hold time.Duration) ([]catalog.Key, error) {
@@ -49,7 +50,7 @@ func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, ho
 	}
 	defer l.pausePoll()
 	for len(changed) == 0 {
-		if changed = l.Take(nil, len(keys)+1); len(changed) > 0 {
+		if changed = l.Take(nil, math.MaxInt); len(changed) > 0 {
 			break
 		}
 		select {
@@ -73,7 +74,8 @@ func (s *Store) resumePoll(client catalog.Client, keys []Held) *Listener {
 	t.mu.Lock()
 	if idle := t.idle[id]; len(idle) > 0 {
 		l := idle[len(idle)-1]
-		l.leaveIdle(len(idle) - 1)
+		t.setIdle(l.poll.id, slices.Delete(idle, len(idle)-1, len(idle)))
+		l.poll.idleSince = time.Time{}
 		t.mu.Unlock()
 		return l
 	}
@@ -100,23 +102,28 @@ func (l *Listener) pausePoll() {
 		return
 	}
 	l.poll.idleSince = time.Now()
-	t.idle[l.poll.id], t.timed[l] = append(t.idle[l.poll.id], l), struct{}{}
+	t.idle[l.poll.id] = append(t.idle[l.poll.id], l)
 }
 
-// leaveIdle removes l, which is at index i, from the idle listeners with its ID.
-func (l *Listener) leaveIdle(i int) {
-	t, id := &l.store.table, l.poll.id
-	if t.idle[id] = slices.Delete(t.idle[id], i, i+1); len(t.idle[id]) == 0 {
+// setIdle replaces the idle listeners with an ID. The map keeps id, so it must not be request
+// memory.
+func (t *table) setIdle(id pollID, idle []*Listener) {
+	if len(idle) == 0 {
 		delete(t.idle, id)
+	} else {
+		t.idle[id] = idle
 	}
-	delete(t.timed, l)
-	l.poll.idleSince = time.Time{}
 }
 
-// expirePoll closes an idle listener whose client has not polled again.
-func (l *Listener) expirePoll(now time.Time) {
-	if now.Sub(l.poll.idleSince) >= pollLinger {
-		l.leaveIdle(slices.Index(l.store.table.idle[l.poll.id], l))
-		l.close()
+// expirePolls closes the idle listeners whose clients have not polled again.
+func (t *table) expirePolls(now time.Time) {
+	for id, idle := range t.idle {
+		n := 0
+		for ; n < len(idle) && now.Sub(idle[n].poll.idleSince) >= pollLinger; n++ {
+			idle[n].close()
+		}
+		if n > 0 {
+			t.setIdle(id, slices.Delete(idle, 0, n))
+		}
 	}
 }

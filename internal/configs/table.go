@@ -16,9 +16,9 @@ type table struct {
 	mu        sync.Mutex
 	topics    map[string]*topic
 	listeners map[*Listener]struct{}
-	// timed has the listeners with notices that may need repeating, and those between two polls.
+	// timed has the listeners with notices that may need repeating.
 	timed map[*Listener]struct{}
-	// idle has the listeners between two polls.
+	// idle has the listeners between two polls, the longest idle first.
 	idle map[pollID][]*Listener
 	// changed has the topics whose listeners are yet to be compared.
 	changed map[*topic]struct{}

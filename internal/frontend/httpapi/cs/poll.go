@@ -104,7 +104,11 @@ func (c call) poll() error {
 	keys = c.dropForbidden(keys, &client)
 
 	var changed []catalog.Key
-	wait := func(ctx context.Context) { changed, err = c.Store.Poll(ctx, client, keys, hold) }
+	wait := func(ctx context.Context) {
+		probe := keys
+		keys = nil // so that their memory is free while the poll is held
+		changed, err = c.Store.Poll(ctx, client, probe, hold)
+	}
 	if hold == 0 {
 		wait(x.Context())
 	} else if full := x.Hold(wait); full != nil {

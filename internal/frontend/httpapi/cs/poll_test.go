@@ -3,7 +3,10 @@ package cs
 import (
 	"fmt"
 	"net/url"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,5 +99,32 @@ func FuzzProbe(f *testing.F) {
 				t.Fatalf("%q: the answer for %q is %q", text, h.Key, answer)
 			}
 		}
+	})
+}
+
+// The limits count listens, so a held poll must not keep entries that are none.
+func TestHeldPollKeepsNoRepeatedKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const polls = 20
+		r := newRig(t, false).polling()
+		body := probe(slices.Repeat([]string{"/G/a", ""}, r.store.Config().MaxClientListens)...)
+		heap := func() int {
+			var stats runtime.MemStats
+			runtime.GC()
+			runtime.GC() // empties the pools
+			runtime.ReadMemStats(&stats)
+			return int(stats.HeapAlloc)
+		}
+		before := heap()
+		var held sync.WaitGroup
+		for range polls {
+			held.Go(func() { r.ask(200, pollRequest, body) })
+			synctest.Wait()
+		}
+		// The test's client keeps its request.
+		if each := (heap()-before)/polls - 2*len(body); each > 200<<10 {
+			t.Errorf("a held poll takes %d bytes", each)
+		}
+		held.Wait()
 	})
 }
