@@ -221,7 +221,7 @@ func (c *client) forbid(l *configs.Listener, keys ...catalog.Key) {
 	}
 	l.Unlisten(keys...)
 	for _, k := range keys {
-		if len(c.configs.forbidden) < maxForbidden {
+		if len(c.configs.forbidden) < maxForbidden && configs.CheckKey(k) == nil { // invalid names can have any length
 			c.configs.forbidden.add(catalog.Key{Namespace: strings.Clone(k.Namespace), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)})
 		}
 	}

@@ -548,3 +548,21 @@ func TestConfigFuzzyWatch(t *testing.T) {
 		}
 	})
 }
+
+// A blank data ID is no error in a listen, and the other names may then have any length.
+func TestForbiddenListensKeepOnlyValidNames(t *testing.T) {
+	guarded(t, func(t *testing.T, r *rig, g *guard) {
+		c := r.java()
+		c.head.Headers["accessToken"] = g.token
+		expect(t, "listen", c.listen("prod/"+strings.Repeat("g", 100_000)+"/", "prod/pay/d"), "")
+		kept := 0
+		for _, client := range r.snapshot() {
+			client.mu.Lock()
+			kept += len(client.configs.forbidden)
+			client.mu.Unlock()
+		}
+		if kept != 1 {
+			t.Errorf("%d keys are kept, want only the valid one", kept)
+		}
+	})
+}
