@@ -29,6 +29,7 @@ func (syntaxError) Position() (line, column int) { return 2, 3 }
 type rig struct {
 	t        *testing.T
 	store    *configs.Store
+	log      *configstest.Log
 	accounts *authtest.Accounts
 	url      string
 	token    string
@@ -38,7 +39,7 @@ func newRig(t *testing.T) rig {
 	cfg := configs.DefaultConfig()
 	cfg.MaxContent = 1 << 20
 	r := rig{t: t, accounts: authtest.New(t)}
-	r.store, _ = configstest.Start(t, cfg, configs.Options{CheckSyntax: func(typ, _, content string) error {
+	r.store, r.log = configstest.Start(t, cfg, configs.Options{CheckSyntax: func(typ, _, content string) error {
 		if typ == "yaml" && strings.Contains(content, "broken") {
 			return syntaxError{}
 		}
@@ -205,7 +206,10 @@ func TestApplyPrunesOnlyItsOwn(t *testing.T) {
 	equal(t, "first", got.Counts, map[string]int{"created": 2, "updated": 1})
 	r.send(200, "PUT /config?dataId=b", "edited by hand")
 
-	apply(r.as("bob", "rw public:*:config/a"), 403, "", `{"dataId":"a","content":"2"}`)
+	refusal := r.as("bob", "rw public:*:config/a").send(403, "POST /configs/apply", `{"source":"git","prune":true,"changes":[{"dataId":"a","content":"2"}]}`)
+	if strings.Contains(refusal, "/b") {
+		t.Errorf("the refusal names a configuration that the user may not read: %s", refusal)
+	}
 	got = apply(r, 200, `"dryRun":true,"diff":true,`, `{"dataId":"a","content":"1"}`)
 	equal(t, "dry run", got.Counts, map[string]int{"unchanged": 1, "deleted": 1})
 	if !strings.Contains(got.Outcomes[1].Diff, "-edited by hand") {
@@ -220,14 +224,14 @@ func TestApplyPrunesOnlyItsOwn(t *testing.T) {
 func TestApplyImportsHistoryOnce(t *testing.T) {
 	r := newRig(t)
 	const request = `{"changes":[{"dataId":"a","content":"2","original":{"time":3000,"by":"eve"},
-		"past":[{"content":"1","original":{"time":1000,"by":"dan","from":"10.0.0.1"}},{"delete":true,"original":{"time":2000}}]}]}`
+		"past":[{"content":"1","original":{"time":1000,"by":"dan","from":"fe80::1%eth0"}},{"delete":true,"original":{"time":2000}}]}]}`
 	r.send(200, "POST /configs/apply", request)
 	equal(t, "repeat", call[opsv1.ConfigOutcomes](r, 200, "POST /configs/apply", request).Counts, map[string]int{"unchanged": 1})
 	var story []string
 	for _, v := range call[opsv1.ConfigVersions](r, 200, "GET /config/versions?dataId=a", "").Versions {
 		story = append(story, fmt.Sprint(v.Time, " ", v.Change, " ", v.Author.User, " ", v.Author.Stated, " ", v.Author.From))
 	}
-	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1", "2000 deleted ann  127.0.0.1", "1000 created ann dan 10.0.0.1"})
+	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1", "2000 deleted ann  127.0.0.1", "1000 created ann dan fe80::1"})
 }
 
 func TestExportAndImport(t *testing.T) {
@@ -249,6 +253,10 @@ func TestExportAndImport(t *testing.T) {
 	equal(t, "overwrite", counts("&policy=overwrite", all), map[string]int{"unchanged": 2})
 	c := call[opsv1.Config](r, 200, "GET /config?namespace=dev&dataId=a.yaml", "")
 	equal(t, "imported", []string{c.Content, c.Type, c.Description}, []string{"a: 1\r\n", "yaml", "x"})
+
+	r.log.Clustered.Store(true)
+	r.log.Cut.Store(true)
+	r.send(503, "GET /configs/export", "") // an archive cannot say that it is outdated
 }
 
 func TestLists(t *testing.T) {

@@ -55,7 +55,7 @@ func mayWrite(x *httpd.Exchange, changes []catalog.Change) bool {
 }
 
 // appendPruned appends a deletion for each configuration that the source created and no longer
-// has. It holds only for the version that was seen, so a key that changes owner meanwhile is safe.
+// has. Each deletion requires the version that was seen, in case the key changes owner meanwhile.
 func (a *API) appendPruned(x *httpd.Exchange, request *opsv1.ConfigApply, changes []catalog.Change) ([]catalog.Change, error) {
 	if request.Source == "" {
 		return nil, refuse(400, "prune needs a source, because it deletes only what the same source has created")
@@ -65,19 +65,31 @@ func (a *API) appendPruned(x *httpd.Exchange, request *opsv1.ConfigApply, change
 		kept[changes[i].Key] = true
 	}
 	found, err := a.store.Search(x.Context(), configs.Query{Namespace: request.Namespace, Source: request.Source, GrayOnly: true})
-	if err == nil && found.Stale {
-		err = refuse(503, "this member has no contact with a leader, so configurations cannot be changed now")
+	if err != nil {
+		return nil, err
+	} else if found.Stale {
+		return nil, errNoLeader()
 	}
+	rights := x.Caller().Rights()
 	for _, c := range found.Configs {
-		if !kept[c.Key] {
-			change := catalog.Change{Action: catalog.Delete, Key: c.Key, IfVersion: new(int64(0))}
-			if c.Current != nil {
-				change.IfVersion = &c.Current.Number
-			}
-			changes = append(changes, change)
+		if kept[c.Key] {
+			continue
 		}
+		// The refusal of [mayWrite] would reveal the name.
+		if r := resource(c.Key); !rights.Allow(auth.Write, r) && !rights.Allow(auth.Read, r) {
+			return nil, refuse(403, "prune would delete a configuration that you may neither read nor write; apply without prune, or as another user")
+		}
+		change := catalog.Change{Action: catalog.Delete, Key: c.Key, IfVersion: new(int64(0))}
+		if c.Current != nil {
+			change.IfVersion = &c.Current.Number
+		}
+		changes = append(changes, change)
 	}
-	return changes, err
+	return changes, nil
+}
+
+func errNoLeader() error {
+	return refuse(503, "this member has no contact with a leader, so its configurations may be outdated; try again or ask another member")
 }
 
 // decodeApply reads a request. namespace applies if the request names none.
@@ -163,7 +175,7 @@ func changeOf(c *opsv1.ConfigChange) (catalog.Change, error) {
 		if err != nil && o.From != "" {
 			return change, refuse(400, "original.from: %.64q is not an IP address", o.From)
 		}
-		change.Original = &catalog.Original{At: o.Time, By: o.By, From: from, Message: o.Message}
+		change.Original = &catalog.Original{At: o.Time, By: o.By, From: from.WithZone(""), Message: o.Message}
 	}
 	for i := range c.Past {
 		past, err := changeOf(&c.Past[i])

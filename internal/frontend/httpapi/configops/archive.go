@@ -66,6 +66,8 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	found, err := a.search(x, q, text)
 	if err != nil {
 		return nil, err
+	} else if found.Stale { // unlike a list, an archive cannot say so
+		return nil, errNoLeader()
 	}
 	list := make([]archive.Config, len(found.Configs))
 	for i, c := range found.Configs {

@@ -69,7 +69,7 @@ func (a *API) chooseTypes(x *httpd.Exchange, changes []catalog.Change) error {
 			return refuse(400, "%.600s: %.64q is not a type; write text, json, xml, yaml, html, properties or toml", c.Key, *typ)
 		case typ == nil && isNew():
 			if synced = synced || a.store.Sync(x.Context()); !synced {
-				return refuse(503, "this member has no contact with a leader, so configurations cannot be changed now")
+				return errNoLeader()
 			}
 			if isNew() {
 				c.Patch.Type = new(configs.TypeByEnding(c.Key.DataID))
