@@ -15,6 +15,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
+	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
+	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -38,10 +40,12 @@ type AuthConfig struct {
 	NacosKeyUntil string `config:"login.nacos-key-until" value:"time" help:"When login.nacos-key-file stops being accepted, such as 2030-01-31T18:00:00+08:00. Five hours after the move is enough with the default of Nacos."`
 
 	Guard auth.Config
+	LDAP  ldap.Config `help:"Logins with the passwords of an LDAP directory or Active Directory."`
+	OIDC  oidc.Config `help:"Logins through an OpenID Connect provider."`
 }
 
 func defaultAuthConfig() AuthConfig {
-	return AuthConfig{AdminUser: "nacos", Guard: auth.DefaultConfig()}
+	return AuthConfig{AdminUser: "nacos", Guard: auth.DefaultConfig(), LDAP: ldap.DefaultConfig(), OIDC: oidc.DefaultConfig()}
 }
 
 // Validate returns an error that lists everything wrong with the settings.
@@ -54,7 +58,7 @@ func (c AuthConfig) Validate() error {
 		err = errors.Join(err, errors.New("admin-password-file: ROLLCALL_ADMIN_PASSWORD is set too; give one of them"))
 	}
 	_, keyErr := c.guardConfig()
-	return errors.Join(err, keyErr, c.Guard.Validate())
+	return errors.Join(err, keyErr, c.Guard.Validate(), c.LDAP.Validate(), c.OIDC.Validate())
 }
 
 // WithAdminPassword sets a function that receives the random password of the first
@@ -71,6 +75,7 @@ type accounts struct {
 	guard      *auth.Guard
 	service    *auth.Accounts
 	authorizer *auth.Authorizer
+	providers  account.Providers
 	// required is authorizer if clients must log in, and otherwise nil.
 	required *auth.Authorizer
 }
@@ -90,7 +95,7 @@ func (s *Server) newAccounts(d domains, log accountLog, clock *health.Clock) (*a
 	if s.cfg.Auth.Enabled {
 		a.required = a.authorizer
 	}
-	return a, nil
+	return a, s.addProviders(a)
 }
 
 // callSync is the path of the call that makes another member catch up with the log.
@@ -193,7 +198,7 @@ func (c AuthConfig) password() (password string, chosen bool, err error) {
 
 // authRoutes returns the routes for accounts, and the check of all HTTP requests.
 func (s *Server) authRoutes(p *parts, first *v1.API, third *v3.API) ([]httpd.Route, httpd.AuthorizeFunc) {
-	api := account.New(p.users.service, p.users.guard, p.users.authorizer, s.log)
+	api := account.New(p.users.service, p.users.guard, p.users.authorizer, s.log).WithProviders(p.users.providers)
 	if !s.cfg.Auth.Enabled {
 		return api.OpenRoutes(slices.Concat(first.OpenAuthRoutes(), third.OpenAuthRoutes())), api.AuthorizeOpen()
 	}

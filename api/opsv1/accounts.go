@@ -13,6 +13,8 @@ type Login struct {
 type Self struct {
 	User  string `json:"user"`
 	Admin bool   `json:"admin"`
+	// Source is "ldap" or "oidc" for a company account, and empty for a local user.
+	Source string `json:"source,omitempty"`
 	// Auth reports whether the server requires a login.
 	Auth bool `json:"auth"`
 	// Namespaces are the namespaces in the user's permissions; * stands for any characters.
@@ -35,6 +37,8 @@ type User struct {
 	Name  string   `json:"name"`
 	Roles []string `json:"roles"`
 	Admin bool     `json:"admin"`
+	// Source is as in [Self].
+	Source string `json:"source,omitempty"`
 }
 
 // Done is the answer to a change without other results. Warning says what may need attention,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -27,6 +28,7 @@ type Accounts struct {
 	*Directory // to read
 	log        Log
 	now        func() time.Time
+	mapped     []string // the roles of external users; see [Guard.UseProviders]
 }
 
 // NewAccounts returns the operations on a directory whose changes go through log.
@@ -218,6 +220,9 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
 	if err := checkText("resource", p.Resource, maxPattern); err != nil {
 		return err
+	}
+	if c := (&DefineRole{p}); slices.Contains(a.mapped, p.Role) && a.allKnow(c) {
+		return a.propose(ctx, cause, c)
 	}
 	return a.propose(ctx, cause, &AddPermission{p})
 }

@@ -73,7 +73,7 @@ func TestNameOfAdministratorIsTaken(t *testing.T) {
 type oldCluster struct{ directLog }
 
 func (oldCluster) CheckCommand(name string) error {
-	if slices.Contains([]string{"auth/remove-user", "auth/leave-role", "auth/revoke"}, name) {
+	if slices.Contains([]string{"auth/remove-user", "auth/leave-role", "auth/revoke", "auth/sync-user", "auth/define-role"}, name) {
 		return errors.New("unknown")
 	}
 	return nil

@@ -146,12 +146,14 @@ func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *
 	switch {
 	case c.id.method == byPassword:
 		return nil
+	case c.by != nil && c.by.guard.dir.Source(c.id.Name) != "":
+		return refuse(Forbidden, "your password is that of your company account: change it there")
 	case c.id.method != bySession:
 		return refuse(Forbidden, "only a user who has logged in with the password, or an administrator, can change it")
 	case oldPassword == "":
 		return refuse(Forbidden, "to change your own password, send the current one as oldPassword")
 	}
-	_, err := c.by.guard.checkPassword(Credentials{User: c.id.Name, Password: oldPassword, Address: from})
+	_, err := c.by.guard.checkPassword(Credentials{User: c.id.Name, Password: oldPassword, Address: from}, true)
 	refusal, _ := errors.AsType[*Error](err)
 	if err != nil && (refusal == nil || refusal.Reason != Throttled) {
 		return refuse(Forbidden, "oldPassword is not the current password")

@@ -26,6 +26,8 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/remove-user", Type: &RemoveUser{}},
 	{Name: "auth/leave-role", Type: &LeaveRole{}},
 	{Name: "auth/revoke", Type: &Revoke{}},
+	{Name: "auth/sync-user", Type: &SyncUser{}},
+	{Name: "auth/define-role", Type: &DefineRole{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

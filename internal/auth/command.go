@@ -114,11 +114,10 @@ func (c *CreateUser) apply(d *Directory) error {
 }
 
 func (c *SetPassword) apply(d *Directory) error {
-	u := d.users[c.Name]
-	if u == nil {
-		return notFound("user", c.Name)
+	if err := d.localUser(c.Name, "a password"); err != nil {
+		return err
 	}
-	d.users[c.Name] = &User{Name: c.Name, Hash: c.Hash, Generation: u.Generation + 1}
+	d.users[c.Name] = &User{Name: c.Name, Hash: c.Hash, Generation: d.users[c.Name].Generation + 1}
 	return nil
 }
 
@@ -127,7 +126,9 @@ func (c *RevokeTokens) apply(d *Directory) error {
 	if u == nil {
 		return notFound("user", c.Name)
 	}
-	d.users[c.Name] = &User{Name: c.Name, Hash: u.Hash, Generation: u.Generation + 1}
+	next := *u
+	next.Generation++
+	d.users[c.Name] = &next
 	return nil
 }
 
@@ -162,21 +163,27 @@ func (c *RemoveUser) apply(d *Directory) error {
 	return nil
 }
 
+// isLastAdmin reports whether user is the only local administrator. External ones do not count,
+// because they cannot log in while their provider is down.
 func (d *Directory) isLastAdmin(user string) bool {
-	admins := d.roles[AdminRole]
-	return admins[user] && len(admins) == 1
+	for admin := range d.roles[AdminRole] {
+		if u := d.users[admin]; admin != user && u != nil && u.Source == "" {
+			return false
+		}
+	}
+	return d.roles[AdminRole][user]
 }
 
 func lastAdmin(user string) *Error {
-	return &Error{Reason: Invalid, Field: "username", Text: fmt.Sprintf("user %q is the only administrator: make another one first", user)}
+	return &Error{Reason: Invalid, Field: "username", Text: fmt.Sprintf("user %q is the only administrator: make another local one first", user)}
 }
 
 func (c *AddRole) apply(d *Directory) error {
 	if c.Role == "" {
 		return invalid("role", c.Role, "it is empty")
 	}
-	if d.users[c.User] == nil {
-		return notFound("user", c.User)
+	if err := d.localUser(c.User, "their roles changed"); err != nil {
+		return err
 	}
 	if d.roles[c.Role][c.User] {
 		return &Error{Reason: Exists, Field: "role", Text: fmt.Sprintf("user %q has role %q already", c.User, c.Role)}
@@ -194,6 +201,9 @@ func (c *LeaveRole) apply(d *Directory) error {
 		return &Error{Reason: NotFound, Field: "username", Text: fmt.Sprintf("user %q does not have role %q", c.User, c.Role)}
 	case c.Role == AdminRole && d.isLastAdmin(c.User):
 		return lastAdmin(c.User)
+	}
+	if err := d.localUser(c.User, "their roles changed"); err != nil {
+		return err
 	}
 	d.leaveRole(c.Role, c.User)
 	d.recompute(c.User)
@@ -240,16 +250,20 @@ func (d *Directory) dropUnused(roles ...string) {
 }
 
 func (c *AddPermission) apply(d *Directory) error {
+	if _, err := compile(c.Resource, c.Action); err == nil && !d.hasRole(c.Role) {
+		return notFound("role", c.Role)
+	}
+	return d.addPermission(c.Permission)
+}
+
+func (d *Directory) addPermission(c Permission) error {
 	if _, err := compile(c.Resource, c.Action); err != nil {
 		return err
 	}
-	if !d.hasRole(c.Role) {
-		return notFound("role", c.Role)
-	}
-	if slices.Contains(d.permissions[c.Role], c.Permission) {
+	if slices.Contains(d.permissions[c.Role], c) {
 		return &Error{Reason: Exists, Field: "resource", Text: fmt.Sprintf("role %q has the permission %s on %q already", c.Role, c.Action, c.Resource)}
 	}
-	d.permissions[c.Role] = append(d.permissions[c.Role], c.Permission)
+	d.permissions[c.Role] = append(d.permissions[c.Role], c)
 	d.recompute(slices.Collect(maps.Keys(d.roles[c.Role]))...)
 	return nil
 }
@@ -265,8 +279,8 @@ func (c *DropPermission) apply(d *Directory) error {
 }
 
 func (c *AddAccessKey) apply(d *Directory) error {
-	if d.users[c.User] == nil {
-		return notFound("user", c.User)
+	if err := d.localUser(c.User, "access keys"); err != nil {
+		return err
 	}
 	if _, taken := d.accessKeys[c.ID]; taken {
 		return exists("access key", c.ID)
@@ -313,8 +327,8 @@ func (c *MapCertificate) apply(d *Directory) error {
 		delete(d.subjects, c.Subject)
 		return nil
 	}
-	if d.users[c.User] == nil {
-		return notFound("user", c.User)
+	if err := d.localUser(c.User, "certificates"); err != nil {
+		return err
 	}
 	d.subjects[c.Subject] = c.User
 	return nil

@@ -21,6 +21,13 @@ func Describe(c Command) string {
 		return Describe((*DeleteUser)(c))
 	case *LeaveRole:
 		return Describe(&DropRole{c.Role, c.User})
+	case *SyncUser:
+		if len(c.Roles) == 0 {
+			return fmt.Sprintf("user %q of %s lost all roles and sessions", c.Name, c.Source)
+		}
+		return fmt.Sprintf("user %q of %s has the roles %q", c.Name, c.Source, c.Roles)
+	case *DefineRole:
+		return Describe((*AddPermission)(c))
 	case *Revoke:
 		return ""
 	case *AddRole:

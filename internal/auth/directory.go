@@ -10,11 +10,11 @@ import (
 	"sync"
 )
 
-// AdminRole allows everything. After the first start, at least one user always has it. The Nacos
+// AdminRole allows everything. After the first start, at least one local user always has it. The Nacos
 // APIs cannot grant it; Rollcall's own API can.
 const AdminRole = "ROLE_ADMIN"
 
-// User is a person or program that logs in with a password.
+// User is a person or program that logs in.
 type User struct {
 	Name string `json:"name"`
 	// Hash is the bcrypt hash of the password.
@@ -24,6 +24,10 @@ type User struct {
 	// generation is the time of creation in milliseconds, so that tokens of a deleted user are
 	// not valid for a new user of the same name.
 	Generation uint64 `json:"generation"`
+	// Source and Subject are those of the [Person] for an external user, which has no Hash. Source
+	// is empty for a local user.
+	Source  string `json:"source,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // Permission allows the users with a role an action on a resource.

@@ -13,9 +13,8 @@
 //   - [Caller] is the sender of a request. Its rights are always read from the current directory,
 //     so a change applies to the next request or push.
 //
-// An identity provider (OpenID Connect) could be added in [Guard.Identify]: it would verify
-// tokens of the provider with the provider's published keys, and return an [Identity] with the
-// roles that are named like the groups in the token.
+// Identity providers are outside the package. They verify a [Person], and [Guard.Admit] stores it as
+// an external user.
 //
 // The package does not depend on HTTP, gRPC or the durable log. A front-end converts its request
 // to [Credentials] and an [Access], and an [Error] to the response that its clients

@@ -94,6 +94,11 @@ func refuse(reason Reason, format string, args ...any) *Error {
 	return &Error{Reason: reason, Text: strings.Map(printable, text)}
 }
 
+// Refusal returns an error whose text is short and printable, whatever args contain.
+func Refusal(reason Reason, format string, args ...any) *Error {
+	return refuse(reason, format, args...)
+}
+
 // printable replaces characters that a terminal may take for commands.
 func printable(r rune) rune {
 	if unicode.IsGraphic(r) {

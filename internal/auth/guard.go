@@ -90,6 +90,9 @@ type Guard struct {
 	now    func() time.Time
 	parser *jwt.Parser
 
+	accounts *Accounts        // stores external users; see [Guard.UseProviders]
+	remote   *remotePasswords // nil if all passwords are local
+
 	nacos  *nacosTokens
 	tokens *cache[session]
 	// These are sets of the results of [Guard.fingerprint]: for passwords, and for the addresses
@@ -163,7 +166,7 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		key, err := g.verifySignature(*c.Signature, c.Service, g.now())
 		return Identity{Name: key.User, method: byAccessKey, credential: key.ID}, err
 	case c.User != "":
-		user, err := g.checkPassword(c)
+		user, err := g.checkPassword(c, false)
 		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, err
 	case c.Certificate != nil:
 		subject := c.Certificate.Subject.String()

@@ -32,11 +32,16 @@ func (g *Guard) Login(c Credentials) (Login, error) {
 		g.failed.Add(1)
 		return Login{}, refuse(NoCredentials, "username and password are required")
 	}
-	user, err := g.checkPassword(c)
+	user, err := g.checkPassword(c, true)
 	if err != nil {
 		g.failed.Add(1)
 		return Login{}, err
 	}
+	return g.loginAs(user)
+}
+
+// loginAs issues a session token for a verified user.
+func (g *Guard) loginAs(user User) (Login, error) {
 	g.logged.Add(1)
 	token, err := g.issue(user, g.now())
 	return Login{User: user.Name, Token: token, TTL: g.cfg.TokenTTL, Admin: g.dir.IsAdmin(user.Name)}, err
@@ -44,14 +49,22 @@ func (g *Guard) Login(c Credentials) (Login, error) {
 
 // checkPassword returns the user if the password in c is correct. Results are cached: after an
 // outage all clients log in at once, and clients with an outdated password repeat it for ever. So
-// a wrong password counts as one failure, however often it is sent.
-func (g *Guard) checkPassword(c Credentials) (User, error) {
-	bad := refuse(BadCredentials, "unknown user or wrong password")
+// a wrong password counts as one failure, however often it is sent. login is false if the password
+// is for one request, and not for a new session.
+func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
+	bad := errBadCredentials()
 	name, err := UserName(c.User)
-	if err != nil || len(trimPassword(c.Password)) > maxPassword {
+	if err != nil {
 		return User{}, bad
 	}
 	user, known := g.dir.user(name)
+	known = known && user.Source == ""
+	if !known && g.remote != nil {
+		return g.checkRemotePassword(name, c, login)
+	}
+	if len(trimPassword(c.Password)) > maxPassword {
+		return User{}, bad
+	}
 	if !known {
 		user = User{Name: name, Hash: decoy}
 	}
@@ -71,10 +84,17 @@ func (g *Guard) checkPassword(c Credentials) (User, error) {
 	} else if !right {
 		return User{}, bad
 	}
+	g.becomeFamiliar(a, place)
+	return user, nil
+}
+
+func errBadCredentials() *Error { return refuse(BadCredentials, "unknown user or wrong password") }
+
+// becomeFamiliar records that the password of an attempt has worked from its address.
+func (g *Guard) becomeFamiliar(a attempt, place string) {
 	if !a.familiar {
 		g.familiar.put(place, struct{}{})
 	}
-	return user, nil
 }
 
 // fingerprint returns a cache key for a text and a user with the current password.

@@ -129,7 +129,7 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 		if !revoked[u.fingerprint()] {
 			continue
 		}
-		if at := slices.IndexFunc(before.Users, func(b User) bool { return b.Name == u.Name }); at >= 0 {
+		if at := slices.IndexFunc(before.Users, func(b User) bool { return b.Name == u.Name && b.sameAccount(u) }); at >= 0 {
 			c.Users = append(c.Users, before.Users[at])
 			continue
 		}

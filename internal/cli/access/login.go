@@ -25,15 +25,25 @@ func LoginCommand(p *program.Process) *cobra.Command {
 User and password are asked for on the terminal unless they are given; --password-file -
 reads standard input.
 
+With --sso, you log in at the OpenID provider of your company, in a browser. Where there is
+none, or with --device, the command shows a code to confirm on another device. The variable
+BROWSER names the program that opens the page.
+
 The session is kept in rollcall/sessions.json in your configuration folder, readable only
 by you. The password is not stored. A token or password file in the settings of a command
 takes precedence over the session.`,
 		Example: `  rollcall login
+  rollcall login --sso
   rollcall login --server https://registry.example:8848 alice
   rollcall login --password-file - alice < secret`,
 		Args: program.Args(0, 1),
 	}
+	sso := cmd.Flags().Bool("sso", false, "Log in through OpenID Connect.")
+	device := cmd.Flags().Bool("device", false, "Like --sso, but confirm a code on another device.")
 	return remote.Command(p, remote.WithoutLogin(cmd), func(ctx context.Context, c *remote.Client, args []string) error {
+		if (*sso || *device) && len(args) > 0 {
+			return program.Usagef("login: leave out %q; the OpenID provider asks for the user", args[0])
+		}
 		var self opsv1.Self
 		err := c.Get(ctx, "/self", nil, &self)
 		if _, answered := errors.AsType[*remote.StatusError](err); err != nil && !answered {
@@ -41,6 +51,13 @@ takes precedence over the session.`,
 		}
 		if err == nil && !self.Auth {
 			return c.Show(sessionView{Server: c.Server().String()}, func(w io.Writer) { fmt.Fprintf(w, "%s requires no login\n", c.Server()) })
+		}
+		if *sso || *device {
+			session, err := logInSSO(ctx, p, c, *device)
+			if err != nil {
+				return err
+			}
+			return showSession(c, session)
 		}
 		return logIn(ctx, p, c, cmp.Or(strings.Join(args, ""), c.Setting(remote.FlagUser)))
 	})
@@ -57,7 +74,7 @@ type sessionView struct {
 func logIn(ctx context.Context, p *program.Process, c *remote.Client, user string) (err error) {
 	if user == "" {
 		if user, err = p.Ask("User: "); errors.Is(err, program.ErrNoTerminal) {
-			return program.Usagef("login: the user is missing; write `rollcall login USER`")
+			return program.Usagef("login: the user is missing; write `rollcall login USER`, or `rollcall login --sso`")
 		} else if err != nil {
 			return err
 		}
@@ -74,6 +91,10 @@ func logIn(ctx context.Context, p *program.Process, c *remote.Client, user strin
 	if err != nil {
 		return err
 	}
+	return showSession(c, session)
+}
+
+func showSession(c *remote.Client, session remote.Session) error {
 	return c.Show(sessionView{c.Server().String(), session.User, session.Expires}, func(w io.Writer) {
 		fmt.Fprintf(w, "logged in to %s as %s", c.Server(), session.User)
 		if !session.Expires.IsZero() {

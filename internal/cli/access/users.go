@@ -1,12 +1,14 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -127,9 +129,13 @@ func listUsers(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	return c.Show(list, func(w io.Writer) {
-		table.Row(w, "USER", "ROLES")
+		columns := 2
+		if slices.ContainsFunc(list.Users, func(u opsv1.User) bool { return u.Source != "" }) {
+			columns = 3
+		}
+		table.Row(w, []string{"USER", "ROLES", "SOURCE"}[:columns]...)
 		for _, u := range list.Users {
-			table.Row(w, u.Name, strings.Join(u.Roles, ", "))
+			table.Row(w, []string{u.Name, strings.Join(u.Roles, ", "), cmp.Or(u.Source, "local")}[:columns]...)
 		}
 	})
 }

@@ -59,6 +59,7 @@ type doctor struct {
 	server   *url.URL
 	grpc     string // host:port
 	dataDir  string
+	account  string                         // the user whose login is to be explained
 	resp     *http.Response                 // the answer of the health check
 	offset   time.Duration                  // of the server's clock
 	serves   bool                           // it answers requests
@@ -68,13 +69,13 @@ type doctor struct {
 }
 
 func DoctorCommand(p *program.Process) *cobra.Command {
-	var grpc, dataDir string
+	var grpc, dataDir, account string
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Report what is open, weak, unreachable or about to expire",
 		Long: `Examine a server from where clients are, and say what to do about each problem:
-authentication, passwords, keys, tokens, members, disks, certificates, ports, proxies and clocks.
-With --data-dir, next to the server, also the permissions of its files.
+authentication, company login, passwords, keys, tokens, members, disks, certificates, ports,
+proxies and clocks. With --data-dir, next to the server, also the permissions of its files.
 
 Keys and tokens are shown to administrators only. The exit code is 1 if something
 needs action.`,
@@ -84,8 +85,9 @@ needs action.`,
 	}
 	cmd.Flags().StringVar(&grpc, "grpc", "", "The `host:port` at which SDKs of 2.x and 3.x reach the server, or off.\nDefault: the port of --server plus 1000.")
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "The data `directory` of the server, on its machine.")
+	cmd.Flags().StringVar(&account, "account", "", "Explain how the user with this `name` logs in, or why that is refused.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
-		d := &doctor{Client: c, server: c.Server(), grpc: grpc, dataDir: dataDir}
+		d := &doctor{Client: c, server: c.Server(), grpc: grpc, dataDir: dataDir, account: account}
 		findings := d.examine(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -131,6 +133,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"signing key", one(d.checkSigningKey)},
 		{"tokens", one(d.checkTokens)},
 		{"logins", d.checkLogins},
+		{"company login", d.checkProviders},
 		{"members", d.checkMembers},
 		{"disk", one(d.checkDisk)},
 		{"configurations", d.checkConfigs},
@@ -267,6 +270,9 @@ func (d *doctor) checkPassword(ctx context.Context) finding {
 	}
 	if err != nil {
 		return unknown("log in as %s: %v", d.Login.User, err)
+	}
+	if answer.Source != "" {
+		return fine("the directory accepts that of %s", d.Login.User)
 	}
 	if answer.Warning != "" {
 		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "that of %s is weak: %s", d.Login.User, answer.Warning)

@@ -91,10 +91,6 @@ func (c *Client) sessionEnded() string {
 
 // StartSession logs in and stores the session for the servers of c.
 func (c *Client) StartSession(ctx context.Context, p *program.Process, user, password string) (Session, error) {
-	all, err := readSessions(p)
-	if err != nil {
-		return Session{}, err
-	}
 	c.Login = &Login{User: user, Password: password}
 	token, err := c.logIn(ctx)
 	if err != nil {
@@ -104,10 +100,19 @@ func (c *Client) StartSession(ctx context.Context, p *program.Process, user, pas
 	if token.Life > 0 {
 		session.Expires = time.Now().Add(token.Life).UTC().Truncate(time.Second)
 	}
+	return session, c.StoreSession(p, session)
+}
+
+// StoreSession stores a session for the servers of c.
+func (c *Client) StoreSession(p *program.Process, session Session) error {
+	all, err := readSessions(p)
+	if err != nil {
+		return err
+	}
 	for _, server := range c.Servers {
 		all[server.String()] = session
 	}
-	return session, all.write(p)
+	return all.write(p)
 }
 
 // ForgetSession deletes the stored sessions of the servers of c, also where they are stored for

@@ -208,7 +208,7 @@ func (n *Setting) set(root reflect.Value, v given, getenv func(string) string) e
 			texts = append(texts, strings.TrimSpace(text))
 			continue
 		}
-		for part := range strings.FieldsFuncSeq(text, isComma) {
+		for part := range strings.FieldsFuncSeq(text, n.isSeparator) {
 			if part = strings.TrimSpace(part); part != "" {
 				texts = append(texts, part)
 			}
@@ -228,8 +228,13 @@ func (n *Setting) set(root reflect.Value, v given, getenv func(string) string) e
 	return n.codec.set(root.FieldByIndex(n.index), texts)
 }
 
-// isComma reports whether r separates the items of a list. Chinese keyboards type the other two.
-func isComma(r rune) bool { return r == ',' || r == '，' || r == '、' }
+// isSeparator reports whether r separates the items of a list. Chinese keyboards type the wide forms.
+func (n *Setting) isSeparator(r rune) bool {
+	if n.semicolons {
+		return r == ';' || r == '；'
+	}
+	return r == ',' || r == '，' || r == '、'
+}
 
 // An Effective is the value of a setting and where it comes from.
 type Effective struct {
@@ -243,7 +248,11 @@ func (s *Schema[T]) Effective(loaded *Loaded[T]) []Effective {
 	var list []Effective
 	root := reflect.ValueOf(loaded.Config)
 	for _, n := range s.settings {
-		value := strings.Join(n.codec.format(root.FieldByIndex(n.index)), ",")
+		separator := ","
+		if n.semicolons {
+			separator = ";"
+		}
+		value := strings.Join(n.codec.format(root.FieldByIndex(n.index)), separator)
 		list = append(list, Effective{n.Key, value, loaded.Origins[n.Key]})
 	}
 	return list

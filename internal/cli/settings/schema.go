@@ -23,6 +23,7 @@
 //	unset   what an empty default means, for help. If it is "off", that word
 //	        makes the setting empty.
 //	bare    "true": the flag of a bool may stand alone, without a value
+//	split   ";": semicolons separate the items of a list, which may contain commas
 //	reload  "true": the setting is taken over when the server reloads
 //
 // Flag and environment names follow from the key: push.min-window is
@@ -55,8 +56,9 @@ type Setting struct {
 	Bare    bool     // whether the flag may stand without a value
 	Reload  bool     // whether a running server takes over a new value
 
-	index []int // of the field, from the root struct
-	codec codec
+	index      []int // of the field, from the root struct
+	codec      codec
+	semicolons bool // see the tag split
 }
 
 // Section is the part of the key before its first dot; empty for plain keys.
@@ -165,6 +167,8 @@ func newSetting(key string, field reflect.StructField, value reflect.Value) (*Se
 		Bare:    field.Tag.Get("bare") == "true" && field.Type.Kind() == reflect.Bool,
 		Reload:  field.Tag.Get("reload") == "true",
 		codec:   c,
+
+		semicolons: field.Tag.Get("split") == ";",
 	}, nil
 }
 

@@ -19,12 +19,13 @@ type API struct {
 	accounts   *auth.Accounts
 	guard      *auth.Guard
 	authorizer *auth.Authorizer
+	providers  Providers
 	log        *slog.Logger
 }
 
 // New returns an API.
 func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, logger *slog.Logger) *API {
-	return &API{accounts, guard, authorizer, logger.With("component", "auth")}
+	return &API{accounts: accounts, guard: guard, authorizer: authorizer, log: logger.With("component", "auth")}
 }
 
 const (

@@ -42,19 +42,18 @@ func setCookie(x *httpd.Exchange, token string, ttl time.Duration) {
 
 // cookieToken returns the session token in the cookie of a request, or "".
 func cookieToken(x *httpd.Exchange) string {
-	line := x.Header("Cookie")
-	if line == "" || !strings.HasPrefix(x.Route().Path, operatorAPI) {
+	if x.Header("Cookie") == "" || !strings.HasPrefix(x.Route().Path, operatorAPI) {
 		return ""
 	}
-	cookies, err := http.ParseCookie(line)
-	if err != nil {
-		return ""
-	}
-	name := cookieName(x)
-	for _, c := range cookies {
-		if c.Name == name {
-			return c.Value
-		}
+	return cookieValue(x, cookieName(x))
+}
+
+// cookieValue returns the value of a cookie, or "". It skips malformed cookies, which other
+// applications in the company's domain may have set.
+func cookieValue(x *httpd.Exchange, name string) string {
+	request := http.Request{Header: http.Header{"Cookie": {x.Header("Cookie")}}}
+	if c, err := request.Cookie(name); err == nil {
+		return c.Value
 	}
 	return ""
 }

@@ -32,7 +32,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 		return httpd.Change(method, base+path, resourceAccounts, a.answer(h))
 	}
 	login := httpd.Change("POST", base+"/login", httpd.Open, a.answer(a.operatorLogin))
-	return []httpd.Route{
+	return append(a.providerRoutes(),
 		login,
 		httpd.Change("POST", base+"/logout", httpd.Open, a.answer(a.logout)),
 		httpd.Get(selfPath, httpd.LoggedIn, a.self),
@@ -66,7 +66,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 
 		get("/signing-keys", a.listSigningKeys),
 		change("POST", "/signing-keys", a.rotate),
-	}
+	)
 }
 
 // answer returns a handler that calls change and answers with its result. It refuses requests
@@ -138,10 +138,11 @@ func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
 		setCookie(x, token, login.TTL)
 		token = ""
 	}
-	return opsv1.Login{
-		Token: token, Expires: x.Received().Add(login.TTL).UnixMilli(),
-		Warning: auth.WeakPassword(login.User, c.Password), Self: a.selfOf(login.User),
-	}, nil
+	answer := opsv1.Login{Token: token, Expires: x.Received().Add(login.TTL).UnixMilli(), Self: a.selfOf(login.User)}
+	if answer.Source == "" {
+		answer.Warning = auth.WeakPassword(login.User, c.Password)
+	}
+	return answer, nil
 }
 
 func (a *API) self(x *httpd.Exchange) {
@@ -151,7 +152,7 @@ func (a *API) self(x *httpd.Exchange) {
 
 // selfOf returns the rights of a user.
 func (a *API) selfOf(name string) opsv1.Self {
-	self := opsv1.Self{User: name, Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true}
+	self := opsv1.Self{User: name, Source: a.accounts.Source(name), Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true}
 	roles := map[string]bool{}
 	for _, m := range a.accounts.Roles() {
 		roles[m.Role] = roles[m.Role] || m.User == name
@@ -184,7 +185,7 @@ func (a *API) listUsers(x *httpd.Exchange) {
 	list := opsv1.Users{Users: []opsv1.User{}}
 	for _, name := range a.accounts.Users() {
 		list.Users = append(list.Users, opsv1.User{
-			Name: name, Roles: append([]string{}, roles[name]...), Admin: slices.Contains(roles[name], auth.AdminRole),
+			Name: name, Source: a.accounts.Source(name), Roles: append([]string{}, roles[name]...), Admin: slices.Contains(roles[name], auth.AdminRole),
 		})
 	}
 	answerJSON(x, 200, list)

@@ -1,0 +1,114 @@
+package account
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
+	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// Providers has the identity providers of a server. Each is nil if it is not configured.
+type Providers struct {
+	LDAP *ldap.Directory
+	OIDC *oidc.Provider
+}
+
+// WithProviders sets the identity providers and returns a. Call it before the first request.
+func (a *API) WithProviders(p Providers) *API {
+	a.providers = p
+	return a
+}
+
+func (a *API) providerRoutes() []httpd.Route {
+	return []httpd.Route{
+		httpd.Get(operatorAPI+"login", httpd.Open, a.loginMethods),
+		httpd.Get(operatorAPI+"providers", resourceAccounts, a.checkProviders),
+		httpd.Get(oidcStart, httpd.Open, a.startBrowserLogin),
+		httpd.Get(opsv1.OIDCCallback, httpd.Open, a.finishBrowserLogin),
+		httpd.Change("POST", operatorAPI+"oidc/device", httpd.Open, a.answer(a.startDeviceLogin)),
+		httpd.Change("POST", operatorAPI+"oidc/token", httpd.Open, a.answer(a.oidcToken)),
+	}
+}
+
+// loginMethods answers GET /rollcall/v1/login. It does not ask the providers.
+func (a *API) loginMethods(x *httpd.Exchange) {
+	methods := opsv1.LoginMethods{LDAP: a.providers.LDAP != nil}
+	if a.providers.OIDC != nil {
+		// The browser must start at the host of the callback, which needs its cookie.
+		methods.OIDC = a.publicURL() + oidcStart
+	}
+	answerJSON(x, 200, methods)
+}
+
+// checkProviders answers GET /rollcall/v1/providers. With the parameter account, it also explains what
+// a login with that name would do.
+func (a *API) checkProviders(x *httpd.Exchange) {
+	ctx, account := x.Context(), param(x, "account")
+	type probe struct {
+		name string
+		run  func() (string, error)
+	}
+	var probes []probe
+	if directory := a.providers.LDAP; directory != nil {
+		for i, server := range directory.URLs() {
+			probes = append(probes, probe{auth.SourceLDAP, func() (string, error) {
+				if err := directory.Check(ctx, i); err != nil {
+					return "", fmt.Errorf("%s: %w", server, err)
+				}
+				return server + " answers searches", nil
+			}})
+		}
+	}
+	if provider := a.providers.OIDC; provider != nil {
+		probes = append(probes, probe{auth.SourceOIDC, func() (string, error) { return provider.Issuer() + " answers", provider.Check(ctx) }})
+	}
+	if account != "" {
+		probes = append(probes, probe{"account", func() (string, error) { return a.explainAccount(ctx, account) }})
+	}
+	checks := make([]opsv1.ProviderCheck, len(probes))
+	var running sync.WaitGroup
+	for i, p := range probes {
+		running.Go(func() {
+			text, err := p.run()
+			if err != nil {
+				text = err.Error()
+			}
+			checks[i] = opsv1.ProviderCheck{Name: p.name, OK: err == nil, Text: text}
+		})
+	}
+	running.Wait()
+	if roles := a.accounts.UnusedRoles(); len(roles) > 0 {
+		checks = append(checks, opsv1.ProviderCheck{Name: "roles", Text: fmt.Sprintf("groups have the roles %q, which allow nothing; use `rollcall permissions add`", roles)})
+	}
+	answerJSON(x, 200, opsv1.ProviderChecks{Checks: checks})
+}
+
+// explainAccount says how a user logs in, or why that fails.
+func (a *API) explainAccount(ctx context.Context, account string) (string, error) {
+	name, err := auth.UserName(account)
+	if err != nil {
+		return "", err
+	}
+	const seeHistory = "`rollcall history` has the reasons of refused logins"
+	source, known := a.accounts.Source(name), a.accounts.HasUser(name)
+	switch {
+	case known && source == "":
+		return fmt.Sprintf("%q is a local user: only its local password counts, and no company account can have this name", name), nil
+	case source == auth.SourceOIDC:
+		return fmt.Sprintf("%q logs in through OpenID Connect, and has no password here; %s", name, seeHistory), nil
+	case a.providers.LDAP == nil:
+		return "", fmt.Errorf("%q is no local user, and has never logged in through OpenID Connect; %s", name, seeHistory)
+	}
+	person, err := a.providers.LDAP.Lookup(ctx, name)
+	if err == nil {
+		err = a.accounts.CheckPerson(person)
+	}
+	return fmt.Sprintf("%q is in the groups %q and gets the roles %s; the directory may still refuse its password, or have locked it",
+		person.Name, person.Groups, strings.Join(person.Roles, ", ")), err
+}

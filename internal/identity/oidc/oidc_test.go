@@ -1,0 +1,192 @@
+package oidc
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+)
+
+// faultyProvider sends the answers that a real provider would not. It returns the code as the ID
+// token.
+type faultyProvider struct {
+	*httptest.Server
+	mu  sync.Mutex
+	key *ecdsa.PrivateKey
+	kid string
+}
+
+func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
+	t.Helper()
+	f := &faultyProvider{}
+	f.rotate(t)
+	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var answer map[string]any
+		switch code := r.FormValue("code"); {
+		case code == "slow":
+			<-r.Context().Done()
+		case code == "huge":
+			answer = map[string]any{"access_token": strings.Repeat("x", 2*maxAnswer)}
+		case code == "broken":
+			w.WriteHeader(http.StatusBadGateway)
+		case r.URL.Path == "/token":
+			answer = map[string]any{"access_token": "x", "id_token": code}
+		case r.URL.Path == "/userinfo":
+			answer = map[string]any{"sub": "1"}
+		case r.URL.Path == "/keys":
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			point, _ := f.key.PublicKey.Bytes()
+			text := base64.RawURLEncoding.EncodeToString
+			answer = map[string]any{"keys": []any{map[string]string{"kty": "EC", "crv": "P-256", "kid": f.kid, "x": text(point[1:33]), "y": text(point[33:])}}}
+		default:
+			base := "http://" + r.Host
+			answer = map[string]any{
+				"issuer": base, "token_endpoint": base + "/token", "jwks_uri": base + "/keys", "userinfo_endpoint": base + "/userinfo",
+				"id_token_signing_alg_values_supported": []string{"ES256", "HS256", "none"},
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	t.Cleanup(f.Close)
+	cfg := DefaultConfig()
+	cfg.Issuer, cfg.ClientID, cfg.Roles, cfg.Timeout = f.URL, "rollcall", []string{"developers=dev"}, time.Minute
+	cfg.RedirectURL = "http://127.0.0.1/rollcall/v1/oidc/callback"
+	return f, cfg
+}
+
+func (f *faultyProvider) rotate(t *testing.T) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.key, f.kid = key, rand.Text()
+}
+
+// token returns an ID token that is valid except for the changes.
+func (f *faultyProvider) token(t *testing.T, method jwt.SigningMethod, key any, changes jwt.MapClaims) string {
+	t.Helper()
+	all := jwt.MapClaims{
+		"iss": f.URL, "aud": "rollcall", "sub": "1", "nonce": "n", "exp": time.Now().Add(time.Hour).Unix(),
+		"preferred_username": "alice", "groups": []string{"developers"},
+	}
+	maps.Copy(all, changes)
+	token := jwt.NewWithClaims(method, all)
+	token.Header["kid"] = f.kid
+	text, err := token.SignedString(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func open(t *testing.T, cfg Config) *Provider {
+	t.Helper()
+	p, err := New(cfg)
+	if err = errors.Join(cfg.Validate(), err); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// expect exchanges a code, and checks that the person or the refusal contains want.
+func expect(t *testing.T, p *Provider, code, want string) {
+	t.Helper()
+	person, err := p.Exchange(t.Context(), code, "n", "verifier")
+	got := fmt.Sprint(person.Name, " ", person.Roles)
+	if refusal, ok := errors.AsType[*auth.Error](err); ok {
+		got = refusal.Reason.String() + ": " + refusal.Text
+	}
+	if !strings.Contains(got, want) {
+		t.Errorf("got %q (%v), want %q", got, err, want)
+	}
+}
+
+func TestIDTokens(t *testing.T) {
+	t.Parallel()
+	f, cfg := newFaultyProvider(t)
+	p := open(t, cfg)
+	signed := func(changes jwt.MapClaims) string { return f.token(t, jwt.SigningMethodES256, f.key, changes) }
+	for want, changes := range map[string]jwt.MapClaims{
+		"alice [dev]":                   {"groups": "developers"},
+		"alice []":                      {"groups": nil},
+		"issued by a different":         {"iss": "http://127.0.0.1/other"},
+		`expected audience "rollcall"`:  {"aud": "other"},
+		"issued to another client":      {"aud": []string{"rollcall", "other"}, "azp": "other"},
+		"nonce is that of another":      {"nonce": "m"},
+		"its nonce":                     {"nonce": nil},
+		"token is expired":              {"exp": time.Now().Add(-time.Minute).Unix()},
+		"no subject":                    {"sub": ""},
+		`no claim "preferred_username"`: {"preferred_username": 7},
+		"about another subject":         {"sub": "2", "groups": nil},
+	} {
+		expect(t, p, signed(changes), want)
+	}
+	expect(t, p, "", "it is missing")
+	expect(t, p, f.token(t, jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, nil), `algorithm "none"`)
+	expect(t, p, f.token(t, jwt.SigningMethodHS256, []byte("rollcall"), nil), `algorithm "HS256"`)
+
+	old := signed(nil)
+	f.rotate(t)
+	expect(t, p, signed(nil), "alice [dev]")
+	expect(t, p, old, "failed to verify signature")
+
+	cfg.UserClaim, cfg.GroupsClaim = "email", "realm_access.roles"
+	nested := jwt.MapClaims{"email": "a@example.com", "realm_access": map[string]any{"roles": []any{1, "developers"}}}
+	expect(t, open(t, cfg), signed(nested), "a@example.com [dev]")
+	nested["email_verified"] = false
+	expect(t, open(t, cfg), signed(nested), "has not verified")
+}
+
+func TestProviderFaults(t *testing.T) {
+	t.Parallel()
+	f, cfg := newFaultyProvider(t)
+	const unavailable = "unavailable: the OpenID provider cannot be used now"
+	p := open(t, cfg)
+	expect(t, p, "broken", unavailable+": it answers 502")
+	expect(t, p, "huge", unavailable)
+	if _, err := p.StartDevice(t.Context(), "verifier"); err == nil || !strings.Contains(err.Error(), "does not offer the device flow") {
+		t.Errorf("StartDevice: got %v", err)
+	}
+	other := cfg
+	other.Issuer += "/"
+	expect(t, open(t, other), "x", "did not match")
+	other = cfg
+	other.Timeout = 50 * time.Millisecond
+	expect(t, open(t, other), "slow", "no answer within 50ms")
+	f.Close()
+	expect(t, p, "x", unavailable)
+	if err := p.Check(t.Context()); err == nil {
+		t.Error("Check found no fault, but the provider is down")
+	}
+}
+
+func TestValidate(t *testing.T) {
+	t.Parallel()
+	cfg := DefaultConfig()
+	cfg.Issuer, cfg.RedirectURL, cfg.ClientSecretFile = "http://login.example.com", "https://rollcall.example.com", t.TempDir()+"/none"
+	err := cfg.Validate()
+	for _, setting := range []string{"issuer", "redirect-url", "client-id", "client-secret-file", "roles"} {
+		if err == nil || !strings.Contains(err.Error(), "oidc."+setting+": ") {
+			t.Errorf("got %v, want an error for oidc.%s", err, setting)
+		}
+	}
+}
