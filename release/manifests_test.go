@@ -2,23 +2,64 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/rollcall-registry/rollcall/internal/cli"
 )
 
-// TestManifests decodes the manifests for Kubernetes into the types of its API, without
-// tolerance for unknown fields, and checks that their parts refer to each other and that the
-// server knows the flags.
 func TestManifests(t *testing.T) {
+	for name, replicas := range map[string]int32{"single.yaml": 1, "cluster.yaml": 3} {
+		t.Run(name, func(t *testing.T) {
+			text, err := os.ReadFile(filepath.Join("..", "deploy", "kubernetes", name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			checkManifests(t, string(text), replicas)
+		})
+	}
+}
+
+// TestChart packs the chart, and checks what Helm makes of it with unusual values.
+func TestChart(t *testing.T) {
+	r := &release{version: "v1.2.3-rc.1", source: "..", out: t.TempDir(), time: time.Unix(0, 0)}
+	if err := r.writeChart(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("no helm: install it to test the chart")
+	}
+	render := func(name string, args ...string) string {
+		t.Helper()
+		args = append([]string{"template", name, filepath.Join(r.out, "rollcall-1.2.3-rc.1.tgz"), "--namespace", "shop"}, args...)
+		out, err := r.command(t.Context(), []string{"KUBECONFIG=" + filepath.Join(r.out, "none")}, "helm", args...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	checkManifests(t, render("1.x", "--values", "deploy/testdata/unusual.yaml"), 5)
+	single := render(strings.Repeat("n", 53), "--set", "replicas=1")
+	checkManifests(t, single, 1)
+	if !strings.Contains(single, "/rollcall:v1.2.3-rc.1") {
+		t.Error("the image does not have the version of the release")
+	}
+}
+
+// checkManifests decodes manifests into the types of the Kubernetes API, without tolerance for
+// unknown fields. It checks that their parts refer to each other and that the server knows the flags.
+func checkManifests(t *testing.T, text string, replicas int32) {
+	t.Helper()
 	root, err := cli.Commands()
 	if err != nil {
 		t.Fatal(err)
@@ -27,75 +68,75 @@ func TestManifests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, replicas := range map[string]int32{"single.yaml": 1, "cluster.yaml": 3} {
-		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join("..", "deploy", "kubernetes", name))
-			if err != nil {
+	var set appsv1.StatefulSet
+	services := make(map[string]corev1.Service)
+	for _, document := range strings.Split(text, "\n---\n") {
+		decode := func(into any) {
+			t.Helper()
+			if err := yaml.UnmarshalStrict([]byte(document), into); err != nil {
 				t.Fatal(err)
 			}
-			var set appsv1.StatefulSet
-			services := make(map[string]corev1.Service)
-			for _, document := range strings.Split(string(text), "\n---\n") {
-				decode := func(into any) {
-					t.Helper()
-					if err := yaml.UnmarshalStrict([]byte(document), into); err != nil {
-						t.Fatal(err)
-					}
-				}
-				var kind struct{ APIVersion, Kind string }
-				if err := yaml.Unmarshal([]byte(document), &kind); err != nil {
-					t.Fatal(err)
-				}
-				switch kind.APIVersion + " " + kind.Kind {
-				case "v1 ConfigMap":
-					var settings corev1.ConfigMap
-					decode(&settings)
-					checkSettings(t, settings.Data["rollcall.yaml"])
-				case "v1 Service":
-					var s corev1.Service
-					decode(&s)
-					services[s.Name] = s
-				case "policy/v1 PodDisruptionBudget":
-					decode(new(policyv1.PodDisruptionBudget))
-				case "apps/v1 StatefulSet":
-					decode(&set)
-				default:
-					t.Errorf("unexpected %s %s", kind.APIVersion, kind.Kind)
-				}
+		}
+		var kind struct{ APIVersion, Kind string }
+		if err := yaml.Unmarshal([]byte(document), &kind); err != nil {
+			t.Fatal(err)
+		}
+		switch kind.APIVersion + " " + kind.Kind {
+		case "v1 ConfigMap":
+			var settings corev1.ConfigMap
+			decode(&settings)
+			checkSettings(t, settings.Data["rollcall.yaml"])
+		case "v1 Service":
+			var s corev1.Service
+			decode(&s)
+			services[s.Name] = s
+		case "policy/v1 PodDisruptionBudget":
+			decode(new(policyv1.PodDisruptionBudget))
+		case "apps/v1 StatefulSet":
+			decode(&set)
+		case "v1 Secret":
+			decode(new(corev1.Secret))
+		case "networking.k8s.io/v1 Ingress":
+			decode(new(networkingv1.Ingress))
+		case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule":
+			if !strings.Contains(document, "shop/rollcall-1-x") {
+				t.Errorf("the %s does not name the job of the release", kind.Kind)
 			}
-			if set.Spec.Replicas == nil || *set.Spec.Replicas != replicas {
-				t.Fatalf("replicas: got %v, want %d", set.Spec.Replicas, replicas)
+		default:
+			t.Errorf("unexpected %s %s", kind.APIVersion, kind.Kind)
+		}
+	}
+	if set.Spec.Replicas == nil || *set.Spec.Replicas != replicas {
+		t.Fatalf("replicas: got %v, want %d", set.Spec.Replicas, replicas)
+	}
+	if _, ok := services[set.Spec.ServiceName]; !ok {
+		t.Errorf("there is no service %q, which names the pods", set.Spec.ServiceName)
+	}
+	if set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement {
+		t.Error("podManagementPolicy: a pod that does not become ready is replaced only with Parallel, even after the manifest was corrected")
+	}
+	container := set.Spec.Template.Spec.Containers[0]
+	ports := make(map[string]bool)
+	for _, p := range container.Ports {
+		ports[p.Name] = true
+	}
+	for _, s := range services {
+		for key, value := range s.Spec.Selector {
+			if set.Spec.Template.Labels[key] != value {
+				t.Errorf("service %s selects %s=%s, which the pods do not have", s.Name, key, value)
 			}
-			if _, ok := services[set.Spec.ServiceName]; !ok {
-				t.Errorf("there is no service %q, which names the pods", set.Spec.ServiceName)
+		}
+		for _, p := range s.Spec.Ports {
+			if p.TargetPort.StrVal != "" && !ports[p.TargetPort.StrVal] {
+				t.Errorf("service %s leads to the port %s, which the pods do not have", s.Name, p.TargetPort.StrVal)
 			}
-			if set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement {
-				t.Error("podManagementPolicy: a pod that does not become ready is replaced only with Parallel, even after the manifest was corrected")
-			}
-			container := set.Spec.Template.Spec.Containers[0]
-			ports := make(map[string]bool)
-			for _, p := range container.Ports {
-				ports[p.Name] = true
-			}
-			for _, s := range services {
-				for key, value := range s.Spec.Selector {
-					if set.Spec.Template.Labels[key] != value {
-						t.Errorf("service %s selects %s=%s, which the pods do not have", s.Name, key, value)
-					}
-				}
-				for _, p := range s.Spec.Ports {
-					if p.TargetPort.StrVal != "" && !ports[p.TargetPort.StrVal] {
-						t.Errorf("service %s leads to the port %s, which the pods do not have", s.Name, p.TargetPort.StrVal)
-					}
-				}
-			}
-			for _, arg := range container.Args[1:] {
-				flag, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
-				if serve.Flags().Lookup(flag) == nil {
-					t.Errorf("the server has no flag --%s", flag)
-				}
-			}
-		})
+		}
+	}
+	for _, arg := range container.Args[1:] {
+		flag, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+		if serve.Flags().Lookup(flag) == nil {
+			t.Errorf("the server has no flag --%s", flag)
+		}
 	}
 }
 

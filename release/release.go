@@ -95,6 +95,9 @@ func (r *release) build(ctx context.Context, platforms []string) error {
 	if err := r.writeImage(programs, common); err != nil {
 		return fmt.Errorf("image: %w", err)
 	}
+	if err := r.writeChart(); err != nil {
+		return fmt.Errorf("chart: %w", err)
+	}
 	if err := r.writeSBOM(modules); err != nil {
 		return fmt.Errorf("SBOM: %w", err)
 	}

@@ -1,27 +1,28 @@
 # Rollcall, three servers that work as one. A node or a pod may fail without an interruption.
 # docs/kubernetes.md explains the steps before: the image and the Secret.
+# `make generate` writes this file from the Helm chart.
+# Most members have to run, so one may be evicted at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 data:
   rollcall.yaml: |
     admin-password-file: /etc/rollcall/secrets/admin-password
-    # With the Secret rollcall-tls, clients can use TLS on the same ports:
+    # With the Secret "rollcall-tls", clients can use TLS on the same ports:
     #tls: {cert: /etc/rollcall/tls/tls.crt, key: /etc/rollcall/tls/tls.key}
----
-# What clients connect to. SDKs of 2.x and 3.x add 1000 to the port for gRPC.
-apiVersion: v1
-kind: Service
-metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
-spec:
-  selector: {app.kubernetes.io/name: rollcall}
-  ports:
-    - {name: http, port: 8848, targetPort: http}
-    - {name: grpc, port: 9848, targetPort: grpc}
 ---
 # The names of the members. They find each other before they are ready, so not-ready ones have
 # to be in the DNS.
@@ -29,58 +30,68 @@ apiVersion: v1
 kind: Service
 metadata:
   name: rollcall-members
-  labels: {app.kubernetes.io/name: rollcall}
+  labels:
+    app.kubernetes.io/name: "rollcall"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: rollcall}
+  selector: {app.kubernetes.io/name: "rollcall"}
   ports:
     - {name: members, port: 7848}
 ---
-# Two of three members have to run, so one may be evicted at a time.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+# What clients connect to. SDKs of 2.x and 3.x add 1000 to the port for gRPC.
+apiVersion: v1
+kind: Service
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 spec:
-  maxUnavailable: 1
-  selector: {matchLabels: {app.kubernetes.io/name: rollcall}}
+  type: ClusterIP
+  selector: {app.kubernetes.io/name: "rollcall"}
+  ports:
+    - {name: http, port: 8848, targetPort: http}
+    - {name: grpc, port: 9848, targetPort: grpc}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 spec:
-  serviceName: rollcall-members
+  serviceName: "rollcall-members"
   replicas: 3
-  # New members wait for each other, so all have to start at once.
+  # New members wait for each other, so all have to start at once. And only so is a pod that does
+  # not become ready replaced when the manifest is corrected.
   podManagementPolicy: Parallel
-  selector: {matchLabels: {app.kubernetes.io/name: rollcall}}
+  selector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rollcall}
+      labels:
+        app.kubernetes.io/name: rollcall
     spec:
       # Without it, Kubernetes sets variables that look like settings of Rollcall.
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector: {matchLabels: {app.kubernetes.io/name: rollcall}}
+          labelSelector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
       containers:
         - name: rollcall
-          image: registry.example.com/rollcall:v0.2.0
+          image: "registry.example.com/rollcall:v0.2.0"
+          imagePullPolicy: IfNotPresent
           args:
             - serve
             - --config=/etc/rollcall/config/rollcall.yaml
@@ -91,6 +102,7 @@ spec:
             - --cluster-listen=:7848
             - --cluster-advertise=$(POD_NAME).rollcall-members:7848
             - --cluster-secret-file=/etc/rollcall/secrets/cluster-secret
+            # The first three form the cluster, and further ones join it.
             - --join=rollcall-0.rollcall-members:7848
             - --join=rollcall-1.rollcall-members:7848
             - --join=rollcall-2.rollcall-members:7848
@@ -104,9 +116,9 @@ spec:
             - {name: http, containerPort: 8848}
             - {name: grpc, containerPort: 9848}
             - {name: members, containerPort: 7848}
-          # Reading a large data directory and joining the cluster may take a while. With strict, a
-          # member that finds no leader does not count as started, so a faulty rollout stops at it.
+          # Reading a large data directory may take a while.
           startupProbe:
+            # With strict, a member that finds no leader has not started, so a faulty rollout stops at it.
             httpGet: {path: '/readyz?strict', port: http}
             periodSeconds: 2
             failureThreshold: 300
@@ -120,9 +132,11 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            # Enough for configurations up to the default limits. Without them, 256Mi and 1Gi do.
-            requests: {cpu: 250m, memory: 1Gi}
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -135,11 +149,11 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
-          configMap: {name: rollcall}
+          configMap: {name: "rollcall"}
         - name: secrets
-          secret: {secretName: rollcall, defaultMode: 0440}
+          secret: {secretName: "rollcall", defaultMode: 0440}
         - name: tls
-          secret: {secretName: rollcall-tls, defaultMode: 0440, optional: true}
+          secret: {secretName: "rollcall-tls", defaultMode: 0440, optional: true}
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}
   volumeClaimTemplates:

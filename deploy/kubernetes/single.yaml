@@ -1,24 +1,28 @@
 # Rollcall, one server with a volume of its own. While it restarts, clients use what they know.
 # docs/kubernetes.md explains the steps before: the image and the Secret.
+# `make generate` writes this file from the Helm chart.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 data:
   rollcall.yaml: |
     admin-password-file: /etc/rollcall/secrets/admin-password
-    # With the Secret rollcall-tls, clients can use TLS on the same ports:
+    # With the Secret "rollcall-tls", clients can use TLS on the same ports:
     #tls: {cert: /etc/rollcall/tls/tls.crt, key: /etc/rollcall/tls/tls.key}
 ---
 # What clients connect to. SDKs of 2.x and 3.x add 1000 to the port for gRPC.
 apiVersion: v1
 kind: Service
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 spec:
-  selector: {app.kubernetes.io/name: rollcall}
+  type: ClusterIP
+  selector: {app.kubernetes.io/name: "rollcall"}
   ports:
     - {name: http, port: 8848, targetPort: http}
     - {name: grpc, port: 9848, targetPort: grpc}
@@ -26,32 +30,37 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: rollcall
-  labels: {app.kubernetes.io/name: rollcall}
+  name: "rollcall"
+  labels:
+    app.kubernetes.io/name: rollcall
 spec:
-  serviceName: rollcall
+  serviceName: "rollcall"
   replicas: 1
-  # Otherwise a pod that does not become ready is not replaced when the manifest is corrected.
+  # New members wait for each other, so all have to start at once. And only so is a pod that does
+  # not become ready replaced when the manifest is corrected.
   podManagementPolicy: Parallel
-  selector: {matchLabels: {app.kubernetes.io/name: rollcall}}
+  selector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: rollcall}
+      labels:
+        app.kubernetes.io/name: rollcall
     spec:
       # Without it, Kubernetes sets variables that look like settings of Rollcall.
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: rollcall
-          image: registry.example.com/rollcall:v0.2.0
+          image: "registry.example.com/rollcall:v0.2.0"
+          imagePullPolicy: IfNotPresent
           args:
             - serve
             - --config=/etc/rollcall/config/rollcall.yaml
@@ -75,9 +84,11 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            # Enough for configurations up to the default limits. Without them, 256Mi and 1Gi do.
-            requests: {cpu: 250m, memory: 1Gi}
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -90,11 +101,11 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
-          configMap: {name: rollcall}
+          configMap: {name: "rollcall"}
         - name: secrets
-          secret: {secretName: rollcall, defaultMode: 0440}
+          secret: {secretName: "rollcall", defaultMode: 0440}
         - name: tls
-          secret: {secretName: rollcall-tls, defaultMode: 0440, optional: true}
+          secret: {secretName: "rollcall-tls", defaultMode: 0440, optional: true}
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}
   volumeClaimTemplates:

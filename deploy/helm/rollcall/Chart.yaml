@@ -1,0 +1,9 @@
+apiVersion: v2
+name: rollcall
+description: A service registry and configuration server for clients of Nacos
+type: application
+# `make release` replaces both versions.
+version: 0.2.0
+appVersion: v0.2.0
+kubeVersion: '>=1.25.0-0'
+home: https://github.com/rollcall-registry/rollcall

@@ -1,0 +1,25 @@
+{{- if gt (int .Values.replicas) 1 -}}
+# The names of the members. They find each other before they are ready, so not-ready ones have
+# to be in the DNS.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rollcall.name" . }}-members
+  labels:
+    {{- include "rollcall.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { {{- include "rollcall.selector" . -}} }
+  ports:
+    - {name: members, port: 7848}
+---
+# Most members have to run, so one may be evicted at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "rollcall.metadata" (list . nil) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: { {{- include "rollcall.selector" . -}} }}
+{{- end }}

@@ -1,0 +1,84 @@
+# 1 runs a single server, 3 or more a cluster. To go from 1 to 3, delete the StatefulSet first;
+# its volume stays.
+replicas: 3
+
+image:
+  repository: registry.example.com/rollcall
+  tag: '' # the appVersion of the chart
+  digest: '' # sha256:…; takes precedence over the tag
+  pullPolicy: IfNotPresent
+imagePullSecrets: [] # such as [{name: registry}]
+
+# The name of the Service and of the other objects. By default it is that of the release, followed
+# by -rollcall unless it contains that word.
+fullnameOverride: ''
+
+# A Secret with the keys admin-password and, for a cluster, cluster-secret. Without one, the chart
+# creates random values, and keeps them through upgrades and removal. That needs access to the
+# cluster, so with `helm template` and Argo CD you must name a Secret.
+existingSecret: ''
+
+# Settings of the server, as in its YAML file. A change restarts the pods one at a time.
+settings: {}
+# Secrets with files for settings. Each is mounted at /etc/rollcall/mounts/NAME.
+mountSecrets: []
+
+tls:
+  enabled: false
+  secretName: '' # of type kubernetes.io/tls; by default NAME-tls
+  only: false # refuse clear text
+
+service:
+  type: ClusterIP
+  # SDKs of 2.x and 3.x add 1000 to the port for gRPC, so the Service has both.
+  port: 8848
+  nodePort: 0 # for the types NodePort and LoadBalancer; 0 lets Kubernetes choose
+  annotations: {}
+
+# For the console and the HTTP APIs. SDKs that use gRPC need the Service.
+ingress:
+  enabled: false
+  className: ''
+  host: ''
+  tlsSecretName: ''
+  annotations: {}
+
+# These need the Prometheus Operator. The labels are those by which your Prometheus selects objects.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  interval: 15s
+  tlsConfig: {} # with tls.only; by default the certificate is checked with ca.crt of its Secret
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# Kubernetes refuses changes of these after the installation.
+persistence:
+  size: 2Gi
+  storageClass: '' # the default one
+
+# Enough for configurations up to the default limits. Without them, 256Mi and 1Gi do.
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 2Gi}
+
+# On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+podLabels: {}
+podAnnotations: {}
+priorityClassName: ''
+nodeSelector: {}
+tolerations: []
+affinity: {}
+topologySpreadConstraints: [] # by default, members prefer different nodes
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
