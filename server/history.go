@@ -4,14 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// pushShare: the history of pushes may use a quarter of the disk space of the history.
+// pushShare divides history.total to give the disk space for the history of pushes.
 const pushShare = 4
 
 // pushHistory records which subscriber acknowledged which push. It has files of its own,
@@ -63,23 +62,7 @@ func (h *pushHistory) reader() inspect.History {
 // saveEphemeral returns the function that saves ephemeral instances for the next start.
 func (p *parts) saveEphemeral() func(context.Context) error {
 	if p.node != nil {
-		return p.releaseHistory
+		return p.history.ReleaseRecords
 	}
 	return p.snapshotter.Run
-}
-
-// releaseHistory allows the history to delete old files. A standalone server needs them
-// to restore ephemeral instances; a member has these in the cluster's log.
-func (p *parts) releaseHistory(ctx context.Context) error {
-	ticker := time.NewTicker(time.Minute)
-	defer ticker.Stop()
-	for {
-		p.history.SetRecoveryFloor(p.history.LastSeq())
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		case <-p.history.SnapshotWanted():
-		}
-	}
 }

@@ -6,22 +6,22 @@ import (
 	"fmt"
 )
 
-// part is a component that runs until its context ends.
-type part struct {
+// task is a component that runs until its context ends.
+type task struct {
 	name string
 	run  func(context.Context) error
 }
 
-// running is a started part.
+// running is a started task.
 type running struct {
-	part
+	task
 	cancel   context.CancelFunc
 	ended    chan struct{}
 	err      error // set before ended is closed
 	reported bool  // fault has returned err
 }
 
-// fault returns an error if a part ended without being stopped.
+// fault returns an error if a task ended without being stopped.
 func (r *running) fault() error {
 	r.reported = true
 	if r.err == nil {
@@ -30,23 +30,23 @@ func (r *running) fault() error {
 	return fmt.Errorf("%s: %w", r.name, r.err)
 }
 
-// partGroup holds the running parts in the order of their start. It must be used by one
+// taskGroup holds the running tasks in the order of their start. It must be used by one
 // goroutine only.
-type partGroup struct {
-	parts []*running
-	// first receives the part that ended first. Later ones are dropped because its capacity
+type taskGroup struct {
+	tasks []*running
+	// first receives the task that ended first. Later ones are dropped because its capacity
 	// is 1; stop returns their errors.
 	first chan *running
 }
 
-func newPartGroup() *partGroup { return &partGroup{first: make(chan *running, 1)} }
+func newTaskGroup() *taskGroup { return &taskGroup{first: make(chan *running, 1)} }
 
 // start runs p in a new goroutine. The context of p does not end with the server's, so that
-// stop can end the parts one after the other.
-func (g *partGroup) start(p part) {
+// stop can end the tasks one after the other.
+func (g *taskGroup) start(p task) {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{part: p, cancel: cancel, ended: make(chan struct{})}
-	g.parts = append(g.parts, r)
+	r := &running{task: p, cancel: cancel, ended: make(chan struct{})}
+	g.tasks = append(g.tasks, r)
 	go func() {
 		r.err = p.run(ctx)
 		close(r.ended)
@@ -57,8 +57,8 @@ func (g *partGroup) start(p part) {
 	}()
 }
 
-// wait returns nil when ctx ends, or an error if a part ends earlier.
-func (g *partGroup) wait(ctx context.Context) error {
+// wait returns nil when ctx ends, or an error if a task ends earlier.
+func (g *taskGroup) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
@@ -67,12 +67,12 @@ func (g *partGroup) wait(ctx context.Context) error {
 	}
 }
 
-// stop ends the parts in reverse order of their start, waiting for each, and returns
+// stop ends the tasks in reverse order of their start, waiting for each, and returns
 // their errors except one that fault has returned.
-func (g *partGroup) stop() error {
+func (g *taskGroup) stop() error {
 	var errs []error
-	for i := len(g.parts) - 1; i >= 0; i-- {
-		r := g.parts[i]
+	for i := len(g.tasks) - 1; i >= 0; i-- {
+		r := g.tasks[i]
 		r.cancel()
 		<-r.ended
 		if r.err != nil && !r.reported {

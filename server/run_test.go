@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// watchedPart is a part that takes some time to end and then records its name.
-func watchedPart(name string, ended *[]string) part {
-	return part{name, func(ctx context.Context) error {
+// watchedTask is a task that takes some time to end and then records its name.
+func watchedTask(name string, ended *[]string) task {
+	return task{name, func(ctx context.Context) error {
 		<-ctx.Done()
 		time.Sleep(time.Second)
-		*ended = append(*ended, name) // each part ends before the next one is stopped
+		*ended = append(*ended, name) // each task ends before the next one is stopped
 		return nil
 	}}
 }
@@ -23,9 +23,9 @@ func watchedPart(name string, ended *[]string) part {
 func TestPartGroupStopsInReverseOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ended []string
-		c := newPartGroup()
+		c := newTaskGroup()
 		for _, name := range []string{"log", "history", "push", "HTTP"} {
-			c.start(watchedPart(name, &ended))
+			c.start(watchedTask(name, &ended))
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -50,15 +50,15 @@ func TestPartGroupReportsFaultOnce(t *testing.T) {
 		run  func(context.Context) error
 		want string
 	}{
-		{"a part fails", func(context.Context) error { return full }, "history: disk full"},
-		{"a part ends", func(context.Context) error { return nil }, "history ended unexpectedly"},
+		{"a task fails", func(context.Context) error { return full }, "history: disk full"},
+		{"a task ends", func(context.Context) error { return nil }, "history ended unexpectedly"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newPartGroup()
-				c.start(part{"log", lasts})
-				c.start(part{"history", tt.run})
-				c.start(part{"push", lasts})
+				c := newTaskGroup()
+				c.start(task{"log", lasts})
+				c.start(task{"history", tt.run})
+				c.start(task{"push", lasts})
 				err := errors.Join(c.wait(t.Context()), c.stop())
 				if err == nil || err.Error() != tt.want {
 					t.Errorf("got %v, want %s", err, tt.want)
@@ -69,14 +69,14 @@ func TestPartGroupReportsFaultOnce(t *testing.T) {
 }
 
 // TestPartGroupReportsAllFaults checks that the errors of several parts are all reported, also if a
-// part fails while it stops.
+// task fails while it stops.
 func TestPartGroupReportsAllFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full, gone := errors.New("disk full"), errors.New("socket gone")
-		c := newPartGroup()
-		c.start(part{"log", func(ctx context.Context) error { <-ctx.Done(); return full }})
+		c := newTaskGroup()
+		c.start(task{"log", func(ctx context.Context) error { <-ctx.Done(); return full }})
 		for i := range 100 { // more than any buffer holds
-			c.start(part{fmt.Sprint("part ", i), func(context.Context) error { return gone }})
+			c.start(task{fmt.Sprint("task ", i), func(context.Context) error { return gone }})
 		}
 		synctest.Wait()
 		err := errors.Join(c.wait(t.Context()), c.stop())

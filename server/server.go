@@ -15,6 +15,7 @@ import (
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
@@ -45,7 +46,7 @@ type Server struct {
 type simulation struct {
 	diskFault func() error  // see [consensus.Config]
 	sink      registry.Sink // gets all events
-	adapt     func(*parts)  // is called before the parts start
+	adapt     func(*parts)  // is called before the tasks start
 }
 
 // Option changes a server before it runs.
@@ -108,7 +109,7 @@ func (s *Server) readiness() error {
 // once.
 //
 // Components start in the order of their dependencies: the durable state, the ephemeral
-// instances from the last snapshot, the parts that measure time, and finally the listeners.
+// instances from the last snapshot, the tasks that measure time, and finally the listeners.
 // They stop in reverse order: stop accepting requests, send the last pushes, write the last
 // snapshot of ephemeral instances, flush the history, close the durable log, unlock the
 // directory.
@@ -118,7 +119,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	restore, err := s.planRestore(dir)
+	restore, err := state.PlanRestore(dir, raftDir, s.cfg.Restore, s.log)
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	group := newPartGroup()
+	group := newTaskGroup()
 	defer func() {
 		s.setState(grpcapi.ErrStopping)
 		if p.node != nil {
@@ -150,7 +151,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	if restore {
-		if err := s.restoreAtStart(p); err != nil {
+		if err := p.log.RestoreAtStart(s.cfg.Restore); err != nil {
 			return err
 		}
 	}
@@ -171,12 +172,12 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
-func (s *Server) load(ctx context.Context, group *partGroup, p *parts) error {
+func (s *Server) load(ctx context.Context, group *taskGroup, p *parts) error {
 	saved, err := p.snapshotter.Open()
 	if err != nil {
 		return err
 	}
-	group.start(part{"durable log", p.log.Run})
+	group.start(task{"durable log", p.log.Run})
 	select {
 	case <-p.log.Ready():
 	case r := <-group.first:
@@ -184,21 +185,21 @@ func (s *Server) load(ctx context.Context, group *partGroup, p *parts) error {
 	case <-ctx.Done():
 		return nil
 	}
-	group.start(part{"lease clock", p.clock.Run})
+	group.start(task{"lease clock", p.clock.Run})
 	restore := func() error { return saved.Restore(ctx) }
 	if p.node == nil {
 		return restore()
 	}
 	p.node.Join(ctx)
-	group.start(part{"cluster time", p.link.Time.Run})
-	group.start(part{"provisional changes", p.replica.Run})
+	group.start(task{"cluster time", p.link.Time.Run})
+	group.start(task{"provisional changes", p.replica.Run})
 	return p.node.Open(ctx, restore)
 }
 
-// serve opens the listeners and starts all parts that need the complete state.
-func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
+// serve opens the listeners and starts all tasks that need the complete state.
+func (s *Server) serve(ctx context.Context, group *taskGroup, p *parts) error {
 	var addrs Addrs
-	var clients []part
+	var clients []task
 	if s.simulation == nil {
 		var err error
 		if addrs, clients, err = s.openSockets(ctx, group, p); err != nil {
@@ -206,9 +207,9 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		}
 	}
 	if p.pushes != nil {
-		group.start(part{"history of pushes", p.pushes.Run})
+		group.start(task{"history of pushes", p.pushes.Run})
 	}
-	for _, part := range []part{
+	for _, task := range []task{
 		{"disk watch", func(ctx context.Context) error { watchDisk(ctx, p.dir); return nil }},
 		{"certificate", p.watchCertificate},
 		{"history", p.history.Run},
@@ -216,21 +217,21 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 		{"expiry", p.expirer.Run},
 		{"probes", p.checker.Run},
 	} {
-		group.start(part)
+		group.start(task)
 	}
 	if s.simulation == nil {
-		group.start(part{"UDP push", p.udp.Run})
+		group.start(task{"UDP push", p.udp.Run})
 	}
-	for _, part := range append([]part{
+	for _, task := range append([]task{
 		{"configurations", p.configs.Run},
 		{"gRPC clients", p.grpc.Run},
 		{"gRPC connections", p.conns.Run},
 		{"push", p.pusher.Run},
 	}, clients...) {
-		group.start(part)
+		group.start(task)
 	}
 	if p.node != nil {
-		group.start(part{"cluster", p.node.Run})
+		group.start(task{"cluster", p.node.Run})
 	}
 	s.addrs.Store(&addrs)
 	p.members.SetAddress(s.cfg.advertised(addrs.HTTP))
@@ -240,8 +241,8 @@ func (s *Server) serve(ctx context.Context, group *partGroup, p *parts) error {
 	return nil
 }
 
-// openSockets opens the sockets for clients, and returns the parts that accept their requests.
-func (s *Server) openSockets(ctx context.Context, group *partGroup, p *parts) (addrs Addrs, clients []part, err error) {
+// openSockets opens the sockets for clients, and returns the tasks that accept their requests.
+func (s *Server) openSockets(ctx context.Context, group *taskGroup, p *parts) (addrs Addrs, clients []task, err error) {
 	ports, err := s.listen(ctx)
 	if err != nil {
 		return addrs, nil, err
@@ -252,16 +253,16 @@ func (s *Server) openSockets(ctx context.Context, group *partGroup, p *parts) (a
 		return addrs, nil, err
 	}
 	addrs.UDP = p.udp.Addr()
-	clients = []part{{"clients", func(ctx context.Context) error {
+	clients = []task{{"clients", func(ctx context.Context) error {
 		return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
 	}}}
 	if p.dns != nil {
 		if err := p.dns.Listen(ctx); err != nil {
 			ports.close()
-			group.start(part{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
+			group.start(task{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
 			return addrs, nil, err
 		}
-		addrs.DNS, clients = p.dns.Addr(), append(clients, part{"DNS", p.dns.Run})
+		addrs.DNS, clients = p.dns.Addr(), append(clients, task{"DNS", p.dns.Run})
 	}
 	return addrs, clients, nil
 }
