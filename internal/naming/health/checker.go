@@ -48,9 +48,6 @@ type Prober interface {
 // overdue one starts first, and the intervals become longer. Create a Checker with
 // [NewChecker] and call Run once.
 type Checker struct {
-	// OnProbe, if set before Run, is called after each probe, on the goroutine of Run. It
-	// must not block.
-	OnProbe func(kind registry.CheckType, outcome probe.Outcome, took time.Duration)
 	// Owns, if set before Run, reports whether this server probes an instance, or another
 	// member of the cluster does. Call Reassign when its results change.
 	Owns func(registry.ServiceKey, registry.InstanceKey) bool

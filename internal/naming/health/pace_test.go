@@ -124,16 +124,6 @@ func TestResponseTimes(t *testing.T) {
 		if before != f.checker.RT(r.Service, registry.DefaultCluster) {
 			t.Error("another answer at the second look")
 		}
-		var seen, up atomic.Int64
-		f.checker.OnProbe = func(kind registry.CheckType, o probe.Outcome, took time.Duration) {
-			if kind != registry.CheckTCP || took != 40*time.Millisecond {
-				t.Errorf("told of %s %v", kind, took)
-			}
-			seen.Add(1)
-			if o == probe.Up {
-				up.Add(1)
-			}
-		}
 		f.slow("10.0.0.1:8080", 40*time.Millisecond)
 		stop := f.run()
 		time.Sleep(2 * time.Minute)
@@ -151,8 +141,8 @@ func TestResponseTimes(t *testing.T) {
 			t.Errorf("after its end: %+v", got)
 		}
 		stop()
-		if got := f.checker.Checks(registry.CheckTCP); got != seen.Load() || got != up.Load()+1 || got < 40 {
-			t.Errorf("%d checks, told of %d and that %d answered", got, seen.Load(), up.Load())
+		if got := f.checker.Checks(registry.CheckTCP); got != int64(f.count("10.0.0.1:8080")) || got < 40 {
+			t.Errorf("%d checks were counted, and %d made", got, f.count("10.0.0.1:8080"))
 		}
 		if got := f.checker.Checks(registry.CheckHTTP) + f.checker.Checks(registry.CheckMySQL) + f.checker.Checks(registry.CheckNone); got != 0 {
 			t.Errorf("%d checks of other kinds", got)

@@ -119,9 +119,6 @@ func (p *scheduler) recordResult(t *target, f *runningProbe) {
 	switches := p.source.Switches()
 	kind := f.probe.Check.Type
 	p.checks(kind).Add(1)
-	if p.OnProbe != nil {
-		p.OnProbe(kind, f.result.Outcome, f.took)
-	}
 	pace := params(switches, kind)
 	spent := cost(f.result.Outcome, f.took, t.period, pace)
 	t.period = smooth(t.period, spent, pace)
