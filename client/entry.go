@@ -248,7 +248,7 @@ func (e *entry) apply(list *wire.List, asked request) error {
 	case stale:
 		c.cfg.metrics.Dropped("push_stale")
 		return nil
-	case foreign:
+	case otherSession:
 		c.cfg.metrics.Dropped("push_foreign")
 		return nil
 	case taken:

@@ -37,9 +37,9 @@ func (v *view) source() Source {
 type verdict uint8
 
 const (
-	taken   verdict = iota
-	stale           // older than the known state
-	foreign         // a push of another session
+	taken        verdict = iota
+	stale                // older than the known state
+	otherSession         // a push of another session
 )
 
 // request describes the request that a list answers.
@@ -70,7 +70,7 @@ func (v *view) take(list *wire.List, asked request, protection time.Duration) (*
 	older := same && info.LastRefTime < v.refTime
 	switch {
 	case !asked.own && !same:
-		return nil, foreign, nil
+		return nil, otherSession, nil
 	case !list.Asked && older, older && asked.own && v.applied != asked.after && info.LastRefTime != 0:
 		return nil, stale, nil
 	}

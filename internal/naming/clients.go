@@ -59,7 +59,7 @@ func ParseAddressClient(id string) (a AddressClient, ok bool) {
 	return AddressClient{ID: id, IP: address[:colon], Port: int32(port), Ephemeral: isEphemeral}, true
 }
 
-// owns reports whether a holding is the client's.
+// owns reports whether a registration is the client's.
 func (a *AddressClient) owns(h *registry.Ownership) bool {
 	kind := registry.OwnerHTTP
 	if !a.Ephemeral {
@@ -116,7 +116,7 @@ func (c *Core) AddressClient(id string) (a AddressClient, ok bool) {
 	return a, found
 }
 
-// wall returns when the owner of a holding was last active, 0 when that is not known.
+// wall returns when the owner of a registration was last active, 0 when that is not known.
 func wall(now command.Instant, h registry.Ownership) int64 {
 	if h.Owner.Kind != registry.OwnerHTTP {
 		return 0

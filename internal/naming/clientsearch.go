@@ -28,7 +28,7 @@ func parseClientKey(id string) (k clientKey, ok bool) {
 	return clientKey{ip: registry.CanonicalIP(a.IP), port: a.Port}, a.Ephemeral
 }
 
-// holderKey returns the client that a holding belongs to. ok is false for the durable
+// holderKey returns the client that a registration belongs to. ok is false for the durable
 // store.
 func holderKey(h *registry.Ownership) (k clientKey, ok bool) {
 	switch h.Owner.Kind {
@@ -41,7 +41,7 @@ func holderKey(h *registry.Ownership) (k clientKey, ok bool) {
 	}
 }
 
-// addressKey returns the client of a holding with an HTTP owner.
+// addressKey returns the client of a registration with an HTTP owner.
 func addressKey(h *registry.Ownership) clientKey {
 	return clientKey{ip: registry.CanonicalIP(h.Instance.IP), port: h.Instance.Port}
 }

@@ -57,7 +57,7 @@ type Provider struct {
 	login  Login
 	sign   func(c *Credentials, resource string, now time.Time) []Field
 
-	gate chan struct{} // capacity 1: held while credentials are read or a login runs
+	busy chan struct{} // capacity 1: held while credentials are read or a login runs
 
 	mu      sync.Mutex
 	known   bool // credentials have been read
@@ -72,7 +72,7 @@ type Provider struct {
 
 // New returns a provider. With a nil source, requests get no fields.
 func New(source Source, login Login) *Provider {
-	return &Provider{source: source, login: login, sign: sign, gate: make(chan struct{}, 1)}
+	return &Provider{source: source, login: login, sign: sign, busy: make(chan struct{}, 1)}
 }
 
 // NewForConfigs is [New] for requests about configurations, which are signed in another way.
@@ -93,8 +93,8 @@ func (p *Provider) Fields(ctx context.Context, resource string) ([]Field, error)
 		return fields, nil
 	}
 	select {
-	case p.gate <- struct{}{}:
-		defer func() { <-p.gate }()
+	case p.busy <- struct{}{}:
+		defer func() { <-p.busy }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -168,7 +168,7 @@ func (p *Provider) usable(resource string) (fields []Field, ok bool) {
 }
 
 // refresh reads the credentials and logs in, unless that has just failed. The caller holds the
-// gate.
+// p.busy.
 func (p *Provider) refresh(ctx context.Context) error {
 	p.mu.Lock()
 	if p.failure != nil && time.Since(p.tried) < pause {

@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// clientParts is how many of its instances, and of its subscriptions, each client
+// listedDetails is how many of its instances, and of its subscriptions, each client
 // has in a list of clients.
-const clientParts = 10
+const listedDetails = 10
 
 // Clients returns a page of the clients that f selects, each with its first ten
 // instances and subscriptions.
@@ -24,15 +24,15 @@ func (in *Inspector) Clients(ctx context.Context, f naming.ClientFilter, offset,
 	return opsv1.Clients{Clients: in.wireClients(page), Total: total}, err
 }
 
-// searchedParts is among how many of its instances, and of its subscriptions, the visible ones of
+// searchedDetails is among how many of its instances, and of its subscriptions, the visible ones of
 // a client are searched.
-const searchedParts = 10_000
+const searchedDetails = 10_000
 
 func (in *Inspector) partsToRead() int {
 	if in.visibility().all() {
-		return clientParts
+		return listedDetails
 	}
-	return searchedParts
+	return searchedDetails
 }
 
 // limitClients returns f for clients that have something visible.
@@ -45,7 +45,7 @@ func (in *Inspector) limitClients(f naming.ClientFilter) naming.ClientFilter {
 
 // visiblePage leaves a page of the visible instances and one of the visible subscriptions in c.
 func (v visibility) visiblePage(c *opsv1.Client, offset, limit int) {
-	v.hideParts(c)
+	v.hideDetails(c)
 	c.Instances, c.Subscriptions = page(c.Instances, offset, limit), page(c.Subscriptions, offset, limit)
 }
 
@@ -56,7 +56,7 @@ func (in *Inspector) ownClient(ctx context.Context, id string, offset, limit int
 	if visible.all() {
 		offset = 0
 	} else {
-		from, count = 0, searchedParts
+		from, count = 0, searchedDetails
 	}
 	c, ok, err := in.cfg.Roster.Client(ctx, id, from, count)
 	if !ok || err != nil {
@@ -74,7 +74,7 @@ func (in *Inspector) wireClients(list []naming.Client) []opsv1.Client {
 	out := make([]opsv1.Client, len(list))
 	for i := range list {
 		out[i] = wireClient(&list[i], now)
-		visible.visiblePage(&out[i], 0, clientParts)
+		visible.visiblePage(&out[i], 0, listedDetails)
 	}
 	return out
 }
@@ -91,7 +91,7 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 	parts, missing := askOthers[opsv1.Client](ctx, in, &question{Client: &clientQuestion{ID: id, Offset: offset, Limit: limit}})
 	for i := range parts {
 		p := &parts[i]
-		if visible.hideParts(&p.answer); p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
+		if visible.hideDetails(&p.answer); p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
 			out, ok = p.answer, true
 			out.Member = p.Server
 		}
@@ -161,7 +161,7 @@ func (in *Inspector) describeClients(ctx context.Context, ids []string, except [
 	visible := in.visibility()
 	for _, id := range ids {
 		if c := latest[id]; c != nil {
-			if visible.hideParts(c); visible.showsClient(c) {
+			if visible.hideDetails(c); visible.showsClient(c) {
 				list = append(list, *c)
 			}
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// History answers queries of a history; [history.Ledger] is one.
+// History answers queries of a history; [history.Log] is one.
 type History interface {
 	// Query returns one page, which may be short or empty although more follows:
 	// see [history.Page]. It waits while too many queries run, until ctx ends.

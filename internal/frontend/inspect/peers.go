@@ -69,9 +69,9 @@ type clientQuestion struct {
 
 // Local returns an inspector that answers for this server alone.
 func (in *Inspector) Local() *Inspector {
-	alone := *in
-	alone.cfg.Ask = nil
-	return &alone
+	local := *in
+	local.cfg.Ask = nil
+	return &local
 }
 
 // self returns this member; without a name on a standalone server.

@@ -337,7 +337,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 			}
 		}
 	}
-	if err := changes.recallDetails(ctx, q, traces); err != nil {
+	if err := changes.findEarlierStates(ctx, q, traces); err != nil {
 		return err
 	}
 	instances := []opsv1.PastInstance{}
@@ -372,9 +372,9 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	return nil
 }
 
-// recallDetails finds the states of instances at the time that later changes have replaced,
+// findEarlierStates finds the states of instances at the time that later changes have replaced,
 // in the records before it. Some stay unknown if the history does not reach back so far.
-func (r *changesReader) recallDetails(ctx context.Context, q *PastQuery, traces map[registry.InstanceKey]*detailed) error {
+func (r *changesReader) findEarlierStates(ctx context.Context, q *PastQuery, traces map[registry.InstanceKey]*detailed) error {
 	missing := 0
 	for _, t := range traces {
 		if t.was && t.then == nil {

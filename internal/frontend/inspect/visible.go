@@ -124,8 +124,8 @@ func (in *Inspector) visibleEvents(events []opsv1.Event) []opsv1.Event {
 	})
 }
 
-// hideParts removes the instances, subscriptions and namespaces of a client that are not visible.
-func (v visibility) hideParts(c *opsv1.Client) {
+// hideDetails removes the instances, subscriptions and namespaces of a client that are not visible.
+func (v visibility) hideDetails(c *opsv1.Client) {
 	if v.all() {
 		return
 	}
@@ -141,7 +141,7 @@ func (v visibility) hideParts(c *opsv1.Client) {
 	})
 }
 
-// showsClient reports whether a client, after [visibility.hideParts], has anything visible.
+// showsClient reports whether a client, after [visibility.hideDetails], has anything visible.
 func (v visibility) showsClient(c *opsv1.Client) bool {
 	return v.all() || len(c.Namespaces) > 0 || c.Namespace != "" && v(registry.ServiceKey{Namespace: registry.NamespaceID(c.Namespace)})
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// RefusedForeign is the reason why a subscriber with another address than its requests
+// RefusedOtherAddress is the reason why a subscriber with another address than its requests
 // gets no packets.
-const RefusedForeign = "its address is not the one it calls from, and push.udp-allow does not name it"
+const RefusedOtherAddress = "its address is not the one it calls from, and push.udp-allow does not name it"
 
 // Admission decides where packets may be sent. It is safe for concurrent use.
 type Admission struct {
@@ -62,7 +62,7 @@ func (a *Admission) Decide(r Request) Verdict {
 	}
 	v := Verdict{Subscribe: true, Target: netip.AddrPortFrom(claimed, uint16(r.Port))}
 	if !a.mayReach(claimed, peer) {
-		v.Refused = RefusedForeign
+		v.Refused = RefusedOtherAddress
 		a.refusals.Add(1)
 	}
 	return v

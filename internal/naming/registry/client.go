@@ -23,8 +23,8 @@ type clients struct {
 type client struct {
 	id   ClientID
 	home *MemberRun // nil on a standalone server
-	// recalled: no client uses the connection. It is remembered from before a restart, or
-	// its client was asked to move to another server; see [DetachClient].
+	// recalled is set if the connection ended with a restart or a hand-over (see [DetachClient]),
+	// and its instances wait for the client to reconnect.
 	recalled atomic.Bool
 	// publishing is held while a [Publish] runs. It is taken before all other locks.
 	publishing sync.Mutex
@@ -82,7 +82,8 @@ func (cs *clients) open(c *client) {
 	}
 }
 
-// Recalled reports whether an open connection has no client; see [Store.RecallClient].
+// Recalled reports whether a connection ended with a restart or a hand-over, and its instances
+// wait for the client to reconnect.
 func (s *Store) Recalled(id ClientID) bool {
 	c := s.clients.get(id)
 	return c != nil && c.recalled.Load()

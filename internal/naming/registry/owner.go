@@ -29,7 +29,7 @@ func (k OwnerKind) String() string {
 // ClientID names a gRPC connection.
 type ClientID string
 
-// Owner keeps an instance alive. Client and Home are set for connections only.
+// Owner keeps an instance alive. Client and Run are set for connections only.
 type Owner struct {
 	Kind   OwnerKind `json:"kind"`
 	Client ClientID  `json:"client,omitempty"`

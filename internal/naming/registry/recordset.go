@@ -3,7 +3,7 @@ package registry
 import "iter"
 
 // recordSet holds the records that a connection owns. Each record has a place in it, which
-// starts at 1 and stays the same until the record is removed. The record's [holding] stores
+// starts at 1 and stays the same until the record is removed. The record's [ownership] stores
 // the place, so that a removal needs no search. A map would take three times the memory.
 type recordSet struct {
 	places []*record // nil where a place is free

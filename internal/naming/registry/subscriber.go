@@ -197,14 +197,14 @@ func (subs subscriptions) matching(match func(*Subscriber) bool) []*Subscriber {
 // all subscribers; call it every few seconds.
 func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
 	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry, Detail: "not renewed for " + ttl.String()}}
-	lapsed := func(sub *Subscriber) bool {
+	expired := func(sub *Subscriber) bool {
 		return sub.Protocol == ProtocolUDP && at.Lease-sub.LastSeen() > ttl
 	}
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for _, subs := range sh.subs {
-			s.unsubscribeAll(sh, m, subs.matching(lapsed))
+			s.unsubscribeAll(sh, m, subs.matching(expired))
 		}
 		sh.mu.Unlock()
 	}

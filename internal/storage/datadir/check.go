@@ -49,7 +49,7 @@ func check(path string, steps migrations) (Report, error) {
 	have, err := readFormat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return report, refuseForeign(path)
+		return report, refuseUnrelated(path)
 	case err != nil:
 		return report, err
 	case have.needed() > steps.current():

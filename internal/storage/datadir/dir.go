@@ -101,7 +101,7 @@ func (d *Dir) loadFormat(steps migrations) error {
 	have, err := readFormat(d.path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		if err := refuseForeign(d.path); err != nil {
+		if err := refuseUnrelated(d.path); err != nil {
 			return err
 		}
 		have = format{Format: current, ID: newID()}
@@ -128,9 +128,9 @@ func newID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// refuseForeign returns an error if the directory has files but no format file: it belongs
+// refuseUnrelated returns an error if the directory has files but no format file: it belongs
 // to another program, or the format file was lost.
-func refuseForeign(path string) error {
+func refuseUnrelated(path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return Explain("read data directory", path, err)

@@ -24,7 +24,7 @@
 // a line can be verified and filtered without being parsed. Readers ignore
 // members they do not know. The names of the members are in record.go.
 //
-// When the ledger is opened, an incomplete last line is removed. Damaged lines elsewhere
+// When the history is opened, an incomplete last line is removed. Damaged lines elsewhere
 // are skipped, counted and logged.
 //
 // A [Log] is safe for concurrent use, except where a method says otherwise. Other packages

@@ -59,7 +59,7 @@ type Stats struct {
 	Damaged       int    // lines of the present segments known to be damaged
 }
 
-// New returns a ledger, or an error if cfg is invalid. It does no I/O.
+// New returns a history, or an error if cfg is invalid. It does no I/O.
 func New(cfg Config, log *slog.Logger) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err

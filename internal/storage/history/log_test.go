@@ -18,7 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// logs holds the log output of a ledger.
+// logs holds the log output of a history.
 type logs struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -36,16 +36,16 @@ func (l *logs) count(text string) int {
 	return strings.Count(l.buf.String(), text)
 }
 
-// testLedger is a ledger with its log output and a function that stops it.
-type testLedger struct {
+// testLog is a history with its log output and a function that stops it.
+type testLog struct {
 	*Log
 	logs *logs
 	stop func() error // ends Run and returns its error
 }
 
-func newTestLedger(t testing.TB, cfg Config, floor uint64) *testLedger {
+func newTestLedger(t testing.TB, cfg Config, floor uint64) *testLog {
 	t.Helper()
-	h := &testLedger{logs: &logs{}}
+	h := &testLog{logs: &logs{}}
 	var err error
 	if h.Log, err = New(cfg, slog.New(slog.NewTextHandler(h.logs, nil))); err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func newTestLedger(t testing.TB, cfg Config, floor uint64) *testLedger {
 }
 
 // run starts the writer. It is stopped at the end of the test.
-func (h *testLedger) run(t testing.TB) *testLedger {
+func (h *testLog) run(t testing.TB) *testLog {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -70,14 +70,14 @@ func (h *testLedger) run(t testing.TB) *testLedger {
 	return h
 }
 
-func (h *testLedger) emit(n int) {
+func (h *testLog) emit(n int) {
 	for i := range n {
 		h.Emit(registration(i))
 	}
 }
 
 // waitFor polls the metrics until ok returns true.
-func (h *testLedger) waitFor(t testing.TB, what string, ok func(Stats) bool) {
+func (h *testLog) waitFor(t testing.TB, what string, ok func(Stats) bool) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	for !ok(h.Stats()) {
@@ -89,7 +89,7 @@ func (h *testLedger) waitFor(t testing.TB, what string, ok func(Stats) bool) {
 }
 
 // all returns every record in order.
-func (h *testLedger) all(t testing.TB) []Record {
+func (h *testLog) all(t testing.TB) []Record {
 	t.Helper()
 	return h.replayed(t, 0).records
 }
@@ -99,7 +99,7 @@ type replayed struct {
 	records []Record
 }
 
-func (h *testLedger) replayed(t testing.TB, after uint64) replayed {
+func (h *testLog) replayed(t testing.TB, after uint64) replayed {
 	t.Helper()
 	var r replayed
 	var err error

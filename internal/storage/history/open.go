@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
-// Open reads the directory and prepares the ledger for records. floor is the sequence
+// Open reads the directory and prepares the history for records. floor is the sequence
 // number of the snapshot from which the registry will be restored, or 0 without a snapshot;
 // see [Log.SetRecoveryFloor].
 //

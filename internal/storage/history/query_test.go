@@ -14,7 +14,7 @@ import (
 )
 
 // mixed emits n events of several kinds, services and instances.
-func mixed(h *testLedger, n int) {
+func mixed(h *testLog, n int) {
 	for i := range n {
 		e := registration(i)
 		e.Service.Name = fmt.Sprintf("orders-%d", i%7)
@@ -114,7 +114,7 @@ func TestQuery(t *testing.T) {
 }
 
 // pages returns the records of all pages, in the order of the query.
-func (h *testLedger) pages(t testing.TB, f Filter) (all []Record) {
+func (h *testLog) pages(t testing.TB, f Filter) (all []Record) {
 	t.Helper()
 	for {
 		page, err := h.Query(t.Context(), f)

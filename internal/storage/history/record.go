@@ -24,9 +24,9 @@ type Record struct {
 
 // The kinds of records about the history itself.
 const (
-	// Started: the ledger was opened. Detail says how it was closed.
+	// Started: the history was opened. Detail says how it was closed.
 	Started registry.EventKind = "history started"
-	// Stopped: the ledger was closed properly; all records before this one are on disk.
+	// Stopped: the history was closed properly; all records before this one are on disk.
 	Stopped registry.EventKind = "history stopped"
 	// Lost: Count records are missing because the disk could not keep up.
 	Lost registry.EventKind = "history lost"

@@ -21,7 +21,7 @@ type Replayed struct {
 }
 
 // Replay passes every record after a sequence number to fn, oldest first, including those
-// of the ledger itself. If fn returns an error, Replay stops and returns it. The record is
+// of the history itself. If fn returns an error, Replay stops and returns it. The record is
 // only valid during the call; the values it points to stay valid; see [Record].
 //
 // A record may be older than the state in a snapshot, because taking a snapshot takes time.

@@ -28,7 +28,7 @@ const formatVersion = 1
 // blockBytes is the number of bytes that are read from a segment at once.
 const blockBytes = 256 << 10
 
-// segment describes one file of the history. Only the newest segment of a ledger grows; the
+// segment describes one file of the history. Only the newest segment of a history grows; the
 // others do not change until they are deleted.
 type segment struct {
 	path      string

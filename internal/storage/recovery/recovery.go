@@ -65,7 +65,7 @@ type Snapshotter struct {
 	cfg     Config
 	path    string
 	store   *registry.Store
-	ledger  *history.Log
+	history *history.Log
 	clock   naming.Clock
 	log     *slog.Logger
 	clients []registry.ClientID // restored gRPC clients, until ReconnectTime is over
@@ -73,14 +73,14 @@ type Snapshotter struct {
 	written atomic.Int64 // wall milliseconds of the latest snapshot
 }
 
-// New returns a keeper whose snapshot is the file at path.
+// New returns a snapshotter whose snapshot is the file at path.
 //
 // away selects the restored gRPC clients that have not reconnected. Their instances become
 // unhealthy before they are removed. SDKs for Python connect within seconds after a restart, but
 // register again only up to 30 s later; their instances stay healthy meanwhile. If away is nil,
 // all clients count as away.
 func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, away func([]registry.ClientID) []registry.ClientID, log *slog.Logger) *Snapshotter {
-	return &Snapshotter{cfg: cfg, path: path, store: st, ledger: l, clock: clock, away: away, log: log.With("component", "recovery")}
+	return &Snapshotter{cfg: cfg, path: path, store: st, history: l, clock: clock, away: away, log: log.With("component", "recovery")}
 }
 
 // Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
@@ -91,24 +91,24 @@ func (k *Snapshotter) Open() (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := k.ledger.Open(snap.Seq); err != nil {
+	if err := k.history.Open(snap.Seq); err != nil {
 		return nil, err
 	}
 	k.store.RaiseFloor(snap.Revision)
-	return &State{keeper: k, snap: snap}, nil
+	return &State{snapshotter: k, snap: snap}, nil
 }
 
 // State is the snapshot from before the start. [State.Restore] adds the history after it.
 type State struct {
-	keeper *Snapshotter
-	snap   *snapshot
+	snapshotter *Snapshotter
+	snap        *snapshot
 }
 
 // Restore restores the ephemeral instances in the store. Call it once, after the durable state
 // was restored. Instances of HTTP clients get a new lease. Those of gRPC clients are kept until
 // [Snapshotter.Run] has waited for their clients.
 func (m *State) Restore(ctx context.Context) error {
-	k := m.keeper
+	k := m.snapshotter
 	at := registry.Meta{At: k.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
 	r := replayer{store: k.store, meta: at, clients: map[registry.ClientID]bool{}}
 	for _, id := range m.snap.instances.Clients() {
@@ -116,7 +116,7 @@ func (m *State) Restore(ctx context.Context) error {
 	}
 	k.store.ReviveDurable(at)
 	k.store.Merge(m.snap.instances, at)
-	sum, err := k.ledger.Replay(ctx, m.snap.Seq, r.apply)
+	sum, err := k.history.Replay(ctx, m.snap.Seq, r.apply)
 	if err != nil {
 		return fmt.Errorf("restore ephemeral instances: %w", err)
 	}
@@ -154,7 +154,7 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 			}
 			continue
 		case <-ticker.C:
-		case <-k.ledger.SnapshotWanted():
+		case <-k.history.SnapshotWanted():
 		}
 		if err := k.save(); err != nil {
 			k.log.Error("cannot write the snapshot of ephemeral instances; the history still remembers them", "err", err)
@@ -210,12 +210,12 @@ func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {
 func (k *Snapshotter) SavedAt() int64 { return k.written.Load() }
 
 // save writes a snapshot and syncs it. If that fails, the previous one stays. Then it
-// allows the ledger to delete the history before the snapshot.
+// allows the history to delete its files from before the snapshot.
 func (k *Snapshotter) save() error {
 	// Read the sequence number first: later changes may be in the snapshot, and are replayed
 	// in any case.
 	at := k.clock.Now()
-	h := head{Seq: k.ledger.LastSeq(), Revision: max(at.Wall, k.store.HighestRevision())}
+	h := head{Seq: k.history.LastSeq(), Revision: max(at.Wall, k.store.HighestRevision())}
 	instances := k.store.Ephemeral()
 	err := datadir.WriteFile(k.path, func(w io.Writer) error {
 		return datadir.WriteStream(w, snapshotKind, h, instances)
@@ -224,6 +224,6 @@ func (k *Snapshotter) save() error {
 		return err
 	}
 	k.written.Store(at.Wall)
-	k.ledger.SetRecoveryFloor(h.Seq)
+	k.history.SetRecoveryFloor(h.Seq)
 	return nil
 }

@@ -271,7 +271,7 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 // checkCause looks for the removal of port 1 in the history.
 func checkCause(t *testing.T, h *rig, want string) {
 	t.Helper()
-	page, err := h.ledger.Query(t.Context(), history.Filter{Kinds: []registry.EventKind{registry.InstanceRemoved}, Limit: 10})
+	page, err := h.history.Query(t.Context(), history.Filter{Kinds: []registry.EventKind{registry.InstanceRemoved}, Limit: 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,13 +291,13 @@ func TestSnapshotsAreTaken(t *testing.T) {
 		if got := h.SavedAt(); got != 0 {
 			t.Errorf("saved at %d before the first interval", got)
 		}
-		seq := h.ledger.LastSeq()
+		seq := h.history.LastSeq()
 		time.Sleep(h.cfg.SnapshotInterval)
 		synctest.Wait()
 		if got := h.SavedAt(); got != startTime.Wall {
 			t.Errorf("saved at %d, want %d", got, startTime.Wall)
 		}
-		if got := h.ledger.Stats().RecoveryFloor; got != seq {
+		if got := h.history.Stats().RecoveryFloor; got != seq {
 			t.Errorf("the history is needed after %d, want after %d", got, seq)
 		}
 	})
@@ -314,7 +314,7 @@ func TestSnapshotCannotBeWritten(t *testing.T) {
 		h.register(overHTTP, 1)
 		time.Sleep(h.cfg.SnapshotInterval)
 		synctest.Wait()
-		if floor := h.ledger.Stats().RecoveryFloor; floor != 0 || h.SavedAt() != 0 {
+		if floor := h.history.Stats().RecoveryFloor; floor != 0 || h.SavedAt() != 0 {
 			t.Errorf("the history is let go up to %d, saved at %d", floor, h.SavedAt())
 		}
 		dir := h.killed()

@@ -89,7 +89,7 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 // run starts the history and the keeper.
 func (h *rig) run() *rig {
 	h.t.Helper()
-	endHistory := start(h.ledger.Run)
+	endHistory := start(h.history.Run)
 	endKeeper := start(h.Run)
 	h.stop = sync.OnceValue(func() error {
 		err := endKeeper()

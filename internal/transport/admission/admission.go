@@ -19,7 +19,7 @@ type Limiter struct {
 	refusing       int // refused clients that are being sent the reason; see maxRefusing
 }
 
-// New returns a gate that admits up to inAll connections in total and up to ofAddress from one
+// New returns a limiter that admits up to inAll connections in total and up to ofAddress from one
 // address. 0 means no limit.
 func New(inAll, ofAddress int) *Limiter {
 	return &Limiter{max: inAll, maxFrom: ofAddress, from: map[netip.Addr]int{}}

@@ -61,9 +61,9 @@ type Group struct {
 	// Prefix is a path without the context path, such as /v1/ns. The empty prefix
 	// matches every path.
 	Prefix string
-	// Gate, if set, runs before everything else, also for unknown paths. It returns
+	// Before, if set, runs before everything else, also for unknown paths. It returns
 	// true if it has answered the request.
-	Gate func(x *Exchange) bool
+	Before func(x *Exchange) bool
 	// NoRoute answers requests for unknown paths. WrongMethod answers requests for a
 	// known path with a method that it does not have.
 	NoRoute, WrongMethod Handler
@@ -265,7 +265,7 @@ func (r *Router) serve(x *Exchange) {
 	}
 	e := x.endpoint
 	group := r.groupFor(x, e)
-	if group.Gate != nil && group.Gate(x) {
+	if group.Before != nil && group.Before(x) {
 		return
 	}
 	if x.cors = x.conn.server.cfg.CORS && !group.Private; x.cors {

@@ -161,7 +161,7 @@ func TestHooks(t *testing.T) {
 		},
 	}
 	groups := httpapitest.Groups()
-	groups[0].Gate = func(x *httpd.Exchange) bool {
+	groups[0].Before = func(x *httpd.Exchange) bool {
 		if down.Load() {
 			x.Text(503, "server is DOWNnow, please try again later!")
 		}

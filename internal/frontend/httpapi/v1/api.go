@@ -21,8 +21,8 @@ type Deps struct {
 	// Admit decides which clients receive UDP pushes. Pushes counts the packets.
 	Admit  lookup.PacketPolicy
 	Pushes PushCounter
-	// Probes measures how long health checks take. Machine measures the load of the
-	// host.
+	// Probes measures how long health checks take. Host measures the load of the
+	// machine.
 	Probes  ProbeTimer
 	Host    Host
 	Members Members
@@ -81,7 +81,7 @@ type API struct {
 	admit   lookup.PacketPolicy
 	pushes  PushCounter
 	probes  ProbeTimer
-	machine Host
+	host    Host
 	members Members
 	clients naming.Connected
 	ready   func() error
@@ -92,7 +92,7 @@ type API struct {
 // New returns an API over p.
 func New(p Deps) *API {
 	return &API{
-		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, machine: p.Host,
+		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, host: p.Host,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
 }

@@ -36,7 +36,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 // counts.
 func (a *API) metrics(x *httpd.Exchange) {
 	store := a.core.Store()
-	counts, load := store.Counts(), a.machine.Load()
+	counts, load := store.Counts(), a.host.Load()
 	services := strconv.FormatInt(counts.Services, 10)
 	instances := strconv.FormatInt(counts.Ephemeral+counts.Persistent, 10)
 	b := append(x.Scratch[:0], `{"status":`...)

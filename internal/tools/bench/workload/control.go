@@ -22,7 +22,7 @@ type control struct {
 	env        *Env
 	fleet      *fleet.Fleet
 	kept       fleet.Instance
-	keeper     *keeper
+	beater     *beater
 	registered time.Time
 	after      time.Duration // time from the registration until all were unhealthy or removed
 }
@@ -64,7 +64,7 @@ func (e *Env) registerSilent(ctx context.Context) (*control, error) {
 	if err := awaitSize(ctx, e.visibleAt(), s, service, controls+1); err != nil {
 		return nil, err
 	}
-	c.keeper, err = e.keepAlive(ctx, []fleet.Instance{c.kept}, nil)
+	c.beater, err = e.keepAlive(ctx, []fleet.Instance{c.kept}, nil)
 	return c, err
 }
 
@@ -121,7 +121,7 @@ func (c *control) close(ctx context.Context) {
 	if c == nil {
 		return
 	}
-	c.keeper.close()
+	c.beater.close()
 	if ctx.Err() != nil {
 		return
 	}

@@ -116,10 +116,10 @@ func beatEach(ctx context.Context, s target.Session, list []fleet.Instance, beat
 	}
 }
 
-// keeper sends heartbeats over HTTP for instances that other sessions register and
+// beater sends heartbeats over HTTP for instances that other sessions register and
 // deregister. Over gRPC it does nothing, because instances depend on their
 // connections.
-type keeper struct {
+type beater struct {
 	stop     context.CancelFunc
 	sessions []target.Session
 	beats    sync.WaitGroup
@@ -130,9 +130,9 @@ type keeper struct {
 // all heartbeats.
 const eachKeeps = 500
 
-// keepAlive sends heartbeats for instances until the keeper is closed. It ignores
+// keepAlive sends heartbeats for instances until the beater is closed. It ignores
 // instances that the server does not know.
-func (e *Env) keepAlive(ctx context.Context, list []fleet.Instance, beats *pulse) (*keeper, error) {
+func (e *Env) keepAlive(ctx context.Context, list []fleet.Instance, beats *pulse) (*beater, error) {
 	if e.Config.Protocol == target.GRPC {
 		return nil, nil
 	}
@@ -140,7 +140,7 @@ func (e *Env) keepAlive(ctx context.Context, list []fleet.Instance, beats *pulse
 	if err != nil {
 		return nil, err
 	}
-	k := &keeper{sessions: sessions}
+	k := &beater{sessions: sessions}
 	ctx, k.stop = context.WithCancel(ctx)
 	for n, part := range slices.Collect(slices.Chunk(list, eachKeeps)) {
 		k.beats.Go(func() { beatEach(ctx, sessions[n], part, beats, func(fleet.Instance) {}) })
@@ -148,8 +148,8 @@ func (e *Env) keepAlive(ctx context.Context, list []fleet.Instance, beats *pulse
 	return k, nil
 }
 
-// close stops the heartbeats. It can be called on a nil keeper.
-func (k *keeper) close() {
+// close stops the heartbeats. It can be called on a nil beater.
+func (k *beater) close() {
 	if k == nil {
 		return
 	}

@@ -43,7 +43,7 @@ func checkMix(c *Config) error {
 type mixed struct {
 	*Env
 	fixture  *fixture
-	keeper   *keeper
+	beater   *beater
 	beats    *pulse // tracks the changing instances; nil over gRPC
 	sessions []target.Session
 	control  *control
@@ -77,7 +77,7 @@ func (m *mixed) Prepare(ctx context.Context) (err error) {
 	if c.Protocol == target.HTTP {
 		m.beats = m.newPulse(m.fixture.fleet.Len()+c.Connections, usualTimeout)
 	}
-	if m.keeper, err = m.keepAlive(ctx, coming, m.beats); err != nil {
+	if m.beater, err = m.keepAlive(ctx, coming, m.beats); err != nil {
 		return err
 	}
 	m.series = map[string]*load.Series{}
@@ -197,7 +197,7 @@ func (m *mixed) check(s fleet.Service, hosts []fleet.Host) error {
 func (m *mixed) Figures() []Figure { return m.control.figures() }
 
 func (m *mixed) Close(ctx context.Context) {
-	m.keeper.close()
+	m.beater.close()
 	if m.Config.Protocol == target.HTTP && m.state != nil && ctx.Err() == nil {
 		_ = parallel(ctx, len(m.sessions), func(_ context.Context, w int) error {
 			if m.sessions[w] != nil && (m.state[w].there || m.state[w].uncertain) {

@@ -53,7 +53,7 @@ type publish struct {
 	wait bool // if set, a unit ends when all subscribers have the change, otherwise with the answer
 
 	fixture    *fixture
-	keeper     *keeper
+	beater     *beater
 	beats      *pulse // tracks the changing instances
 	publishers []target.Session
 	changes    *changes
@@ -82,7 +82,7 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 		changing = append(changing, p.changing(n, 0))
 	}
 	p.beats = p.newPulse(f.Len()+c.Services, usualTimeout)
-	if p.keeper, err = p.keepAlive(ctx, changing, p.beats); err != nil {
+	if p.beater, err = p.keepAlive(ctx, changing, p.beats); err != nil {
 		return err
 	}
 	p.audience = p.newAudience(f, c.Subscribers, holders)
@@ -177,7 +177,7 @@ func (p *publish) Figures() []Figure {
 
 func (p *publish) Close(ctx context.Context) {
 	p.audience.close()
-	p.keeper.close()
+	p.beater.close()
 	if p.Config.Protocol == target.HTTP && ctx.Err() == nil && p.fixture != nil && len(p.publishers) > 0 {
 		for n := range p.Config.Services {
 			_ = p.publishers[n%len(p.publishers)].Deregister(p.changing(n, 0)) // the server removes remaining instances itself

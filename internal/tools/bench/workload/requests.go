@@ -86,35 +86,35 @@ func (e *Env) enough(part string) *fleet.Fleet {
 type register struct {
 	*Env
 	sessions []target.Session
-	ledger   *ledger
+	outcomes *outcomes
 	silence  *pulse
 }
 
 func (r *register) Prepare(ctx context.Context) (err error) {
-	r.ledger = newLedger(r.enough("new"))
+	r.outcomes = newOutcomes(r.enough("new"))
 	r.sessions, err = r.dialAll(ctx, r.Config.Connections)
 	r.silence = r.Env.silence()
 	return err
 }
 
 func (r *register) Step(_ context.Context, worker, n int) error {
-	i, ok := r.ledger.fleet.Owned(worker, n)
+	i, ok := r.outcomes.fleet.Owned(worker, n)
 	if !ok {
 		return load.ErrDone
 	}
 	err := r.sessions[worker].Register(i)
-	r.ledger.note(worker, n, err)
+	r.outcomes.note(worker, n, err)
 	return err
 }
 
 func (r *register) Verify(ctx context.Context) (Checked, error) {
-	checked, err := r.verify(ctx, r.ledger.fleet, r.ledger.checkRegistered)
+	checked, err := r.verify(ctx, r.outcomes.fleet, r.outcomes.checkRegistered)
 	return checked, r.silence.blameSender(err)
 }
 
 // checkRegistered compares a list with the instances registered so far. It ignores
 // their health, because there are no heartbeats.
-func (l *ledger) checkRegistered(s fleet.Service, hosts []fleet.Host) error {
+func (l *outcomes) checkRegistered(s fleet.Service, hosts []fleet.Host) error {
 	for n := range hosts {
 		hosts[n].Healthy = true
 	}
@@ -128,8 +128,8 @@ func (l *ledger) checkRegistered(s fleet.Service, hosts []fleet.Host) error {
 }
 
 func (r *register) Close(ctx context.Context) {
-	if r.Config.Protocol == target.HTTP && r.ledger != nil && r.sessions != nil {
-		r.ledger.undo(ctx, r.sessions, target.Session.Deregister)
+	if r.Config.Protocol == target.HTTP && r.outcomes != nil && r.sessions != nil {
+		r.outcomes.undo(ctx, r.sessions, target.Session.Deregister)
 	}
 	closeAll(r.sessions)
 }
@@ -144,7 +144,7 @@ type turnover struct {
 }
 
 func (t *turnover) Step(ctx context.Context, worker, n int) error {
-	i, ok := t.ledger.fleet.Owned(worker, n)
+	i, ok := t.outcomes.fleet.Owned(worker, n)
 	if !ok {
 		return load.ErrDone
 	}
@@ -152,7 +152,7 @@ func (t *turnover) Step(ctx context.Context, worker, n int) error {
 		return err
 	}
 	err := t.seen(worker, i)
-	t.ledger.note(worker, n, err)
+	t.outcomes.note(worker, n, err)
 	return err
 }
 
@@ -169,8 +169,8 @@ func (t *turnover) Verify(ctx context.Context) (Checked, error) {
 	if err := t.witness(ctx); err != nil {
 		return Checked{}, err
 	}
-	return t.verify(ctx, t.ledger.fleet, func(s fleet.Service, hosts []fleet.Host) error {
-		if !t.ledger.certain(s) {
+	return t.verify(ctx, t.outcomes.fleet, func(s fleet.Service, hosts []fleet.Host) error {
+		if !t.outcomes.certain(s) {
 			return nil
 		}
 		return s.Check(hosts, func(int) (fleet.Instance, bool) { return fleet.Instance{}, false })
@@ -200,13 +200,13 @@ func (t *turnover) Close(context.Context) { closeAll(t.sessions) }
 type deregister struct {
 	*Env
 	sessions []target.Session
-	ledger   *ledger
+	outcomes *outcomes
 	silence  *pulse
 }
 
 func (d *deregister) Prepare(ctx context.Context) (err error) {
 	f := d.enough("old")
-	d.ledger = newLedger(f)
+	d.outcomes = newOutcomes(f)
 	if d.sessions, err = d.dialAll(ctx, d.Config.Connections); err != nil {
 		return err
 	}
@@ -215,11 +215,11 @@ func (d *deregister) Prepare(ctx context.Context) (err error) {
 	if d.Config.Protocol == target.HTTP {
 		beats = d.newPulse(f.Len(), deleteTimeout)
 	}
-	keeper, err := d.keepAlive(ctx, f.All(), beats)
+	beater, err := d.keepAlive(ctx, f.All(), beats)
 	if err != nil {
 		return err
 	}
-	defer keeper.close()
+	defer beater.close()
 	err = parallel(ctx, len(d.sessions), func(ctx context.Context, w int) error {
 		for k := 0; k < f.Rounds() && ctx.Err() == nil; k++ {
 			if i, ok := f.Owned(w, k); ok {
@@ -240,28 +240,28 @@ func (d *deregister) Prepare(ctx context.Context) (err error) {
 }
 
 func (d *deregister) Step(_ context.Context, worker, n int) error {
-	i, ok := d.ledger.fleet.Owned(worker, n)
-	if !ok || n >= d.ledger.fleet.Rounds() {
+	i, ok := d.outcomes.fleet.Owned(worker, n)
+	if !ok || n >= d.outcomes.fleet.Rounds() {
 		return load.ErrDone
 	}
 	err := d.sessions[worker].Deregister(i)
-	d.ledger.note(worker, n, err)
+	d.outcomes.note(worker, n, err)
 	return err
 }
 
 // Verify checks that deregistered instances are not listed and that all others are. It
 // ignores their health, because there are no heartbeats.
 func (d *deregister) Verify(ctx context.Context) (Checked, error) {
-	checked, err := d.verify(ctx, d.ledger.fleet, func(s fleet.Service, hosts []fleet.Host) error {
+	checked, err := d.verify(ctx, d.outcomes.fleet, func(s fleet.Service, hosts []fleet.Host) error {
 		for n := range hosts {
 			hosts[n].Healthy = true
 		}
-		if !d.ledger.certain(s) {
+		if !d.outcomes.certain(s) {
 			return nil
 		}
 		return s.Check(hosts, func(host int) (fleet.Instance, bool) {
 			i := fleet.Instance{Service: s, Host: host}
-			return i, d.ledger.fate(i) == untouched
+			return i, d.outcomes.fate(i) == untouched
 		})
 	})
 	return checked, d.silence.blameSender(err)
@@ -269,9 +269,9 @@ func (d *deregister) Verify(ctx context.Context) (Checked, error) {
 
 func (d *deregister) Close(ctx context.Context) {
 	if d.Config.Protocol == target.HTTP && d.sessions != nil && ctx.Err() == nil {
-		f := d.ledger.fleet
+		f := d.outcomes.fleet
 		_ = parallel(ctx, len(d.sessions), func(ctx context.Context, w int) error {
-			for k := d.ledger.done[w]; k < f.Rounds() && ctx.Err() == nil; k++ {
+			for k := d.outcomes.done[w]; k < f.Rounds() && ctx.Err() == nil; k++ {
 				if i, ok := f.Owned(w, k); ok {
 					_ = d.sessions[w].Deregister(i) // the server removes remaining instances itself
 				}

@@ -26,7 +26,7 @@ func oneRollout(c *Config) error {
 type rollout struct {
 	*Env
 	fleet    *fleet.Fleet
-	keeper   *keeper
+	beater   *beater
 	sessions []target.Session // one per instance, ordered by service
 	changes  *changes
 	beats    *pulse
@@ -55,7 +55,7 @@ func (r *rollout) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.beats = r.newPulse(r.fleet.Len(), usualTimeout)
-	if r.keeper, err = r.keepAlive(ctx, r.fleet.All(), r.beats); err != nil {
+	if r.beater, err = r.keepAlive(ctx, r.fleet.All(), r.beats); err != nil {
 		return err
 	}
 	r.audience = r.newAudience(r.fleet, c.Subscribers, holders)
@@ -151,7 +151,7 @@ func (r *rollout) Figures() []Figure {
 
 func (r *rollout) Close(ctx context.Context) {
 	r.audience.close()
-	r.keeper.close()
+	r.beater.close()
 	if r.Config.Protocol == target.HTTP && ctx.Err() == nil && r.revision != nil {
 		for n, s := range r.sessions {
 			_ = s.Deregister(r.instance(n/r.fleet.Size, n%r.fleet.Size)) // the server removes remaining instances itself

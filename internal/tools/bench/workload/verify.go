@@ -108,21 +108,21 @@ func (e *Env) verifyWhole(ctx context.Context, f *fleet.Fleet) (Checked, error) 
 	})
 }
 
-// ledger records the outcome of each worker's units, for workloads whose units are
+// outcomes records the outcome of each worker's units, for workloads whose units are
 // instances. Each worker's part is used by its own goroutine; others may read it when
 // the workers have ended.
-type ledger struct {
+type outcomes struct {
 	fleet *fleet.Fleet
 	done  []int          // number of units that each worker has tried
 	bad   []map[int]bool // failed units of each worker
 }
 
-func newLedger(f *fleet.Fleet) *ledger {
-	return &ledger{fleet: f, done: make([]int, f.Owners), bad: make([]map[int]bool, f.Owners)}
+func newOutcomes(f *fleet.Fleet) *outcomes {
+	return &outcomes{fleet: f, done: make([]int, f.Owners), bad: make([]map[int]bool, f.Owners)}
 }
 
 // note records the outcome of a unit.
-func (l *ledger) note(worker, n int, err error) {
+func (l *outcomes) note(worker, n int, err error) {
 	l.done[worker] = n + 1
 	if err != nil {
 		if l.bad[worker] == nil {
@@ -141,7 +141,7 @@ const (
 	uncertain      // the unit failed, but the server may have applied it
 )
 
-func (l *ledger) fate(i fleet.Instance) fate {
+func (l *outcomes) fate(i fleet.Instance) fate {
 	owner, k := i.Owner()
 	switch {
 	case k >= l.done[owner]:
@@ -154,7 +154,7 @@ func (l *ledger) fate(i fleet.Instance) fate {
 }
 
 // certain reports whether the state of all instances of a service is known.
-func (l *ledger) certain(s fleet.Service) bool {
+func (l *outcomes) certain(s fleet.Service) bool {
 	for host := range s.Fleet.Size {
 		if l.fate(fleet.Instance{Service: s, Host: host}) == uncertain {
 			return false
@@ -165,7 +165,7 @@ func (l *ledger) certain(s fleet.Service) bool {
 
 // undo calls f for each instance that a worker's units have changed, with the worker's
 // session.
-func (l *ledger) undo(ctx context.Context, sessions []target.Session, f func(target.Session, fleet.Instance) error) {
+func (l *outcomes) undo(ctx context.Context, sessions []target.Session, f func(target.Session, fleet.Instance) error) {
 	_ = parallel(ctx, len(sessions), func(ctx context.Context, w int) error {
 		for k := 0; k < l.done[w] && ctx.Err() == nil; k++ {
 			if i, ok := l.fleet.Owned(w, k); ok {

@@ -175,7 +175,7 @@ func (k *Kind) Usual() []string {
 
 // Kinds returns all kinds, in the order of the documentation.
 func Kinds() []Kind {
-	return slices.Concat(requestKinds(), pushKinds(), holdingKinds(), upheavalKinds())
+	return slices.Concat(requestKinds(), pushKinds(), idleKinds(), upheavalKinds())
 }
 
 // WorkersOf returns the number of workers for a complete configuration.

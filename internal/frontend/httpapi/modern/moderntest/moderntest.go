@@ -44,10 +44,10 @@ func New(t testing.TB, make func(modern.Deps) API) *Server {
 	discard := slog.New(slog.DiscardHandler)
 	s := &Server{Fake: &FakeServer{}}
 	s.Core, s.Store = httpapitest.Core(httpapitest.Stopped{})
-	alone := naming.NewStandalone(httpapitest.Stopped{})
-	alone.SetAddress("127.0.0.1", 8848)
+	members := naming.NewStandalone(httpapitest.Stopped{})
+	members.SetAddress("127.0.0.1", 8848)
 	api := make(modern.Deps{
-		Core: s.Core, Encoder: naming.NewEncoder(naming.DefaultEncoderBudget), Members: alone,
+		Core: s.Core, Encoder: naming.NewEncoder(naming.DefaultEncoderBudget), Members: members,
 		Admit: httpapitest.OwnAddress, Load: s.Fake.load, Connections: s.Fake,
 		Ready: func() error { return s.Fake.Ready }, Levels: s.Fake, Log: discard,
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
-// holdingKinds returns the workloads of clients that are mostly idle.
-func holdingKinds() []Kind {
+// idleKinds returns the workloads of clients that are mostly idle.
+func idleKinds() []Kind {
 	return []Kind{
 		{
 			Name: "fill", Summary: "keep many instances registered with heartbeats: memory and processor time at rest",
@@ -73,11 +73,11 @@ func (f *fill) Prepare(ctx context.Context) (err error) {
 	}
 	f.empty = f.Resident()
 	// Clients beat from when they are registered, not from when all are.
-	keeper, err := f.keepAlive(ctx, f.fleet.All(), f.pulse)
+	beater, err := f.keepAlive(ctx, f.fleet.All(), f.pulse)
 	if err != nil {
 		return err
 	}
-	defer keeper.close()
+	defer beater.close()
 	begun := time.Now()
 	err = f.each(ctx, func(w int, i fleet.Instance) error {
 		err := f.sessions[w].Register(i)
@@ -133,11 +133,11 @@ func (f *fill) Step(_ context.Context, worker, n int) error {
 
 func (f *fill) Verify(ctx context.Context) (Checked, error) {
 	f.end = f.Resident()
-	keeper, err := f.keepAlive(ctx, f.fleet.All(), f.pulse)
+	beater, err := f.keepAlive(ctx, f.fleet.All(), f.pulse)
 	if err != nil {
 		return Checked{}, err
 	}
-	defer keeper.close()
+	defer beater.close()
 	checked, err := f.verifyWhole(ctx, f.fleet)
 	if err != nil {
 		return checked, f.pulse.blameSender(err)

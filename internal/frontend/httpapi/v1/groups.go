@@ -12,18 +12,18 @@ import (
 func (a *API) Groups() []httpd.Group {
 	return []httpd.Group{
 		{
-			Prefix: "/v1/ns", Strict: true, Gate: a.gate,
+			Prefix: "/v1/ns", Strict: true, Before: a.refuseDisabled,
 			NoRoute: httpd.NoSuchAPI, WrongMethod: httpd.NoSuchAPI,
 		},
 		{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported},
 	}
 }
 
-// gate refuses requests that an operator has disabled: those whose URL begins with a
+// refuseDisabled refuses requests that an operator has disabled: those whose URL begins with a
 // prefix in the switch limitedUrlMap, and those that the server status set by
 // overriddenServerStatus does not allow. It reports whether it has answered the
 // request. An allowed request costs no allocation.
-func (a *API) gate(x *httpd.Exchange) bool {
+func (a *API) refuseDisabled(x *httpd.Exchange) bool {
 	switches := a.core.Store().Switches()
 	if len(switches.LimitedURLMap) > 0 {
 		if status, limited := limit(x, switches.LimitedURLMap); limited {
