@@ -3,7 +3,6 @@ package health
 import (
 	"fmt"
 	"math"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
