@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,10 +55,13 @@ longer has. It never deletes what was published in another way.`,
 			return fmt.Errorf("%s is Nacos, which has no atomic changes; `%s` publishes the files one by one", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
 		}
 		s.noteNewNamespace(ctx, current)
-		if err := b.check(current, f.force); err != nil {
+		if err := b.check(current, true); err != nil {
 			return err
 		}
 		done, err := s.write(ctx, r, b.drafts...)
+		if errors.Is(err, errSyntax) {
+			err = cmp.Or(b.check(current, false), err) // the server names only the first file
+		}
 		if err != nil {
 			return err
 		}
