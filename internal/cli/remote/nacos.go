@@ -81,6 +81,9 @@ func (c *Client) explainOtherProduct(ctx context.Context, command string, err er
 	if !NotRollcall(err) || ctx.Err() != nil {
 		return err
 	}
+	if c.IsRollcall(ctx) { // it would call itself Nacos
+		return fmt.Errorf("%s is an older version of Rollcall, which lacks what `rollcall %s` needs; upgrade it", c.Server(), command)
+	}
 	product := c.Product(ctx)
 	if !strings.HasPrefix(product, "Nacos ") {
 		return err

@@ -49,7 +49,9 @@ func Paths(names []Name) map[Name]string {
 	}
 	paths := make(map[Name]string, len(names))
 	for _, n := range names {
-		each(n, func(s sibling, element string) { paths[n] = path.Join(paths[n], escape(element, ambiguous[s])) })
+		file := ""
+		each(n, func(s sibling, element string) { file = path.Join(file, escape(element, ambiguous[s])) })
+		paths[n] = file
 	}
 	return paths
 }
