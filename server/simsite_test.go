@@ -120,6 +120,7 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 	run := &simRun{site: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
 	cfg := DefaultConfig()
 	cfg.DataDir, cfg.Cluster, cfg.Advertise = s.dir, cluster, s.clientAddress()
+	cfg.Configs = simConfigLimits(s.number)
 	server, err := New(cfg, run.logger())
 	if err != nil {
 		w.t.Fatal(err)

@@ -53,7 +53,7 @@ type invariant struct {
 type workload func(w *world, random *rand.Rand) []invariant
 
 func simWorkloads() []workload {
-	return []workload{watchMembers, runEphemeral, runPersistent, runLedger, runNamespaces}
+	return []workload{watchMembers, runEphemeral, runPersistent, runLedger, runNamespaces, runConfigs}
 }
 
 func TestSimulation(t *testing.T) {
