@@ -68,6 +68,8 @@ type cluster struct {
 	twins    twinWatch
 	// founders holds the IDs of the servers that this one has met while neither had a cluster.
 	founders sync.Map
+	// sentTo is the leader that has last taken a batch of this member. Only the proposer uses it.
+	sentTo leadership
 	// placed is set when a leader has accepted a report of this run.
 	placed atomic.Bool
 
@@ -258,9 +260,8 @@ var errNotLeader = errors.New("this member is not the leader")
 
 // send sends a batch to the leader, which appends it to the log.
 func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
-	age := time.Since(b.made)
 	if to.id == c.cfg.ID {
-		return c.accept(b.data, age)
+		return c.accept(b.data, time.Since(b.made))
 	}
 	address, err := c.locate(to.id)
 	hops := final
@@ -270,8 +271,14 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.peers.Call(ctx, address, callPropose, appendParcel(hops, age, b.data))
+	if to != c.sentTo {
+		// A leader that was down lacks that time on its logClock, so it would date the batch before
+		// changes that are older. A report sets its clock.
+		_, _ = c.reportTo(ctx, address, c.report()) // if the leader does not answer, the call below fails
+	}
+	_, err = c.peers.Call(ctx, address, callPropose, appendParcel(hops, time.Since(b.made), b.data))
 	if err == nil {
+		c.sentTo = to
 		c.forwarded.Add(uint64(len(b.proposals)))
 	}
 	return err

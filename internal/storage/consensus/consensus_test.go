@@ -29,6 +29,7 @@ type counts struct {
 	unreadable string
 	// beforeApply, if set, is called before each command.
 	beforeApply atomic.Pointer[func() error]
+	at          atomic.Int64 // time of the last command
 }
 
 // stop is the result of a command that stops the member.
@@ -38,7 +39,8 @@ func (stop) MustStop() error { return errors.New("unknown command") }
 
 func newCounts() *counts { return &counts{seen: map[string]uint64{}} }
 
-func (c *counts) Apply(cmd []byte, index uint64, _ int64) any {
+func (c *counts) Apply(cmd []byte, index uint64, at int64) any {
+	c.at.Store(at)
 	if before := c.beforeApply.Load(); before != nil {
 		_ = (*before)()
 	}

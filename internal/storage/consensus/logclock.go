@@ -48,3 +48,7 @@ func (c *logClock) known() int64 {
 	}
 	return 0
 }
+
+// Time returns the current time on the log's clock in milliseconds, or 0 if it is not known yet.
+// [FSM.Apply] gets the times of entries on this clock.
+func (l *Log) Time() int64 { return l.fsm.clock.known() }

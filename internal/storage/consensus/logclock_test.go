@@ -39,3 +39,23 @@ func TestLogClock(t *testing.T) {
 		}
 	})
 }
+
+// TestLeaderLearnsTimeBeforeBatch lets a member propose to a leader whose clock is behind, as it is
+// after that member was down.
+func TestLeaderLearnsTimeBeforeBatch(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.form()
+		for _, m := range c.members {
+			if m == c.leader() {
+				continue
+			}
+			synctest.Wait()
+			now := m.Time() + time.Hour.Milliseconds()
+			m.fsm.clock.advance(now)
+			m.propose(t, "late")
+			if at := m.state.at.Load(); at < now {
+				t.Errorf("the command is dated %d ms before it was proposed", now-at)
+			}
+		}
+	})
+}
