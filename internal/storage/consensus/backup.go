@@ -85,20 +85,42 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 	if err := l.fsm.try(bufio.NewReader(spool)); err != nil {
 		return fmt.Errorf("%w: its state cannot be decoded: %w", ErrBadBackup, err)
 	}
-	if _, err := spool.Seek(0, io.SeekStart); err != nil {
-		return datadir.Explain("read", spool.Name(), err)
-	}
 	if l.cfg.BeforeRestore != nil {
 		if err := l.cfg.BeforeRestore(); err != nil {
 			return err
 		}
 	}
+	snapshot, err := l.fsm.complete(spool, size)
+	if err != nil {
+		return err
+	}
 	// The next index follows the greater of the backup's index and the current one.
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: info.Index, Size: size}
-	if err := n.raft.Restore(meta, spool, 0); err != nil {
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: info.Index, Size: snapshot.Size()}
+	if err := n.raft.Restore(meta, snapshot, 0); err != nil {
 		return fmt.Errorf("restore backup: %w", l.explain(err))
 	}
 	return nil
+}
+
+// complete returns the snapshot that a backup becomes. The backup is the first size bytes of spool.
+// If the state machine adds to it, the result is appended to spool.
+func (m *raftFSM) complete(spool *os.File, size int64) (*io.SectionReader, error) {
+	backup := io.NewSectionReader(spool, 0, size)
+	fsm, ok := m.fsm.(BackupFSM)
+	if !ok {
+		return backup, nil
+	}
+	m.mu.Lock()
+	write := fsm.Complete(backup)
+	m.mu.Unlock()
+	if _, err := spool.Seek(size, io.SeekStart); err != nil {
+		return nil, datadir.Explain("write", spool.Name(), err)
+	}
+	if err := write(diskWriter{spool}); err != nil {
+		return nil, err
+	}
+	end, err := spool.Seek(0, io.SeekCurrent)
+	return io.NewSectionReader(spool, size, end-size), datadir.Explain("write", spool.Name(), err)
 }
 
 // readBackup verifies the backup in r and writes its state to w. It returns the size

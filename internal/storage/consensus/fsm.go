@@ -232,6 +232,9 @@ type BackupFSM interface {
 	FSM
 	// Backup is like [FSM.Snapshot], for a backup.
 	Backup() (write func(io.Writer) error, err error)
+	// Complete captures the state, and returns a function that writes the backup in r together with
+	// the parts of the state that a restore of it keeps. That becomes the newest snapshot.
+	Complete(r io.Reader) (write func(io.Writer) error)
 }
 
 // captureBackup is like capture, for a backup.

@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -42,10 +41,6 @@ func (l *Log) Restore(r io.Reader) (info consensus.BackupInfo, replaced string, 
 		return consensus.BackupInfo{}, "", err
 	}
 	l.removeOldReplaced()
-	// The backup is now the newest snapshot, and lacks the domains that have kept their state.
-	if err := l.Compact(); err != nil {
-		return info, l.replaced, fmt.Errorf("the backup was restored, but data that it has no section for would be lost by a restart; %s has it: %w", l.replaced, err)
-	}
 	return info, l.replaced, nil
 }
 

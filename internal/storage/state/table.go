@@ -93,6 +93,33 @@ func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(Mach
 // Backup implements [consensus.BackupFSM].
 func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(Machine.Backup), nil }
 
+// Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no section.
+func (t Table) Complete(backup io.Reader) func(io.Writer) error {
+	current := make([]func(io.Writer) error, len(t))
+	for i, d := range t[:len(t)-1] { // the last section is never missing
+		current[i] = d.Machine.Backup()
+	}
+	return func(w io.Writer) error {
+		lines := bufio.NewReaderSize(backup, bufferSize)
+		for i, d := range t {
+			write := current[i]
+			if section, found := readSection(lines, d.Section); found {
+				write = func(w io.Writer) error {
+					_, err := io.Copy(w, section)
+					return err
+				}
+			}
+			if write == nil {
+				continue
+			}
+			if err := writeSection(w, d.Section, write); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
 // Comparable implements [consensus.ComparableFSM]. It uses the backup of each domain that is no
 // [ComparableMachine].
 func (t Table) Comparable() func(io.Writer) error {
