@@ -48,7 +48,7 @@ func TestRedirectsSlowDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r redirects
 		var asked, askedLate []int
-		for second := range 100 {
+		for second := range 3600 {
 			open := []naming.Connection{{ID: registry.ClientID(fmt.Sprint(len(asked))), IP: "10.0.0.1"}}
 			if second >= 50 {
 				open = append(open, naming.Connection{ID: "late", IP: "10.0.0.2"})
@@ -62,8 +62,11 @@ func TestRedirectsSlowDown(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		if want := []int{0, 4, 12, 28, 60}; !slices.Equal(asked, want) || !slices.Equal(askedLate, []int{50}) {
+		if want := []int{0, 4, 12, 27, 42, 57, 72, 87}; !slices.Equal(asked[:len(want)], want) || !slices.Equal(askedLate, []int{50}) {
 			t.Errorf("the clients are asked at %v and %v, want %v and [50]", asked, askedLate, want)
+		}
+		if len(asked) > 40 {
+			t.Errorf("a client is asked %d times in an hour, want at most 40", len(asked))
 		}
 	})
 }

@@ -21,9 +21,13 @@ const (
 	// redirectSeconds is how many seconds it takes to ask all gRPC clients, so that they have
 	// registered elsewhere before [unreachableAfter].
 	redirectSeconds = 10
-	// A client that connects again is asked again, after a pause that doubles from firstRedirectPause
-	// to maxRedirectPause. It may be unable to reach other members.
+	// A client that connects again is asked again after a pause, because it may be unable to reach
+	// other members. But they may also have sent it back while they had no leader either. So the pause
+	// doubles from firstRedirectPause only to shortRedirectPause, which lets the client reach a new
+	// leader before [unreachableAfter]. Later it is an eighth of the time since the client was first
+	// asked, up to maxRedirectPause.
 	firstRedirectPause = 4 * time.Second
+	shortRedirectPause = 15 * time.Second
 	maxRedirectPause   = 10 * time.Minute
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
@@ -98,8 +102,19 @@ type redirects struct {
 type program struct{ ip, app string }
 
 type redirectPause struct {
-	length time.Duration
-	end    time.Time
+	length     time.Duration
+	first, end time.Time // when the client was first asked, and when it may be asked again
+}
+
+// next returns the pause that follows p, which is zero if there was none.
+func (p redirectPause) next(now time.Time) redirectPause {
+	if p.first.IsZero() {
+		p.first = now
+	}
+	longest := min(max(shortRedirectPause, now.Sub(p.first)/8), maxRedirectPause)
+	p.length = min(max(2*p.length, firstRedirectPause), longest)
+	p.end = now.Add(p.length)
+	return p
 }
 
 // due returns the connections that should be asked now, and records that they are.
@@ -113,8 +128,7 @@ func (r *redirects) due(open []naming.Connection) map[registry.ClientID]bool {
 			asked[c.ID] = true
 		} else if !now.Before(last.end) {
 			asked[c.ID], due[c.ID] = true, true
-			length := min(max(2*last.length, firstRedirectPause), maxRedirectPause)
-			pauses[key] = redirectPause{length, now.Add(length)}
+			pauses[key] = last.next(now)
 		}
 	}
 	if r.connections = asked; r.programs == nil {
