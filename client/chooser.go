@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
@@ -19,7 +20,8 @@ import (
 //     the server is restarting: then gRPC has [restartTimeout] to come back.
 //
 // While HTTP is used, gRPC is tried now and then. When it connects, everything is
-// published there before it is withdrawn over HTTP, so that no instance is ever missing.
+// published there for an [overlap] before it is withdrawn over HTTP, so that no instance is ever
+// missing. A change of an instance ends the overlap, because HTTP keeps the former state.
 type chooser struct {
 	client *Client
 
@@ -33,12 +35,15 @@ type chooser struct {
 	onHTTP     bool
 	leaving    time.Time // when the move from HTTP to gRPC began; zero if there is none
 	held       services  // services that may still have instances published over HTTP
+	session    string    // the gRPC session on which all instances are published
+	settled    time.Time // since when they are
 }
 
-// services is a set of services.
-type services map[wire.Service]bool
+// services has the generations of the publications of some services.
+type services map[wire.Service]uint64
 
 func (h *chooser) choose(ctx context.Context) {
+	defer h.endMove()
 	h.retry = retryGRPC
 	h.startGRPC(ctx)
 	h.downSince = time.Now()
@@ -90,8 +95,8 @@ func (h *chooser) step(ctx context.Context) time.Duration {
 func (h *chooser) withGRPC(ctx context.Context) time.Duration {
 	h.downSince, h.lost, h.restarts, h.httpUp = time.Time{}, true, false, false
 	if h.onHTTP && h.leaving.IsZero() {
-		h.leaving, h.held = time.Now(), make(services)
-		h.client.addPublished(h.held)
+		h.client.moving.Store(new(make(chan struct{})))
+		h.leaving, h.held = time.Now(), h.client.generations()
 	}
 	h.client.use(h.grpc)
 	switch {
@@ -101,20 +106,70 @@ func (h *chooser) withGRPC(ctx context.Context) time.Duration {
 		h.stopHTTP()
 		return time.Hour
 	}
-	if !h.client.published() && time.Since(h.leaving) < handover {
+	if h.needsHTTP() {
 		return 100 * time.Millisecond
 	}
-	h.client.addPublished(h.held)
+	maps.Copy(h.held, h.client.generations())
 	h.client.withdraw(ctx, h.http.transport, h.held)
-	h.onHTTP, h.leaving, h.held = false, time.Time{}, nil
+	h.onHTTP = false
 	h.stopHTTP()
+	h.endMove()
 	return time.Hour
+}
+
+// needsHTTP reports whether the move to gRPC must continue.
+func (h *chooser) needsHTTP() bool {
+	if len(h.held) == 0 {
+		return false
+	}
+	now, changed := h.client.generations(), false
+	for s, generation := range h.held {
+		changed = changed || now[s] != generation
+	}
+	l := h.client.link.Load()
+	if l == nil || !h.client.published() {
+		h.session = ""
+		return time.Since(h.leaving) < handover || !changed && time.Since(h.leaving) < handover+overlap
+	}
+	if h.session != l.session.ID {
+		h.session, h.settled = l.session.ID, time.Now()
+	}
+	return !changed && time.Since(h.settled) < overlap
+}
+
+// endMove ends a move from HTTP to gRPC, if there is one.
+func (h *chooser) endMove() {
+	h.leaving, h.held, h.session = time.Time{}, nil, ""
+	if moving := h.client.moving.Swap(nil); moving != nil {
+		close(*moving)
+	}
+}
+
+// awaitMove waits until no instance is published over both protocols.
+func (c *Client) awaitMove(ctx context.Context) error {
+	moving := c.moving.Load()
+	if moving == nil {
+		return nil
+	}
+	c.wakeChooser()
+	select {
+	case <-*moving:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // withHTTP uses HTTP and tries gRPC now and then: soon after a gRPC connection was lost, and
 // less and less often after that.
 func (h *chooser) withHTTP(ctx context.Context) time.Duration {
-	h.leaving = time.Time{}
+	if !h.leaving.IsZero() { // gRPC has failed during the move
+		for s := range h.client.generations() {
+			delete(h.held, s)
+		}
+		h.client.withdraw(ctx, h.http.transport, h.held) // those that were deregistered meanwhile
+		h.endMove()
+	}
 	h.client.use(h.http)
 	if h.grpc != nil && time.Since(h.tried) >= grpcTimeout {
 		h.stopGRPC()
@@ -194,16 +249,18 @@ func (c *Client) published() bool {
 	return true
 }
 
-// addPublished adds the services that have instances to publish.
-func (c *Client) addPublished(to services) {
+// generations returns the services that have instances to publish.
+func (c *Client) generations() services {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for s := range c.publications {
-		to[s] = true
+	all := make(services, len(c.publications))
+	for s, p := range c.publications {
+		all[s] = p.generation
 	}
+	return all
 }
 
-// withdraw removes the instances of some services over a transport that is about to be stopped.
+// withdraw removes the instances of some services over a transport that is not the current one.
 func (c *Client) withdraw(ctx context.Context, t wire.Transport, all services) {
 	ctx, cancel := context.WithTimeout(ctx, handover)
 	defer cancel()

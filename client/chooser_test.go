@@ -171,7 +171,7 @@ func TestHTTPFallback(t *testing.T) {
 		// the gRPC port becomes reachable
 		f.works(true, true)
 		awaitProtocol(t, c, GRPC, 61*time.Second)
-		time.Sleep(time.Second)
+		time.Sleep(overlap + time.Second)
 		grpc, _ := f.last()
 		if got := grpc.ports(wireOrders); !slices.Equal(got, []int{1}) || r.State().Phase != Registered {
 			t.Errorf("published over gRPC: %v, %v", got, r.State())
@@ -208,14 +208,39 @@ func TestNoGapWhileMoving(t *testing.T) {
 		}
 		began := time.Now()
 		for http.ports(wireOrders) != nil {
-			if time.Since(began) > 15*time.Second {
-				t.Fatal("the old transport did not remove the instance within 15s")
+			if time.Since(began) > handover+overlap {
+				t.Fatal("the old transport did not remove the instance")
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
 		grpc, _ := f.last()
 		if d := time.Since(began); grpc.ports(wireOrders) == nil || d < 2900*time.Millisecond {
 			t.Errorf("the old transport removed the instance after %v; the new one has published %v", d, grpc.ports(wireOrders))
+		}
+	})
+}
+
+// A member that is cut off accepts a registration over gRPC, and then sends the client away. The
+// other members must have the registration over HTTP meanwhile, but no longer than it is wanted.
+func TestOverlapAfterMoving(t *testing.T) {
+	choosing(t, func(t *testing.T, c *Client, f *fleet) {
+		f.works(false, true)
+		c.start()
+		awaitProtocol(t, c, HTTP, 4*time.Second)
+		r := mustRegister(t, c, 1)
+		_, http := f.last()
+		f.works(true, true)
+		awaitProtocol(t, c, GRPC, 61*time.Second)
+		time.Sleep(13 * time.Second)
+		if http.ports(wireOrders) == nil {
+			t.Fatal("the instance was removed over HTTP before a member could have sent the client away")
+		}
+		began := time.Now()
+		if err := r.Deregister(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if left := http.ports(wireOrders); left != nil || time.Since(began) > time.Second {
+			t.Errorf("Deregister returned after %v, and HTTP has %v", time.Since(began), left)
 		}
 	})
 }

@@ -47,6 +47,8 @@ type Client struct {
 	started   time.Time             // set by start
 	changes   broadcast             // signals changes of the status
 	signal    chan struct{}         // capacity 1: a transport connected or lost its server
+	// moving is set while instances are published over both protocols, and closed when that ends.
+	moving atomic.Pointer[chan struct{}]
 
 	mu           sync.Mutex
 	publications map[wire.Service]*publication

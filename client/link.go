@@ -46,6 +46,10 @@ const (
 	// handover limits the time to publish everything over the new protocol before the old one
 	// is stopped.
 	handover = 10 * time.Second
+	// overlap is how long instances stay published over HTTP after that. A member of a cluster that is
+	// cut off accepts them over gRPC without telling the others, and sends the client away within
+	// this time.
+	overlap = 15 * time.Second
 )
 
 // run starts a transport.

@@ -442,7 +442,11 @@ func (r *Registration) edit(f func(*Instance)) (version uint64, err error) {
 // closed. Deregistering again does nothing, or waits again.
 func (r *Registration) Deregister(ctx context.Context) error {
 	r.client.remove(r)
-	if err := r.wait(ctx, func() (bool, error) { return r.gone, nil }); err != nil {
+	err := r.wait(ctx, func() (bool, error) { return r.gone, nil })
+	if err == nil {
+		err = r.client.awaitMove(ctx)
+	}
+	if err != nil {
 		return opError("deregister", r.Service(), &remaining{err})
 	}
 	return nil
