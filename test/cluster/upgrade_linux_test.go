@@ -15,7 +15,8 @@ import (
 
 // TestRollingUpgrade replaces the members of the released version one by one, while clients that log
 // in use the cluster. Both versions lead the mixed cluster. No instance may disappear, no look-up may
-// fail, no durable change may be lost, and a session of the old version must last.
+// fail, no durable change may be lost, and a session of the old version must last. Configurations
+// can be published when the last member is upgraded.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	released := processtest.BuildReleased(t)
@@ -43,6 +44,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	upgradeFollower()
 	checkExpiry(t, members, "silent-1")
+	checkPublishRefused(t, members, released)
 	upgradeFollower()
 	old := members[slices.IndexFunc(members, func(m *member) bool { return m.Binary == released })]
 	old.drain(t)
@@ -51,9 +53,43 @@ func TestRollingUpgrade(t *testing.T) {
 	old.Await()
 	l.awaitStored("with a leader of the new version")
 	checkExpiry(t, members, "silent-2")
+	checkPublishRefused(t, members, released)
 	upgrade(old)
 	checkExpiry(t, members, "silent-3")
+	old.publish(t, "upgrade", "stored")
+	for _, m := range members {
+		if status, body := m.call(http.MethodGet, upgradeConfig); status != http.StatusOK || string(body) != "stored" {
+			t.Errorf("a read at %s after the upgrade: status %d, %s", m.IP, status, body)
+		}
+	}
 	l.finish()
+}
+
+const upgradeConfig = "/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=upgrade"
+
+// checkPublishRefused checks that the upgraded members refuse a publish and name a member that runs
+// the released binary, and that they answer reads.
+func checkPublishRefused(t *testing.T, members []*member, released string) {
+	t.Helper()
+	for _, m := range members {
+		if m.Binary == released {
+			continue
+		}
+		until(t, "a refusal at "+m.IP+" that names a member of the released version", func() bool {
+			status, body := m.call(http.MethodPost, upgradeConfig+"&content=refused")
+			if status == http.StatusOK {
+				t.Fatalf("%s accepts a publish", m.IP)
+			}
+			return status == http.StatusServiceUnavailable && strings.Contains(string(body), "upgrade or remove that member") &&
+				slices.ContainsFunc(members, func(old *member) bool {
+					return old.Binary == released && strings.Contains(string(body), old.clusterAddress())
+				})
+		})
+		until(t, "a read at "+m.IP+" finds nothing", func() bool {
+			status, _ := m.call(http.MethodGet, upgradeConfig)
+			return status == http.StatusNotFound
+		})
+	}
 }
 
 // logIn gets an access token of the administrator, and waits until all members accept it.
