@@ -34,7 +34,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	var services state.Machine = naming.NewStateMachine(d.store, clock)
 	if clustered {
 		d.replica = naming.NewReplica(d.store, clock, logger)
-		d.replica.Paused = clock.Held
+		d.replica.Paused, d.replica.Age = clock.Held, clock.Age
 		services = d.replica
 	}
 	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {

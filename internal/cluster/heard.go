@@ -135,7 +135,7 @@ func (k *LeaderTasks) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		q.To = ""
 		return k.forward(ctx, to, q)
 	}
-	now, loaded := k.clock.Now().Lease, k.loaded.Load()
+	loaded := k.loaded.Load()
 	a := heartbeats{Ages: make([]int64, len(q.Leases)), Running: new(time.Since(k.started).Milliseconds())}
 	for i, l := range q.Leases {
 		a.Ages[i] = -1
@@ -146,7 +146,7 @@ func (k *LeaderTasks) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		k.overdue.set(l.Lease, time.Duration(l.Overdue)*time.Millisecond)
 		// Without details, the time at which the log was read stands in for Running.
 		if !q.Details || loaded != nil && state.Heard > *loaded {
-			a.Ages[i] = max(now-state.Heard, 0).Milliseconds()
+			a.Ages[i] = k.clock.Age(state.Heard).Milliseconds()
 		}
 		if q.Libraries && isPrompt(state.Agent) {
 			a.Prompt = append(a.Prompt, i)

@@ -47,8 +47,13 @@ type Member struct {
 	Impaired bool
 }
 
-// Clock returns the current time of the leases.
-type Clock interface{ Now() command.Instant }
+// Clock has the time of the leases, which leaves out the pauses of this member.
+type Clock interface {
+	Now() command.Instant
+	// Age returns the time since a lease time, pauses included. Ago is its inverse.
+	Age(lease time.Duration) time.Duration
+	Ago(age time.Duration) (lease time.Duration)
+}
 
 // LeaderTasks performs the leader's tasks while this member is the leader. [LeaderTasks.Expire]
 // must not be called concurrently; the other methods may.

@@ -138,11 +138,11 @@ func (k *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases
 			}
 			answered = append(answered, m)
 			if a.Running != nil {
-				k.gaps.lost = max(k.gaps.lost, now-time.Duration(*a.Running)*time.Millisecond)
+				k.gaps.lost = max(k.gaps.lost, k.clock.Ago(time.Duration(*a.Running)*time.Millisecond))
 			}
 			for i, age := range a.Ages[:min(len(a.Ages), len(leases))] {
 				if age >= 0 {
-					k.store.Heard(leases[i], now-time.Duration(age)*time.Millisecond)
+					k.store.Heard(leases[i], k.clock.Ago(time.Duration(age)*time.Millisecond))
 				}
 			}
 			for _, i := range a.Prompt {

@@ -341,3 +341,6 @@ func (c bubbleClock) Now() command.Instant {
 type noSink struct{}
 
 func (noSink) Emit(*registry.Event) {}
+
+func (c bubbleClock) Age(lease time.Duration) time.Duration { return max(c.Now().Lease-lease, 0) }
+func (c bubbleClock) Ago(age time.Duration) time.Duration   { return c.Now().Lease - age }

@@ -42,6 +42,9 @@ func (l *Link) Leader() string { return l.log.Leader() }
 // HasLeader reports whether this member has contact with a leader.
 func (l *Link) HasLeader() bool { return l.log.HasLeader() }
 
+// LogTime implements [naming.ClusterLog].
+func (l *Link) LogTime() int64 { return l.log.Time() }
+
 // IsLeader reports whether this member is the leader.
 func (l *Link) IsLeader() bool { return l.log.IsLeader() }
 

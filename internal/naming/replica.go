@@ -19,6 +19,8 @@ type ClusterLog interface {
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader.
 	HasLeader() bool
+	// LogTime returns the current time on the log's clock in milliseconds; 0 if it is not known.
+	LogTime() int64
 	// HasClient asks another member whether a client uses one of its connections. It returns false
 	// if that member has restarted or does not answer.
 	HasClient(ctx context.Context, connection registry.Owner) bool
@@ -54,6 +56,9 @@ type Replica struct {
 	// Paused reports whether this member did not run until a moment ago. Set it before the
 	// replica is used; nil means never.
 	Paused func() bool
+	// Age returns the time since a time of the lease clock, including the pauses of this member.
+	// The default knows no pauses.
+	Age func(lease time.Duration) time.Duration
 
 	store *registry.Store
 	clock Clock
@@ -116,6 +121,7 @@ type endedRegistration struct {
 // NewReplica returns a replica with the given store, which must be empty.
 func NewReplica(store *registry.Store, clock Clock, logger *slog.Logger) *Replica {
 	return &Replica{
+		Age:   func(lease time.Duration) time.Duration { return clock.Now().Lease - lease },
 		store: store, clock: clock, slog: logger.With("component", "naming"), wake: make(chan struct{}, 1),
 		pending: map[registry.RegistrationKey]*pending{}, left: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
 	}
@@ -434,7 +440,7 @@ func (r *Replica) isStale(part registry.RegistrationKey, p *pending) bool {
 		return false
 	}
 	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
-	return ok && r.clock.Now().Lease-state.Heard > state.Timeout
+	return ok && r.Age(state.Heard) > state.Timeout
 }
 
 // commandOf returns the command that proposes a provisional change.

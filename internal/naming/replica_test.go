@@ -73,6 +73,9 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 // HasLeader implements [ClusterLog].
 func (m *testMember) HasLeader() bool { return m.linked }
 
+// LogTime implements [ClusterLog].
+func (m *testMember) LogTime() int64 { return m.cluster.now() }
+
 // HasClient implements [ClusterLog].
 func (m *testMember) HasClient(_ context.Context, connection registry.Owner) bool {
 	return slices.ContainsFunc(m.cluster.members, func(other *testMember) bool {

@@ -65,6 +65,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 			return nil // the command was delayed, and the instance has changed since
 		}
 		delete(r.left, endedRegistration{part.Service, part.Instance})
+		c.At.Lease = max(c.At.Lease-r.lateness(at), 0) // a member that catches up has not heard from the client
 	}
 	if p == nil && c.Owner.Run == r.self && part.Kind == registry.OwnerConnection && !r.isOpen(part.Client) {
 		p = &pending{meta: c.Meta, asked: time.Now()} // the connection has closed: deregister it
@@ -89,6 +90,14 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 	}
 	r.proposeNow(p)
 	return nil
+}
+
+// lateness returns the age of an entry with a time on the log's clock; 0 if it is not known.
+func (r *Replica) lateness(at int64) time.Duration {
+	if r.log == nil || at == 0 {
+		return 0
+	}
+	return time.Duration(max(r.log.LogTime()-at, 0)) * time.Millisecond
 }
 
 func (r *Replica) isOpen(id registry.ClientID) bool {
@@ -232,7 +241,7 @@ func (r *Replica) proposeAnew(part registry.RegistrationKey, p *pending) *pendin
 func (r *Replica) isAlive(part registry.RegistrationKey, i *registry.Instance) bool {
 	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
 	timeout, _ := i.Lease()
-	return ok && r.log != nil && state.Heard > r.restored && r.clock.Now().Lease-state.Heard < timeout
+	return ok && r.log != nil && state.Heard > r.restored && r.Age(state.Heard) < timeout
 }
 
 // setHealth updates the health in the committed state of registrations that have

@@ -29,8 +29,8 @@ const (
 type Clock struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
-	grace time.Duration
-	log   *slog.Logger
+	grace      time.Duration
+	log        *slog.Logger
 	// read returns the wall clock in milliseconds since the Unix epoch, and the
 	// monotonic time since an arbitrary start.
 	read func() (wall int64, mono time.Duration)
@@ -46,7 +46,14 @@ type mark struct {
 	mono  time.Duration // when
 	lease time.Duration // the lease clock then
 	hold  time.Duration // the lease clock stands still until this monotonic time
+	skips []skip        // the latest pauses, newest first
 }
+
+// skip is the part of a pause that the lease clock has left out.
+type skip struct{ lease, length time.Duration }
+
+// maxSkips is the number of pauses that the clock remembers.
+const maxSkips = 32
 
 // NewClock returns a clock whose lease time is 0 now.
 func NewClock(cfg Config, logger *slog.Logger) *Clock {
@@ -145,16 +152,52 @@ func (c *Clock) tick() {
 func (c *Clock) note(detect bool) time.Duration {
 	m := c.last.Load()
 	_, mono := c.read()
-	next := &mark{mono: mono, lease: m.leaseAt(mono), hold: m.hold}
+	next := &mark{mono: mono, lease: m.leaseAt(mono), hold: m.hold, skips: m.skips}
 	gap := mono - m.mono
 	if detect && gap > maxGap {
 		// The highest lease time that a concurrent reader can have computed from m, so that
 		// the clock never appears to run backwards.
 		next.lease = m.lease + maxGap
 		next.hold = mono + c.grace
+		next.skips = m.skipsAt(mono)
 	}
 	c.last.Store(next)
 	return gap
+}
+
+// skipsAt returns the latest pauses at a monotonic time, with one that Run has not noticed yet.
+func (m *mark) skipsAt(mono time.Duration) []skip {
+	if mono-m.mono <= maxGap {
+		return m.skips
+	}
+	return append([]skip{{m.lease + maxGap, mono - m.mono - maxGap}}, m.skips[:min(len(m.skips), maxSkips-1)]...)
+}
+
+// Age returns the time since a lease time, including the pauses of the server but not their grace
+// periods. Members of a cluster exchange such ages, because the others ran meanwhile.
+func (c *Clock) Age(lease time.Duration) time.Duration {
+	m := c.last.Load()
+	_, mono := c.read()
+	age := max(m.leaseAt(mono)-lease, 0)
+	for _, s := range m.skipsAt(mono) {
+		if s.lease > lease {
+			age += s.length
+		}
+	}
+	return age
+}
+
+// Ago is the inverse of [Clock.Age]. A moment during a pause gets the lease time of its end.
+func (c *Clock) Ago(age time.Duration) (lease time.Duration) {
+	m := c.last.Load()
+	_, mono := c.read()
+	lease = m.leaseAt(mono) - age
+	for _, s := range m.skipsAt(mono) {
+		if s.lease > lease {
+			lease = min(lease+s.length, s.lease)
+		}
+	}
+	return lease
 }
 
 // Held reports whether the lease clock stands still after a pause, or will when Run has

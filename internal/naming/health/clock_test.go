@@ -196,3 +196,27 @@ func BenchmarkClockNow(b *testing.B) {
 		_ = c.Now()
 	}
 }
+
+func TestAgesIncludePauses(t *testing.T) {
+	c, m, _ := testClock(t)
+	const s = time.Second
+	m.run(c, 10*s)
+	m.pass(61 * s)
+	if age := c.Age(8 * s); age != 63*s {
+		t.Errorf("before the clock has noticed the pause, the age is %v, want 63s", age)
+	}
+	c.tick()
+	m.run(c, c.grace+4*s)
+	m.pass(21 * s)
+	c.tick()
+	m.run(c, c.grace+2*s)
+	wantLease(t, c, 18*s) // with pauses at 11 s and 16 s
+	for lease, age := range map[time.Duration]time.Duration{18 * s: 0, 16 * s: 2 * s, 12 * s: 26 * s, 11 * s: 27 * s, 8 * s: 90 * s} {
+		if c.Age(lease) != age || c.Ago(age) != lease {
+			t.Errorf("Age(%v) = %v and Ago(%v) = %v", lease, c.Age(lease), age, c.Ago(age))
+		}
+	}
+	if lease := c.Ago(50 * s); lease != 11*s {
+		t.Errorf("a moment during the first pause has the lease time %v, want 11s", lease)
+	}
+}

@@ -223,7 +223,7 @@ func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Reg
 	h.base = s.registered(sh, r.svc, c, known, serial)
 	r.setLatest(h)
 	r.noteCanonicalIP(h.base.IP, key.IP)
-	if c.Owner.Kind == OwnerHTTP {
+	if c.Owner.Kind == OwnerHTTP && int64(c.At.Lease) > r.lastBeat.Load() { // in a cluster, it may be older than a heartbeat
 		r.lastBeat.Store(int64(c.At.Lease))
 	}
 	s.refresh(sh, r, c.Meta, kind, c.Owner)

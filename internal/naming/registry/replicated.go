@@ -369,7 +369,11 @@ func (r *reconciler) part(e *entry) {
 	}
 	have, ok := r.store.Registration(p)
 	if !ok || have.Changed != i.Changed || have.Instance.Healthy != i.Healthy || !sameRegistration(&have.Instance, i.Instance) {
-		r.store.load(e, r.meta)
+		m := r.meta
+		if p.Kind == OwnerHTTP {
+			m.At.Lease = 0 // a snapshot is no heartbeat
+		}
+		r.store.load(e, m)
 	}
 }
 
