@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e compat compat-config generate console-libraries vuln tidy fmt vet lint arch generate-check tidy-check
+.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e compat compat-config generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,7 +28,7 @@ help: ## list the targets
 # Nothing runs twice: `lint` includes go vet and checks the format, and the tests compare the
 # generated files.
 check: ## everything that CI runs
-	@$(MAKE) --no-print-directory -j 2 -k lint test-race test-rest arch tidy-check
+	@$(MAKE) --no-print-directory -j 2 -k lint console-check test-race test-rest arch tidy-check
 	@echo "check: all passed"
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
@@ -109,6 +109,17 @@ generate: ## write the generated files anew (docs/settings.md)
 
 console-libraries: ## take the newest JavaScript libraries of the web console (needs npm)
 	internal/frontend/console/libraries.sh
+
+console-check: ## lint the JavaScript of the web console and check its types (needs npm)
+	internal/frontend/console/_tools/check.sh
+
+DEMO ?= 127.0.0.1:8848
+console-demo: ## serve the web console of a sample cluster at DEMO, with the files of this folder
+	ROLLCALL_DEMO=$(DEMO) $(GO) test -count=1 -v -timeout 0 -run '^TestDemo$$' ./internal/frontend/console
+
+screenshots: ## write the pictures in docs/images anew (needs Chromium, Inter and a Chinese font)
+	mkdir -p docs/images
+	ROLLCALL_SCREENSHOTS=$(CURDIR)/docs/images $(GO) test -count=1 -run '^TestScreenshots$$' ./internal/frontend/console
 
 vuln: ## look for known vulnerabilities (needs the internet)
 	$(TOOL) govulncheck ./...

@@ -50,6 +50,22 @@ func BenchmarkFirstPaint(b *testing.B) {
 	b.ReportMetric(headings[len(headings)/2], "ms-heading")
 }
 
+// BenchmarkEditor measures the time from opening a configuration to its text in the editor.
+func BenchmarkEditor(b *testing.B) {
+	s := servertest.New(b)
+	put(b, s, "orders.yaml", ordersYAML)
+	p := newTab(b, browser(b), s.URL()+"/#/config/public/DEFAULT_GROUP/orders.yaml")
+	var times []float64
+	for b.Loop() {
+		p.do(chromedp.Reload())
+		times = append(times, evaluate[float64](p, `new Promise((done) => {
+			const look = () => document.querySelector('.code')?.shadowRoot?.textContent.includes('server') ? done(performance.now()) : requestAnimationFrame(look)
+			look()
+		})`))
+	}
+	reportMillis(b, times)
+}
+
 // BenchmarkLive measures the time from a registration to the new row on the page.
 func BenchmarkLive(b *testing.B) {
 	of := measured(b)

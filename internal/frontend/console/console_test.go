@@ -152,7 +152,7 @@ func TestTexts(t *testing.T) {
 		}
 	}
 	err := filepath.WalkDir("web", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".js" || strings.HasPrefix(path, "web/lit") || strings.HasPrefix(path, "web/uplot") {
+		if err != nil || filepath.Ext(path) != ".js" || strings.HasPrefix(path, "web/lit") || strings.HasPrefix(path, "web/uplot") || strings.HasPrefix(path, "web/codemirror") {
 			return err
 		}
 		source, err := os.ReadFile(path)

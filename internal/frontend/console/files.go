@@ -51,6 +51,11 @@ func readFiles() (files map[string]file, version string, err error) {
 	return files, hex.EncodeToString(sum.Sum(nil))[:16], err
 }
 
+// loadedLater reports whether a script is no module that the first page needs.
+func loadedLater(name string) bool {
+	return name == "theme.js" || name == "configs/editor.js" || strings.HasPrefix(name, "uplot/") || strings.HasPrefix(name, "codemirror/")
+}
+
 // renderPage returns the page with links to the files. It lists all modules, so that the browser
 // loads them in parallel.
 func (c *Console) renderPage() ([]byte, error) {
@@ -60,7 +65,7 @@ func (c *Console) renderPage() ([]byte, error) {
 	}
 	var modules []string
 	for name := range c.files {
-		if strings.HasSuffix(name, ".js") && !strings.HasPrefix(name, "uplot/") && name != "theme.js" {
+		if strings.HasSuffix(name, ".js") && !loadedLater(name) {
 			modules = append(modules, name)
 		}
 	}

@@ -34,4 +34,16 @@ library lit-html LICENSE=web/lit/LICENSE lit-html.js=web/lit/lit-html.js directi
   directive-helpers.js=web/lit/directive-helpers.js directives/repeat.js=web/lit/directives/repeat.js
 library uplot LICENSE=web/uplot/LICENSE dist/uPlot.esm.js=web/uplot/uPlot.esm.js dist/uPlot.min.css=web/uplot/uPlot.min.css
 library axe-core LICENSE=testdata/axe/LICENSE axe.min.js=testdata/axe/axe.min.js
+
+# CodeMirror consists of many packages. _tools/package-lock.json pins them.
+(
+  cd _tools
+  if [ "$pinned" = no ]; then
+    node -p 'Object.keys(require("./package.json").devDependencies).filter((name) => /^@(codemirror|lezer)/.test(name)).join("@latest ") + "@latest"' |
+      xargs npm install --save-dev --ignore-scripts --silent
+  fi
+  npm ci --ignore-scripts --silent
+  node bundle.js >>"$work/libraries.txt"
+)
+sha256sum web/codemirror/LICENSE web/codemirror/codemirror.js >>"$work/libraries.txt"
 mv "$work/libraries.txt" libraries.txt

@@ -26,12 +26,7 @@ import (
 // post sends a form to a server.
 func post(t *testing.T, s *servertest.Server, method, path string, pairs ...string) {
 	t.Helper()
-	form := url.Values{}
-	for _, pair := range pairs {
-		name, value, _ := strings.Cut(pair, "=")
-		form.Add(name, value)
-	}
-	req, err := http.NewRequestWithContext(t.Context(), method, s.URL()+path, strings.NewReader(form.Encode()))
+	req, err := http.NewRequestWithContext(t.Context(), method, s.URL()+path, strings.NewReader(form(pairs...).Encode()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,6 +69,11 @@ func TestConsole(t *testing.T) {
 		"accessible at every width": testAccessibility,
 		"narrow lists":              testNarrowLists,
 		"same name, other group":    testNamesakes,
+		"edit a configuration":      testEdit,
+		"release and copy":          testRelease,
+		"large content":             testLargeContent,
+		"rules":                     testRules,
+		"fleet":                     testFleet,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // each in a tab of its own
@@ -190,11 +190,11 @@ func testEscaping(t *testing.T, chromium context.Context) {
 	p.see("#instances", "<script>alert(2)</script>")
 	p.see("#instances", "abc‹202e›def")
 	p.click("#instances a", "10.0.0.1:80")
-	p.see(".facts", "<script>alert(2)</script>")
+	p.see(".metadata", "<script>alert(2)</script>")
 	p.open("#/service/public/" + url.PathEscape(nasty) + "/" + url.PathEscape(nasty))
 	p.see("main .fault", "there is no service "+nasty)
 	p.open("#/why?" + url.Values{"ip": {nasty}}.Encode())
-	p.see("h1", "Why")
+	p.see("h1", "Diagnose")
 	if found := evaluate[int](p, `document.querySelectorAll('main img, main script').length`); found > 0 {
 		t.Errorf("%d elements on the page come from the name of a service", found)
 	}
@@ -208,10 +208,10 @@ func testWhy(t *testing.T, chromium context.Context) {
 	p := newTab(t, chromium, s.URL()+"/#/why")
 	p.fill("main input[name=service]", "orders")
 	p.fill("main input[name=address]", "10.0.0.2:80")
-	p.click("main button", "Explain")
+	p.click("main button", "Diagnose")
 	p.see(".answer", "10.0.0.2:80 is not in orders")
 	p.see(".answer", "from 127.0.0.1")
-	p.see(".timeline .current", "Removed")
+	p.see(".timeline .current", "Deregistered")
 	p.see(".timeline .current", "from 127.0.0.1")
 	p.see(".command pre", "rollcall why orders 10.0.0.2:80")
 
@@ -220,15 +220,15 @@ func testWhy(t *testing.T, chromium context.Context) {
 		{"2001:db8::7", "2001:db8::7"}, {"[2001:db8::7]:80", "[2001:db8::7]:80"}, {"[2001:db8::7]", "2001:db8::7"},
 	} {
 		p.fill("main input[name=address]", address.entered)
-		p.click("main button", "Explain")
+		p.click("main button", "Diagnose")
 		p.until(`document.querySelector('h1').innerText === %q`, address.shown)
 		p.see(".answer", "[2001:db8::7]:80 is in orders")
 	}
 	p.fill("main input[name=address]", "10.0.0.2:80")
-	p.click("main button", "Explain")
+	p.click("main button", "Diagnose")
 	p.see(".answer", "10.0.0.2:80 is not in orders")
-	p.click("main a", "All of the history")
-	p.see(".history tbody tr", "Removed")
+	p.click("main a", "Full history")
+	p.see(".history tbody tr", "Deregistered")
 	p.fill("main select[name=kind]", "registered")
 	p.until(`document.querySelectorAll('.history tbody tr').length === 1`)
 }
@@ -347,10 +347,10 @@ func testNamesakes(t *testing.T, chromium context.Context) {
 	register(t, s, "orders", "10.0.0.3:80", "healthy=false", "namespaceId=dev", "groupName=returns")
 	p := newTab(t, chromium, s.URL())
 	for _, heading := range []string{"Needs attention", "Latest changes"} {
-		p.until(`[...document.querySelectorAll('main section')].some((e) => e.innerText.startsWith(%q) && /returns\s+dev/.test(e.innerText))`, heading)
+		p.until(`[...document.querySelectorAll('main section')].some((e) => e.innerText.startsWith(%q) && /dev \/ returns/.test(e.innerText))`, heading)
 	}
 	p.open("#/members")
-	p.see("main td", "Single server")
+	p.see("main td", "Standalone")
 
 	// A name that looks like a flag must not become one in a command.
 	p.open("#/why/dev/DEFAULT_GROUP/-s127.0.0.9:8000")
@@ -374,7 +374,7 @@ func testLogin(t *testing.T, chromium context.Context) {
 
 	p.see("dialog.login .fault", "Unknown user or wrong password")
 	login(password)
-	p.see("main .empty", "No service is registered")
+	p.see(".welcome", "server-addr="+s.Addr())
 	p.see(".user", "nacos")
 	if refused := evaluate[string](p, `fetch('rollcall/v1/history?kind=access-refused').then((r) => r.text())`); strings.Contains(refused, "/self") || !strings.Contains(refused, "wrong password") {
 		t.Errorf("the history has other refusals than the wrong password: %s", refused)
@@ -401,31 +401,26 @@ func testLogin(t *testing.T, chromium context.Context) {
 	p.do(chromedp.Reload())
 	p.see("main", "ROLE_ADMIN")
 	p.see(".state", "Live")
-	p.click("main button", "Create user")
-	p.fill("dialog input[name=name]", "alice")
-	p.fill("dialog input[name=password]", "alice-has-a-password")
-	p.see("dialog pre", "rollcall users add alice")
-	p.click("dialog footer button", "Create")
-	p.see("main td", "alice")
 
-	// A user with a permission for one namespace sees only that one.
-	p.click("main button", "Add role")
-	p.fill("dialog input[name=role]", "dev")
-	p.click("dialog footer button", "Add role")
-	p.until(`document.querySelector('dialog') === null`)
-	p.click("main button", "Create permission")
-	p.fill("dialog input[name=role]", "dev")
-	p.fill("dialog input[name=resource]", "dev:*:*")
-	p.click("dialog footer button", "Create")
+	// One form creates a user with a permission for one namespace.
+	evaluate[int](p, `fetch('rollcall/v1/namespaces?id=dev&name=Development', { method: 'POST' }).then((r) => r.status)`)
+	p.see("#namespaces-menu button", "Development")
+	p.click("main button", "Grant access")
+	p.fill("dialog input[name=user]", "alice")
+	p.fill("dialog input[name=password]", "alice-has-a-password")
+	p.fill("dialog select[name=namespace]", "dev")
+	p.see("dialog pre", "rollcall users add alice")
+	p.confirm("Grant access")
+	p.see("main .grant", "Development")
 	p.see("main code", "dev:*:*")
-	p.click(".user button", "Log out")
+	p.click("#user-menu button", "Log out")
 	p.see("dialog.login h2", "Log in")
 	p.fill("dialog.login input[name=username]", "alice")
 	p.fill("dialog.login input[name=password]", "alice-has-a-password")
 	p.click("dialog.login button", "Log in")
 	p.see(".user", "alice")
 	p.open("#/services")
-	p.see("main .empty", "No service")
+	p.see(".welcome", "No service")
 	p.until(`!document.querySelector('main .fault') && !document.querySelector('a[href="#/access"]')`)
 }
 
@@ -437,7 +432,7 @@ func testSettings(t *testing.T, chromium context.Context) {
 	p.fill("main textarea", "team=a")
 	p.click("main form button", "Save")
 	p.see("#messages", "Saved")
-	p.click("main table button", "Change")
+	p.click("main table button", "Edit")
 	p.fill("dialog select", "none")
 	p.click("dialog footer button", "Save")
 	p.see("main table", "None")
@@ -445,11 +440,11 @@ func testSettings(t *testing.T, chromium context.Context) {
 	p.click("main button", "Create namespace")
 	p.fill("dialog input[name=id]", "dev")
 	p.fill("dialog input[name=name]", "Development")
-	p.see("dialog pre", "rollcall namespaces create dev")
+	p.see("dialog pre", "rollcall namespaces add dev")
 	p.click("dialog footer button", "Create")
 	p.see("main table", "Development")
 	p.open("#/switches")
-	p.click("main tr:first-child button", "Change")
+	p.click("main tr:first-child button", "Edit")
 	p.see("dialog pre", "rollcall switches pushEnabled false")
 	p.click("dialog footer button", "Turn off")
 	p.see("main tr", "Off")
@@ -459,13 +454,15 @@ func testSettings(t *testing.T, chromium context.Context) {
 
 func testLanguages(t *testing.T, chromium context.Context) {
 	s := servertest.New(t)
-	p := newTab(t, chromium, s.URL()+"/nacos/#/serviceManagement") // a bookmark of the console of Nacos
+	p := newTab(t, chromium, s.URL()+"/nacos/#/serviceManagement", "status of 404") // a bookmark of the console of Nacos
 	p.see("h1", "Services")
-	p.fill(".settings label:nth-child(2) select", "zh")
+	p.click("#user-menu button", "中文")
 	p.see("h1", "服务")
 	if language := evaluate[string](p, `document.documentElement.lang`); language != "zh" {
 		t.Errorf("the page says that its language is %s", language)
 	}
+	p.open("#/service/public/DEFAULT_GROUP/none")
+	p.see("main .fault", "没有服务 none")
 	p.script(`localStorage.clear()`)
 }
 
@@ -478,6 +475,7 @@ func testAccessibility(t *testing.T, chromium context.Context) {
 	s := servertest.New(t)
 	register(t, s, "orders", "10.0.0.1:80", "healthy=false", "metadata=zone=a")
 	register(t, s, "orders", "10.0.0.2:80", "enabled=false")
+	put(t, s, "orders.yaml", ordersYAML)
 	p := newTab(t, chromium, s.URL())
 	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
 	look := func(what string) {
@@ -493,6 +491,8 @@ func testAccessibility(t *testing.T, chromium context.Context) {
 		{"service/public/DEFAULT_GROUP/orders", "#instances td a"},
 		{"service/public/DEFAULT_GROUP/orders?tab=settings", "main textarea"},
 		{"why/public/DEFAULT_GROUP/orders?ip=10.0.0.1&port=80", ".timeline li"},
+		{"configs", "#configs td a"},
+		{"config/public/DEFAULT_GROUP/orders.yaml", ".delivery p"},
 		{"history", ".history td"},
 		{"clients", "main h1"},
 		{"past", "#past td a"},

@@ -1,50 +1,57 @@
 package console_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-registry/rollcall/servertest"
 )
 
-// TestScreens takes pictures of the pages of a running server, for people to look at:
-//
-//	ROLLCALL_SCREENS=/tmp/screens ROLLCALL_SCREENS_OF=http://127.0.0.1:8848 go test -run TestScreens ./internal/frontend/console
-//
-// ROLLCALL_SCREENS_VIEWS names other views, and ROLLCALL_SCREENS_ONLY=400-dark one width and
-// theme.
-func TestScreens(t *testing.T) {
-	folder, url := os.Getenv("ROLLCALL_SCREENS"), os.Getenv("ROLLCALL_SCREENS_OF")
-	if folder == "" || url == "" {
-		t.Skip("ROLLCALL_SCREENS and ROLLCALL_SCREENS_OF are not set")
+// TestScreenshots writes pictures of a fleet to the folder ROLLCALL_SCREENSHOTS; `make screenshots`
+// runs it.
+func TestScreenshots(t *testing.T) {
+	folder := os.Getenv("ROLLCALL_SCREENSHOTS")
+	if folder == "" {
+		t.Skip("ROLLCALL_SCREENSHOTS is not set")
 	}
-	p := newTab(t, browser(t), url)
-	views := strings.Fields(os.Getenv("ROLLCALL_SCREENS_VIEWS"))
-	if len(views) == 0 {
-		views = []string{"overview", "services", "clients", "history", "namespaces", "switches"}
-	}
-	for _, width := range []int64{1280, 400} {
-		for _, theme := range []string{"light", "dark"} {
-			if only := os.Getenv("ROLLCALL_SCREENS_ONLY"); only != "" && only != fmt.Sprint(width, "-", theme) {
-				continue
-			}
-			p.size(width, 860, theme)
-			for n, view := range views {
-				p.open("#/" + view)
-				p.until(`document.querySelector('h1') && !document.querySelector('tr.loading') && (!document.querySelector('.plot') || document.querySelector('.plot canvas'))`)
-				evaluate[bool](p, `new Promise((done) => setTimeout(done, 400, true))`)
-				picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
-				if err != nil {
-					t.Fatal(err)
-				}
-				name := fmt.Sprintf("%d-%s-%d-%s.png", width, theme, n, strings.FieldsFunc(view, func(r rune) bool { return r == '/' || r == '?' })[0])
-				if err := os.WriteFile(filepath.Join(folder, name), picture, 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
+	p := newTab(t, browser(t), newFleet(t, servertest.OwnHost()).url(), "status of 403")
+	save := func(name string) {
+		p.script(`document.getElementById('messages')?.remove()`)
+		evaluate[bool](p, `new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`)
+		picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
+		if err == nil {
+			err = os.WriteFile(filepath.Join(folder, name+".png"), picture, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
+	p.size(1280, 760, "light")
+	p.login("nacos")
+	p.open("#/services?namespace=" + production)
+	p.see("#services", "1/2")
+	p.see(".cluster", "3/3")
+	save("services")
+	p.click("#user-menu button", "中文")
+	p.see("h1", "服务")
+	save("services-zh")
+	p.click("#user-menu button", "English")
+
+	p.open(inProduction("config", "order-service.yaml"))
+	p.edit("retries: 2", "retries: 3")
+	p.review()
+	p.fill("dialog input[name=message]", "Retry once more")
+	p.confirm("Publish")
+	p.see(".delivery", "5 of 6 clients")
+	p.see(".editor .bar", "v4")
+	save("configuration")
+
+	p.size(1280, 760, "dark")
+	p.open(inProduction("service", "order-service"))
+	p.see(".rollout", "2.5.0")
+	p.see("#instances", "10.20.1.22")
+	save("rollout")
 }

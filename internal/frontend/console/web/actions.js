@@ -5,6 +5,8 @@ import { html } from './lit/lit-html.js'
 import { get, ofService, send } from './api.js'
 import { metadataWords, ofInstances } from './commands.js'
 import { t } from './i18n.js'
+import { remaining } from './remaining.js'
+import { mayChange } from './rights.js'
 import { ask, endpoint, plain, say } from './ui.js'
 
 export function keyOf(i) {
@@ -54,10 +56,11 @@ function list(instances) {
 const about = (instances) => instances.length === 1 ? plain(endpoint(instances[0])) : t('count.instances', { n: instances.length })
 
 export function drain(s, instances) {
+  const left = remaining(s, instances)
   ask({
     title: t('drain.title', { what: about(instances) }),
     action: t('drain'),
-    body: () => html`<p>${t('drain.why')}</p>${list(instances)}`,
+    body: (draw) => html`<p>${t('drain.why')}</p>${list(instances)}${left(draw)}`,
     command: () => ofInstances('drain', s, instances),
     run: () => change(s, instances, { weight: 0 }, (i) => ({ weight: i.weight }), t('drain.done', { what: about(instances) })),
   })
@@ -66,12 +69,14 @@ export function drain(s, instances) {
 export function weigh(s, instances) {
   const common = instances.every((i) => i.weight === instances[0].weight) ? instances[0].weight : 1
   let known = instances[0].weight
+  let zero = common === 0
+  const left = remaining(s, instances)
   ask({
     title: t('weight.title', { what: about(instances) }),
     action: t('weight.set'),
-    body: () => html`<p>${t('weight.why')}</p>${list(instances)}
-      <label>${t('weight')}<input name="weight" type="number" min="0" max="10000" step="any" required value=${common}></label>`,
-    command: (form) => ofInstances('drain', s, instances, { weight: form.get('weight') ?? common }),
+    body: (draw) => html`<p>${t('weight.why')}</p>${list(instances)}
+      <label>${t('weight')}<input name="weight" type="number" min="0" max="10000" step="any" required value=${common} @input=${(event) => { zero = event.target.valueAsNumber === 0 }}></label>${zero ? left(draw) : ''}`,
+    command: (form) => ofInstances('weight', s, instances, {}, [String(form.get('weight') ?? common)]),
     async run(form) {
       const [{ weight }] = await reload(s, instances)
       if (weight !== known) {
@@ -85,29 +90,39 @@ export function weigh(s, instances) {
 
 export function enable(s, instances, enabled) {
   const verb = enabled ? 'enable' : 'disable'
+  const left = remaining(s, instances)
   ask({
     title: t(`${verb}.title`, { what: about(instances) }),
     action: t(verb),
-    body: () => html`<p>${t(`${verb}.why`)}</p>${list(instances)}`,
+    danger: !enabled,
+    body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${list(instances)}${enabled ? '' : left(draw)}`,
     command: () => ofInstances(verb, s, instances),
     run: () => change(s, instances, { enabled }, (i) => ({ enabled: i.enabled }), t(`${verb}.done`, { what: about(instances) })),
   })
 }
 
-// parse reads lines of key=value.
+// parse reads lines of key=value. A key or value in double quotes is a JSON string.
 function parse(text) {
-  const entries = {}
+  const entries = []
+  const unquote = (part) => {
+    try {
+      return part.startsWith('"') ? JSON.parse(part) : part
+    } catch {
+      return part
+    }
+  }
   for (const line of text.split('\n')) {
     if (!line.trim()) continue
-    const at = line.indexOf('=')
-    if (at < 1) throw new Error(t('metadata.bad', { line }))
-    entries[line.slice(0, at).trim()] = line.slice(at + 1)
+    const [, key, value] = /^("(?:[^"\\]|\\.)*"|[^=]+)=(.*)$/s.exec(line) ?? []
+    if (!key) throw new Error(t('metadata.bad', { line }))
+    entries.push([unquote(key.trim()), unquote(value)])
   }
-  return entries
+  return Object.fromEntries(entries)
 }
 
 export function lines(metadata) {
-  return Object.entries(metadata ?? {}).sort().map(([key, value]) => `${key}=${value}`).join('\n')
+  const quote = (part, special) => special.test(part) ? JSON.stringify(part) : part
+  return Object.entries(metadata ?? {}).sort().map(([key, value]) => `${quote(key, /^$|["=\s]/)}=${quote(value, /^"|[\r\n]/)}`).join('\n')
 }
 
 // difference returns the entries of to that differ from those of from, and null for each key that
@@ -151,11 +166,12 @@ export function label(s, instances) {
 }
 
 export function deregister(s, instances) {
+  const left = remaining(s, instances)
   ask({
     title: t('deregister.title', { what: about(instances) }),
     action: t('deregister'),
     danger: true,
-    body: () => html`<p>${t('deregister.why')}</p>${list(instances)}`,
+    body: (draw) => html`<p>${t('deregister.why')}</p>${list(instances)}${left(draw)}`,
     command: () => ofInstances('deregister', s, instances),
     async run() {
       const answers = await sendAll('DELETE', s, instances)
@@ -181,6 +197,7 @@ export function reset(s, instances) {
 
 // buttons shows the actions that would change at least one of the instances.
 export function buttons(s, instances) {
+  if (!mayChange(s)) return ''
   const some = (f) => instances.some(f)
   const overridden = instances.filter((i) => i.override)
   return html`

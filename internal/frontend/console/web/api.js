@@ -1,5 +1,7 @@
 // Calls of the operator API.
 
+import { noteUnanswered } from './about.js'
+import { errorText } from './errors.js'
 import { t } from './i18n.js'
 import { login, lostSession } from './session.js'
 
@@ -9,8 +11,9 @@ const base = new URL('rollcall/v1/', document.baseURI)
 // Refusal is the error of a request that the server refused. Its message is the server's.
 export class Refusal extends Error {
   constructor(status, answer) {
-    super(answer.error && answer.message ? answer.message : answer.error ?? t('refused', { status }))
+    super(answer.error ? errorText(status, answer.message || answer.error) : t('refused', { status }))
     this.status = status
+    this.config = answer.config
     this.elsewhere = answer.elsewhere ?? []
   }
 }
@@ -34,11 +37,24 @@ export function send(method, path, params, fields = {}) {
   return call(method, address(path, params), form)
 }
 
-// call sends a request. If the session has ended, it shows the login and then repeats the request.
+// upload sends a text or a file as the body. Unlike with other calls, empty parameters are sent.
+export function upload(method, path, params, body) {
+  const url = address(path)
+  url.search = new URLSearchParams(Object.entries(params).filter(([, value]) => value !== undefined))
+  return call(method, url, new Blob([body], { type: 'application/octet-stream' }))
+}
+
 async function call(method, url, body) {
+  const answer = await (await request(method, url, body)).json()
+  noteUnanswered(url.pathname, answer.unanswered)
+  return answer
+}
+
+// request sends a request. If the session has ended, it shows the login and then repeats the request.
+export async function request(method, url, body) {
   for (;;) {
     const response = await answerOf(url, { method, body, cache: 'no-store' })
-    if (response.ok) return response.json()
+    if (response.ok) return response
     const answer = await response.json().catch(() => ({}))
     if (response.status !== 403 || !await lostSession()) throw new Refusal(response.status, answer)
     await login()

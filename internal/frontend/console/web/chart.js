@@ -1,23 +1,16 @@
 // Charts over time. The library uPlot is loaded with the first chart.
 
-import { html, noChange } from './lit/lit-html.js'
+import { html, noChange, render } from './lit/lit-html.js'
 import { directive, Directive } from './lit/directive.js'
 import { language, number } from './i18n.js'
 
 const height = 170
 
-// alone returns the indexes of the values between two missing ones. They need a dot, because no
-// line goes through them.
-function alone(u, series) {
-  const values = u.data[series]
-  const missing = (i) => values[i] === null || values[i] === undefined
-  return [...values.keys()].filter((i) => !missing(i) && missing(i - 1) && missing(i + 1))
-}
-
 // plot draws a chart in its element. It draws it anew when the language or the theme changes.
 const plot = directive(class extends Directive {
-  update(part, [series, data]) {
+  update(part, [series, data, values]) {
     this.data = data
+    this.values = values
     const look = `${language} ${document.documentElement.dataset.theme ?? ''} ${matchMedia('(prefers-color-scheme: dark)').matches}`
     if (look === this.look) this.chart?.setData(data)
     else {
@@ -48,15 +41,26 @@ const plot = directive(class extends Directive {
       element.style.color = ''
       return value
     }
-    const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false }, font: '11px system-ui' }
+    const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false }, font: `11px ${css.fontFamily}` }
     const clock = (u, splits) => splits.map((s) => new Date(s * 1e3).toLocaleTimeString(language, { hour: '2-digit', minute: '2-digit' }))
+    const tip = Object.assign(document.createElement('div'), { className: 'tip', hidden: true })
+    const point = ({ cursor: { idx, left }, over }) => {
+      tip.hidden = idx === null || idx === undefined
+      if (tip.hidden) return
+      render(html`<strong>${clock(null, [this.data[0][idx]])}</strong><ul class="legend">${series.map((s, i) => html`
+        <li class=${s.color}>${s.label}<b>${this.values[i][idx] === null ? '–' : number(this.values[i][idx], 1)}</b></li>`)}</ul>`, tip)
+      tip.style.left = `${left > over.clientWidth / 2 ? left - tip.offsetWidth - 12 : left + 12}px`
+    }
+    const whole = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((n) => [n, 2 * n, 5 * n])
     const width = () => Math.max(200, element.clientWidth)
     this.chart = new UPlot({
-      width: width(), height, legend: { show: false }, cursor: { drag: { x: false, y: false } },
-      scales: { y: { range: (u, min, max) => [0, Math.max(max * 1.1, 1)] } },
-      axes: [{ ...axis, values: clock, space: 70, size: 28 }, { ...axis, size: 46, values: (u, splits) => splits.map((v) => number(v, 1)) }],
-      series: [{}, ...series.map((s) => ({ label: s.label, stroke: color(s.color), width: 2, points: { size: 4, filter: alone } }))],
+      width: width(), height, legend: { show: false }, cursor: { y: false, points: { show: false }, drag: { x: false, y: false } },
+      hooks: { setCursor: [point] },
+      scales: { x: { range: (u, min, max) => [Math.min(min, max - 900) - 30, max + 30] }, y: { range: (u, min, max) => [0, Math.max(max * 1.1, 4)] } },
+      axes: [{ ...axis, grid: { show: false }, values: clock, incrs: [60, 120, 300, 600, 900, 1800], space: 70, size: 28 }, { ...axis, size: 46, incrs: whole, values: (u, splits) => splits.map((v) => number(v, 1)) }],
+      series: [{}, ...series.toReversed().map((s) => ({ label: s.label, fill: color(s.color), width: 0, paths: UPlot.paths.bars({ size: [0.7, 28] }), points: { show: false } }))],
     }, this.data, element)
+    this.chart.over.append(tip)
     this.observer ??= new ResizeObserver(() => this.chart.setSize({ width: width(), height }))
     this.observer.observe(element)
   }
@@ -64,11 +68,14 @@ const plot = directive(class extends Directive {
 
 // chart shows series over times, which are in milliseconds. Each series has label, color (the name
 // of a CSS variable) and values. summary describes the chart for readers who cannot see it.
-export function chart(title, summary, times, series) {
+// The bars of later series are behind those of earlier ones; if stacked, on top of them.
+export function chart(title, summary, times, series, stacked) {
+  const values = series.map((s) => s.values)
+  const heights = values.map((list, n) => stacked ? list.map((_, i) => values.slice(0, n + 1).reduce((sum, v) => sum + v[i], 0)) : list)
   return html`<figure class="chart">
     <figcaption><h2>${title}</h2>
       <ul class="legend">${series.map((s) => html`<li class=${s.color}>${s.label}</li>`)}</ul></figcaption>
-    <div class="plot" role="img" aria-label=${summary} ${plot(series, [times.map((ms) => ms / 1e3), ...series.map((s) => s.values)])}></div>
+    <div class="plot" role="img" aria-label=${summary} ${plot(series, [times.map((ms) => ms / 1e3), ...heights.toReversed()], values)}></div>
     <p class="muted">${summary}</p>
   </figure>`
 }

@@ -15,7 +15,7 @@ export function rollcall(words, options = {}) {
   const local = ['127.0.0.1:8848', 'localhost:8848']
   for (const [flag, value] of Object.entries({ ...options, server: local.includes(location.host) ? '' : location.origin })) {
     if (value === true) all.push(`--${flag}`)
-    else if (value !== undefined && value !== null && value !== false && value !== '') all.push(`--${flag}`, String(value))
+    else if (value !== undefined && value !== null && value !== false && value !== '') all.push(...[value].flat().flatMap((one) => [`--${flag}`, String(one)]))
   }
   if (dashed >= 0) all.push('--', ...words.slice(dashed))
   return all.map(quote).join(' ')
@@ -40,12 +40,10 @@ export function metadataWords(changes) {
   return Object.entries(changes).map(([key, value]) => value === null ? `${key}-` : `${key}=${value}`)
 }
 
-// ofInstances returns a command for each of the first instances, one a line. more is a list of words
+// ofInstances returns a command for each instance, one a line. more is a list of words
 // that follow the instance.
 export function ofInstances(verb, s, instances, options, more = []) {
-  const most = 5
-  const lines = instances.slice(0, most).map((i) => rollcall([verb, serviceName(s), endpoint(i), ...more],
+  const lines = instances.map((i) => rollcall([verb, serviceName(s), endpoint(i), ...more],
     { ...inNamespace(s), cluster: i.cluster === 'DEFAULT' ? '' : i.cluster, ...options }))
-  if (instances.length > most) lines.push('…')
   return lines.join('\n')
 }

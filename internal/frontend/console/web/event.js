@@ -1,18 +1,21 @@
 // An entry of the history in words.
 
 import { html, nothing } from './lit/lit-html.js'
+import { configLink } from './configs/common.js'
 import { exact, has, t, when } from './i18n.js'
-import { link, serviceLink } from './route.js'
+import { instanceLink, serviceLink } from './route.js'
 import { endpoint, mark, name, place, plain } from './ui.js'
 
 const signs = {
   registered: 'ok', healthy: 'ok', 'owner added': 'ok', 'expiry released': 'ok',
-  removed: 'bad', unhealthy: 'bad', 'push failed': 'bad', 'access refused': 'bad', 'service removed': 'bad', 'namespace removed': 'bad',
+  'config changed': 'info', unhealthy: 'bad', 'push failed': 'bad', 'access refused': 'bad', 'service removed': 'bad', 'namespace removed': 'bad',
   'expiry held': 'warn', 'history lost': 'warn', 'owner removed': 'warn', 'override set': 'warn',
 }
 
 export function kind(e) {
   const key = `kind.${e.kind}`
+  // A deregistration is part of every rollout. Only a removal that nobody asked for is a failure.
+  if (e.kind === 'removed') return e.cause.kind === 'request' ? mark('off', t('kind.deregistered')) : mark('bad', t(key))
   return mark(signs[e.kind] ?? 'off', has(key) ? t(key) : e.kind)
 }
 
@@ -27,9 +30,16 @@ export function causeText(c) {
   if (c.kind !== 'request') parts.push(has(key) ? t(key) : c.kind)
   if (c.actor) parts.push(t('cause.actor', { user: plain(c.actor) }))
   if (c.from) parts.push(t('cause.from', { address: c.from }))
-  if (c.api || c.op) parts.push(`${c.api ?? ''} ${c.op ?? ''}`.trim())
-  if (c.detail) parts.push(plain(c.detail))
+  if (c.op) parts.push(has(`op.${c.op}`) ? t(`op.${c.op}`) : plain(c.op))
+  if (c.api) parts.push(has(`api.${c.api}`) ? t(`api.${c.api}`) : plain(c.api))
+  if (c.detail) parts.push(detail(c.detail))
   return parts.join(' · ')
+}
+
+// detail translates the details that the server writes most often. Some end with a duration.
+function detail(text) {
+  const [, words, duration] = /^(.*?)(?: ([\d.hms]+))?$/s.exec(text)
+  return has(`detail.${words}`) ? t(`detail.${words}`, { duration }) : plain(text)
 }
 
 export function time(ms) {
@@ -38,7 +48,8 @@ export function time(ms) {
 
 export function subject(e) {
   const i = e.instance
-  return html`${i ? html`<a class="address" href=${link('why', [e.namespace, e.group, e.service], { ip: i.ip, port: i.port, cluster: i.cluster })}>${plain(endpoint(i))}</a> ` : nothing}
+  if (e.config) return html`<a href=${configLink(e.config, { tab: 'versions' })}>${name(e.config.dataId)}</a> <small>v${e.config.version}</small> ${place(e.config)}`
+  return html`${i ? html`<a class="address" href=${instanceLink(e, i)}>${plain(endpoint(i))}</a> ` : nothing}
     ${e.service ? html`<a href=${serviceLink(e)}>${name(e.service)}</a>` : nothing}
     ${place(e)}`
 }

@@ -75,11 +75,22 @@ export function exact(ms) {
 }
 
 // lasting formats a duration in its largest unit.
-export function lasting(ms) {
+export function lasting(ms, digits = 1) {
+  if (ms >= 3600e3 && ms < 3 * 3600e3) return `${quantity(ms / 3600e3, 'hour', 0)} ${quantity(ms % 3600e3 / 60e3, 'minute', 0)}`
   for (const [unit, length] of [['day', day], ['hour', 3600e3], ['minute', 60e3], ['second', 1e3]]) {
-    if (ms >= length) return quantity(ms / length, unit, ms < 10e3 && unit === 'second' ? 1 : 0)
+    if (ms >= length) return quantity(ms / length, unit, ms < 10e3 && unit === 'second' ? digits : 0)
   }
   return quantity(ms, 'millisecond', ms < 10 ? 1 : 0)
+}
+
+// ago formats the time since something happened, in whole seconds at most.
+export function ago(ms) {
+  return ms < 1e3 ? t('ago.now') : t('ago', { time: lasting(ms, 0) })
+}
+
+// zone returns the name of the time zone in which times are shown.
+export function zone() {
+  return new Intl.DateTimeFormat(language, { timeZoneName: 'short' }).formatToParts().find((part) => part.type === 'timeZoneName').value
 }
 
 function quantity(n, unit, digits) {

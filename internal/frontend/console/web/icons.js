@@ -5,6 +5,11 @@ import { html } from './lit/lit-html.js'
 const lines = {
   overview: 'M2 2h5v7H2zM9 2h5v4H9zM9 8h5v6H9zM2 11h5v3H2z',
   services: 'M8 1.8 14 5 8 8.2 2 5zM2 8l6 3.2L14 8M2 11l6 3.2L14 11',
+  configs: 'M3.5 1.8h6l3 3v9.4h-9zM9.5 1.8v3h3M6 8h4M6 11h4',
+  search: 'M11.5 7a4.5 4.5 0 1 1-9 0 4.5 4.5 0 0 1 9 0zM10.3 10.3 14 14',
+  user: 'M10.8 5a2.8 2.8 0 1 1-5.6 0 2.8 2.8 0 0 1 5.6 0zM2.5 14c.5-2.6 2.6-4 5.5-4s5 1.4 5.5 4',
+  menu: 'M2 4h12M2 8h12M2 12h12',
+  down: 'M4.5 6.5 8 10l3.5-3.5',
   clients: 'M2 3h12v8H2zM5.5 14h5M8 11v3',
   calls: 'M5 8a2 2 0 1 1-4 0 2 2 0 0 1 4 0zM15 3.5a2 2 0 1 1-4 0 2 2 0 0 1 4 0zM15 12.5a2 2 0 1 1-4 0 2 2 0 0 1 4 0zM4.8 7.1l6.4-2.8M4.8 8.9l6.4 2.8',
   history: 'M8 4.5V8l2.5 1.8M2.3 5.6A6.2 6.2 0 1 1 1.8 8M2 2.5v3.3h3.3',

@@ -23,8 +23,8 @@ export function standing(i) {
 }
 
 function reason(i) {
-  if (i.expiresIn === 0) return t('silent.held', { since: lasting(i.sinceBeat) })
-  if (i.sinceBeat !== undefined) return t('silent', { since: lasting(i.sinceBeat), left: lasting(i.expiresIn) })
+  if (i.expiresIn === 0) return t('silent.held', { since: lasting(i.sinceBeat, 0) })
+  if (i.sinceBeat !== undefined) return t('silent', { since: lasting(i.sinceBeat, 0), left: lasting(i.expiresIn, 0) })
   return i.ephemeral ? t('unhealthy.client') : t('unhealthy.probe')
 }
 

@@ -21,7 +21,7 @@ let wait = 0
 
 // follow opens the stream of the changes that params select, instead of the previous stream. It
 // calls onChange after each change, and onState when state has changed. Without params it only
-// closes the previous stream.
+// closes the previous stream. params.path names another stream than that of the registry.
 export function follow(params, onChange, onState) {
   filter = params
   changed = onChange
@@ -47,7 +47,8 @@ function open() {
   close()
   // Browsers allow six connections to a server, for all tabs. A hidden page needs none.
   if (!filter || document.hidden) return
-  const stream = source = new EventSource(address('events', { ...filter, after: last }))
+  const { path = 'events', ...params } = filter
+  const stream = source = new EventSource(address(path, { ...params, after: last }))
   for (const name of events) {
     stream.addEventListener(name, (event) => {
       last = event.lastEventId

@@ -2,13 +2,19 @@
 // connection.
 
 import { html, nothing, render } from './lit/lit-html.js'
-import { keep, language, languages, setLanguage, t } from './i18n.js'
+import { chooseNamespace, forgetUnanswered, namespace, namespaceName, watchAbout } from './about.js'
+import { finderShortcut } from './finder.js'
+import { banners, tools } from './frame.js'
+import { t } from './i18n.js'
 import * as live from './live.js'
-import { link, route } from './route.js'
+import { may, mayReadAll } from './rights.js'
+import { link, rewrite, route } from './route.js'
 import * as session from './session.js'
-import { get } from './api.js'
 import { icon } from './icons.js'
 import { fault } from './ui.js'
+import compare from './configs/compare.js'
+import configs from './configs/list.js'
+import config from './configs/page.js'
 import access from './pages/access.js'
 import calls from './pages/calls.js'
 import clients from './pages/clients.js'
@@ -22,14 +28,19 @@ import services from './pages/services.js'
 import switches from './pages/switches.js'
 import why from './pages/why.js'
 
-const pages = { overview, services, service, why, history, past, clients, calls, members, namespaces, switches, access }
+const pages = { overview, services, service, instance: why, why, history, past, clients, calls, configs, config, compare, members, namespaces, switches, access }
+// The entry of the menu for each page that has none of its own.
+const parents = { service: 'services', instance: 'services', past: 'history', config: 'configs', compare: 'configs' }
+// The entries of the menu whose pages show one namespace, and what the user must be allowed to read there.
+const scoped = { services: 'naming', why: 'naming', history: 'naming', clients: 'naming', calls: 'naming', configs: 'config' }
 const logo = new URL('icon.svg', import.meta.url)
 const root = document.getElementById('app')
 const placeholder = [...root.childNodes] // shown until the scripts have started
 
 let page // the page that is shown
 let shown = '' // its name and parts, as in the URL
-let clustered = false
+const positions = new Map() // how far each URL was scrolled when the user left it
+let returnTo = 0 // where to scroll when the page has become long enough
 let menuOpen = false
 let due = false
 let afterwards = []
@@ -41,17 +52,52 @@ function update(then) {
   due = true
   requestAnimationFrame(() => {
     due = false
-    draw()
+    if (page) draw()
+    if (returnTo && document.body.scrollHeight > returnTo) {
+      scrollTo(0, returnTo)
+      returnTo = 0
+    }
     const list = afterwards
     afterwards = []
     for (const f of list) f()
   })
 }
 
-function navigate() {
+// allowed reports whether the user may open an entry of the menu in a namespace.
+function allowed(name, id) {
+  if (name === 'members') return mayReadAll()
+  if (name === 'overview') return may('r', 'naming')
+  return scoped[name] ? may('r', scoped[name], id) : session.self.admin
+}
+
+// forbidden is shown instead of a page in which the user may read nothing.
+function forbidden(to) {
+  const title = () => t(parents[to.page] ?? to.page)
+  return { title, refresh() {}, render: () => html`<h1 tabindex="-1">${title()}</h1><p class="empty">${t('forbidden', { namespace: namespaceName(namespace) })}</p>` }
+}
+
+function switchNamespace(id) {
+  const section = parents[page.name] ?? page.name
+  const { parts, query } = route()
+  if (!scoped[section]) location.hash = link(may('r', 'naming', id) ? 'services' : 'configs', [], { namespace: id })
+  else if (parts.length) location.hash = link(section, [], { namespace: id })
+  else location.hash = link(page.name, [], { ...Object.fromEntries(query), namespace: id })
+}
+
+function navigate(event) {
   const to = route()
-  if (!pages[to.page] || session.self.admin === false && to.page === 'overview') to.page = session.self.admin === false ? 'services' : 'overview'
-  const name = [to.page, ...to.parts].join('/')
+  if (!Object.hasOwn(pages, to.page) || to.page === 'overview' && !allowed('overview')) to.page = allowed('overview') ? 'overview' : 'configs'
+  const section = parents[to.page] ?? to.page
+  const returned = window.history.state !== null
+  window.history.replaceState(true, '')
+  if (event) positions.set(event.oldURL, scrollY)
+  if (positions.size > 100) positions.delete(positions.keys().next().value)
+  // The namespace is in the URL, so that a link shows others the same.
+  if (to.query.get('namespace')) chooseNamespace(to.query.get('namespace'))
+  else if (to.parts.length > 2 && namespace !== '*') chooseNamespace(to.parts[0])
+  if (scoped[section] && !to.parts.length) rewrite({ namespace })
+  to.query.delete('namespace')
+  const name = [namespace, to.page, ...to.parts].join('/')
   menuOpen = false
   if (name === shown && page.turn) {
     page.turn(to)
@@ -60,7 +106,9 @@ function navigate() {
   }
   page?.stop?.()
   shown = name
-  page = pages[to.page](to, update)
+  forgetUnanswered()
+  returnTo = returned && positions.get(location.href) || 0
+  page = allowed(section, namespace) ? pages[to.page](to, update) : forbidden(to)
   page.name = to.page
   live.follow(page.follow, () => page.refresh(), update)
   page.refresh()
@@ -68,65 +116,32 @@ function navigate() {
   update(() => document.querySelector('h1')?.focus({ preventScroll: true }))
 }
 
-function entry(name, current = [name]) {
-  return html`<li><a href=${link(name)} aria-current=${current.includes(page.name) ? 'page' : nothing}>${icon(name)}${t(name)}</a></li>`
+function entries(title, names) {
+  const current = parents[page.name] ?? page.name
+  const offered = names.filter((name) => allowed(name) && (name !== 'access' || session.self.auth))
+  return offered.length ? html`${title ? html`<p>${title}</p>` : nothing}<ul>${offered.map((name) => html`
+    <li><a href=${link(name)} aria-current=${name === current ? 'page' : nothing}>${icon(name)}${t(name)}</a></li>`)}</ul>` : nothing
 }
 
 function draw() {
   document.title = `${page.title()} – Rollcall`
-  const admin = session.self.admin
   render(html`
     <a class="skip" href="#content" @click=${(event) => { event.preventDefault(); document.querySelector('h1').focus() }}>${t('skip')}</a>
-    <header class=${menuOpen ? 'open' : ''}>
-      <a class="brand" href=${link('overview')}><img src=${logo} alt="" width="24" height="24">Rollcall</a>
-      <button class="menu" aria-expanded=${menuOpen} aria-controls="menu" @click=${() => { menuOpen = !menuOpen; update() }}>${t('menu')}</button>
-      <nav id="menu" aria-label=${t('menu')}>
-        <ul>
-          ${admin ? entry('overview') : nothing}
-          ${entry('services', ['services', 'service'])}
-          ${admin ? html`${entry('clients')}${entry('calls')}` : nothing}
-          ${entry('history', ['history', 'past'])}
-          ${entry('why')}
-        </ul>
-        ${admin ? html`<ul>
-          ${clustered ? entry('members') : nothing}
-          ${entry('namespaces')}
-          ${entry('switches')}
-          ${session.self?.auth ? entry('access') : nothing}
-        </ul>` : nothing}
-        ${settings()}
-      </nav>
-      <p class="state ${live.state}" role="status">${live.state === 'idle' ? nothing : t(`live.${live.state}`)}</p>
+    <header>
+      <button class="menu quiet" aria-label=${t('menu')} aria-expanded=${menuOpen} aria-controls="menu" @click=${() => { menuOpen = !menuOpen; update() }}>${icon('menu')}</button>
+      <a class="brand" href=${link('overview')} aria-label="Rollcall"><img src=${logo} alt="" width="24" height="24"><span>Rollcall</span></a>
+      ${tools(switchNamespace, update)}
     </header>
+    <nav id="menu" class=${menuOpen ? 'open' : ''} aria-label=${t('menu')}>
+      ${entries('', ['overview', 'services', 'configs'])}
+      ${entries(t('menu.observe'), ['clients', 'calls', 'history', 'why'])}
+      ${entries(t('menu.manage'), ['namespaces', 'access', 'members', 'switches'])}
+      <p class="state ${live.state}" role="status">${live.state === 'idle' ? nothing : t(`live.${live.state}`)}</p>
+    </nav>
     <main id="content">
+      ${banners()}
       ${page.render()}
     </main>`, root)
-}
-
-function settings() {
-  const theme = document.documentElement.dataset.theme ?? ''
-  const chooseTheme = (event) => {
-    const value = event.target.value
-    if (value) document.documentElement.dataset.theme = value
-    else delete document.documentElement.dataset.theme
-    keep('rollcall-theme', value)
-    page.redraw?.()
-    update()
-  }
-  const chooseLanguage = (event) => {
-    setLanguage(event.target.value)
-    page.redraw?.()
-    update()
-  }
-  return html`<div class="settings">
-    <label>${t('theme')}<select @change=${chooseTheme}>
-      ${['', 'light', 'dark'].map((value) => html`<option value=${value} ?selected=${value === theme}>${t(`theme.${value || 'system'}`)}</option>`)}
-    </select></label>
-    <label>${t('language')}<select @change=${chooseLanguage}>
-      ${Object.entries(languages).map(([code, name]) => html`<option value=${code} lang=${code} ?selected=${code === language}>${name}</option>`)}
-    </select></label>
-    ${session.self?.auth ? html`<p class="user"><span>${session.self.user}</span><button @click=${session.logout}>${t('logout')}</button></p>` : nothing}
-  </div>`
 }
 
 async function start() {
@@ -137,13 +152,13 @@ async function start() {
     setTimeout(start, 1000)
     return
   }
+  await watchAbout(update)
   // lit-html needs its own nodes in root, which are there after an error.
   for (const node of placeholder) node.remove()
   addEventListener('hashchange', navigate)
+  addEventListener('keydown', finderShortcut)
+  window.history.scrollRestoration = 'manual'
   navigate()
-  if (session.self?.admin === false) return
-  clustered = (await get('overview')).members > 1
-  update()
 }
 
 start()

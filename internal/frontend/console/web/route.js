@@ -21,6 +21,11 @@ function fromNacos(page, parts, query) {
       return { page: 'services', parts: [], query: new URLSearchParams() }
     case 'serviceDetail':
       return { page: 'service', parts: [query.get('namespace') || 'public', query.get('groupName') ?? 'DEFAULT_GROUP', query.get('name') ?? ''], query: new URLSearchParams() }
+    case 'configurationManagement':
+      return { page: 'configs', parts: [], query: new URLSearchParams({ namespace: query.get('namespace') || 'public' }) }
+    case 'configdetail':
+    case 'configeditor':
+      return { page: 'config', parts: [query.get('namespace') || 'public', query.get('group') ?? 'DEFAULT_GROUP', query.get('dataId') ?? ''], query: new URLSearchParams() }
     case 'clusterManagement':
       return { page: 'members', parts, query }
     case 'namespace':
@@ -41,8 +46,12 @@ export function serviceLink(s, query) {
   return link('service', [s.namespace, s.group, s.service], query)
 }
 
+export function instanceLink(s, i) {
+  return link('instance', [s.namespace, s.group, s.service], { ip: i.ip, port: i.port, cluster: i.cluster })
+}
+
 // rewrite changes the query of the URL without a new entry in the browser's history.
 export function rewrite(changes) {
   const { page, parts, query } = route()
-  history.replaceState(null, '', link(page, parts, { ...Object.fromEntries(query), ...changes }))
+  history.replaceState(history.state, '', link(page, parts, { ...Object.fromEntries(query), ...changes }))
 }

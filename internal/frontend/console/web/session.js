@@ -1,6 +1,9 @@
 // Who uses the console. The session is in a cookie that scripts cannot read.
 
 import { html, render } from './lit/lit-html.js'
+import { namespace } from './about.js'
+import { errorText } from './errors.js'
+import { languageButtons } from './frame.js'
 import { t } from './i18n.js'
 
 const base = new URL('rollcall/v1/', document.baseURI)
@@ -19,23 +22,35 @@ export async function readSelf() {
   return true
 }
 
-// scope returns the parameters for the namespace that lists show at first: all namespaces for
-// administrators, for other users the first one in their permissions.
+// scope returns the parameters for the namespace that the user has chosen.
 export function scope() {
-  if (!self || self.admin) return {}
-  return { namespace: self.namespaces?.find((n) => !n.includes('*')) ?? 'public' }
+  return namespace === '*' ? {} : { namespace }
 }
 
 // lostSession reports whether a request was refused because the session has ended, and not because of
 // missing permissions.
 export async function lostSession() {
-  return self?.auth !== false && !await readSelf()
+  return !!renewing || self?.auth !== false && !await readSelf()
 }
 
 let loggingIn
+let renewing // settles when the session that a change of password has ended is replaced
+
+// setPassword changes the user's password, which ends all their sessions, and logs in again.
+// Requests that are refused meanwhile wait for that, instead of showing the login.
+export function setPassword(oldPassword, password) {
+  const post = (path, method, fields) => fetch(new URL(path, base), { method, body: new URLSearchParams(fields) })
+  const work = post(`users/${encodeURIComponent(self.user)}/password`, 'PUT', { oldPassword, password }).then(async (response) => {
+    if (response.ok) await post('login', 'POST', { username: self.user, password, cookie: true })
+    return response
+  })
+  renewing = work.catch(() => {}).then(() => { renewing = undefined })
+  return work
+}
 
 // login shows the login dialog over the page until a login succeeds.
 export function login() {
+  if (renewing) return renewing
   loggingIn ??= askLogin().finally(() => { loggingIn = undefined })
   return loggingIn
 }
@@ -43,17 +58,19 @@ export function login() {
 function askLogin() {
   return new Promise((resolve) => {
     const dialog = document.createElement('dialog')
-    dialog.className = 'login'
+    dialog.className = self ? 'login' : 'login first'
     let fault = ''
     let busy = false
     const draw = () => render(html`
       <form @submit=${submit}>
-        <h2 id="login-title">${t('login')}</h2>
-        <p class="muted">${self?.user ? t('login.again') : t('login.why')}</p>
+        <img src=${new URL('icon.svg', import.meta.url)} alt="" width="44" height="44">
+        <h2 id="login-title">${t('login.title')}</h2>
+        <p class="muted">${self?.user ? t('login.again') : location.host}</p>
         <label>${t('user')} <input name="username" autocomplete="username" required autofocus .value=${self?.user ?? ''}></label>
         <label>${t('password')} <input name="password" type="password" autocomplete="current-password" required></label>
         <p class="fault" role="alert">${fault}</p>
         <footer><button class="primary" ?disabled=${busy}>${t('login')}</button></footer>
+        ${self ? '' : html`<p class="muted">${t('login.first')}</p>${languageButtons(draw)}`}
       </form>`, dialog)
     const submit = async (event) => {
       event.preventDefault()
@@ -66,13 +83,14 @@ function askLogin() {
         const response = await fetch(new URL('login', base), { method: 'POST', body: form })
         const answer = await response.json()
         if (response.ok) {
+          if (self && self.user !== answer.user) location.reload() // the page shows what another user may see
           self = answer
           dialog.close()
           dialog.remove()
           resolve()
           return
         }
-        fault = response.status === 401 ? t('login.wrong') : answer.error
+        fault = response.status === 401 ? t('login.wrong') : errorText(response.status, answer.error)
       } catch {
         fault = t('unreachable')
       }
@@ -81,6 +99,7 @@ function askLogin() {
     }
     dialog.setAttribute('aria-labelledby', 'login-title')
     dialog.addEventListener('cancel', (event) => event.preventDefault())
+    dialog.addEventListener('close', () => dialog.isConnected && dialog.showModal()) // browsers obey a second Escape
     document.body.append(dialog)
     draw()
     dialog.showModal()
@@ -89,5 +108,6 @@ function askLogin() {
 
 export async function logout() {
   await fetch(new URL('logout', base), { method: 'POST' })
+  addEventListener('pagehide', () => sessionStorage.clear()) // the editor stores its draft until then
   location.reload()
 }

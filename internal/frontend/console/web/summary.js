@@ -1,6 +1,7 @@
 // The answer of the page "Why" in a few sentences, in the language of the page. The server's own
 // summary is in English only.
 
+import { namespaceName } from './about.js'
 import { serviceName } from './commands.js'
 import { causeText } from './event.js'
 import { has, lasting, number, t, when } from './i18n.js'
@@ -12,15 +13,22 @@ export function verdict(text) {
   return has(`verdict.${text}`) ? t(`verdict.${text}`) : text
 }
 
+// finding returns the key of the sentence about an instance.
+export function finding(c) {
+  if (!c.kept) return 'sum.dropped'
+  if (!c.healthy) return c.shownHealthy ? 'sum.unhealthy.shown' : 'sum.unhealthy'
+  return c.weight === 0 ? 'sum.drained' : 'sum.kept'
+}
+
 // summary returns the sentences that describe the explanation e. address is the instance that
 // was asked about; empty if the question is about the service.
 export function summary(s, address, e) {
   const service = plain(serviceName(s))
   const found = e.candidates
   const lines = []
-  if (!e.exists) lines.push(t('sum.no.service', { service, namespace: plain(s.namespace) }))
+  if (!e.exists) lines.push(t('sum.no.service', { service, namespace: namespaceName(s.namespace) }))
   else if (address && !found.length) lines.push(t('sum.absent', { address: plain(address), service }))
-  else if (address) lines.push(...found.map((c) => t(c.kept ? 'sum.kept' : 'sum.dropped', { address: plain(endpoint(c)), service, rule: verdict(c.verdict) })))
+  else if (address) lines.push(...found.map((c) => t(finding(c), { address: plain(endpoint(c)), service, rule: verdict(c.verdict) })))
   else lines.push(t('sum.service', { service, kept: found.filter((c) => c.kept).length, shown: found.length, healthy: e.healthy, total: e.total }))
   if (e.disabled) lines.push(t('sum.disabled'))
   if (e.protected) lines.push(t('sum.protected', { threshold: number(e.protectThreshold, 2) }))

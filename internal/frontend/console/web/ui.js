@@ -1,6 +1,7 @@
 // Elements that several pages use: names, states, dialogs and messages.
 
 import { html, render, nothing } from './lit/lit-html.js'
+import { namespace as chosen, namespaceName } from './about.js'
 import { t, number } from './i18n.js'
 
 // Invisible characters and those that change the direction of text. With them, a name could look
@@ -15,14 +16,16 @@ export function plain(text) {
 // name shows a text from a client. Right-to-left text in it does not change the order of the text
 // around it.
 export function name(text) {
-  return html`<bdi>${plain(text)}</bdi>`
+  const all = plain(text)
+  // Long names, such as those of Dubbo, break after a dot or colon rather than within a word.
+  return html`<bdi>${all.length > 40 && all.length < 300 ? all.split(/(?<=[.:])/).map((part) => html`${part}<wbr>`) : all}</bdi>`
 }
 
-// place shows the group and the namespace of a service, except DEFAULT_GROUP and public.
+// place shows the group and the namespace of a service, except DEFAULT_GROUP, public and the chosen namespace.
 export function place(s) {
   const group = s.group && s.group !== 'DEFAULT_GROUP'
-  const namespace = s.namespace && s.namespace !== 'public'
-  return group || namespace ? html`<small>${group ? name(s.group) : nothing} ${namespace ? name(s.namespace) : nothing}</small>` : nothing
+  const namespace = s.namespace && s.namespace !== 'public' && s.namespace !== chosen
+  return group || namespace ? html`<small>${namespace ? name(namespaceName(s.namespace)) : nothing}${group && namespace ? ' / ' : nothing}${group ? name(s.group) : nothing}</small>` : nothing
 }
 
 export function endpoint({ ip, port }) {
@@ -38,7 +41,8 @@ export function mark(kind, text) {
 export function health(s) {
   if (s.instances === 0) return mark('off', t('health.empty'))
   const unhealthy = s.instances - s.healthy
-  return html`${unhealthy ? mark('bad', t('health.unhealthy', { n: unhealthy })) : nothing}
+  return html`${s.problems === s.instances ? html`<span class="badge bad">${t('health.down')}</span>` : nothing}
+    ${unhealthy ? mark(s.problems === s.instances ? 'bad' : 'warn', t('health.unhealthy', { n: unhealthy })) : nothing}
     ${s.disabled ? mark('off', t('health.disabled', { n: s.disabled })) : nothing}
     ${s.drained ? mark('off', t('health.drained', { n: s.drained })) : nothing}
     ${s.problems ? nothing : mark('ok', t('health.all'))}
@@ -55,26 +59,28 @@ export function tile(label, value, note = nothing, href, sign = '') {
 }
 
 // command shows a command line with a button that copies it.
-export function command(text) {
+export function command(text, label = t('command')) {
   if (!text) return nothing
   const copy = async (event) => {
     const button = event.currentTarget
     try {
       await navigator.clipboard.writeText(text)
     } catch {
-      // Browsers allow scripts to copy only over https. Select the text, so that the user can.
+      // The clipboard is only there over https. If the older way fails too, the user can copy the selection.
       getSelection().selectAllChildren(button.previousElementSibling)
-      return
+      if (!document.execCommand('copy')) return
     }
-    button.textContent = t('copied')
+    button.dataset.done = t('copied')
+    setTimeout(() => delete button.dataset.done, 2000)
   }
-  return html`<div class="command"><span class="label">${t('command')}</span><pre tabindex="0">${text}</pre><button type="button" @click=${copy}>${t('copy')}</button></div>`
+  return html`<div class="command"><span class="label">${label}</span><pre tabindex="0">${text}</pre><button type="button" @click=${copy}>${t('copy')}</button></div>`
 }
 
 // ask shows a dialog with a form. spec has title; body(draw), which returns the fields;
 // command(form), which returns the equivalent command line; action, the label of the button; danger,
 // if it destroys something; and run(form), which makes the change. If run fails, the dialog stays
-// open and shows the error.
+// open and shows the error. If it returns false, the dialog stays open for a further step. A dialog
+// that is wide has room for differences, ready() enables the button, and closed() is called at the end.
 export function ask(spec) {
   const dialog = document.createElement('dialog')
   let error
@@ -91,8 +97,9 @@ export function ask(spec) {
     error = undefined
     draw()
     try {
-      await spec.run(values())
-      close()
+      if (await spec.run(values()) !== false) return close()
+      busy = false
+      draw()
     } catch (e) {
       error = e
       busy = false
@@ -106,12 +113,13 @@ export function ask(spec) {
       ${command(spec.command?.(values()))}
       ${fault(error)}
       <footer>
-        <button type="button" @click=${close}>${t('cancel')}</button>
-        <button class=${spec.danger ? 'danger' : 'primary'} ?disabled=${busy}>${spec.action}</button>
+        <button type="button" @click=${close}>${t(spec.action ? 'cancel' : 'close')}</button>
+        ${spec.action ? html`<button class=${spec.danger ? 'danger' : 'primary'} ?disabled=${busy || spec.ready?.() === false}>${spec.action}</button>` : nothing}
       </footer>
     </form>`, dialog)
   dialog.setAttribute('aria-labelledby', 'dialog-title')
-  dialog.addEventListener('close', () => dialog.remove())
+  dialog.classList.toggle('large', !!spec.wide)
+  dialog.addEventListener('close', () => { dialog.remove(); spec.closed?.() })
   document.body.append(dialog)
   draw()
   draw() // again, because the command line depends on the fields, which exist only now

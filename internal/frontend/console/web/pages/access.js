@@ -1,10 +1,9 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
+import { describeGrant, grantDialog, grantFields, grantsOf } from '../grants.js'
 import { t, when } from '../i18n.js'
 import { ask, fault, mark, plain, say, show } from '../ui.js'
-
-const rights = ['r', 'w', 'rw']
 
 // access is the page with users, roles, permissions, tokens and access keys.
 export default function access(_, update) {
@@ -20,18 +19,19 @@ export default function access(_, update) {
     }
     update()
   }
-  const act = (spec) => ask({ ...spec, run: async (form) => { await spec.run(form); say(t('saved')); read() } })
+  const act = (spec) => ask({ ...spec, run: async (form) => { say(t((await spec.run(form))?.warning ? 'password.weak' : 'saved')); read() } })
   return {
     follow: { kind: 'account-changed' },
     title: () => t('access'),
     refresh: read,
-    render: () => html`<h1 tabindex="-1">${t('access')}</h1>${fault(error)}${all ? html`${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}` : nothing}`,
+    render: () => html`<div class="head"><h1 tabindex="-1">${t('access')}</h1><button class="primary" ?disabled=${!all} @click=${() => act(grantDialog(all))}>${t('grant')}</button></div>
+      ${fault(error)}${all ? html`${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}` : nothing}`,
   }
 }
 
 function section(title, create, onCreate, head, rows) {
   return html`<section><div class="head"><h2>${title}</h2><button @click=${onCreate}>${create}</button></div>
-    ${rows.length ? html`<table class="plain"><thead><tr>${head.map((h) => html`<th>${h}</th>`)}<td></td></tr></thead><tbody>${rows}</tbody></table>` : html`<p class="muted">${t('none')}</p>`}</section>`
+    ${rows.length ? html`<table class="plain"><thead><tr>${head.map((h) => html`<th>${h}</th>`)}<td></td></tr></thead><tbody>${rows}</tbody></table>` : html`<p class="card muted">${t('none')}</p>`}</section>`
 }
 
 function removal(act, title, path, params, words) {
@@ -59,28 +59,27 @@ function users(all, act) {
     command: (form) => rollcall(['roles', 'add', form.get('role') || 'ROLE', u.name]),
     run: (form) => send('POST', 'roles', {}, { user: u.name, role: form.get('role') }),
   })
-  return section(t('users'), t('user.create'), create, [t('user'), t('roles')], all.users.map((u) => html`<tr><td>${plain(u.name)}</td>
+  return section(t('users'), t('user.create'), create, [t('user'), t('permissions'), t('roles')], all.users.map((u) => html`<tr><td>${plain(u.name)}</td>
+    <td>${u.admin ? html`<span class="badge accent">${t('admin')}</span>` : all.permissions.filter((p) => u.roles.includes(p.role)).map(describeGrant)}</td>
     <td>${u.roles.map((r) => html`<span class="tag">${plain(r)}<button class="quiet" aria-label=${t('role.remove', { role: plain(r), user: plain(u.name) })}
-      @click=${removal(act, t('role.remove', { role: plain(r), user: plain(u.name) }), 'roles', { role: r, user: u.name }, ['roles', 'remove', r, u.name])}>×</button></span>`)}</td>
+      @click=${removal(act, t('role.remove', { role: plain(r), user: plain(u.name) }), 'roles', { role: r, user: u.name }, ['roles', 'delete', r, u.name])}>×</button></span>`)}</td>
     <td class="number"><button @click=${() => role(u)}>${t('role.add')}</button> <button @click=${() => password(u)}>${t('password')}</button>
       <button class="danger" @click=${removal(act, t('user.delete', { user: plain(u.name) }), `users/${encodeURIComponent(u.name)}`, {}, ['users', 'delete', u.name])}>${t('delete')}</button></td></tr>`))
-}
-
-function right() {
-  return html`<label>${t('right')}<select name="action">${rights.map((r) => html`<option value=${r}>${t(`right.${r}`)}</option>`)}</select></label>
-    <label>${t('resource')}<input name="resource" required placeholder="public:*:*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>`
 }
 
 function permissions(all, act) {
   const create = () => act({
     title: t('permission.create'), action: t('create'),
-    body: () => html`<label>${t('role')}<input name="role" required></label>${right()}`,
-    command: (form) => rollcall(['permissions', 'add', form.get('role') || 'ROLE', form.get('action') ?? 'r', form.get('resource') || 'public:*:*']),
-    run: (form) => send('POST', 'permissions', {}, Object.fromEntries(form)),
+    body: () => html`<label>${t('role')}<select name="role" required>${[...new Set(all.users.flatMap((u) => u.roles))].filter((r) => r !== 'ROLE_ADMIN').map((r) => html`<option value=${r}>${plain(r)}</option>`)}</select></label>
+      <p class="muted">${t('role.why')}</p>${grantFields()}`,
+    command: (form) => grantsOf(form).map((g) => rollcall(['permissions', 'add', form.get('role') || 'ROLE', g.action, g.resource])).join('\n'),
+    async run(form) {
+      for (const grant of grantsOf(form)) await send('POST', 'permissions', {}, { role: form.get('role'), ...grant })
+    },
   })
   return section(t('permissions'), t('permission.create'), create, [t('role'), t('right'), t('resource')], all.permissions.map((p) => html`<tr>
-    <td>${plain(p.role)}</td><td>${t(`right.${p.action}`)}</td><td><code>${plain(p.resource)}</code></td>
-    <td class="number"><button class="danger" @click=${removal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'remove', p.role, p.action, p.resource])}>${t('delete')}</button></td></tr>`))
+    <td>${plain(p.role)}</td><td>${describeGrant(p)}</td><td><code>${plain(p.resource)}</code></td>
+    <td class="number"><button class="danger" @click=${removal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'delete', p.role, p.action, p.resource])}>${t('delete')}</button></td></tr>`))
 }
 
 // secret shows a secret that cannot be read again.
@@ -91,16 +90,16 @@ function secret(title, ...lines) {
 function tokens(all, act) {
   const create = () => act({
     title: t('token.create'), action: t('create'),
-    body: () => html`<label>${t('name')}<input name="name" required></label>${right()}
-      <label>${t('token.ttl')}<input name="ttl" placeholder="720h" spellcheck="false"></label>`,
-    command: (form) => rollcall(['tokens', 'add', form.get('name') || 'NAME'], { allow: `${form.get('action') ?? 'r'} ${form.get('resource') || 'public:*:*'}`, ttl: form.get('ttl') }),
+    body: () => html`<label>${t('name')}<input name="name" required></label>${grantFields()}
+      <label>${t('token.ttl')}<input name="ttl" spellcheck="false"></label>`,
+    command: (form) => rollcall(['tokens', 'add', form.get('name') || 'NAME'], { allow: grantsOf(form).map((g) => `${g.action} ${g.resource}`), ttl: form.get('ttl') }),
     async run(form) {
-      const token = await send('POST', 'tokens', {}, { name: form.get('name'), ttl: form.get('ttl'), grant: `${form.get('action')} ${form.get('resource')}` })
+      const token = await send('POST', 'tokens', {}, [['name', form.get('name')], ['ttl', form.get('ttl')], ...grantsOf(form).map((g) => ['grant', `${g.action} ${g.resource}`])])
       secret(t('token.created'), token.token)
     },
   })
   return section(t('tokens'), t('token.create'), create, [t('name'), t('right'), t('expires')], all.tokens.map((k) => html`<tr><td>${plain(k.name)}</td>
-    <td>${k.grants.map((g) => html`${t(`right.${g.action}`)} <code>${plain(g.resource)}</code> `)}</td><td>${!k.expires ? t('never') : k.expires > Date.now() ? when(k.expires) : html`${mark('bad', t('expired'))} ${when(k.expires)}`}</td>
+    <td>${k.grants.map(describeGrant)}</td><td>${!k.expires ? t('never') : k.expires > Date.now() ? when(k.expires) : html`${mark('bad', t('expired'))} ${when(k.expires)}`}</td>
     <td class="number"><button class="danger" @click=${removal(act, t('token.delete', { name: plain(k.name) }), `tokens/${encodeURIComponent(k.name)}`, {}, ['tokens', 'delete', k.name])}>${t('delete')}</button></td></tr>`))
 }
 

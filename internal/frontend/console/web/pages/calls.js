@@ -1,4 +1,5 @@
 import { html, nothing, svg } from '../lit/lit-html.js'
+import { namespace as chosen } from '../about.js'
 import { get, ofService } from '../api.js'
 import { ofService as command, rollcall } from '../commands.js'
 import { t } from '../i18n.js'
@@ -25,7 +26,7 @@ export default function calls(to, update) {
     const asked = text
     try {
       const answers = await Promise.all([
-        get('calls', { search: text, limit: rows }),
+        get('calls', { search: text, within: chosen === '*' ? '' : chosen, limit: rows }),
         s && get('calls', ofService(s)),
         s && get('instances', { ...ofService(s), limit: 1 }).catch(() => undefined), // a service with subscribers only does not exist
       ])

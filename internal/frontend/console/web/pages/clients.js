@@ -1,8 +1,10 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { namespace } from '../about.js'
 import { get } from '../api.js'
-import { lasting, number, t, when } from '../i18n.js'
+import { ago, lasting, number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
-import { link, rewrite, serviceLink } from '../route.js'
+import { sdk } from '../instance.js'
+import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { Rows } from '../rows.js'
 import { endpoint, fault, mark, name, plain } from '../ui.js'
 
@@ -16,7 +18,7 @@ export default function clients(to, update) {
 function all(to, update) {
   let query = Object.fromEntries(to.query)
   const rows = new Rows('clients', async (offset, limit) => {
-    const a = await get('clients', { ...query, offset, limit })
+    const a = await get('clients', { ...query.service && { namespace: '*', group: '*' }, ...query, within: namespace === '*' ? '' : namespace, offset, limit })
     return { items: a.clients, total: a.total }
   }, (c) => c.id, update)
   const timer = setInterval(() => rows.refresh(), pause)
@@ -39,22 +41,23 @@ function all(to, update) {
     },
     render: () => html`<h1 tabindex="-1">${t('clients')}</h1>
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
-        <label>${t('sdk')}<input name="sdk" .value=${query.sdk ?? ''} placeholder="Nacos-Java-Client" spellcheck="false" @input=${set}></label>
-        <label>${t('version')}<input name="version" .value=${query.version ?? ''} placeholder="2.5" spellcheck="false" @input=${set}></label>
-        <label>${t('service')}<input name="service" .value=${query.service ?? ''} placeholder="orders" spellcheck="false" @input=${set}></label>
+        <label>${t('clients.search')}<input name="search" type="search" .value=${query.search ?? ''} spellcheck="false" @input=${set}></label>
+        <label>${t('sdk')}<input name="sdk" .value=${query.sdk ?? ''} spellcheck="false" @input=${set}></label>
+        <label>${t('version')}<input name="version" .value=${query.version ?? ''} size="8" spellcheck="false" @input=${set}></label>
+        <label>${t('service')}<input name="service" .value=${query.service ?? ''} spellcheck="false" @input=${set}></label>
         <label>${t('protocol')}<select name="protocol" @change=${set}><option value="">${t('all')}</option>
           ${protocols.map((p) => html`<option value=${p} ?selected=${p === query.protocol}>${p}</option>`)}</select></label>
         <output>${rows.total === undefined ? '' : t('clients.count', { n: rows.total })}</output>
       </form>
       ${fault(rows.error)}
       ${rows.total === 0 ? html`<p class="empty">${t('clients.none')}</p>` : html`<table id="clients" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
-        <thead><tr><th class="main">${t('client')}</th><th class="wide">${t('sdk')}</th><th class="number wide">${t('instances')}</th><th class="number wide">${t('subscriptions')}</th><th class="health">${t('pushes')}</th><th class="wide">${t('seen')}</th></tr></thead>
+        <thead><tr><th class="main">${t('client')}</th><th class="sdk wide">${t('sdk')}</th><th class="number wide">${t('instances')}</th><th class="number wide">${t('subscriptions')}</th><th class="health">${t('pushes')}</th><th class="time wider">${t('seen')}</th></tr></thead>
         ${rows.body((c, n) => html`<tr aria-rowindex=${n + 2}>
-          <td class="main"><a class="address" href=${link('clients', [c.id])}>${plain(c.address || c.id)}</a> <small>${plain(c.app ?? '')}</small></td>
-          <td class="wide">${plain(c.sdk || c.agent || t('unknown'))} ${plain(c.version ?? '')} <small>${c.protocol}</small></td>
+          <td class="main"><a class=${c.app ? '' : 'title address'} href=${link('clients', [c.id])}>${plain(c.app || c.address || c.id)}</a>${c.app ? html`<small class="address">${plain(c.ip || c.address)}</small>` : nothing}</td>
+          <td class="wide" title=${plain(c.agent ?? '')}>${plain(sdk(c.agent || t('unknown')))} <small>${c.protocol}</small></td>
           <td class="number wide">${number(c.registered)}</td><td class="number wide">${number(c.subscribed)}</td>
           <td class="health">${pushes(c.pushes)}</td>
-          <td class="wide">${c.sinceSeen === undefined ? nothing : t('ago', { time: lasting(c.sinceSeen) })}</td></tr>`)}
+          <td class="time wider">${c.sinceSeen === undefined ? nothing : ago(c.sinceSeen)}</td></tr>`)}
       </table>`}`,
   }
 }
@@ -97,9 +100,9 @@ function one(id, update) {
         ${fact(t('app'), plain(client.app ?? ''))}${fact(t('since'), client.since && when(client.since))}
         ${fact(t('pushes'), pushes(client.pushes))}</dl></section>
         <div class="columns">
-          <section><h2>${t('clients.registered', { n: client.registered })}</h2><ul>${client.instances.map((i) => html`<li>
-            <a class="address" href=${link('why', [i.namespace, i.group, i.service], { ip: i.ip, port: i.port, cluster: i.cluster })}>${plain(endpoint(i))}</a> <a href=${serviceLink(i)}>${name(i.service)}</a></li>`)}</ul></section>
-          <section><h2>${t('clients.subscribed', { n: client.subscribed })}</h2><ul>${client.subscriptions.map((s) => html`<li>
+          <section><h2>${t('clients.registered', { n: client.registered })}</h2><ul class="card">${client.instances.map((i) => html`<li>
+            <a class="address" href=${instanceLink(i, i)}>${plain(endpoint(i))}</a> <a href=${serviceLink(i)}>${name(i.service)}</a></li>`)}</ul></section>
+          <section><h2>${t('clients.subscribed', { n: client.subscribed })}</h2><ul class="card">${client.subscriptions.map((s) => html`<li>
             <a href=${serviceLink(s)}>${name(s.service)}</a> <small>${s.refused || s.problem || ''}</small></li>`)}</ul></section>
         </div>` : nothing}`,
   }

@@ -1,11 +1,12 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get } from '../api.js'
 import { cause, kind, state, subject, time } from '../event.js'
-import { t } from '../i18n.js'
+import { t, zone } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { link, rewrite } from '../route.js'
 import { scope } from '../session.js'
 import { fault, more } from '../ui.js'
+import { parseAddress } from './why.js'
 
 const page = 100 // entries
 const most = 2000 // entries on the page; with new ones, the oldest are removed
@@ -16,7 +17,7 @@ const kinds = [
   'namespace created', 'namespace updated', 'namespace removed', 'switch set', 'config changed', 'config fetched', 'account changed', 'access refused',
   'history started', 'history stopped', 'history lost',
 ]
-const quiet = kinds.filter((k) => !k.endsWith('subscribed')) // subscriptions are too many to show by default
+const quiet = kinds.filter((k) => !k.endsWith('subscribed') && k !== 'config fetched') // subscriptions are too many to show by default
 const ages = ['15m', '1h', '24h', '168h']
 
 // views shows the tabs of the history: the list of changes, and the registry in the past.
@@ -32,13 +33,15 @@ const identity = (e) => `${e.members?.[0] ?? ''} ${e.seq}`
 const following = (answer) => answer.next && (answer.position ?? answer.next)
 
 export default function history(to, update) {
-  let query = { ...scope(), ...Object.fromEntries(to.query) }
+  const [namespace, group, service] = to.parts // in the tab of a service
+  let query = Object.fromEntries(to.query)
   let events
   let next
   let error
+  const where = () => service ? { namespace, group, service } : { ...query.service && { namespace: '*', group: '*' }, ...scope() }
   const read = async (extra) => {
     const asked = query
-    const answer = await get('history', { ...query, kind: query.kind === 'all' ? '' : query.kind || quiet.join(), limit: page, ...extra })
+    const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || quiet.join(), limit: page, ...extra })
     return asked === query ? answer : undefined // the filter has changed meanwhile
   }
   // New entries are added on top; those that are there stay as they are.
@@ -83,19 +86,20 @@ export default function history(to, update) {
     rewrite({ [name]: value.trim() })
     restart()
   }
-  const field = (name, placeholder) => html`<label>${t(`history.${name}`)}<input name=${name} .value=${query[name] ?? ''} placeholder=${placeholder} spellcheck="false" @input=${set}></label>`
-  return {
+  const field = (name) => html`<label>${t(`history.${name}`)}<input name=${name} .value=${query[name] ?? ''} spellcheck="false" @input=${set}></label>`
+  const self = {
     follow: scope(),
     title: () => t('history'),
     refresh: () => refresher.request(),
     turn(to) {
-      query = { ...scope(), ...Object.fromEntries(to.query) }
+      query = Object.fromEntries(to.query)
       restart()
     },
     stop: () => refresher.stop(),
-    render: () => html`<h1 tabindex="-1">${t('history')}</h1>${views('history')}
+    render: () => html`<h1 tabindex="-1">${t('history')}</h1>${views('history')}${self.body()}`,
+    body: () => html`
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
-        ${field('service', 'orders')}${field('ip', '10.0.0.7')}${field('actor', 'alice')}${query.namespace ? field('namespace', 'public') : nothing}
+        ${service ? nothing : field('service')}${field('ip')}${field('actor')}
         <label>${t('kind')}<select name="kind" @change=${set}><option value="">${t('history.quiet')}</option><option value="all" ?selected=${query.kind === 'all'}>${t('all')}</option>
           ${kinds.map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</select></label>
         <label>${t('history.since')}<select name="since" @change=${set}><option value="">${t('history.always')}</option>
@@ -103,8 +107,9 @@ export default function history(to, update) {
       </form>
       ${fault(error)}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
-      ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')}</th><th>${t('kind')}</th><th>${t('history.what')}</th><th class="wide">${t('cause')}</th></tr></thead>
-        <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="wide">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}
+      ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('cause')}</th></tr></thead>
+        <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="muted">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}
       ${more(next, older)}`,
   }
+  return self
 }

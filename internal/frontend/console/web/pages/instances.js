@@ -2,12 +2,15 @@ import { html, nothing } from '../lit/lit-html.js'
 import { buttons, enable, keyOf } from '../actions.js'
 import { get, ofService } from '../api.js'
 import { cause, time } from '../event.js'
-import { lasting, number, t } from '../i18n.js'
+import { ago, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { keeper, pairs, standing } from '../instance.js'
-import { link, rewrite } from '../route.js'
+import { mayChange } from '../rights.js'
+import { Rollout } from '../rollout.js'
+import { instanceLink, rewrite, serviceLink } from '../route.js'
 import { Rows } from '../rows.js'
 import { endpoint, plain, search } from '../ui.js'
+import { sorter } from '../widgets.js'
 
 const pause = 5e3 // between updates of the age of heartbeats
 const most = 10_000 // instances in one answer
@@ -16,7 +19,7 @@ const most = 10_000 // instances in one answer
 export default function instances(s, to, update, summarize) {
   let query = Object.fromEntries(to)
   const picked = new Map() // the chosen instances by their key
-  const ask = (offset, limit) => get('instances', { ...ofService(s), search: query.search, problems: query.problems, cluster: query.cluster, offset, limit })
+  const ask = (offset, limit) => get('instances', { ...ofService(s), search: query.search, problems: query.problems, cluster: query.cluster, order: query.order, reverse: query.reverse, offset, limit })
   const rows = new Rows('instances', async (offset, limit) => {
     const a = await ask(offset, limit)
     summarize(a.summary)
@@ -24,6 +27,7 @@ export default function instances(s, to, update, summarize) {
     return { items: a.instances, total: a.total, clusters: a.clusters }
   }, keyOf, update)
   const timer = setInterval(() => rows.refresh(), pause)
+  const rollout = new Rollout(s, update)
   let removed = []
   const gone = new Refresher(async () => {
     try {
@@ -53,45 +57,50 @@ export default function instances(s, to, update, summarize) {
     get error() { return rows.total === undefined ? rows.error : undefined },
     refresh() {
       rows.refresh()
+      rollout.refresh()
       gone.request()
     },
     stop() {
       clearInterval(timer)
+      rollout.stop()
       gone.stop()
       rows.stop()
     },
     render: () => html`
-      <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
+      ${rollout.render((text) => set({ search: text }))}
+      <div class="toolbar"><form class="filters" ?inert=${picked.size > 0} role="search" @submit=${(event) => event.preventDefault()}>
         ${search(query.search ?? '', t('instances.search'), (text) => set({ search: text }))}
-        ${rows.answer?.clusters.length > 1 ? html`<label>${t('cluster')}<select name="cluster" @change=${(event) => set({ cluster: event.target.value })}>
-          <option value="">${t('all')}</option>${rows.answer.clusters.map((c) => html`<option ?selected=${c === query.cluster}>${c}</option>`)}</select></label>` : nothing}
+        ${rows.answer?.clusters.length > 1 ? html`<select name="cluster" aria-label=${t('cluster')} @change=${(event) => set({ cluster: event.target.value })}>
+          <option value="">${t('clusters.all')}</option>${rows.answer.clusters.map((c) => html`<option ?selected=${c === query.cluster}>${c}</option>`)}</select>` : nothing}
         <label class="check"><input type="checkbox" name="problems" .checked=${query.problems === 'true'} @change=${(event) => set({ problems: event.target.checked ? 'true' : '' })}>${t('instances.problems')}</label>
         <output>${rows.total === undefined ? '' : t('count.instances', { n: rows.total })}</output>
       </form>
       ${picked.size ? html`<div class="actions" role="toolbar" aria-label=${t('actions')}><span>${t('picked', { n: picked.size })}</span>${buttons(s, [...picked.values()])}
-        <button class="quiet" @click=${() => pickAll(false)}>${t('pick.none')}</button></div>` : nothing}
-      ${rows.total === 0 ? html`<p class="empty">${query.search || query.problems || query.cluster ? t('instances.none') : t('instances.empty')}</p>` : list(s, rows, picked, pick, pickAll)}
-      ${removed.length ? html`<section class="removed"><h2>${t('instances.removed')}</h2><ul>${removed.map((e) => html`<li>${time(e.time)}
-        <a class="address" href=${link('why', [s.namespace, s.group, s.service], { ip: e.instance.ip, port: e.instance.port, cluster: e.instance.cluster })}>${plain(endpoint(e.instance))}</a> ${cause(e.cause)}</li>`)}</ul>
-        <p><a href=${link('history', [], { ...s, kind: 'removed' })}>${t('why.all')}</a></p></section>` : nothing}`,
+        <button class="quiet" @click=${() => pickAll(false)}>${t('pick.none')}</button></div>` : nothing}</div>
+      ${rows.total === 0 ? html`<p class="empty">${query.search || query.problems || query.cluster ? t('instances.none') : t('instances.empty')}</p>` : list(s, rows, picked, pick, pickAll, rollout, sorter(query, 'address', set))}
+      ${removed.length ? html`<section class="removed"><h2>${t('instances.removed')}</h2><ul class="card">${removed.map((e) => html`<li>${time(e.time)}
+        <a class="address" href=${instanceLink(s, e.instance)}>${plain(endpoint(e.instance))}</a> ${cause(e.cause)}</li>`)}</ul>
+        <p><a href=${serviceLink(s, { tab: 'history', kind: 'removed' })}>${t('why.all')}</a></p></section>` : nothing}`,
   }
 }
 
-function list(s, rows, picked, pick, pickAll) {
-  return html`<table id="instances" class="long tall" aria-rowcount=${(rows.total ?? 0) + 1}>
+function list(s, rows, picked, pick, pickAll, rollout, header) {
+  const writable = mayChange(s)
+  const counted = (pair) => pair.startsWith(`${rollout.key}=`)
+  return html`<table id="instances" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
     <thead><tr>
-      <th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0 && picked.size === rows.total} .indeterminate=${picked.size > 0 && picked.size < rows.total} @change=${(event) => pickAll(event.target.checked)}></th>
-      <th class="main">${t('address')}</th><th class="health">${t('state')}</th><th class="number wide">${t('weight')}</th>
-      <th class="wide">${t('metadata')}</th><th class="wide">${t('client')}</th><th class="wide">${t('heartbeat')}</th><td class="act"></td></tr></thead>
+      ${writable ? html`<th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0 && picked.size === rows.total} .indeterminate=${picked.size > 0 && picked.size < rows.total} @change=${(event) => pickAll(event.target.checked)}></th>` : nothing}
+      ${header('address', t('address'), 'main')}${header('problems', t('state'), 'health')}${header('weight', t('weight'), 'number wide')}
+      <th class="wider">${t('metadata')}</th><th class="client wide">${t('client')}</th><th class="age wide">${t('age')}</th>${writable ? html`<td class="act wide"></td>` : nothing}</tr></thead>
     ${rows.body((i, n) => html`<tr aria-rowindex=${n + 2}>
-      <td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(endpoint(i)) })} .checked=${picked.has(keyOf(i))} @change=${(event) => pick(i, event.target.checked)}></td>
-      <td class="main"><a class="address" href=${link('why', [s.namespace, s.group, s.service], { ip: i.ip, port: i.port, cluster: i.cluster })}>${plain(endpoint(i))}</a>
-        <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster} ${i.ephemeral ? nothing : t('persistent')}</small></td>
+      ${writable ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(endpoint(i)) })} .checked=${picked.has(keyOf(i))} @change=${(event) => pick(i, event.target.checked)}></td>` : nothing}
+      <td class="main"><div class="title"><a class="address" href=${instanceLink(s, i)}>${plain(endpoint(i))}</a>
+        <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster} ${i.ephemeral ? nothing : t('persistent')}</small></div></td>
       <td class="health">${standing(i)}</td>
-      <td class="number wide">${number(i.weight, 2)}${i.override?.weight === undefined ? nothing : html`<small>${t('by.operator')}</small>`}</td>
-      <td class="wide data" title=${pairs(i.metadata).map(plain).join('\n')}>${pairs(i.metadata).map((pair) => html`<bdi>${plain(pair)}</bdi> `)}</td>
-      <td class="wide">${plain(keeper(i))}</td>
-      <td class="wide">${i.sinceBeat === undefined ? t(i.ephemeral ? 'connected' : 'probed') : t('ago', { time: lasting(i.sinceBeat) })}</td>
-      <td class="act"><button @click=${() => enable(s, [i], !i.enabled)}>${t(i.enabled ? 'disable' : 'enable')}</button></td></tr>`)}
+      <td class="number wide" title=${i.override?.weight === undefined ? nothing : t('by.operator')}>${number(i.weight, 2)}${i.override?.weight === undefined ? nothing : html`<small>${t('overridden.short')}</small>`}</td>
+      <td class="wider" title=${pairs(i.metadata).map(plain).join('\n')}><div class="chips">${pairs(i.metadata).sort((a, b) => counted(b) - counted(a)).slice(0, 8).map((pair) => html`<bdi>${plain(pair)}</bdi>`)}</div></td>
+      <td class="wide" title=${plain(keeper(i))}>${plain(keeper(i))}<small>${i.sinceBeat === undefined ? t(i.ephemeral ? 'connected' : 'probed') : ago(i.sinceBeat)}</small></td>
+      <td class="wide">${rollout.age(i)}</td>
+      ${writable ? html`<td class="act wide"><button @click=${() => enable(s, [i], !i.enabled)}>${t(i.enabled ? 'disable' : 'enable')}</button></td>` : nothing}</tr>`)}
   </table>`
 }

@@ -1,17 +1,19 @@
 import { html, nothing } from '../lit/lit-html.js'
-import { get } from '../api.js'
-import { number, t } from '../i18n.js'
+import { get, send } from '../api.js'
+import { rollcall } from '../commands.js'
+import { ago, has, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
-import { fault, mark, plain } from '../ui.js'
+import { self } from '../session.js'
+import { ask, fault, mark, plain, say } from '../ui.js'
 
 const pause = 5e3 // between updates
 
 export default function members(_, update) {
-  let list
+  let answer
   let error
   const refresher = new Refresher(async () => {
     try {
-      list = (await get('members')).members
+      answer = await get('members')
       error = undefined
     } catch (e) {
       error = e
@@ -27,8 +29,30 @@ export default function members(_, update) {
       refresher.stop()
     },
     render: () => html`<h1 tabindex="-1">${t('members')}</h1>${fault(error)}
-      ${list ? html`<table class="plain"><thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('role')}</th><th class="number">${t('member.lag')}</th></tr></thead>
-        <tbody>${list.map((m) => html`<tr><td><span class="address">${plain(m.server || m.address)}</span> ${m.self ? html`<small>${t('member.self')}</small>` : nothing}</td>
-          <td>${mark(m.state === 'up' ? 'ok' : 'bad', t(`member.${m.state}`))}</td><td>${t(`member.${m.role}`)}</td><td class="number">${number(m.lag)}</td></tr>`)}</tbody></table>` : nothing}`,
+      ${answer?.members.length > 1 ? html`<p>${!answer.leader ? mark('bad', t('cluster.leaderless')) : mark(answer.tolerates ? 'ok' : 'warn', t(answer.tolerates ? 'members.tolerates' : 'members.fragile', { n: answer.tolerates }))}</p>` : nothing}
+      ${answer ? html`<table class="plain"><thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('role')}</th><th>${t('version')}</th>
+        <th class="number">${t('clients')}</th><th class="number">${t('member.lag')}</th><th>${t('member.seen')}</th><td></td></tr></thead>
+        <tbody>${answer.members.map((m) => row(m, answer.members.length > 1, refresher))}</tbody></table>` : nothing}
+      ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${p.text}<br>${p.advice}</p>`))}`,
   }
+}
+
+function row(m, clustered, refresher) {
+  const up = m.state === 'up'
+  const server = plain(m.server || m.address)
+  const drain = () => ask({
+    title: t('member.drain.title', { server }),
+    action: t('member.drain'),
+    body: () => html`<p>${t('member.drain.why')}</p>`,
+    command: () => rollcall(['members', 'drain', m.id]),
+    async run() {
+      say(t('member.drain.done', await send('POST', `members/${encodeURIComponent(m.id)}/drain`)))
+      refresher.request()
+    },
+  })
+  return html`<tr><td><span class="address">${server}</span> ${m.self ? html`<span class="badge">${t('member.self')}</span>` : nothing}<br><small class="data">${plain(m.id)}</small></td>
+    <td>${mark(up ? 'ok' : 'bad', t(`member.${m.state}`))}${m.drained ? mark('off', t('member.drained')) : nothing}</td><td>${t(`member.${m.role}`)}</td><td>${m.version && m.version !== 'unknown' ? plain(m.version) : '–'}</td>
+    <td class="number" data-label=${t('clients')}>${up && m.clients !== undefined ? number(m.clients) : '–'}</td><td class="number" data-label=${t('member.lag')}>${up ? number(m.lag) : '–'}</td>
+    <td>${m.self || !m.seen ? '–' : ago(Date.now() - m.seen)}</td>
+    <td class="number">${self.admin && clustered && up && !m.drained ? html`<button @click=${drain}>${t('member.drain')}</button>` : nothing}</td></tr>`
 }

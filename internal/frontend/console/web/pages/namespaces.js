@@ -1,4 +1,5 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { readAbout } from '../about.js'
 import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { number, t } from '../i18n.js'
@@ -10,6 +11,7 @@ export default function namespaces(_, update) {
   let list
   let error
   const set = (answer) => {
+    if (list && JSON.stringify(list.map((n) => n.name)) !== JSON.stringify(answer.namespaces.map((n) => n.name))) readAbout()
     list = answer.namespaces
     update()
   }
@@ -27,12 +29,13 @@ export default function namespaces(_, update) {
     title: () => t('namespaces'),
     refresh: () => refresher.request(),
     stop: () => refresher.stop(),
-    render: () => html`<div class="head"><h1 tabindex="-1">${t('namespaces')}</h1><button @click=${() => edit(undefined, set)}>${t('namespace.create')}</button></div>
+    render: () => html`<div class="head"><h1 tabindex="-1">${t('namespaces')}</h1><button class="primary" @click=${() => edit(undefined, set)}>${t('namespace.create')}</button></div>
       ${fault(error)}
-      ${list ? html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th class="wide">${t('id')}</th><th class="number">${t('services')}</th><td></td></tr></thead>
+      ${list ? html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th>${t('id')}</th><th class="number">${t('services')}</th><th class="number">${t('configs')}</th><td></td></tr></thead>
         <tbody>${list.map((n) => html`<tr>
           <td><a href=${link('services', [], { namespace: n.id })}>${name(n.name)}</a> <small>${plain(n.description ?? '')}${n.listed ? nothing : t('namespace.unlisted')}</small></td>
-          <td class="wide"><code>${plain(n.id)}</code></td><td class="number">${number(n.services)}</td>
+          <td><code>${plain(n.id)}</code></td><td class="number" data-label=${t('services')}>${number(n.services)}</td>
+          <td class="number" data-label=${t('configs')}><a href=${link('configs', [], { namespace: n.id })}>${number(n.configs ?? 0)}</a></td>
           <td class="number">${n.id === 'public' || !n.listed ? nothing : html`<button @click=${() => edit(n, set)}>${t('change')}</button> <button class="danger" @click=${() => remove(n, set)}>${t('delete')}</button>`}</td></tr>`)}</tbody></table>` : nothing}`,
   }
 }
@@ -45,7 +48,7 @@ function edit(n, set) {
       ${n ? nothing : html`<label>${t('id')}<input name="id" pattern="[A-Za-z0-9_\\-]{1,64}" placeholder=${t('namespace.id')}></label>`}
       <label>${t('name')}<input name="name" required value=${n?.name ?? ''}></label>
       <label>${t('description')}<input name="description" value=${n?.description ?? ''}></label>`,
-    command: (form) => rollcall(['namespaces', n ? 'rename' : 'create', n?.id ?? (form.get('id') || 'ID')],
+    command: (form) => rollcall(['namespaces', n ? 'rename' : 'add', n?.id ?? (form.get('id') || 'ID')],
       { name: form.get('name'), description: form.get('description') === n?.description ? '' : form.get('description') }),
     async run(form) {
       set(await (n ? send('PUT', `namespaces/${encodeURIComponent(n.id)}`, {}, Object.fromEntries(form)) : send('POST', 'namespaces', {}, Object.fromEntries(form))))

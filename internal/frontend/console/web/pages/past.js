@@ -1,10 +1,11 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { namespaceName } from '../about.js'
 import { get, ofService } from '../api.js'
 import { ofService as command, rollcall } from '../commands.js'
 import { cause, time } from '../event.js'
 import { number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
-import { link, rewrite, serviceLink } from '../route.js'
+import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { scope } from '../session.js'
 import { command as shown, endpoint, fault, mark, name, plain, search } from '../ui.js'
 import { views } from './history.js'
@@ -70,7 +71,7 @@ export default function past(to, update) {
     },
     stop: () => refresher.stop(),
     render: () => html`
-      ${s ? html`<nav class="path" aria-label=${t('path')}><a href=${link('past', [], { at: query.at })}>${t('past')}</a> / ${name(namespace)} / ${name(group)}</nav>
+      ${s ? html`<nav class="path" aria-label=${t('path')}><a href=${link('past', [], { at: query.at })}>${t('past')}</a> / ${name(namespaceName(namespace))} / ${name(group)}</nav>
         <div class="head"><h1 tabindex="-1">${name(service)}</h1><p><a href=${serviceLink(s)}>${t('past.today')}</a></p></div>`
         : html`<h1 tabindex="-1">${t('history')}</h1>${views('past')}`}
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
@@ -112,7 +113,7 @@ function services(answer) {
   return html`<table class="plain" id="past"><thead><tr><th>${t('service')}</th><th class="number">${t('past.then')}</th><th class="number">${t('past.now')}</th><th>${t('past.since')}</th></tr></thead>
     <tbody>${answer.services.map((s) => html`<tr>
       <td><a href=${link('past', [s.namespace, s.group, s.service], { at: answer.at })}>${name(s.service)}</a>
-        <small>${s.group === 'DEFAULT_GROUP' ? nothing : name(s.group)} ${s.namespace === 'public' ? nothing : name(s.namespace)}</small></td>
+        <small>${s.group === 'DEFAULT_GROUP' ? nothing : name(s.group)} ${s.namespace === 'public' ? nothing : name(namespaceName(s.namespace))}</small></td>
       <td class="number">${s.difference === 'added' ? '–' : number(s.then)}</td><td class="number">${s.difference === 'removed' ? '–' : number(s.now)}</td>
       <td>${s.difference === 'added' || s.difference === 'removed' ? mark(signs[s.difference], t(`past.service.${s.difference}`))
         : s.difference ? html`${count('added', s.added)}${count('removed', s.removed)}${count('changed', s.changed)}` : difference()}</td></tr>`)}</tbody></table>`
@@ -123,7 +124,7 @@ function instances(s, answer) {
   return html`${total ? html`<p>${t('past.counts', { then: total.then, now: total.now })}</p>` : nothing}
     <table class="plain" id="past"><thead><tr><th>${t('address')}</th><th>${t('past.then')}</th><th>${t('past.now')}</th><th>${t('past.since')}</th></tr></thead>
     <tbody>${answer.instances.map((i) => html`<tr>
-      <td><a class="address" href=${link('why', [s.namespace, s.group, s.service], { ip: i.ip, port: i.port, cluster: i.cluster })}>${plain(endpoint(i))}</a> <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster}</small></td>
+      <td><a class="address" href=${instanceLink(s, i)}>${plain(endpoint(i))}</a> <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster}</small></td>
       <td>${state(i.then, i.now)}</td><td>${state(i.now, i.then)}</td>
       <td>${difference(i.difference)} ${i.event ? html`<small>${time(i.event.time)} · ${cause(i.event.cause)}</small>` : nothing}</td></tr>`)}</tbody></table>`
 }

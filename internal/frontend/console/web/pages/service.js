@@ -1,12 +1,22 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { namespaceName } from '../about.js'
 import { t } from '../i18n.js'
 import { link, serviceLink } from '../route.js'
 import { fault, health, name, plain } from '../ui.js'
+import { available } from '../widgets.js'
+import history from './history.js'
 import instances from './instances.js'
 import settings from './settings.js'
 import subscribers from './subscribers.js'
+import why from './why.js'
 
-const tabs = { instances, subscribers, settings }
+// inside makes a tab of a page that has a body without its heading.
+const inside = (page) => (s, query, update) => {
+  const p = page({ parts: [s.namespace, s.group, s.service], query }, update)
+  return { ...p, render: p.body }
+}
+
+const tabs = { instances, subscribers, history: inside(history), why: inside(why), settings }
 
 export default function service(to, update) {
   const [namespace, group, own] = to.parts
@@ -20,6 +30,7 @@ export default function service(to, update) {
     tab?.stop?.()
     chosen = wanted
     tab = tabs[wanted](s, next.query, update, (a) => { summary = a })
+    if (wanted !== 'instances') summary = undefined // only this tab keeps it up to date
   }
   choose(to)
   return {
@@ -33,12 +44,10 @@ export default function service(to, update) {
     stop: () => tab.stop?.(),
     render: () => html`
       <nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> /
-        <a href=${link('services', [], { namespace })}>${name(namespace)}</a> / ${name(group)}</nav>
-      <div class="head"><h1 tabindex="-1">${name(s.service)}</h1>${summary ? html`<p>${health(summary)}</p>` : nothing}</div>
+        <a href=${link('services', [], { namespace })}>${name(namespaceName(namespace))}</a> / ${name(group)}</nav>
+      <div class="head"><h1 tabindex="-1">${name(s.service)}</h1>${summary ? html`<p class="marks">${available(summary)}${health(summary)}</p>` : nothing}</div>
       <nav class="tabs" aria-label=${t('service')}>
         ${Object.keys(tabs).map((key) => html`<a href=${serviceLink(s, { tab: key === 'instances' ? '' : key })} aria-current=${key === chosen ? 'page' : nothing}>${t(key)}</a>`)}
-        <a href=${link('why', [namespace, group, s.service])}>${t('why')}</a>
-        <a href=${link('history', [], s)}>${t('history')}</a>
       </nav>
       ${missing(tab.error)}
       ${tab.error ? nothing : tab.render()}`,
@@ -49,5 +58,5 @@ export default function service(to, update) {
 // other groups and namespaces.
 function missing(error) {
   return html`${fault(error)}${error?.elsewhere?.length ? html`<p>${t('elsewhere')}</p>
-    <ul>${error.elsewhere.map((s) => html`<li><a href=${serviceLink(s)}>${name(`${s.group}@@${s.service}`)}</a> ${name(s.namespace)}</li>`)}</ul>` : nothing}`
+    <ul>${error.elsewhere.map((s) => html`<li><a href=${serviceLink(s)}>${name(`${s.group}@@${s.service}`)}</a> ${name(namespaceName(s.namespace))}</li>`)}</ul>` : nothing}`
 }

@@ -3,6 +3,7 @@ import { lines, readMetadata } from '../actions.js'
 import { get, ofService, send } from '../api.js'
 import { metadataWords, ofService as serviceCommand } from '../commands.js'
 import { t } from '../i18n.js'
+import { mayChange } from '../rights.js'
 import { link } from '../route.js'
 import { ask, command, fault, name, plain, say } from '../ui.js'
 
@@ -41,20 +42,20 @@ export default function settings(s, _, update) {
     get error() { return error },
     refresh() {}, // an update would overwrite the user's input
     render: () => now ? html`
-      <form class="card" @submit=${save} @input=${entered}>
+      <form class="card" @submit=${save} @input=${entered}><fieldset ?disabled=${!mayChange(s)}>
         <label>${t('threshold')}<input name="protectThreshold" type="number" min="0" max="1" step="any" required value=${now.protectThreshold}></label>
         <p class="muted">${t('threshold.why')}</p>
-        <label>${t('selector')}<input name="selector" value=${now.selector} spellcheck="false" placeholder="CONSUMER.label.zone = PROVIDER.label.zone"></label>
+        <label>${t('selector')}<input name="selector" value=${now.selector} spellcheck="false" placeholder=${t('example', { text: 'CONSUMER.label.zone = PROVIDER.label.zone' })}></label>
         <label>${t('metadata')}<textarea name="metadata" rows="4" spellcheck="false" .defaultValue=${lines(now.metadata)}></textarea></label>
         <label class="check"><input type="checkbox" name="disabled" ?checked=${now.disabled}>${t('service.disabled')}</label>
         ${command(equivalent)}
         ${fault(problem)}
-        <footer><button type="button" class="danger" @click=${() => remove(s)}>${t('service.delete')}</button><button class="primary">${t('save')}</button></footer>
-      </form>
+        ${mayChange(s) ? html`<footer><button type="button" class="danger" @click=${() => remove(s)}>${t('service.delete')}</button><button class="primary">${t('save')}</button></footer>` : nothing}
+      </fieldset></form>
       ${now.clusters.length ? html`<section><h2>${t('clusters')}</h2><table class="plain">
         <thead><tr><th>${t('cluster')}</th><th>${t('probe')}</th><td></td></tr></thead>
         <tbody>${now.clusters.map((c) => html`<tr><td>${name(c.name)}</td><td>${probe(c)}</td>
-          <td class="number"><button @click=${() => change(s, c, (a) => { now = a; update() })}>${t('change')}</button></td></tr>`)}</tbody></table>
+          <td class="number">${mayChange(s) ? html`<button @click=${() => change(s, c, (a) => { now = a; update() })}>${t('change')}</button>` : nothing}</td></tr>`)}</tbody></table>
         <p class="muted">${t('probe.why')}</p></section>` : nothing}` : nothing,
   }
 }
@@ -96,7 +97,7 @@ function change(s, c, changed) {
     body: () => html`
       <label>${t('probe')}<select name="probe">${['tcp', 'http', 'none'].map((kind) => html`<option value=${kind} ?selected=${kind === c.probe}>${t(`probe.${kind}`)}</option>`)}</select></label>
       <label>${t('probe.port.field')}<input name="port" type="number" min="0" max="65535" value=${c.port}></label>
-      <label>${t('probe.path')}<input name="path" value=${c.path ?? ''} placeholder="/healthz"></label>
+      <label>${t('probe.path')}<input name="path" value=${c.path ?? ''} placeholder=${t('example', { text: '/healthz' })}></label>
       <label>${t('probe.status')}<input name="status" type="number" min="0" max="599" value=${c.status ?? 200}></label>`,
     command: (form) => serviceCommand(['service', 'probe'], s, { cluster: c.name === 'DEFAULT' ? '' : c.name, kind: form.get('probe'), port: form.get('port'),
       ...(form.get('probe') === 'http' ? { path: form.get('path'), status: form.get('status') } : {}) }),

@@ -1,7 +1,8 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, ofService } from '../api.js'
-import { lasting, t, when } from '../i18n.js'
+import { lasting, short, t } from '../i18n.js'
 import { link } from '../route.js'
+import { sdk } from '../instance.js'
 import { Rows } from '../rows.js'
 import { mark, plain } from '../ui.js'
 
@@ -17,13 +18,13 @@ export default function subscribers(s, _, update) {
     get error() { return rows.total === undefined ? rows.error : undefined },
     refresh: () => rows.refresh(),
     stop: () => rows.stop(),
-    render: () => rows.total === 0 ? html`<p class="empty">${t('subscribers.empty')}</p>` : html`<table id="subscribers" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
-      <thead><tr><th class="main">${t('client')}</th><th class="wide">${t('address')}</th><th class="health">${t('state')}</th><th class="wide">${t('since')}</th></tr></thead>
+    render: () => rows.total === 0 ? html`<p class="empty">${t('subscribers.empty')}</p>` : html`<p class="muted">${t('subscribers.count', { n: rows.total ?? 0 })}</p><table id="subscribers" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
+      <thead><tr><th class="main">${t('app')}</th><th class="sdk wide">${t('sdk')}</th><th class="health">${t('state')}</th><th class="time wide">${t('since')}</th></tr></thead>
       ${rows.body((r, n) => html`<tr aria-rowindex=${n + 2}>
-        <td class="main">${r.client ? html`<a href=${link('clients', [r.client])}>${plain(r.agent || r.client)}</a>` : plain(r.agent || r.address)}</td>
-        <td class="wide">${r.address} <small>${r.protocol}</small></td>
+        <td class="main">${r.client ? html`<a href=${link('clients', [r.client])}>${plain(r.app || r.address)}</a>` : plain(r.app || r.address)}${r.app ? html`<small class="address">${r.address}</small>` : nothing}</td>
+        <td class="wide">${plain(sdk(r.agent ?? ''))} <small>${r.protocol}</small></td>
         <td class="health">${learned(r)}</td>
-        <td class="wide">${r.since ? when(r.since) : nothing}</td></tr>`)}
+        <td class="time wide">${r.since ? short(r.since) : nothing}</td></tr>`)}
     </table>`,
   }
 }

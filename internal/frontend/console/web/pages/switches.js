@@ -1,7 +1,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
-import { t } from '../i18n.js'
+import { has, t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
 
@@ -52,7 +52,7 @@ function change(key, was, set) {
     title: t(`switch.${key}`),
     action: flag ? t(was ? 'turn.off' : 'turn.on') : t('save'),
     danger: flag && was,
-    body: () => flag ? html`<p>${t(was ? 'switch.turn.off' : 'switch.turn.on', { name: key })}</p>` : html`<label>${t('value')}<input name="value" required value=${was ?? ''}></label>`,
+    body: () => flag ? html`<p>${t(was ? 'switch.turn.off' : 'switch.turn.on', { name: key })}</p>${has(`switch.${key}.${!was}`) ? html`<p class="banner bad">${t(`switch.${key}.${!was}`)}</p>` : nothing}` : html`<label>${t('value')}<input name="value" required value=${was ?? ''}></label>`,
     command: (form) => rollcall(['switches', key, wanted(form)]),
     async run(form) {
       set(await send('PUT', `switches/${key}`, {}, { value: wanted(form) }))

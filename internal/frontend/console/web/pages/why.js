@@ -1,14 +1,17 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { namespace as chosen, namespaceName } from '../about.js'
 import { buttons } from '../actions.js'
 import { get, ofService } from '../api.js'
 import { rollcall, serviceName } from '../commands.js'
-import { cause, kind, state, time } from '../event.js'
-import { lasting, number, t } from '../i18n.js'
-import { keeper, pairs, standing } from '../instance.js'
+import { cause, kind, state, subject, time } from '../event.js'
+import { ago, number, t } from '../i18n.js'
+import { keeper, sdk, standing } from '../instance.js'
 import { Refresher } from '../live.js'
-import { link, serviceLink } from '../route.js'
-import { summary, verdict } from '../summary.js'
+import { mayChange } from '../rights.js'
+import { instanceLink, link, serviceLink } from '../route.js'
+import { finding, summary, verdict } from '../summary.js'
 import { command, endpoint, fault, name, plain } from '../ui.js'
+import { metadataTable } from '../widgets.js'
 import { learned } from './subscribers.js'
 
 const most = 20 // candidates and subscribers that are shown
@@ -34,9 +37,11 @@ export default function why(to, update) {
     }
     update()
   })
+  const body = () => html`${fault(error)}${answer ? content(s, instance, answer) : nothing}`
   return {
+    body,
     follow: service && { ...s, ip: instance.ip },
-    title: () => service ? `${t('why')} ${plain(instance.ip ? endpointOf(instance) : service)}` : t('why'),
+    title: () => service ? plain(instance.ip ? endpointOf(instance) : service) : t('why'),
     refresh: () => service && refresher.request(),
     turn(next) {
       instance = addressOf(next.query)
@@ -45,12 +50,11 @@ export default function why(to, update) {
     },
     stop: () => refresher.stop(),
     render: () => html`
-      ${service ? html`<nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> / ${name(namespace)} / ${name(group)} / <a href=${serviceLink(s)}>${name(service)}</a></nav>` : nothing}
+      ${service ? html`<nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> / ${name(namespaceName(namespace))} / ${name(group)} / <a href=${serviceLink(s)}>${name(service)}</a></nav>` : nothing}
       <h1 tabindex="-1">${service ? name(instance.ip ? endpointOf(instance) : service) : t('why')}</h1>
       ${service ? nothing : html`<p class="muted">${t('why.what')}</p>`}
-      ${form(s, instance)}
-      ${fault(error)}
-      ${answer ? content(s, instance, answer) : nothing}`,
+      ${to.page === 'why' ? form(s, instance) : nothing}
+      ${body()}`,
   }
 }
 
@@ -63,23 +67,27 @@ function endpointOf(i) {
 }
 
 // parseAddress splits IP:PORT or [IPv6]:PORT. The port may be missing.
-function parseAddress(text) {
+export function parseAddress(text) {
   const [, ip, port] = /^\[(.*)\](?::(\d+))?$/.exec(text) ?? /^([^:]*):(\d+)$/.exec(text) ?? [text, text]
   return { ip, port }
 }
 
 // form shows the fields for the service and the address to explain.
 function form(s, instance) {
-  const submit = (event) => {
+  const submit = async (event) => {
     event.preventDefault()
     const data = new FormData(event.target)
     const [, group, service] = /^(?:(.*?)@@)?(.*)$/.exec(data.get('service').trim())
-    location.hash = link('why', [data.get('namespace').trim() || 'public', group || 'DEFAULT_GROUP', service], parseAddress(data.get('address').trim()))
+    // Without a namespace or group, take the service of this name wherever it is.
+    const { services } = await get('services', { namespace: chosen, group, search: service }).catch(() => ({ services: [] }))
+    const rank = (o) => (o.namespace === s.namespace) + (o.group === 'DEFAULT_GROUP')
+    const [found] = services.filter((o) => o.service === service).sort((a, b) => rank(b) - rank(a))
+    const parts = [found?.namespace ?? (chosen === '*' ? s.namespace : chosen), found?.group ?? (group || 'DEFAULT_GROUP'), service]
+    location.hash = link('why', parts, parseAddress(data.get('address').trim()))
   }
   return html`<form class="filters" @submit=${submit}>
-    <label>${t('service')}<input name="service" required .value=${s.service ? serviceName(s) : ''} placeholder="orders" spellcheck="false"></label>
-    <label>${t('address')}<input name="address" .value=${instance.ip ? endpointOf(instance) : ''} placeholder="10.0.0.7:8080" spellcheck="false"></label>
-    <label>${t('namespace')}<input name="namespace" .value=${s.namespace} spellcheck="false"></label>
+    <label>${t('service')}<input name="service" required .value=${s.service ? serviceName(s) : ''} class="long" spellcheck="false"></label>
+    <label>${t('address')}<input name="address" .value=${instance.ip ? endpointOf(instance) : ''} placeholder=${t('why.address')} spellcheck="false"></label>
     <button class="primary">${t('explain')}</button></form>`
 }
 
@@ -88,33 +96,41 @@ function content(s, instance, e) {
   const words = [serviceName(s)]
   if (instance.ip) words.push(endpointOf(instance))
   return html`
-    <section class="card answer">${summary(s, instance.ip && endpointOf(instance), e).map((line, i) => i ? html`<p>${line}</p>` : html`<p><strong>${line}</strong></p>`)}</section>
+    <section class="card answer ${tone(instance, e)}">${summary(s, instance.ip && endpointOf(instance), e).map((line, i) => i ? html`<p>${line}</p>` : html`<p><strong>${line}</strong></p>`)}</section>
+    ${e.fetches?.length ? html`<section><h2>${t('why.fetches')}</h2><ul class="card lines">${e.fetches.map((f) => html`<li><span>${subject(f)}</span>${time(f.time)}</li>`)}</ul></section>` : nothing}
     ${alone ? facts(s, alone) : nothing}
-    ${e.elsewhere?.length ? html`<p>${t('elsewhere')}</p><ul>${e.elsewhere.map((o) => html`<li><a href=${link('why', [o.namespace, o.group, o.service], instance)}>${name(serviceName(o))}</a> <small>${name(o.namespace)}</small></li>`)}</ul>` : nothing}
+    ${e.elsewhere?.length ? html`<p>${t('elsewhere')}</p><ul>${e.elsewhere.map((o) => html`<li><a href=${link('why', [o.namespace, o.group, o.service], instance)}>${name(serviceName(o))}</a> <small>${name(namespaceName(o.namespace))}</small></li>`)}</ul>` : nothing}
     <div class="columns">
       <section><h2>${t('why.timeline')}</h2>${timeline(e)}
-        <p><a href=${link('history', [], { ...s, ip: instance.ip, port: instance.port })}>${t('why.all')}</a></p></section>
+        <p><a href=${serviceLink(s, { tab: 'history', ip: instance.ip && endpointOf(instance) })}>${t('why.all')}</a></p></section>
       <section><h2>${t('why.told')}</h2>${told(e.subscribers)}</section>
     </div>
     ${alone || !e.candidates.length ? nothing : candidates(s, e)}
     ${command(rollcall(['why', ...words], { namespace: s.namespace === 'public' ? '' : s.namespace }))}`
 }
 
+// tone returns the colour of the answer.
+function tone(instance, e) {
+  const fine = e.candidates.filter((c) => finding(c) === 'sum.kept').length
+  if (!fine) return 'bad'
+  return fine < e.candidates.length ? 'warn' : 'ok'
+}
+
 // facts shows the details of an instance, and the buttons to change it.
 function facts(s, i) {
   const fact = (label, value) => value === '' || value === undefined ? nothing : html`<div><dt>${label}</dt><dd>${value}</dd></div>`
   return html`<section class="card">
-    <div class="actions" role="toolbar" aria-label=${t('actions')}>${buttons(s, [i])}</div>
+    ${mayChange(s) ? html`<div class="actions" role="toolbar" aria-label=${t('actions')}>${buttons(s, [i])}</div>` : nothing}
     <dl class="facts">
       ${fact(t('state'), standing(i))}
       ${fact(t('weight'), number(i.weight, 2))}
       ${fact(t('cluster'), i.cluster)}
       ${fact(t('kind'), t(i.ephemeral ? 'ephemeral' : 'persistent'))}
       ${fact(t('client'), plain(keeper(i)))}
-      ${fact(t('heartbeat'), i.sinceBeat === undefined ? '' : t('ago', { time: lasting(i.sinceBeat) }))}
+      ${fact(t('heartbeat'), i.sinceBeat === undefined ? '' : ago(i.sinceBeat))}
       ${fact(t('overridden'), i.override ? overridden(i.override) : '')}
-      ${fact(t('metadata'), !i.metadata ? '' : html`<ul class="data">${pairs(i.metadata).map((pair) => html`<li><bdi>${plain(pair)}</bdi></li>`)}</ul>`)}
-    </dl></section>`
+    </dl></section>
+    <section><h2>${t('metadata')}</h2>${metadataTable(i.metadata)}</section>`
 }
 
 function overridden(o) {
@@ -134,7 +150,7 @@ function timeline(e) {
 
 function told(subscribers) {
   if (!subscribers.length) return html`<p class="muted">${t('subscribers.empty')}</p>`
-  return html`<ul class="told">${subscribers.slice(0, most).map((r) => html`<li><span>${plain(r.agent || r.address)} <small>${r.address}</small></span> <span>${learned(r)}</span></li>`)}</ul>
+  return html`<ul class="told">${subscribers.slice(0, most).map((r) => html`<li><span>${plain(r.app || sdk(r.agent ?? ''))} <small>${r.address}</small></span> <span>${learned(r)}</span></li>`)}</ul>
     ${subscribers.length > most ? html`<p class="muted">${t('and.more', { n: subscribers.length - most })}</p>` : nothing}`
 }
 
@@ -143,7 +159,7 @@ function candidates(s, e) {
   return html`<section><h2>${t('why.lookup')}</h2><table class="plain">
     <thead><tr><th>${t('address')}</th><th>${t('why.given')}</th><th class="wide">${t('why.rule')}</th></tr></thead>
     <tbody>${e.candidates.map((c) => html`<tr>
-      <td><a class="address" href=${link('why', [s.namespace, s.group, s.service], { ip: c.ip, port: c.port, cluster: c.cluster })}>${plain(endpoint(c))}</a></td>
+      <td><a class="address" href=${instanceLink(s, c)}>${plain(endpoint(c))}</a></td>
       <td>${c.kept ? t('yes') : t('no')}</td><td class="wide">${plain(verdict(c.verdict))}</td></tr>`)}</tbody></table>
     ${e.omitted ? html`<p class="muted">${t('and.more', { n: e.omitted })}</p>` : nothing}</section>`
 }

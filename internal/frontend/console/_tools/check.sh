@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Runs ESLint and the type check of TypeScript on the JavaScript of the console, except the files in
+# unchecked.txt: libraries, and modules without JSDoc types. `make console-check` runs it.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+if ! command -v npm >/dev/null; then
+  echo "SKIP: install Node.js and npm to check the JavaScript of the console"
+  exit 0
+fi
+if ! cmp -s _tools/package-lock.json _tools/node_modules/installed.json; then
+  (cd _tools && npm ci --ignore-scripts --silent && cp package-lock.json node_modules/installed.json)
+fi
+_tools/node_modules/.bin/eslint --config _tools/eslint.config.js --max-warnings 0 web _tools
+
+# tsc also reports on the unchecked files, because the others import them. It exits with 2 if it
+# has found errors.
+{ _tools/node_modules/.bin/tsc --project _tools --checkJs --pretty false || [ $? = 2 ]; } | awk '
+  NR == FNR { unchecked[$0]; next }
+  /^[^ ]/ { skip = 0; for (path in unchecked) if (index($0, path) == 1) skip = 1 }
+  !skip { print; failed = 1 }
+  END { exit failed }' _tools/unchecked.txt -

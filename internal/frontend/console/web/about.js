@@ -1,0 +1,87 @@
+// What the frame knows about the server, and the namespace that the user has chosen.
+
+/** @import { About, Unanswered } from './types.js' */
+import { get } from './api.js'
+import { keep, t } from './i18n.js'
+import { plain } from './ui.js'
+
+const pause = 5e3 // ms between updates
+const stored = 'rollcall-namespace'
+
+/** @type {About} */
+export let about = { server: '', members: 1, namespaces: [] }
+
+/** Whether the last request for about has failed. */
+export let unreachable = false
+
+/** The ID of the chosen namespace, or * for all. */
+export let namespace = '*'
+
+/** @type {Map<string, string>} */
+let names = new Map()
+let changed = () => {}
+
+/** Reads about again. */
+export async function readAbout() {
+  try {
+    about = await get('about')
+    names = new Map(about.namespaces.map((n) => [n.id, n.name]))
+    unreachable = false
+  } catch {
+    unreachable = true
+  }
+  changed()
+}
+
+/**
+ * Reads about now, and regularly while the page is visible.
+ * @param {() => void} onChange
+ */
+export async function watchAbout(onChange) {
+  await readAbout()
+  const last = keep(stored)
+  if (names.has(last)) namespace = last
+  changed = onChange
+  const again = async () => {
+    if (!document.hidden) await readAbout()
+    setTimeout(again, unreachable ? 1e3 : pause)
+  }
+  setTimeout(again, pause)
+}
+
+/** @param {string} id */
+export function chooseNamespace(id) {
+  namespace = id
+  keep(stored, id)
+}
+
+/**
+ * Returns the name of a namespace, or its ID if it has none.
+ * @param {string} id
+ * @returns {string}
+ */
+export function namespaceName(id) {
+  return id === '*' ? t('namespace.all') : plain(names.get(id) ?? id)
+}
+
+/** @type {Map<string, Unanswered[]>} */
+const incomplete = new Map()
+
+/**
+ * Records the members that are missing from the latest answer of a call.
+ * @param {string} path
+ * @param {Unanswered[] | undefined} members
+ */
+export function noteUnanswered(path, members) {
+  if (members) incomplete.set(path, members)
+  else incomplete.delete(path)
+}
+
+export function forgetUnanswered() {
+  incomplete.clear()
+}
+
+/** Returns the members that are missing from the answers on this page. */
+export function unanswered() {
+  return [...new Set([...incomplete.values()].flat().map((m) => m.server || m.id))]
+}

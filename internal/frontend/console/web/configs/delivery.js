@@ -1,0 +1,115 @@
+// Which clients have fetched a configuration, and its gray releases with their actions.
+
+/** @import { Count, Listener, Version } from '../types.js' */
+/** @import { Shown, Tab } from './page.js' */
+import { html, nothing } from '../lit/lit-html.js'
+import { get, send } from '../api.js'
+import { short, t } from '../i18n.js'
+import { sdk } from '../instance.js'
+import { ask, mark, name, plain, say } from '../ui.js'
+import { ratio, textOf } from '../widgets.js'
+import { configLink, messageField, ruleText, versionLabel } from './common.js'
+import { askAboutDifference } from './difference.js'
+
+const few = 6 // applications and late clients in the summary
+
+/** @param {Count} count */
+const progress = ({ current, total }) => ratio(current, total, 'warn')
+
+/**
+ * Draws how many clients of each application have their version, and which do not.
+ * @param {Shown} shown
+ */
+export function deliverySummary({ key, status }) {
+  if (!status) return html`<section class="card delivery"><h2>${t('delivery')}</h2></section>`
+  const apps = Object.entries(status.apps ?? {}).sort(([, a], [, b]) => (b.total - b.current) - (a.total - a.current))
+  const late = status.listeners.filter((l) => !l.current).slice(0, few)
+  const complete = status.current === status.total && !status.unanswered
+  return html`<section class="card delivery"><h2>${t('delivery')}</h2>
+    <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
+    ${apps.length ? html`<ul class="lines">${apps.slice(0, few).map(([app, count]) => html`<li><span>${app ? name(app) : t('unknown')}</span>${progress(count)}</li>`)}</ul>` : nothing}
+    ${late.length ? html`<p class="muted">${t('delivery.late')}</p><ul class="lines">${late.map((l) => html`<li><span class="address">${name(l.address)}</span><small>${held(l)}</small></li>`)}</ul>` : nothing}
+    ${status.total ? html`<a href=${configLink(key, { tab: 'listeners' })}>${t('delivery.all')}</a>` : nothing}</section>`
+}
+
+/** @param {Listener} l */
+const held = (l) => l.version ? `v${l.version}` : t('unknown')
+
+/**
+ * The tab with all listeners.
+ * @param {Shown} shown
+ * @returns {Tab}
+ */
+export function listeners(shown) {
+  /** @param {Listener} l */
+  const row = (l) => html`<tr><td>${l.app ? name(l.app) : '–'}</td><td class="address">${name(l.address)}</td>
+    <td>${l.current ? mark('ok', t('learned.acknowledged')) : mark('warn', l.wanted ? t('delivery.lacks', { version: l.wanted }) : t('learned.waiting'))}${l.looping ? mark('bad', t('delivery.looping')) : nothing}</td>
+    <td>${held(l)} ${l.gray ? html`<span class="badge warn">${t('gray.short')}</span>` : nothing}</td><td>${short(l.since)}</td><td>${name(sdk(l.agent ?? ''))} <small>${l.protocol}</small></td></tr>`
+  return {
+    render() {
+      const { status } = shown
+      if (!status) return nothing
+      if (!status.total) return html`<p class="empty">${t('delivery.none')}</p>`
+      return html`<p class="muted">${t('delivery.count', { n: status.current, all: status.total })} · ${t('delivery.why')}</p>
+        <table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th><th>${t('sdk')}</th></tr></thead>
+        <tbody>${status.listeners.map(row)}</tbody></table>
+        ${status.total > status.listeners.length ? html`<p class="muted">${t('and.more', { n: status.total - status.listeners.length })}</p>` : nothing}`
+    },
+  }
+}
+
+/**
+ * Draws the gray releases.
+ * @param {Shown} shown
+ */
+export function releases(shown) {
+  return (shown.config?.releases ?? []).map((release) => {
+    const count = shown.status?.releases?.[release.gray?.name ?? '']
+    return html`<div class="banner release actions"><span><span class="badge warn">${t('gray')}</span> <strong>${ruleText(release.gray ?? {})}</strong>
+      <small>${versionLabel(release)}${release.message ? ` · ${plain(release.message)}` : ''}</small></span>
+      ${count ? progress(count) : shown.status ? html`<small>${t('gray.unused')}</small>` : nothing}
+      ${shown.writable ? html`<button @click=${() => promote(shown, release).catch((error) => say(error.message))}>${t('gray.promote')}</button>
+        <button @click=${() => abort(shown, release)}>${t('gray.abort')}</button>` : nothing}</div>`
+  })
+}
+
+/**
+ * Promotes or aborts a gray release.
+ * @param {Shown} shown
+ * @param {Version} release
+ * @param {string} method
+ * @param {string} path
+ * @param {FormData} form
+ */
+async function end({ key, reload }, release, method, path, form) {
+  await send(method, path, { ...key, gray: release.gray?.name, ifVersion: release.version, message: textOf(form, 'message') })
+  location.hash = configLink(key)
+  reload()
+}
+
+/**
+ * @param {Shown} shown
+ * @param {Version} release
+ */
+async function promote(shown, release) {
+  const { content } = await get('config', { ...shown.key, version: release.version })
+  const { normal } = shown
+  askAboutDifference({
+    title: t('gray.promote.title', { version: release.version }), action: t('gray.promote'), type: release.type,
+    before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
+    more: html`${normal && normal.version > release.version ? html`<p class="banner warn">${t('gray.older', { version: normal.version })}</p>` : nothing}${messageField(release.message)}`,
+    run: (form) => end(shown, release, 'POST', 'config/promote', form),
+  })
+}
+
+/**
+ * @param {Shown} shown
+ * @param {Version} release
+ */
+function abort(shown, release) {
+  ask({
+    title: t('gray.abort.title', { version: release.version }), action: t('gray.abort'), danger: true,
+    body: () => html`<p>${shown.normal ? t('gray.abort.why', { version: shown.normal.version }) : t('gray.abort.last')}</p>${messageField()}`,
+    run: (/** @type {FormData} */ form) => end(shown, release, 'DELETE', 'config/gray', form),
+  })
+}

@@ -1,0 +1,55 @@
+// The difference between two contents, as a part of a page or dialog.
+
+import { html, nothing } from '../lit/lit-html.js'
+import { t } from '../i18n.js'
+import { ask, fault } from '../ui.js'
+
+/** @typedef {{ label: string, content?: string }} Side */
+
+export class Difference {
+  #host = Object.assign(document.createElement('div'), { className: 'code' })
+  /** @type {string[]} */
+  #shown = []
+  /** @type {{ equal: boolean, destroy: () => void } | undefined} */
+  #view
+  /** @type {unknown} */
+  #error
+
+  /**
+   * @param {Side} before
+   * @param {Side} after
+   * @param {string | undefined} type
+   * @param {() => void} draw is called when the view is ready
+   */
+  render(before, after, type, draw) {
+    const [a, b] = [before.content ?? '', after.content ?? '']
+    if (a !== this.#shown[0] || b !== this.#shown[1]) {
+      const shown = this.#shown = [a, b]
+      import('./editor.js').then(({ showDifference }) => {
+        if (shown !== this.#shown) return
+        this.#view?.destroy()
+        this.#view = showDifference(this.#host, a, b, type ?? '')
+      }).catch((error) => { this.#error = error }).then(draw)
+    }
+    return html`<div class="difference"><div class="sides"><span>${before.label}</span><span>${after.label}</span></div>
+      ${this.#view?.equal ? html`<p class="muted">${t(a === b ? 'difference.none' : 'difference.invisible')}</p>` : nothing}${fault(this.#error)}${this.#host}</div>`
+  }
+
+  stop() {
+    this.#view?.destroy()
+    this.#view = undefined
+    this.#shown = []
+  }
+}
+
+/**
+ * Shows a dialog with a difference. Without an action, it only informs.
+ * @param {{ title: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
+ */
+export function askAboutDifference(spec) {
+  const difference = new Difference()
+  ask({
+    ...spec, wide: true, closed: () => difference.stop(),
+    body: (/** @type {() => void} */ draw) => html`${difference.render(spec.before, spec.after, spec.type, draw)}${spec.more ?? nothing}`,
+  })
+}

@@ -1,0 +1,90 @@
+// The dialog that publishes an edit, for all clients or as a gray release.
+
+/** @import { Failure, FieldEvent, GrayRule, Outcome, Version } from '../types.js' */
+/** @import { Edit } from './edit.js' */
+/** @import { Shown } from './page.js' */
+import { html, nothing } from '../lit/lit-html.js'
+import { namespaceName } from '../about.js'
+import { upload } from '../api.js'
+import { t } from '../i18n.js'
+import { ask, plain, say } from '../ui.js'
+import { textOf } from '../widgets.js'
+import { authorOf, configLink, messageField, ruleKinds, versionLabel } from './common.js'
+import { Difference } from './difference.js'
+
+const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=hangzhou-a', tag: 'canary' }
+
+/**
+ * Returns the name that the server gives to the gray release with a rule.
+ * @param {GrayRule} rule
+ */
+function releaseName(rule) {
+  if (rule.addresses) return 'beta'
+  return rule.percent ? 'percent' : rule.tag ? `tag_${rule.tag}` : `label_${rule.label}`
+}
+
+/**
+ * @param {Edit} edit
+ * @param {Shown} shown
+ */
+export function publish(edit, shown) {
+  const { key, text } = edit
+  const difference = new Difference()
+  const editedRule = edit.latest?.gray
+  let kind = editedRule && ruleKinds.find((k) => editedRule[k])
+  let before = edit.latest // the dialog replaces only the version that it shows
+  /** @type {Version | undefined} The gray release that the user has agreed to replace. */
+  let replaced
+  const audience = () => html`<label>${t('audience')}<select name="audience" ?disabled=${!!editedRule}
+      @input=${(/** @type {FieldEvent} */ event) => { kind = ruleKinds.find((k) => k === event.target.value) }}>
+      <option value="">${t('audience.all')}</option>${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray')}: ${t(`rule.${k}`)}</option>`)}</select></label>
+    ${kind ? html`<label>${t(`rule.${kind}`)}<input name="rule" required spellcheck="false" autocomplete="off" value=${editedRule?.[kind] ?? ''}
+      ?readonly=${editedRule && (kind === 'tag' || kind === 'label')} placeholder=${t('example', { text: examples[kind] })}></label>` : nothing}`
+  ask({
+    title: t('publish.title', { name: plain(key.dataId), namespace: namespaceName(key.namespace) }),
+    action: t('publish'),
+    wide: true,
+    closed: () => difference.stop(),
+    body: (/** @type {() => void} */ draw) => html`
+      ${before && before.version !== edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
+      ${difference.render({ label: before ? versionLabel(before) : t('none'), content: before?.content }, { label: t('edit.yours'), content: text }, edit.attributes.type, draw)}
+      ${Object.entries(edit.changedAttributes).map(([field, value]) => html`<p class="muted">${t(field)} → ${plain(value) || t('none')}</p>`)}
+      <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>
+        ${before ? audience() : nothing}</div>
+      ${edit.problem ? html`<p class="banner bad">${edit.problem.message}</p><label class="check"><input type="checkbox" name="force" required>${t('publish.force')}</label>` : nothing}`,
+    /** @param {FormData} form */
+    async run(form) {
+      const rule = kind && { [kind]: kind === 'addresses' ? textOf(form, 'rule').split(/[\s,，]+/).filter(Boolean).join() : textOf(form, 'rule') }
+      const starts = rule && !editedRule
+      const existing = starts ? shown.config?.releases?.find((r) => r.gray?.name === releaseName(rule)) : undefined
+      if (existing && existing.version !== replaced?.version) {
+        replaced = existing
+        throw new Error(t('gray.exists', { version: versionLabel(existing) }))
+      }
+      const attributes = before && !starts ? edit.changedAttributes : { ...edit.attributes, type: edit.attributes.type || undefined }
+      const params = { ...key, ...attributes, ...rule, message: textOf(form, 'message'), force: form.has('force'), ifVersion: (starts ? existing : before)?.version ?? 0 }
+      /** @type {Outcome & { gray?: string }} */
+      let outcome
+      try {
+        outcome = await upload('PUT', rule ? 'config/gray' : 'config', params, text)
+      } catch (e) {
+        const error = /** @type {Failure} */ (e)
+        if (error.config?.syntax) {
+          edit.showProblem(error)
+          return false
+        }
+        if (error.status !== 409) throw error
+        if (shown.isNew) throw new Error(t('config.exists', { name: plain(key.dataId) }))
+        await shown.reload()
+        before = edit.latest
+        throw new Error(t('conflict.again'))
+      }
+      edit.reset(starts ? undefined : outcome.version)
+      say(outcome.change === 'unchanged' ? t('difference.none') : t('publish.done', { version: outcome.version }))
+      if (shown.isNew || starts) location.hash = configLink(key, { gray: outcome.gray })
+      shown.reload()
+      return true
+    },
+  })
+  document.querySelector('dialog')?.querySelector('input')?.focus({ preventScroll: true })
+}

@@ -1,0 +1,102 @@
+// The tab with the versions of a configuration, their differences, and rollback.
+
+/** @import { FieldEvent, Update, Version } from '../types.js' */
+/** @import { Shown, Tab } from './page.js' */
+import { html, nothing } from '../lit/lit-html.js'
+import { get, send } from '../api.js'
+import { time } from '../event.js'
+import { t } from '../i18n.js'
+import { Refresher } from '../live.js'
+import { rewrite } from '../route.js'
+import { fault, more, name, say } from '../ui.js'
+import { textOf } from '../widgets.js'
+import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
+import { askAboutDifference, Difference } from './difference.js'
+
+const page = 50 // versions
+
+/**
+ * @param {Shown} shown
+ * @param {URLSearchParams} query has the version to show
+ * @param {Update} update
+ * @returns {Tab}
+ */
+export default function versions(shown, query, update) {
+  const difference = new Difference()
+  /** @type {{ versions: Version[], total: number }} */
+  let list = { versions: [], total: 0 }
+  let limit = page
+  let chosen = Number(query.get('version'))
+  let against = 'previous'
+  /** @type {{ before?: Version, after: Version } | undefined} */
+  let pair
+  /** @type {unknown} */
+  let error
+  /** @type {(v?: Version) => Promise<Version | undefined>} */
+  const withContent = async (v) => {
+    if (!v || v.change === 'deleted') return v
+    return [pair?.before, pair?.after].find((known) => known?.version === v.version) ?? get('config', { ...shown.key, version: v.version })
+  }
+  const refresher = new Refresher(async () => {
+    try {
+      list = await get('config/versions', { ...shown.key, limit: limit + 1 }) // one more, to compare the last with
+      const v = list.versions.find((one) => one.version === chosen) ?? list.versions[0]
+      const previous = list.versions.find((one) => one.version < v.version && (!one.gray || one.gray.name === v.gray?.name && one.change !== 'deleted'))
+      const [before, after] = await Promise.all([withContent({ previous, current: shown.normal, itself: v }[against]), withContent(v)])
+      pair = after && { before, after }
+      error = undefined
+    } catch (e) {
+      error = e
+    }
+    update()
+  })
+  refresher.request()
+  /** @param {Version} v */
+  const entry = (v) => html`<li><button aria-current=${v.version === pair?.after.version ? 'true' : nothing}
+      @click=${() => { chosen = v.version; rewrite({ version: chosen }); refresher.request() }}>
+    <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(v.message) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button></li>`
+  /** @param {{ before?: Version, after: Version }} sides */
+  const details = ({ before, after }) => html`<div class="filters">
+      <select aria-label=${t('difference')} @change=${(/** @type {FieldEvent} */ event) => { against = event.target.value; refresher.request() }}>
+        ${['previous', 'current', 'itself'].map((key) => html`<option value=${key}>${t(`versions.${key}`)}</option>`)}</select>
+      <span class="push"></span>
+      ${shown.writable && after.change !== 'deleted' && !after.gray && after.version !== shown.normal?.version
+        ? html`<button @click=${() => rollBack(shown, after)}>${t('rollback.to', { version: after.version })}</button>` : nothing}</div>
+    ${difference.render({ label: before ? versionLabel(before) : t('none'), content: before?.content }, { label: versionLabel(after), content: after.content }, after.type, update)}`
+  return {
+    changed: () => refresher.request(),
+    stop() {
+      refresher.stop()
+      difference.stop()
+    },
+    render: () => html`${fault(error)}${pair ? html`<div class="versions">
+      <section><ol>${list.versions.slice(0, limit).map(entry)}</ol>${more(list.total > limit, () => { limit += page; refresher.request() })}</section>
+      <section>${details(pair)}</section></div>` : nothing}`,
+  }
+}
+
+/** @param {Version} v */
+function badges(v) {
+  return html`${v.live ? html`<span class="badge ok">${t('versions.live')}</span>` : nothing}
+    ${v.gray ? html`<span class="badge warn" title=${ruleText(v.gray)}>${t(v.change === 'deleted' ? 'gray.ended' : 'gray.short')}</span>` : nothing}
+    ${v.change === 'deleted' && !v.gray ? html`<span class="badge bad">${t('deleted')}</span>` : nothing}
+    ${v.copyOf ? html`<span class="badge">${t('versions.copy', { version: v.copyOf })}</span>` : nothing}`
+}
+
+/**
+ * @param {Shown} shown
+ * @param {Version} v with its content
+ */
+function rollBack({ key, normal, reload }, v) {
+  askAboutDifference({
+    title: t('rollback.to', { version: v.version }), action: t('rollback'), type: v.type,
+    before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(v), content: v.content },
+    more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
+    async run(form) {
+      const outcome = await send('POST', 'config/rollback', { ...key, version: v.version, ifVersion: normal?.version ?? 0, message: textOf(form, 'message') })
+      say(outcome.change === 'unchanged' ? t('difference.none') : t('publish.done', { version: outcome.version }))
+      location.hash = configLink(key)
+      reload()
+    },
+  })
+}

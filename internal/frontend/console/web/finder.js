@@ -1,0 +1,126 @@
+// The search of the top bar, for services, addresses, applications and configurations.
+
+/** @import { Address, Client, Config, FieldEvent, Service, ServiceSummary } from './types.js' */
+import { html, nothing, render } from './lit/lit-html.js'
+import { get } from './api.js'
+import { configLink } from './configs/common.js'
+import { t } from './i18n.js'
+import { icon } from './icons.js'
+import { sdk } from './instance.js'
+import { Refresher } from './live.js'
+import { may } from './rights.js'
+import { instanceLink, link, serviceLink } from './route.js'
+import { endpoint, fault, name, place } from './ui.js'
+import { available } from './widgets.js'
+
+const few = 6 // results of each kind
+
+/** @typedef {{ href: string, label: unknown, note?: unknown }} Result */
+/** @typedef {{ title: string, total: number, results: Result[] }} Section */
+
+/**
+ * Searches all namespaces.
+ * @param {string} search
+ * @returns {Promise<Section[]>}
+ */
+async function find(search) {
+  const params = { namespace: '*', search, limit: few }
+  const naming = may('r', 'naming')
+  const [services, instances, configs, clients] = await Promise.all([
+    naming && get('services', params),
+    naming && /^[^\s]*[\d.:][^\s]*$/.test(search) && get('addresses', params),
+    may('r', 'config') && get('configs', params),
+    naming && get('clients', { search, limit: few }),
+  ])
+  /** @type {(page: string, answer: { total: number }, results: Result[]) => Section} */
+  const section = (page, { total }, results) => ({
+    title: t(page), total,
+    results: total > few && page !== 'instances' ? [...results, { href: link(page, [], { namespace: '*', search }), label: t('find.all', { n: total }) }] : results,
+  })
+  return [
+    services && section('services', services, services.services.map((/** @type {ServiceSummary} */ s) => (
+      { href: serviceLink(s), label: html`${name(s.service)} ${place(s)}`, note: available(s) }))),
+    instances && section('instances', instances, instances.instances.map((/** @type {Service & Address} */ i) => (
+      { href: instanceLink(i, i), label: html`<span class="address">${name(endpoint(i))}</span> ${name(i.service)} ${place(i)}` }))),
+    configs && section('configs', configs, configs.configs.map((/** @type {Config} */ c) => (
+      { href: configLink(c), label: html`${name(c.dataId)} ${place(c)}` }))),
+    clients && section('clients', clients, clients.clients.map((/** @type {Client} */ c) => (
+      { href: link('clients', [c.id]), label: html`${name(c.app ?? '')} <span class="address">${name(c.ip || c.address || c.id)}</span>`, note: html`<small>${name(sdk(c.agent ?? ''))}</small>` }))),
+  ].filter((s) => s && s.total)
+}
+
+export function openFinder() {
+  if (document.querySelector('dialog')) return
+  const dialog = Object.assign(document.createElement('dialog'), { className: 'finder', ariaLabel: t('find') })
+  let text = ''
+  let answered = '' // the text that sections belong to
+  let selected = 0
+  /** @type {Section[]} */
+  let sections = []
+  /** @type {unknown} */
+  let error
+  const results = () => sections.flatMap((s) => s.results)
+  const refresher = new Refresher(async () => {
+    const asked = text
+    try {
+      sections = asked ? await find(asked) : []
+      error = undefined
+    } catch (e) {
+      error = e
+    }
+    answered = asked
+    selected = 0
+    draw()
+  })
+  const close = () => {
+    refresher.stop()
+    dialog.close()
+    dialog.remove()
+  }
+  /** @param {KeyboardEvent} event */
+  const press = (event) => {
+    const all = results()
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
+    if (event.isComposing || !all.length) return
+    if (step) {
+      event.preventDefault()
+      selected = (selected + step + all.length) % all.length
+      draw()
+      dialog.querySelector('[aria-selected=true]')?.scrollIntoView({ block: 'nearest' })
+    } else if (event.key === 'Enter' && answered === text) {
+      event.preventDefault()
+      close()
+      location.hash = all[selected].href
+    }
+  }
+  /** @param {Result} r */
+  const option = (r) => {
+    const n = results().indexOf(r)
+    return html`<a id="found-${n}" role="option" tabindex="-1" aria-selected=${n === selected} href=${r.href} @click=${close}><span>${r.label}</span>${r.note ?? nothing}</a>`
+  }
+  const draw = () => render(html`
+    <label>${icon('search')}<input role="combobox" autofocus autocomplete="off" spellcheck="false" placeholder=${t('find')} aria-label=${t('find')}
+      aria-controls="found" aria-expanded=${sections.length > 0} aria-activedescendant=${sections.length ? `found-${selected}` : nothing}
+      @keydown=${press} @input=${(/** @type {FieldEvent} */ event) => { text = event.target.value.trim(); refresher.request() }}><kbd>Esc</kbd></label>
+    ${fault(error)}
+    <div id="found" role="listbox" aria-label=${t('find')} ?hidden=${!sections.length}>${sections.map((s) => html`
+      <div role="group" aria-label=${s.title}><p aria-hidden="true">${s.title} · ${s.total}</p>${s.results.map(option)}</div>`)}</div>
+    ${sections.length || error ? nothing : html`<p class="muted" role="status">${t(answered ? 'find.none' : 'find.why')}</p>`}`, dialog)
+  dialog.addEventListener('close', close)
+  dialog.addEventListener('click', (event) => { if (event.target === dialog) close() })
+  document.body.append(dialog)
+  draw()
+  dialog.showModal()
+}
+
+/**
+ * Opens the search on Ctrl+K, and on / outside of fields.
+ * @param {KeyboardEvent} event
+ */
+export function finderShortcut(event) {
+  const [target] = event.composedPath()
+  const typing = target instanceof HTMLElement && (target.isContentEditable || target.matches('input:not([type=checkbox]), textarea, select'))
+  if (event.defaultPrevented || !(event.ctrlKey || event.metaKey ? event.key === 'k' : event.key === '/' && !typing)) return
+  event.preventDefault()
+  openFinder()
+}

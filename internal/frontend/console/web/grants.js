@@ -1,0 +1,96 @@
+// The form that gives a user access to a namespace, and permissions in words.
+
+/** @import { FieldEvent, Grant } from './types.js' */
+import { html, nothing } from './lit/lit-html.js'
+import { about, namespace, namespaceName } from './about.js'
+import { send } from './api.js'
+import { rollcall } from './commands.js'
+import { t } from './i18n.js'
+import { matches, parseResource } from './rights.js'
+import { mark, name, plain } from './ui.js'
+import { namespaceOptions, textOf } from './widgets.js'
+
+/** Draws the fields for a permission. */
+export function grantFields() {
+  return html`<div class="fields">
+    <label>${t('right')}<select name="action">${['r', 'rw', 'w'].map((r) => html`<option value=${r}>${t(`right.${r}`)}</option>`)}</select></label>
+    <label>${t('namespace')}<select name="namespace">${namespaceOptions(namespace)}<option value="*">${t('namespace.all')}</option></select></label>
+    <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services')}</option><option value="config">${t('configs')}</option></select></label>
+    <label>${t('group')}<input name="group" value="*" spellcheck="false"></label></div>
+    <label>${t('grant.name')}<input name="pattern" value="*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>`
+}
+
+/**
+ * Returns the permissions in the fields of grantFields. Names need one for each kind.
+ * @param {FormData} form
+ * @returns {Grant[]}
+ */
+export function grantsOf(form) {
+  const [kind, pattern] = [textOf(form, 'kind'), textOf(form, 'pattern') || '*']
+  const endings = !kind && pattern === '*' ? ['*'] : (kind ? [kind] : ['naming', 'config']).map((k) => `${k}/${pattern}`)
+  return endings.map((ending) => ({ action: textOf(form, 'action'), resource: `${textOf(form, 'namespace')}:${textOf(form, 'group') || '*'}:${ending}` }))
+}
+
+/**
+ * Draws a permission with the name of its namespace, and a warning if there is no such namespace.
+ * @param {Grant} grant
+ */
+export function describeGrant({ action, resource }) {
+  const p = parseResource(resource)
+  const parts = [p.group === '*' ? '' : p.group, p.kind ? t(p.kind === 'naming' ? 'services' : 'configs') : '', p.name === '*' ? '' : p.name].filter(Boolean)
+  return html`<p class="grant" title=${plain(resource)}><span class="badge ${action.includes('w') ? 'accent' : ''}">${t(`right.${action}`)}</span>
+    <bdi>${namespaceName(p.namespace)}</bdi>${parts.map((part) => html` / ${name(part)}`)}
+    ${about.namespaces.some((n) => matches(p.namespace, n.id)) ? nothing : mark('warn', t('grant.unknown'))}</p>`
+}
+
+/**
+ * Returns the dialog that gives a user a permission. It creates the user if necessary, and a role
+ * that is named after the user, because only roles have permissions.
+ * @param {{ users: { name: string, roles: string[] }[], permissions: (Grant & { role: string })[] }} all
+ * @param {string} [chosen] the user
+ */
+export function grantDialog({ users, permissions }, chosen = '') {
+  let typed = chosen
+  const roles = new Map(users.map((u) => [u.name, [...u.roles]]))
+  /** @type {(user: string) => string} */
+  const roleOf = (user) => { // one that no other user has, and that brings no old permissions along
+    for (let n = 1; ; n++) {
+      const role = n > 1 ? `user-${user}-${n}` : `user-${user}`
+      const shared = users.some((u) => u.name !== user && u.roles.includes(role))
+      if (!shared && (roles.get(user)?.includes(role) || !permissions.some((p) => p.role === role))) return role
+    }
+  }
+  return {
+    title: t('grant'),
+    action: t('grant'),
+    body: () => html`<label>${t('user')}<input name="user" required list="users" autocomplete="off" value=${chosen} placeholder=${t('grant.user')}
+        @input=${(/** @type {FieldEvent} */ event) => { typed = event.target.value.trim() }}></label>
+      <datalist id="users">${users.map((u) => html`<option value=${u.name}></option>`)}</datalist>
+      ${typed && !roles.has(typed) ? html`<label>${t('grant.password')}<input name="password" type="password" required autocomplete="new-password"></label>` : nothing}
+      ${grantFields()}`,
+    /** @param {FormData} form */
+    command(form) {
+      const user = typed || 'USER'
+      const role = roleOf(user)
+      return [
+        ...roles.has(user) ? [] : [['users', 'add', user]], ...roles.get(user)?.includes(role) ? [] : [['roles', 'add', role, user]],
+        ...grantsOf(form).map((g) => ['permissions', 'add', role, g.action, g.resource]),
+      ].map((words) => rollcall(words)).join('\n')
+    },
+    /** @param {FormData} form */
+    async run(form) {
+      const [user, role] = [typed, roleOf(typed)]
+      const created = roles.has(user) ? undefined : await send('POST', 'users', {}, { name: user, password: form.get('password') })
+      const own = roles.get(user) ?? []
+      roles.set(user, own) // so that a second attempt continues after the last step that worked
+      if (!own.includes(role)) {
+        await send('POST', 'roles', {}, { user, role })
+        own.push(role)
+      }
+      for (const grant of grantsOf(form)) {
+        if (!permissions.some((p) => p.role === role && p.action === grant.action && p.resource === grant.resource)) await send('POST', 'permissions', {}, { role, ...grant })
+      }
+      return created
+    },
+  }
+}

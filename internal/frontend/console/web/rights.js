@@ -1,0 +1,64 @@
+// What the user may do. The console uses it only to hide actions: the server decides.
+
+/** @import { Grant, Service } from './types.js' */
+import { self } from './session.js'
+
+/** @typedef {'naming' | 'config'} Kind */
+
+/**
+ * Splits the resource of a permission, by the rules of the Go package auth.
+ * @param {string} resource
+ * @returns {{ namespace: string, group: string, name: string, kind?: string }} kind is missing for both
+ */
+export function parseResource(resource) {
+  const [namespace, rest = '*'] = resource.split(/:(.*)/s)
+  const [, group = '*', kind, name = '*'] = /^(.+?):(naming)\/(.+)$/s.exec(rest) ?? /^(.+?):(config)\/(.+)$/s.exec(rest) ?? /^(.+):\*$/s.exec(rest) ?? []
+  return { namespace: namespace || 'public', group, name, kind }
+}
+
+/**
+ * Reports whether text matches a pattern in which * stands for any characters.
+ * @param {string} pattern
+ * @param {string} text
+ */
+export function matches(pattern, text) {
+  const [first, ...parts] = pattern.split('*')
+  const last = parts.pop()
+  if (last === undefined) return pattern === text
+  if (!text.startsWith(first)) return false
+  let at = first.length
+  for (const part of parts) {
+    at = text.indexOf(part, at)
+    if (at < 0) return false
+    at += part.length
+  }
+  return text.slice(at).endsWith(last)
+}
+
+/**
+ * Reports whether the user may read or write something. A part that is missing, and the namespace *,
+ * ask whether there is any such thing.
+ * @param {'r' | 'w'} action
+ * @param {Kind} kind
+ * @param {string} [namespace]
+ * @param {string} [group]
+ * @param {string} [name]
+ * @returns {boolean}
+ */
+export function may(action, kind, namespace = '*', group, name) {
+  return self.admin || /** @type {Grant[]} */ (self.grants ?? []).some((grant) => {
+    const p = parseResource(grant.resource)
+    return grant.action.includes(action) && (p.kind ?? kind) === kind && (namespace === '*' || matches(p.namespace, namespace)) &&
+      (group === undefined || matches(p.group, group)) && (name === undefined || matches(p.name, name))
+  })
+}
+
+/** @param {Service} s */
+export function mayChange(s) {
+  return may('w', 'naming', s.namespace, s.group, s.service)
+}
+
+/** Reports whether the user may read all services, as the list of members requires. */
+export function mayReadAll() {
+  return may('r', 'naming', '**', '*', '*') // only the pattern * matches these names
+}

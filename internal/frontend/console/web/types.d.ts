@@ -1,0 +1,36 @@
+// Types for the JSDoc comments. Those of answers follow the Go package opsv1.
+
+/** Draws the page in the next animation frame, and then calls then. */
+export type Update = (then?: () => void) => void
+export type Route = { page: string, parts: string[], query: URLSearchParams }
+export type Query = Record<string, string | undefined>
+
+export type Namespace = { id: string, name: string, description?: string, listed?: boolean }
+export type About = { version?: string, server: string, members: number, down?: string[], leaderless?: boolean, namespaces: Namespace[] }
+export type Unanswered = { id: string, server: string, problem: string }
+export type Grant = { resource: string, action: string }
+
+export type Service = { namespace: string, group: string, service: string }
+export type ServiceSummary = Service & { instances: number, healthy: number, problems: number, disabled: number, drained: number }
+export type Address = { ip: string, port: number, cluster: string }
+export type Instance = Address & { healthy: boolean, enabled: boolean, weight: number }
+export type InstanceCounts = { key?: string, keys: string[], values: { value: string, instances: number, problems: number }[] }
+export type Client = { id: string, address?: string, ip?: string, app?: string, agent?: string }
+
+export type ConfigKey = { namespace: string, group: string, dataId: string }
+export type GrayRule = { addresses?: string, tag?: string, label?: string, percent?: number }
+export type Attributes = { type: string, app: string, description: string, tags: string }
+export type Version = Partial<Attributes> & {
+  version: number, time: number, change: string, size: number, md5?: string, live?: boolean, gray?: GrayRule & { name: string },
+  author: { user?: string, stated?: string, from?: string }, message?: string, warning?: string, copyOf?: number, content?: string, dataKey?: string,
+}
+export type Config = ConfigKey & Version & { writable: boolean, releases?: Version[], matches?: { line: number, text: string }[] }
+export type Outcome = ConfigKey & { change: string, version?: number, before?: number, warning?: string, diff?: string }
+export type Outcomes = { outcomes: Outcome[], counts: Record<string, number>, leftOut?: { name: string, reason: string }[] }
+export type Count = { total: number, current: number }
+export type Listener = { address: string, app?: string, agent?: string, protocol: string, version?: number, wanted?: number, gray?: string, since: number, current: boolean, looping?: boolean }
+export type Status = Count & { config?: Config, listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
+
+/** An error of a request; see Refusal in api.js. */
+export type Failure = Error & { status?: number, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }
+export type FieldEvent = Event & { target: HTMLInputElement }

@@ -1,0 +1,23 @@
+// The first steps, for a server or a namespace without services.
+
+import { html } from './lit/lit-html.js'
+import { namespace } from './about.js'
+import { t } from './i18n.js'
+import { self } from './session.js'
+import { command } from './ui.js'
+
+export function welcome() {
+  const address = `${location.hostname}:${location.port || (location.protocol === 'https:' ? 443 : 80)}`
+  const id = namespace === '*' || namespace === 'public' ? '' : namespace
+  const properties = [`server-addr=${address}`]
+  if (id) properties.push(`discovery.namespace=${id}`, `config.namespace=${id}`)
+  if (self.auth) properties.push('username=USER', 'password=PASSWORD')
+  const login = self.auth ? `TOKEN=$(curl -s ${location.origin}/nacos/v1/auth/login -d username=USER -d password=PASSWORD | jq -r .accessToken)\n` : ''
+  const curl = `${login}curl ${location.origin}/nacos/v1/ns/instance -d serviceName=hello -d ip=127.0.0.1 -d port=8080` +
+    `${id && ` -d namespaceId=${encodeURIComponent(id)}`}${login && ' -d accessToken=$TOKEN'}`
+  return html`<section class="card welcome"><h2>${t('services.empty')}</h2><p class="muted">${t('welcome.why')}</p>
+    ${command(address, t('welcome.address'))}
+    ${command(properties.map((line) => `spring.cloud.nacos.${line}`).join('\n'), 'Spring Cloud Alibaba')}
+    ${command(`dubbo.registry.address=nacos://${address}${id && `?namespace=${id}`}${self.auth ? '\ndubbo.registry.username=USER\ndubbo.registry.password=PASSWORD' : ''}`, 'Dubbo')}
+    ${command(curl, t('welcome.curl'))}</section>`
+}
