@@ -1,0 +1,248 @@
+package opsv1
+
+// This file is the source of openapi.json, together with the types of this package and their
+// comments. To describe a new route, add a line to sections and run go generate ./api/opsv1.
+
+// A call is one method of one path.
+type call struct {
+	id, route, summary string
+	// params has keys of [parameters], separated by blanks; ! marks a required one. Those that
+	// the route names in braces are in the path, and those after "form:" in the body.
+	params string
+	// answer is the name of a type, or a media type. Alternatives are separated by blanks.
+	answer string
+	// body is like answer, for a request body that is no form.
+	body string
+	// public calls need no login.
+	public bool
+}
+
+// Parameters that many calls share.
+const (
+	oneService  = "service! group namespace "
+	anyService  = "service group.filter namespace.filter "
+	page        = "offset limit "
+	eventFilter = anyService + "cluster.filter ip port client actor kind "
+	timeRange   = "since until order.time limit cursor local"
+	settings    = "protectThreshold selector disabled metadata"
+	configKey   = "dataId! group namespace "
+	change      = "message source dryRun diff "
+	publish     = configKey + change + "ifVersion type app description.config tags dataKey force "
+	configList  = "namespace.all group.pattern dataId.pattern search text app.filter source.filter type.filter tag.filter gray.filter "
+)
+
+var sections = []struct {
+	tag   string
+	calls []call
+}{
+	{"Services", []call{
+		{id: "listServices", route: "GET /services", summary: "List services with their counts", params: "namespace.all group.filter search problems order.services local " + page, answer: "Services"},
+		{id: "getService", route: "GET /service", summary: "Show the settings of a service", params: oneService, answer: "ServiceSettings"},
+		{id: "createService", route: "POST /service", summary: "Create a service", params: oneService + settings, answer: "ServiceSettings"},
+		{id: "updateService", route: "PATCH /service", summary: "Change the settings of a service", params: oneService + settings, answer: "ServiceSettings"},
+		{id: "deleteService", route: "DELETE /service", summary: "Delete a service without instances", params: oneService, answer: "Service"},
+		{id: "updateCluster", route: "PATCH /cluster", summary: "Set how the persistent instances of a cluster are probed", params: oneService + "cluster! probe port.probe path headers status metadata", answer: "ServiceSettings"},
+	}},
+	{"Instances", []call{
+		{id: "listInstances", route: "GET /instances", summary: "List the instances of a service with owners, heartbeats and overrides", params: oneService + "cluster.filter search.instances problems local " + page, answer: "Instances"},
+		{id: "updateInstances", route: "PATCH /instances", summary: "Override values of instances, all or none", params: oneService + "instance! weight enabled metadata", answer: "InstancesChanged"},
+		{id: "deregisterInstances", route: "DELETE /instances", summary: "Deregister instances, and name those that connected clients keep", params: oneService + "instance!", answer: "Deregistered"},
+		{id: "deleteOverride", route: "DELETE /override", summary: "Return an instance to the values of its client", params: oneService + "ip! port! cluster", answer: "OverrideEnded"},
+		{id: "explain", route: "GET /explain", summary: "Explain why a query does or does not return an instance", params: oneService + "ip port cluster.filter clusters healthyOnly api limit local", answer: "Explanation"},
+	}},
+	{"Clients", []call{
+		{id: "listSubscribers", route: "GET /subscribers", summary: "List the subscribers of a service, and whether they know its latest state", params: oneService + page + "local", answer: "Subscribers"},
+		{id: "listClients", route: "GET /clients", summary: "List clients with their first ten instances and subscriptions. It reads the whole registry, so do not poll it every second", params: anyService + "sdk version.sdk protocol within local " + page, answer: "Clients"},
+		{id: "getClient", route: "GET /clients/{id}", summary: "Show a client with a page of its instances and subscriptions", params: "id.client local " + page, answer: "Client"},
+		{id: "listCalls", route: "GET /calls", summary: "Show who subscribes to a service and what it subscribes to; without one, the services with the most callers", params: anyService + "search within local " + page, answer: "Calls"},
+	}},
+	{"History", []call{
+		{id: "getHistory", route: "GET /history", summary: "List changes with their causes", params: eventFilter + "dataId.filter " + timeRange, answer: "History"},
+		{id: "listPushes", route: "GET /pushes", summary: "List when each subscriber acknowledged a change", params: anyService + "subscriber kind " + timeRange, answer: "Pushes"},
+		{id: "getPast", route: "GET /past", summary: "Compare the services, or the instances of one, at an earlier time with today's", params: "at! " + anyService + "search different local " + page, answer: "Past"},
+		{id: "followEvents", route: "GET /events", summary: "Follow changes as the server-sent events ready and missed (EventsPosition), change (Event) and unanswered (MissingMembers)", params: eventFilter + "after.event local", answer: "text/event-stream"},
+	}},
+	{"Configurations", []call{
+		{id: "listConfigs", route: "GET /configs", summary: "List and search configurations", params: configList + "deleted content order.configs after " + page, answer: "Configs"},
+		{id: "getConfig", route: "GET /config", summary: "Show a configuration with its content and gray releases", params: configKey + "version gray raw", answer: "Config text/plain"},
+		{id: "publishConfig", route: "PUT /config", summary: "Publish the body. Attributes that are not sent keep their values", params: publish, body: "text/plain", answer: "ConfigOutcome"},
+		{id: "deleteConfig", route: "DELETE /config", summary: "Delete a configuration and end its gray releases", params: configKey + change + "ifVersion", answer: "ConfigOutcome"},
+		{id: "listConfigVersions", route: "GET /config/versions", summary: "List the versions of a configuration, newest first", params: configKey + page, answer: "ConfigVersions"},
+		{id: "diffConfig", route: "GET /config/diff", summary: "Compare two versions; by default the current one with the one before", params: configKey + "from to", answer: "ConfigDiff"},
+		{id: "rollbackConfig", route: "POST /config/rollback", summary: "Publish an earlier content again; by default the last one that differs", params: configKey + change + "ifVersion version", answer: "ConfigOutcome"},
+		{id: "publishGray", route: "PUT /config/gray", summary: "Publish the body for the clients that one of addresses, tag, label and percent selects. An empty body changes only the rule", params: publish + "addresses tag label percent", body: "text/plain", answer: "ConfigOutcome"},
+		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray", answer: "ConfigOutcome"},
+		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray", answer: "ConfigOutcome"},
+		{id: "getConfigStatus", route: "GET /config/status", summary: "Show which client holds which version", params: configKey + "address limit", answer: "ConfigStatus"},
+		{id: "listConfigListeners", route: "GET /configs/listeners", summary: "Show the listeners of a namespace; needs the permission to read all of it", params: "namespace.all address looping limit", answer: "ConfigStatus"},
+		{id: "applyConfigs", route: "POST /configs/apply", summary: "Publish and delete up to 100,000 configurations, all or none", body: "ConfigApply", answer: "ConfigOutcomes"},
+		{id: "importConfigs", route: "POST /configs/import", summary: "Publish the configurations of an archive, all or none", params: "namespace policy force " + change, body: "application/zip", answer: "ConfigOutcomes"},
+		{id: "exportConfigs", route: "GET /configs/export", summary: "Export one namespace in the format of Nacos, which has no tags, gray releases or history", params: configList, answer: "application/zip"},
+		{id: "getConfigHealth", route: "GET /configs/health", summary: "Show the usage of the limits, looping clients and refused reads; needs the permission to read all configurations", answer: "ConfigHealth"},
+		{id: "followConfigs", route: "GET /configs/events", summary: "Follow new versions as the server-sent events ready, change (ConfigEvent) and missed", params: "namespace.all group.filter dataId.filter", answer: "text/event-stream"},
+	}},
+	{"Server", []call{
+		{id: "getOverview", route: "GET /overview", summary: "Show totals, warnings, clients by SDK, and the activity of the last hour", params: "local", answer: "Overview"},
+		{id: "getOpenAPI", route: "GET /openapi.json", summary: "Get this description", answer: "application/json", public: true},
+		{id: "listNamespaces", route: "GET /namespaces", summary: "List the namespaces", answer: "Namespaces"},
+		{id: "createNamespace", route: "POST /namespaces", summary: "Create a namespace", params: "id.namespace name.namespace! description", answer: "Namespaces"},
+		{id: "updateNamespace", route: "PUT /namespaces/{id}", summary: "Rename a namespace", params: "id.namespace name.namespace! description", answer: "Namespaces"},
+		{id: "deleteNamespace", route: "DELETE /namespaces/{id}", summary: "Delete an empty namespace", params: "id.namespace", answer: "Namespaces"},
+		{id: "listSwitches", route: "GET /switches", summary: "Show the switches, by their names in Nacos", answer: "application/json"},
+		{id: "setSwitch", route: "PUT /switches/{name}", summary: "Set a switch, and show all", params: "name value!", answer: "application/json"},
+		{id: "listMembers", route: "GET /members", summary: "List the members of the cluster with their versions, clients and problems", answer: "Members"},
+		{id: "removeMember", route: "DELETE /members/{id}", summary: "Remove a member permanently", params: "id", answer: "Done"},
+		{id: "drainMember", route: "POST /members/{id}/drain", summary: "Send the clients of a member to the others", params: "id", answer: "MemberDrained"},
+		{id: "backup", route: "GET /backup", summary: "Download a backup", answer: "application/octet-stream"},
+		{id: "restore", route: "POST /restore", summary: "Replace the persistent data of a standalone server with a backup of up to 1 GiB", body: "application/octet-stream", answer: "Restored"},
+		{id: "export", route: "GET /export", summary: "Download the persistent data, one JSON object a line", answer: "application/x-ndjson"},
+	}},
+	{"Accounts", []call{
+		{id: "login", route: "POST /login", summary: "Get a session token", params: "form: username! password! cookie", answer: "Login", public: true},
+		{id: "logout", route: "POST /logout", summary: "Delete the session cookie", answer: "Done", public: true},
+		{id: "getSelf", route: "GET /self", summary: "Show the caller's user", answer: "Self"},
+		{id: "countAccounts", route: "GET /accounts", summary: "Count users, permissions, tokens, keys and certificates", answer: "AccountCounts"},
+		{id: "listUsers", route: "GET /users", summary: "List users with their roles", answer: "Users"},
+		{id: "createUser", route: "POST /users", summary: "Create a user, with a password or its hash", params: "form: name! password passwordHash", answer: "Done"},
+		{id: "deleteUser", route: "DELETE /users/{name}", summary: "Delete a user", params: "name", answer: "Done"},
+		{id: "setPassword", route: "PUT /users/{name}/password", summary: "Set the password of a user", params: "name form: password! oldPassword", answer: "Done"},
+		{id: "endSessions", route: "DELETE /users/{name}/sessions", summary: "End all sessions of a user", params: "name", answer: "Done"},
+		{id: "addRole", route: "POST /roles", summary: "Give a role to a user", params: "role! user!", answer: "Done"},
+		{id: "deleteRole", route: "DELETE /roles", summary: "Take a role from a user; without one, delete the role with its permissions", params: "role! user", answer: "Done"},
+		{id: "listPermissions", route: "GET /permissions", summary: "List permissions", answer: "Permissions"},
+		{id: "addPermission", route: "POST /permissions", summary: "Give a permission to a role", params: "role! resource! action!", answer: "Done"},
+		{id: "deletePermission", route: "DELETE /permissions", summary: "Take a permission from a role", params: "role! resource! action!", answer: "Done"},
+		{id: "listAccessKeys", route: "GET /access-keys", summary: "List access keys", answer: "AccessKeys"},
+		{id: "createAccessKey", route: "POST /access-keys", summary: "Create an access key. Only this answer has its secret", params: "user! region", answer: "AccessKey"},
+		{id: "deleteAccessKey", route: "DELETE /access-keys/{id}", summary: "Delete an access key", params: "id", answer: "Done"},
+		{id: "listTokens", route: "GET /tokens", summary: "List the tokens of programs", answer: "Tokens"},
+		{id: "createToken", route: "POST /tokens", summary: "Create a token. Only this answer has its secret", params: "name! grant! ttl", answer: "Token"},
+		{id: "deleteToken", route: "DELETE /tokens/{name}", summary: "Delete a token", params: "name", answer: "Done"},
+		{id: "listCertificates", route: "GET /certificates", summary: "List the client certificates of users", answer: "Certificates"},
+		{id: "addCertificate", route: "POST /certificates", summary: "Assign the subject of a client certificate to a user", params: "subject! user!", answer: "Done"},
+		{id: "deleteCertificate", route: "DELETE /certificates", summary: "Remove the assignment of a subject", params: "subject!", answer: "Done"},
+		{id: "listSigningKeys", route: "GET /signing-keys", summary: "List the keys that sign sessions", answer: "SigningKeys"},
+		{id: "rotateSigningKey", route: "POST /signing-keys", summary: "Create a new key for signing sessions", answer: "Done"},
+	}},
+}
+
+const instant = " A time such as 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m."
+
+// parameters has the type and the description of each parameter. The part of a key after a dot
+// tells parameters of one name apart. A type is that of JSON, "repeated", or values separated by |.
+var parameters = map[string][2]string{
+	"namespace":        {"string", "The ID of the namespace; public by default."},
+	"namespace.all":    {"string", "The ID of the namespace; public by default, * for all."},
+	"namespace.filter": {"string", "The ID of the namespace. The default is public if a service is named, and otherwise all."},
+	"group":            {"string", "The group; DEFAULT_GROUP by default."},
+	"group.filter":     {"string", "Only this group."},
+	"service":          {"string", "The service, also as group@@service."},
+	"cluster":          {"string", "The cluster of the service, such as DEFAULT."},
+	"cluster.filter":   {"string", "Only this cluster of the service."},
+	"offset":           {"integer", "How many entries to skip."},
+	"limit":            {"integer", "The size of a page, at most 10,000."},
+	"local":            {"boolean", "Answer for this member only, without asking the others."},
+	"within":           {"string", "Only what concerns this namespace."},
+	"search":           {"string", "A part of the name or group, in any case."},
+	"search.instances": {"string", "A text that the instances must contain."},
+	"problems":         {"boolean", "Only what has instances that get no traffic."},
+	"order.services":   {"name|instances|problems|subscribers|changed", "Except for name, the highest value comes first, and the server reads all services."},
+
+	"protectThreshold": {"number", "The share of healthy instances, from 0 to 1, at or below which queries return all as healthy."},
+	"selector":         {"string", "A label expression of Nacos. It is stored, but filters nothing."},
+	"disabled":         {"boolean", "Refuse queries by clients of 0.9 and 1.x."},
+	"metadata":         {"string", "A JSON object whose entries are added to the metadata. The value null removes an entry."},
+	"probe":            {"tcp|http|none", "The kind of health check."},
+	"port.probe":       {"integer", "The port to probe; 0 for that of each instance."},
+	"path":             {"string", "The path of an HTTP probe."},
+	"headers":          {"string", "The headers of an HTTP probe, as name:value|name:value."},
+	"status":           {"integer", "The status that an HTTP probe expects."},
+	"instance":         {"repeated", "IP:PORT, or IP:PORT/CLUSTER outside DEFAULT; up to 1,000 times."},
+	"weight":           {"number", "The weight, from 0 to 10,000."},
+	"enabled":          {"boolean", "Whether queries return the instances."},
+	"ip":               {"string", "The address of the instance."},
+	"port":             {"integer", "The port of the instance."},
+	"clusters":         {"string", "The clusters that the query names, separated by commas."},
+	"healthyOnly":      {"boolean", "Whether the query asks for healthy instances only."},
+	"api":              {"v1|v2|v3|grpc", "The API of the query; v1 by default."},
+
+	"id.client":   {"string", "The ID of the client. Write # as %23."},
+	"sdk":         {"string", "Only this SDK, such as java; other for clients without a name."},
+	"version.sdk": {"string", "Only this version of the SDK; 2.5 selects every 2.5.x."},
+	"protocol":    {"grpc|http|udp", "Only this protocol."},
+	"client":      {"string", "Only changes by the client with this ID."},
+	"actor":       {"string", "Only changes by this user."},
+	"kind":        {"string", "Only these kinds of entries, separated by commas, such as registered,removed."},
+	"subscriber":  {"string", "Only this subscriber, as IP:PORT."},
+	"since":       {"string", "The earliest time." + instant},
+	"until":       {"string", "The latest time." + instant},
+	"at":          {"string", "The time to compare with." + instant},
+	"different":   {"boolean", "Only what has changed since."},
+	"order.time":  {"newest|oldest", "Which entries come first."},
+	"cursor":      {"string", "The position of the previous answer, or end."},
+	"after.event": {"string", "The ID of the last event that the reader knows, like the header Last-Event-ID."},
+
+	"dataId":             {"string", "The data ID of the configuration."},
+	"dataId.filter":      {"string", "Only this configuration."},
+	"dataId.pattern":     {"string", "A whole data ID; * stands for any text."},
+	"group.pattern":      {"string", "A whole group; * stands for any text."},
+	"text":               {"string", "A part of the content, in any case. matches has the first three lines with it."},
+	"app.filter":         {"string", "Only this application."},
+	"source.filter":      {"string", "Only this source."},
+	"type.filter":        {"string", "Only these types, separated by commas."},
+	"tag.filter":         {"string", "Only these tags, separated by commas."},
+	"gray.filter":        {"boolean", "Only configurations with a gray release."},
+	"deleted":            {"boolean", "Include deleted configurations that still have a history."},
+	"content":            {"boolean", "Include the contents. A page then ends after 16 MiB."},
+	"order.configs":      {"name|changed", "With changed, the newest change comes first."},
+	"after":              {"string", "The value of next in the previous answer, to read a changing list without gaps."},
+	"version":            {"integer", "The number of a version."},
+	"from":               {"integer", "The older version."},
+	"to":                 {"integer", "The newer version."},
+	"gray":               {"string", "The name of a gray release. To end one, it is needed only if there are several."},
+	"raw":                {"boolean", "Answer with the content only."},
+	"message":            {"string", "A comment for the history, up to 1,024 characters."},
+	"source":             {"string", "A label for where the change comes from."},
+	"dryRun":             {"boolean", "Answer what would happen, and change nothing."},
+	"diff":               {"boolean", "Add the difference to the answer, if the caller may read the configuration."},
+	"ifVersion":          {"integer", "Refuse with 409 unless this is the current version, or that of the gray release. 0 means that there must be none."},
+	"force":              {"boolean", "Store content that does not parse as its type, instead of refusing it with 422."},
+	"type":               {"string", "The type, such as yaml. A new configuration gets the one that the ending of its data ID suggests."},
+	"app":                {"string", "The application."},
+	"description.config": {"string", "The description of the configuration."},
+	"tags":               {"string", "Tags for searches, separated by commas."},
+	"dataKey":            {"string", "The encryptedDataKey of content that an SDK has encrypted."},
+	"addresses":          {"string", "Select clients by these IP addresses, separated by commas."},
+	"tag":                {"string", "Select clients with this tag."},
+	"label":              {"string", "Select gRPC clients with this label, as KEY=VALUE."},
+	"percent":            {"integer", "Select this percentage of the gRPC clients."},
+	"address":            {"string", "Only listeners with this IP address."},
+	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
+	"policy":             {"abort|skip|overwrite", "If a key exists: refuse the whole archive (the default), keep the key, or update it."},
+
+	"id":             {"string", "The ID."},
+	"id.namespace":   {"string", "The ID of the namespace."},
+	"name":           {"string", "The name."},
+	"name.namespace": {"string", "The display name."},
+	"description":    {"string", "The description of the namespace."},
+	"value":          {"string", "The new value."},
+	"username":       {"string", "The name of the user."},
+	"user":           {"string", "The name of the user."},
+	"password":       {"string", "The password, up to 72 bytes."},
+	"oldPassword":    {"string", "The current password. Users other than administrators must send it."},
+	"passwordHash":   {"string", "A bcrypt hash with a cost of up to 14."},
+	"cookie":         {"boolean", "Put the token into a cookie that scripts cannot read, and that only this API accepts."},
+	"role":           {"string", "The name of the role."},
+	"resource":       {"string", "What the permission covers, such as dev:*:*."},
+	"action":         {"r|w|rw", "Read, write or both."},
+	"region":         {"string", "The region that the SDK signs its requests for, if any."},
+	"grant":          {"repeated", "An action and a resource, such as rw dev:*:*."},
+	"ttl":            {"string", "How long the token is valid, such as 720h. Without it, it does not expire."},
+	"subject":        {"string", "The subject of the certificate."},
+}
+
+// streamed are the types of server-sent events, which no call has as its answer.
+var streamed = []string{"Event", "EventsPosition", "MissingMembers", "ConfigEvent"}
+
+// optional are the types of requests whose fields all have defaults.
+var optional = []string{"ConfigChange"}
