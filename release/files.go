@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,8 +25,12 @@ type file struct {
 
 // commonFiles returns what goes with the program on every platform, sorted by path.
 func (r *release) commonFiles(found modules) ([]file, error) {
+	names, err := documents(os.DirFS(r.source))
+	if err != nil {
+		return nil, err
+	}
 	var files []file
-	for _, name := range []string{"LICENSE", "CHANGELOG.md"} {
+	for _, name := range names {
 		content, err := os.ReadFile(filepath.Join(r.source, name))
 		if err != nil {
 			return nil, err
@@ -47,6 +53,29 @@ func (r *release) commonFiles(found modules) ([]file, error) {
 	files = slices.Concat(files, completions, manuals)
 	slices.SortFunc(files, func(a, b file) int { return strings.Compare(a.path, b.path) })
 	return files, nil
+}
+
+// documents returns the paths of the licence and the manual, with the files for monitoring and
+// deployment that the manual refers to.
+func documents(source fs.FS) ([]string, error) {
+	names := []string{"LICENSE", "CHANGELOG.md", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md"}
+	for _, folder := range []string{"docs", "deploy"} {
+		err := fs.WalkDir(source, folder, func(name string, entry fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+				return err
+			case entry.Name() == "testdata" || name == "deploy/package":
+				return fs.SkipDir
+			case entry.Type().IsRegular() && slices.Contains([]string{".md", ".png", ".yaml", ".json", ".tpl", ".txt"}, path.Ext(name)):
+				names = append(names, name)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
 }
 
 func completionFiles(root *cobra.Command) ([]file, error) {

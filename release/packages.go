@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,7 +34,7 @@ func (r *release) writePackages(platform, program string, common []file) error {
 			Section: "net", Priority: "optional", License: "Apache-2.0", MTime: r.time,
 			Maintainer:  maintainer,
 			Homepage:    homepage,
-			Description: "Service registry for clients of Nacos\nOne server for Nacos clients of all generations, and the commands to operate it.",
+			Description: "Service registry and configuration center for clients of Nacos\nOne server for Nacos clients of all generations, and the commands to operate it.",
 			Overridables: nfpm.Overridables{
 				Contents: contents,
 				Scripts: nfpm.Scripts{
@@ -84,7 +86,10 @@ func installedAs(path, format string) string {
 		return "/usr/share/doc/rollcall/changelog.Debian.gz"
 	case "CHANGELOG.md":
 		return "/usr/share/doc/rollcall/changelog.gz"
-	case "THIRD-PARTY-LICENSES.txt":
+	case "THIRD-PARTY-LICENSES.txt", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md":
+		return "/usr/share/doc/rollcall/" + path
+	}
+	if strings.HasPrefix(path, "docs/") || strings.HasPrefix(path, "deploy/") {
 		return "/usr/share/doc/rollcall/" + path
 	}
 	if page, ok := strings.CutPrefix(path, "man/"); ok {
@@ -106,10 +111,7 @@ func (r *release) packageContents(format, program string, common []file) (files.
 	add(program, "/usr/bin/rollcall", "", 0o755)
 	add(filepath.Join(ours, "rollcall.service"), "/usr/lib/systemd/system/rollcall.service", "", 0o644)
 	add(filepath.Join(ours, "rollcall.yaml"), "/etc/rollcall/rollcall.yaml", files.TypeConfigNoReplace, 0o644)
-	// rpm removes only folders that the package names.
-	for _, folder := range []string{"/etc/rollcall", "/usr/share/doc/rollcall"} {
-		add("", folder, files.TypeDir, 0o755)
-	}
+	folders := map[string]bool{"/etc/rollcall": true}
 	if format == "deb" {
 		common = slices.Concat(common, r.debianFiles())
 	}
@@ -117,6 +119,9 @@ func (r *release) packageContents(format, program string, common []file) (files.
 		destination := installedAs(f.path, format)
 		if destination == "" {
 			continue
+		}
+		for folder := path.Dir(destination); strings.HasPrefix(folder, "/usr/share/doc/rollcall"); folder = path.Dir(folder) {
+			folders[folder] = true
 		}
 		content := f.content
 		if strings.HasSuffix(destination, ".gz") {
@@ -134,6 +139,10 @@ func (r *release) packageContents(format, program string, common []file) (files.
 			return nil, err
 		}
 		add(source, destination, "", 0o644)
+	}
+	// rpm removes only folders that the package names.
+	for _, folder := range slices.Sorted(maps.Keys(folders)) {
+		add("", folder, files.TypeDir, 0o755)
 	}
 	return contents, nil
 }
