@@ -36,7 +36,7 @@ var sections = []struct {
 	calls []call
 }{
 	{"Services", []call{
-		{id: "listServices", route: "GET /services", summary: "List services with their counts", params: "namespace.all group.filter search problems order.services local " + page, answer: "Services"},
+		{id: "listServices", route: "GET /services", summary: "List services with their counts", params: "namespace.all group.filter search problems order.services reverse local " + page, answer: "Services"},
 		{id: "getService", route: "GET /service", summary: "Show the settings of a service", params: oneService, answer: "ServiceSettings"},
 		{id: "createService", route: "POST /service", summary: "Create a service", params: oneService + settings, answer: "ServiceSettings"},
 		{id: "updateService", route: "PATCH /service", summary: "Change the settings of a service", params: oneService + settings, answer: "ServiceSettings"},
@@ -44,15 +44,17 @@ var sections = []struct {
 		{id: "updateCluster", route: "PATCH /cluster", summary: "Set how the persistent instances of a cluster are probed", params: oneService + "cluster! probe port.probe path headers status metadata", answer: "ServiceSettings"},
 	}},
 	{"Instances", []call{
-		{id: "listInstances", route: "GET /instances", summary: "List the instances of a service with owners, heartbeats and overrides", params: oneService + "cluster.filter search.instances problems local " + page, answer: "Instances"},
+		{id: "listInstances", route: "GET /instances", summary: "List the instances of a service with owners, heartbeats and overrides", params: oneService + "cluster.filter search.instances problems order.instances reverse local " + page, answer: "Instances"},
+		{id: "countInstances", route: "GET /instances/counts", summary: "Count the instances of a service by a key of their metadata", params: oneService + "key", answer: "InstanceCounts"},
+		{id: "findAddresses", route: "GET /addresses", summary: "Find instances of all services by their address", params: "search.address! namespace.all " + page, answer: "Addresses"},
 		{id: "updateInstances", route: "PATCH /instances", summary: "Override values of instances, all or none", params: oneService + "instance! weight enabled metadata", answer: "InstancesChanged"},
 		{id: "deregisterInstances", route: "DELETE /instances", summary: "Deregister instances, and name those that connected clients keep", params: oneService + "instance!", answer: "Deregistered"},
 		{id: "deleteOverride", route: "DELETE /override", summary: "Return an instance to the values of its client", params: oneService + "ip! port! cluster", answer: "OverrideEnded"},
 		{id: "explain", route: "GET /explain", summary: "Explain why a query does or does not return an instance", params: oneService + "ip port cluster.filter clusters healthyOnly api limit local", answer: "Explanation"},
 	}},
 	{"Clients", []call{
-		{id: "listSubscribers", route: "GET /subscribers", summary: "List the subscribers of a service, and whether they know its latest state", params: oneService + page + "local", answer: "Subscribers"},
-		{id: "listClients", route: "GET /clients", summary: "List clients with their first ten instances and subscriptions. It reads the whole registry, so do not poll it every second", params: anyService + "sdk version.sdk protocol within local " + page, answer: "Clients"},
+		{id: "listSubscribers", route: "GET /subscribers", summary: "List the subscribers of a service, and whether they know its latest state; late ones first", params: oneService + page + "local", answer: "Subscribers"},
+		{id: "listClients", route: "GET /clients", summary: "List clients with their first ten instances and subscriptions. It reads the whole registry, so do not poll it every second", params: anyService + "search.clients sdk version.sdk protocol within local " + page, answer: "Clients"},
 		{id: "getClient", route: "GET /clients/{id}", summary: "Show a client with a page of its instances and subscriptions", params: "id.client local " + page, answer: "Client"},
 		{id: "listCalls", route: "GET /calls", summary: "Show who subscribes to a service and what it subscribes to; without one, the services with the most callers", params: anyService + "search within local " + page, answer: "Calls"},
 	}},
@@ -83,6 +85,7 @@ var sections = []struct {
 	}},
 	{"Server", []call{
 		{id: "getOverview", route: "GET /overview", summary: "Show totals, warnings, clients by SDK, and the activity of the last hour", params: "local", answer: "Overview"},
+		{id: "getAbout", route: "GET /about", summary: "Show the version, the state of the cluster and the caller's namespaces, to any user", answer: "About"},
 		{id: "getOpenAPI", route: "GET /openapi.json", summary: "Get this description", answer: "application/json", public: true},
 		{id: "listNamespaces", route: "GET /namespaces", summary: "List the namespaces", answer: "Namespaces"},
 		{id: "createNamespace", route: "POST /namespaces", summary: "Create a namespace", params: "id.namespace name.namespace! description", answer: "Namespaces"},
@@ -100,7 +103,7 @@ var sections = []struct {
 	{"Accounts", []call{
 		{id: "login", route: "POST /login", summary: "Get a session token", params: "form: username! password! cookie", answer: "Login", public: true},
 		{id: "logout", route: "POST /logout", summary: "Delete the session cookie", answer: "Done", public: true},
-		{id: "getSelf", route: "GET /self", summary: "Show the caller's user", answer: "Self"},
+		{id: "getSelf", route: "GET /self", summary: "Show the caller's user and permissions", answer: "Self"},
 		{id: "countAccounts", route: "GET /accounts", summary: "Count users, permissions, tokens, keys and certificates", answer: "AccountCounts"},
 		{id: "listUsers", route: "GET /users", summary: "List users with their roles", answer: "Users"},
 		{id: "createUser", route: "POST /users", summary: "Create a user, with a password or its hash", params: "form: name! password passwordHash", answer: "Done"},
@@ -133,7 +136,7 @@ const instant = " A time such as 2006-01-02T15:04:05Z, milliseconds since 1970, 
 var parameters = map[string][2]string{
 	"namespace":        {"string", "The ID of the namespace; public by default."},
 	"namespace.all":    {"string", "The ID of the namespace; public by default, * for all."},
-	"namespace.filter": {"string", "The ID of the namespace. The default is public if a service is named, and otherwise all."},
+	"namespace.filter": {"string", "The ID of the namespace. The default is public if a service is named, and otherwise all. With a service, the history, events and clients take * for all namespaces or groups."},
 	"group":            {"string", "The group; DEFAULT_GROUP by default."},
 	"group.filter":     {"string", "Only this group."},
 	"service":          {"string", "The service, also as group@@service."},
@@ -145,6 +148,11 @@ var parameters = map[string][2]string{
 	"within":           {"string", "Only what concerns this namespace."},
 	"search":           {"string", "A part of the name or group, in any case."},
 	"search.instances": {"string", "A text that the instances must contain."},
+	"search.address":   {"string", "A part of IP:PORT."},
+	"search.clients":   {"string", "A part of the address or the application."},
+	"key":              {"string", "The key of the metadata; by default one that holds a version."},
+	"reverse":          {"boolean", "Reverse the order."},
+	"order.instances":  {"address|problems|weight", "The order of the instances."},
 	"problems":         {"boolean", "Only what has instances that get no traffic."},
 	"order.services":   {"name|instances|problems|subscribers|changed", "Except for name, the highest value comes first, and the server reads all services."},
 

@@ -133,6 +133,7 @@ func (a *API) routes() []httpd.Route {
 		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.deleteNamespace),
 		httpd.Get(base+"/switches", resourceSwitches, a.switches),
 		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.setSwitch),
+		openAPIRoute(),
 		httpd.Get(base+"/backup", httpd.Secrets, a.backup),
 		httpd.Get(base+"/export", resourceExport, a.export),
 		{
