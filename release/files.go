@@ -58,18 +58,13 @@ func (r *release) commonFiles(found modules) ([]file, error) {
 // documents returns the paths of the licence and the manual, with the files for monitoring and
 // deployment that the manual refers to.
 func documents(source fs.FS) ([]string, error) {
-	names := []string{"LICENSE", "CHANGELOG.md", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md"}
-	for _, folder := range []string{"docs", "deploy"} {
+	names := []string{"LICENSE", "CHANGELOG.md", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md", "api/opsv1/openapi.json"}
+	for _, folder := range []string{"docs", "deploy/grafana", "deploy/kubernetes", "deploy/prometheus"} {
 		err := fs.WalkDir(source, folder, func(name string, entry fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case entry.Name() == "testdata" || name == "deploy/package":
-				return fs.SkipDir
-			case entry.Type().IsRegular() && slices.Contains([]string{".md", ".png", ".yaml", ".json", ".tpl", ".txt"}, path.Ext(name)):
+			if err == nil && slices.Contains([]string{".md", ".png", ".yaml", ".json"}, path.Ext(name)) {
 				names = append(names, name)
 			}
-			return nil
+			return err
 		})
 		if err != nil {
 			return nil, err

@@ -86,7 +86,7 @@ func installedAs(path, format string) string {
 		return "/usr/share/doc/rollcall/changelog.Debian.gz"
 	case "CHANGELOG.md":
 		return "/usr/share/doc/rollcall/changelog.gz"
-	case "THIRD-PARTY-LICENSES.txt", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md":
+	case "THIRD-PARTY-LICENSES.txt", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md", "api/opsv1/openapi.json":
 		return "/usr/share/doc/rollcall/" + path
 	}
 	if strings.HasPrefix(path, "docs/") || strings.HasPrefix(path, "deploy/") {

@@ -242,7 +242,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	// Reads need no line here, unless they require a parameter that has no sample.
 	samples := map[string]string{"service": "orders", "dataId": "orders.yaml", "at": "0s", "id": "127.0.0.1:8080#true", "search": "127"}
 	for _, route := range slices.Sorted(maps.Keys(c.ops)) {
-		if strings.HasPrefix(route, "GET ") {
+		if strings.HasPrefix(route, "GET ") && c.ops[route].Responses.Status(200) != nil {
 			query := url.Values{}
 			for _, p := range c.ops[route].Parameters {
 				if p.Value.Required {
@@ -265,6 +265,10 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(422, "PUT /config", key, "timeout: [\n")
 	c.call(409, "DELETE /members/{id}", "id=unknown", "") // a standalone server has no others
 	c.call(409, "POST /members/{id}/drain", "id=unknown", "")
+	c.call(404, "GET /oidc/start", "", "") // and this one has no OpenID provider
+	c.call(404, "GET /oidc/callback", "state=unknown", "")
+	c.call(404, "POST /oidc/device", "", "")
+	c.call(404, "POST /oidc/token", "device=unknown", "")
 
 	c.call(200, "POST /config/promote", key, "")
 	c.call(200, "PUT /config/gray", key+"&addresses=127.0.0.1", "timeout: 90\n")

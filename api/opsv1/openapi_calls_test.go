@@ -17,6 +17,9 @@ type call struct {
 	public bool
 }
 
+// redirect is the answer of calls for browsers.
+const redirect = "redirect"
+
 // Parameters that many calls share.
 const (
 	oneService  = "service! group namespace "
@@ -126,6 +129,14 @@ var sections = []struct {
 		{id: "deleteCertificate", route: "DELETE /certificates", summary: "Remove the assignment of a subject", params: "subject!", answer: "Done"},
 		{id: "listSigningKeys", route: "GET /signing-keys", summary: "List the keys that sign sessions", answer: "SigningKeys"},
 		{id: "rotateSigningKey", route: "POST /signing-keys", summary: "Create a new key for signing sessions", answer: "Done"},
+	}},
+	{"Company login", []call{
+		{id: "getLoginMethods", route: "GET /login", summary: "Show the ways to log in besides local users", answer: "LoginMethods", public: true},
+		{id: "checkProviders", route: "GET /providers", summary: "Check the LDAP directory and the OpenID provider", params: "account", answer: "ProviderChecks"},
+		{id: "startBrowserLogin", route: "GET /oidc/start", summary: "Send a browser to the OpenID provider. The login ends with a cookie at a page of the console, or with a ticket at a port on loopback", params: "return port.login challenge", answer: redirect, public: true},
+		{id: "finishBrowserLogin", route: "GET /oidc/callback", summary: "Receive the browser from the OpenID provider", params: "state code error error_description", answer: redirect, public: true},
+		{id: "startDeviceLogin", route: "POST /oidc/device", summary: "Start a device flow", answer: "DeviceLogin", public: true},
+		{id: "getOIDCToken", route: "POST /oidc/token", summary: "Get the session for a ticket with its verifier, or for a device flow", params: "form: ticket verifier device", answer: "OIDCToken", public: true},
 	}},
 }
 
@@ -247,6 +258,18 @@ var parameters = map[string][2]string{
 	"grant":          {"repeated", "An action and a resource, such as rw dev:*:*."},
 	"ttl":            {"string", "How long the token is valid, such as 720h. Without it, it does not expire."},
 	"subject":        {"string", "The subject of the certificate."},
+
+	"account":           {"string", "Also explain what a login with this name would do."},
+	"return":            {"string", "The page of the console at which the login ends, such as #/services."},
+	"port.login":        {"integer", "The port on loopback at which a command waits for the ticket."},
+	"challenge":         {"string", "The PKCE challenge (S256) of the command."},
+	"state":             {"string", "The state that the provider returns."},
+	"code":              {"string", "The authorization code."},
+	"error":             {"string", "The code with which the provider refuses the login."},
+	"error_description": {"string", "The provider's text for the error."},
+	"ticket":            {"string", "The ticket of a browser login."},
+	"verifier":          {"string", "The PKCE verifier of the challenge."},
+	"device":            {"string", "The value of device in the answer that started the flow."},
 }
 
 // streamed are the types of server-sent events, which no call has as its answer.

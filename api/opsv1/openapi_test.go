@@ -109,10 +109,7 @@ func (g *generator) document() object {
 }
 
 func (g *generator) operation(tag string, c call) object {
-	op := object{"operationId": c.id, "tags": []string{tag}, "responses": object{
-		"200":     object{"description": "Success.", "content": g.content(c.answer)},
-		"default": object{"$ref": "#/components/responses/Error"},
-	}}
+	op := object{"operationId": c.id, "tags": []string{tag}, "responses": g.responses(c.answer)}
 	summary, more, _ := strings.Cut(c.summary, ". ")
 	op["summary"] = summary
 	if more != "" {
@@ -150,6 +147,19 @@ func (g *generator) operation(tag string, c call) object {
 		op["requestBody"] = object{"required": true, "content": object{"application/x-www-form-urlencoded": object{"schema": form}}}
 	}
 	return op
+}
+
+func (g *generator) responses(answer string) object {
+	if answer == redirect {
+		return object{
+			"302":     object{"description": "The next page of the browser."},
+			"default": object{"description": "Why the request has failed.", "content": g.content("text/html")},
+		}
+	}
+	return object{
+		"200":     object{"description": "Success.", "content": g.content(answer)},
+		"default": object{"$ref": "#/components/responses/Error"},
+	}
 }
 
 func (g *generator) parameter(key string) (name string, required bool, schema object, description string) {
