@@ -100,22 +100,16 @@ func (a *API) probeTimes(x *httpd.Exchange) {
 			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "request service doesn't exist"), command.ServiceNotFound)
 		return
 	}
-	b := append(x.Scratch[:0], `{"clusters":[`...)
-	for n, c := range view.Clusters {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		rt := a.probes.ProbeTime(key, c.Name)
-		b = append(b, `{"name":`...)
-		b = registry.AppendJSONString(b, c.Name)
-		b = append(b, `,"checkRTBest":`...)
-		b = strconv.AppendInt(b, rt.Best, 10)
-		b = append(b, `,"checkRTWorst":`...)
-		b = strconv.AppendInt(b, rt.Worst, 10)
-		b = append(b, `,"checkRTNormalized":`...)
-		b = strconv.AppendInt(b, rt.Normalized, 10)
-		b = append(b, '}')
+	type times struct {
+		Name       string `json:"name"`
+		Best       int64  `json:"checkRTBest"`
+		Worst      int64  `json:"checkRTWorst"`
+		Normalized int64  `json:"checkRTNormalized"`
 	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	clusters := make([]times, len(view.Clusters))
+	for n, c := range view.Clusters {
+		rt := a.probes.ProbeTime(key, c.Name)
+		clusters[n] = times{c.Name, rt.Best, rt.Worst, rt.Normalized}
+	}
+	values.Answer(x, 200, map[string][]times{"clusters": clusters})
 }

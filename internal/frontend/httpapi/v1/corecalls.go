@@ -2,12 +2,11 @@ package v1
 
 import (
 	"encoding/json"
+	"strconv"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -30,10 +29,7 @@ func (a *API) coreRoutes() []httpd.Route {
 }
 
 func (a *API) self(x *httpd.Exchange) {
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = appendMember(b, a.members.Self())
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, newMember(a.members.Self()))
 }
 
 // nodes answers GET /core/cluster/nodes with the members whose address begins with the
@@ -46,28 +42,19 @@ func (a *API) nodes(x *httpd.Exchange) {
 			list = append(list, m)
 		}
 	}
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = appendMembers(b, list)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, newMembers(list))
 }
 
 func (a *API) simpleNodes(x *httpd.Exchange) {
-	var addresses []string
+	addresses := []string{}
 	for _, m := range a.members.Members() {
 		addresses = append(addresses, m.Address())
 	}
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = javajson.AppendStrings(b, addresses)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, addresses)
 }
 
 func (a *API) memberHealth(x *httpd.Exchange) {
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = registry.AppendJSONString(b, a.members.Self().State)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, a.members.Self().State)
 }
 
 // report answers POST /core/cluster/report, by which a server announces itself to a
@@ -79,29 +66,21 @@ func (a *API) report(x *httpd.Exchange) {
 		Port int    `json:"port"`
 	}
 	if err := json.Unmarshal(x.Body(), &m); err != nil || m.IP == "" {
-		x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 400, "Node information is illegal"), "null}"...)
-		x.JSON(200, x.Scratch)
+		values.Answer(x, 200, values.RestResult{Code: 400, Message: new("Node information is illegal")})
 		return
 	}
-	data := `"false"}`
-	if a.isMember(naming.Member{Host: m.IP, Port: m.Port}.Address()) {
-		data = `"true"}`
-	}
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 200, ""), data...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, strconv.FormatBool(a.isMember(naming.Member{Host: m.IP, Port: m.Port}.Address())))
 }
 
 // noSuchOperation refuses a cluster operation that only Nacos has.
 func (a *API) noSuchOperation(x *httpd.Exchange) {
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 400, "Rollcall has no such operation"), "null}"...)
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, values.RestResult{Code: 400, Message: new("Rollcall has no such operation")})
 }
 
 // idInfo answers GET /core/ops/idInfo with an empty object. Nacos lists its generators
 // of database IDs.
 func (a *API) idInfo(x *httpd.Exchange) {
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 200, ""), "{}}"...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, struct{}{})
 }
 
 // setCoreLogLevel answers PUT /core/ops/log. It works like setLogLevel but answers with

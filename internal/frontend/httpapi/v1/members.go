@@ -2,11 +2,10 @@ package v1
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -28,27 +27,32 @@ const Version = "1.4.8"
 // raftPortOffset is the difference between the ports for HTTP and Raft in Nacos 1.x.
 const raftPortOffset = 1000
 
-// appendMember appends a member as JSON.
-func appendMember(b []byte, m naming.Member) []byte {
-	b = append(b, `{"ip":`...)
-	b = registry.AppendJSONString(b, m.Host)
-	b = append(b, `,"port":`...)
-	b = strconv.AppendInt(b, int64(m.Port), 10)
-	b = append(b, `,"state":`...)
-	b = registry.AppendJSONString(b, m.State)
-	b = append(b, `,"extendInfo":{"lastRefreshTime":`...)
-	b = strconv.AppendInt(b, m.Seen, 10)
-	b = append(b, `,"raftPort":"`...)
-	b = strconv.AppendInt(b, int64(max(m.Port-raftPortOffset, 0)), 10)
-	b = append(b, `","version":"`+Version+`"},"address":`...)
-	b = registry.AppendJSONString(b, m.Address())
-	b = append(b, `,"failAccessCnt":`...)
-	b = strconv.AppendInt(b, int64(m.Failures), 10)
-	return append(b, '}')
+// member is a server as 1.x shows it.
+type member struct {
+	IP    string `json:"ip"`
+	Port  int    `json:"port"`
+	State string `json:"state"`
+	Info  struct {
+		Seen     int64  `json:"lastRefreshTime"`
+		RaftPort int    `json:"raftPort,string"`
+		Version  string `json:"version"`
+	} `json:"extendInfo"`
+	Address  string `json:"address"`
+	Failures int    `json:"failAccessCnt"`
 }
 
-func appendMembers(b []byte, list []naming.Member) []byte {
-	return javajson.AppendArray(b, list, appendMember)
+func newMember(m naming.Member) member {
+	out := member{IP: m.Host, Port: m.Port, State: m.State, Address: m.Address(), Failures: m.Failures}
+	out.Info.Seen, out.Info.RaftPort, out.Info.Version = m.Seen, max(m.Port-raftPortOffset, 0), Version
+	return out
+}
+
+func newMembers(list []naming.Member) []member {
+	out := make([]member, len(list))
+	for i, m := range list {
+		out[i] = newMember(m)
+	}
+	return out
 }
 
 // isMember reports whether there is a member at an address.
@@ -70,21 +74,16 @@ func (a *API) responsibleServer(x *httpd.Exchange) {
 			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service not found"), command.ServiceNotFound)
 		return
 	}
-	b := append(x.Scratch[:0], `{"responsibleServer":`...)
-	b = registry.AppendJSONString(b, a.members.Self().Address())
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string]string{"responsibleServer": a.members.Self().Address()})
 }
 
 // distroStatus answers GET /operator/distro/status.
 func (a *API) distroStatus(x *httpd.Exchange) {
-	b := append(x.Scratch[:0], '{')
+	answer := map[string][]member{}
 	if x.Params().BoundOptional("action", "view") == "view" {
-		b = append(b, `"status":`...)
-		b = appendMembers(b, a.members.Members())
+		answer["status"] = newMembers(a.members.Members())
 	}
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, answer)
 }
 
 // servers answers GET /operator/servers with the members, or with healthy=true those
@@ -99,10 +98,7 @@ func (a *API) servers(x *httpd.Exchange) {
 	if healthy {
 		list = slices.DeleteFunc(list, func(m naming.Member) bool { return m.State != naming.MemberUp })
 	}
-	b := append(x.Scratch[:0], `{"servers":`...)
-	b = appendMembers(b, list)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string][]member{"servers": newMembers(list)})
 }
 
 // clusterState answers GET /operator/cluster/state about the Raft protocol of releases

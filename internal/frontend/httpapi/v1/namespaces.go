@@ -37,17 +37,11 @@ func (a *API) namespaceViews(x *httpd.Exchange) {
 // namespaceList answers with all namespaces, the default one first. Its ID is empty
 // here.
 func (a *API) namespaceList(x *httpd.Exchange) {
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = append(b, '[')
-	b = a.appendNamespace(b, "", registry.DefaultNamespace, globalType)
-	b = append(b, '}')
+	list := []namespaceSummary{a.summarize("", registry.DefaultNamespace, globalType)}
 	for _, n := range a.core.Store().Namespaces() {
-		b = append(b, ',')
-		b = a.appendNamespace(b, n.ID, n.Name, customType)
-		b = append(b, '}')
+		list = append(list, a.summarize(n.ID, n.Name, customType))
 	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, list)
 }
 
 // namespaceView answers with one namespace, and with its description if the caller has a
@@ -59,9 +53,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 		return
 	}
 	if strings.TrimSpace(id) == "" {
-		b := a.appendNamespace(x.Scratch[:0], "", "Public", globalType)
-		x.Scratch = append(b, `,"namespaceDesc":"Public Namespace"}`...)
-		x.JSON(200, x.Scratch)
+		values.Answer(x, 200, namespaceDetail{a.summarize("", "Public", globalType), new("Public Namespace")})
 		return
 	}
 	n, ok := a.core.Store().NamespaceByID(id)
@@ -70,15 +62,11 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 			command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), command.NamespaceNotFound)
 		return
 	}
-	b := a.appendNamespace(x.Scratch[:0], n.ID, n.Name, customType)
-	b = append(b, `,"namespaceDesc":`...)
-	if n.Description == nil || !x.Caller().Rights().InNamespace(n.ID) {
-		b = append(b, "null"...)
-	} else {
-		b = registry.AppendJSONString(b, *n.Description)
+	detail := namespaceDetail{namespaceSummary: a.summarize(n.ID, n.Name, customType)}
+	if x.Caller().Rights().InNamespace(n.ID) {
+		detail.Description = n.Description
 	}
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, detail)
 }
 
 // namespaceExists answers whether a namespace with this ID was created.
@@ -175,19 +163,22 @@ func namespaceOf(p *httpd.Params, nameParam string) (registry.Namespace, error) 
 	return n, values.CheckNamespaceDesc("namespaceDesc", desc)
 }
 
-// appendNamespace appends the beginning of a namespace as JSON. A closing brace must
-// follow.
-func (a *API) appendNamespace(b []byte, id, name string, kind int) []byte {
-	b = append(b, `{"namespace":`...)
-	b = registry.AppendJSONString(b, id)
-	b = append(b, `,"namespaceShowName":`...)
-	b = registry.AppendJSONString(b, name)
-	b = append(b, `,"quota":`...)
-	b = strconv.AppendInt(b, namespaceQuota, 10)
-	b = append(b, `,"configCount":`...)
-	b = strconv.AppendInt(b, int64(a.configCount.Of(id)), 10)
-	b = append(b, `,"type":`...)
-	return strconv.AppendInt(b, int64(kind), 10)
+// namespaceSummary is a namespace in a list.
+type namespaceSummary struct {
+	ID      string `json:"namespace"`
+	Name    string `json:"namespaceShowName"`
+	Quota   int    `json:"quota"`
+	Configs int    `json:"configCount"`
+	Type    int    `json:"type"`
+}
+
+type namespaceDetail struct {
+	namespaceSummary
+	Description *string `json:"namespaceDesc"`
+}
+
+func (a *API) summarize(id, name string, kind int) namespaceSummary {
+	return namespaceSummary{id, name, namespaceQuota, a.configCount.Of(id), kind}
 }
 
 func answerBool(x *httpd.Exchange, b bool) {

@@ -216,16 +216,7 @@ func (a *API) checksum(x *httpd.Exchange) {
 
 // selectorTypes answers GET /service/selector/types, which Nacos has since 2.x.
 func (a *API) selectorTypes(x *httpd.Exchange) {
-	b := values.AppendRestResult(x.Scratch[:0], 200, "")
-	b = append(b, '[')
-	for n, kind := range []string{registry.SelectorNone, registry.SelectorLabel} {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = registry.AppendJSONString(b, kind)
-	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, []string{registry.SelectorNone, registry.SelectorLabel})
 }
 
 // serviceSettings reads the metadata and the selector of a POST or PUT. Missing ones

@@ -14,8 +14,7 @@ import (
 )
 
 func failRest(x *httpd.Exchange, status int, message string) {
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], status, message), "null}"...)
-	x.JSON(status, x.Scratch)
+	values.Answer(x, status, values.RestResult{Code: status, Message: &message})
 }
 
 // failLoader answers that parameters of a call below /core/loader are invalid.
@@ -91,8 +90,7 @@ func (a *API) balance(x *httpd.Exchange) {
 // ids answers GET /core/ops/ids with an empty list. Nacos lists its generators of
 // database IDs.
 func (a *API) ids(x *httpd.Exchange) {
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 200, ""), "[]}"...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, []string{})
 }
 
 // setLogLevel answers PUT /core/ops/log, whose body is JSON.
@@ -106,6 +104,5 @@ func (a *API) setLogLevel(x *httpd.Exchange) {
 		return
 	}
 	a.SetLogLevel(body.Name, body.Level)
-	x.Scratch = append(values.AppendRestResult(x.Scratch[:0], 200, ""), "null}"...)
-	x.JSON(200, x.Scratch)
+	values.AnswerRest(x, nil)
 }

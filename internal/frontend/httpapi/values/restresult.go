@@ -1,21 +1,27 @@
 package values
 
 import (
-	"strconv"
-
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// AppendRestResult appends the beginning of a RestResult, the envelope of 1.x for calls
-// outside of /v1/ns, which 2.x has kept for some calls. The data and a closing brace must
-// follow. An empty message is sent as null.
-func AppendRestResult(b []byte, code int, message string) []byte {
-	b = strconv.AppendInt(append(b, `{"code":`...), int64(code), 10)
-	b = append(b, `,"message":`...)
-	if message == "" {
-		b = append(b, "null"...)
-	} else {
-		b = registry.AppendJSONString(b, message)
+// Answer answers with v as JSON. It is for rare calls; frequent ones append their JSON without
+// reflection.
+func Answer(x *httpd.Exchange, status int, v any) {
+	body, err := javajson.Append(x.Scratch[:0], v)
+	if err != nil {
+		panic("values: the types of answers must encode: " + err.Error())
 	}
-	return append(b, `,"data":`...)
+	x.Scratch = body
+	x.JSON(status, body)
 }
+
+// RestResult is the envelope of 1.x for calls outside of /v1/ns, which 2.x has kept for some calls.
+type RestResult struct {
+	Code    int     `json:"code"`
+	Message *string `json:"message"`
+	Data    any     `json:"data"`
+}
+
+// AnswerRest answers with data in a successful [RestResult].
+func AnswerRest(x *httpd.Exchange, data any) { Answer(x, 200, RestResult{Code: 200, Data: data}) }
