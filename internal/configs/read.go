@@ -92,8 +92,8 @@ type Query struct {
 	// GrayOnly and Deleted add the keys without a normal version: those that have a gray
 	// release, and those that have only a history. Their newest version with content is matched.
 	GrayOnly, Deleted bool
-	// Filter is asked about each configuration that the other fields select. Front-ends check
-	// permissions with it.
+	// Filter is asked about each configuration that the other fields select, before Content is
+	// compared. Front-ends check permissions with it.
 	Filter func(*catalog.Config) bool
 }
 
@@ -114,7 +114,7 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 		namespace = ""
 	}
 	found.Configs = slices.DeleteFunc(s.catalog.List(namespace), func(c *catalog.Config) bool {
-		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c)
+		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c) || !q.matchesText(q.Content, c.Latest().Content)
 	})
 	if err := ctx.Err(); err != nil {
 		return Found{}, err
@@ -125,6 +125,7 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	return found, nil
 }
 
+// matches compares all fields except Content and Filter.
 func (q *Query) matches(c *catalog.Config) bool {
 	if c.Current == nil && !(c.Exists() && q.GrayOnly || !c.Exists() && q.Deleted) {
 		return false
@@ -132,13 +133,11 @@ func (q *Query) matches(c *catalog.Config) bool {
 	if !q.matchesText(q.Group, c.Key.Group) || !q.matchesText(q.DataID, c.Key.DataID) || q.Source != "" && q.Source != c.Source {
 		return false
 	}
-	v := c.Latest()
-	a := v.Attributes()
+	a := c.Latest().Attributes()
 	hasTag := func(tag string) bool { return slices.Contains(strings.Split(a.Tags, ","), tag) }
 	return (q.App == "" || q.App == a.App) &&
 		(len(q.Types) == 0 || slices.Contains(q.Types, a.Type)) &&
-		(len(q.Tags) == 0 || slices.ContainsFunc(q.Tags, hasTag)) &&
-		q.matchesText(q.Content, v.Content)
+		(len(q.Tags) == 0 || slices.ContainsFunc(q.Tags, hasTag))
 }
 
 // matchesText takes time linear in the length of the text, whatever the pattern.

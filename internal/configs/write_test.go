@@ -124,3 +124,15 @@ func TestReadDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations for a read, and %d fetches reported", n, fetches)
 	}
 }
+
+// The duration of a search must tell nothing about contents that the caller may not read.
+func TestFilterComesBeforeTheContent(t *testing.T) {
+	bubble(t, nil, func(r rig) {
+		r.publish(key("a"), "secret")
+		asked := 0
+		found, err := r.Search(r.t.Context(), configs.Query{Content: "other", Filter: func(*catalog.Config) bool { asked++; return true }})
+		if err != nil || len(found.Configs) != 0 || asked != 1 {
+			r.t.Errorf("found %d, %v, after %d calls of the filter; want none after 1", len(found.Configs), err, asked)
+		}
+	})
+}
