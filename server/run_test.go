@@ -20,7 +20,7 @@ func watchedTask(name string, ended *[]string) task {
 	}}
 }
 
-func TestPartGroupStopsInReverseOrder(t *testing.T) {
+func TestTaskGroupStopsInReverseOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ended []string
 		c := newTaskGroup()
@@ -41,8 +41,8 @@ func TestPartGroupStopsInReverseOrder(t *testing.T) {
 	})
 }
 
-// TestPartGroupReportsFaultOnce checks that wait and stop do not both return the same error.
-func TestPartGroupReportsFaultOnce(t *testing.T) {
+// TestTaskGroupReportsFaultOnce checks that wait and stop do not both return the same error.
+func TestTaskGroupReportsFaultOnce(t *testing.T) {
 	full := errors.New("disk full")
 	lasts := func(ctx context.Context) error { <-ctx.Done(); return nil }
 	for _, tt := range []struct {
@@ -68,9 +68,9 @@ func TestPartGroupReportsFaultOnce(t *testing.T) {
 	}
 }
 
-// TestPartGroupReportsAllFaults checks that the errors of several parts are all reported, also if a
+// TestTaskGroupReportsAllFaults checks that the errors of several parts are all reported, also if a
 // task fails while it stops.
-func TestPartGroupReportsAllFaults(t *testing.T) {
+func TestTaskGroupReportsAllFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full, gone := errors.New("disk full"), errors.New("socket gone")
 		c := newTaskGroup()

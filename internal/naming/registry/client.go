@@ -21,8 +21,8 @@ type clients struct {
 // the lock of a live connection is held, that of a recalled one may be taken, but not the
 // other way round.
 type client struct {
-	id   ClientID
-	home *MemberRun // nil on a standalone server
+	id  ClientID
+	run *MemberRun // nil on a standalone server
 	// recalled is set if the connection ended with a restart or a hand-over (see [DetachClient]),
 	// and its instances wait for the client to reconnect.
 	recalled atomic.Bool
@@ -41,10 +41,10 @@ type client struct {
 
 // at returns where the connection ends; zero on a standalone server.
 func (c *client) at() MemberRun {
-	if c.home == nil {
+	if c.run == nil {
 		return MemberRun{}
 	}
-	return *c.home
+	return *c.run
 }
 
 func (cs *clients) get(id ClientID) *client {
@@ -58,8 +58,8 @@ func (cs *clients) get(id ClientID) *client {
 func (s *Store) OpenClient(id ClientID) { s.clients.open(&client{id: id}) }
 
 // OpenClientAt is OpenClient for a connection in a cluster.
-func (s *Store) OpenClientAt(id ClientID, home MemberRun) {
-	s.clients.open(&client{id: id, home: &home})
+func (s *Store) OpenClientAt(id ClientID, run MemberRun) {
+	s.clients.open(&client{id: id, run: &run})
 }
 
 // RecallClient opens a connection that is remembered from before a restart. Its instances
@@ -112,8 +112,8 @@ func clientClosed(id ClientID) *command.Error {
 // closed here and its end is not yet in the log.
 func (cs *clients) lockOwner(o Owner) *client {
 	if o.Run != (MemberRun{}) {
-		home := o.Run // so that only this copy is allocated
-		cs.open(&client{id: o.Client, home: &home})
+		run := o.Run // so that only this copy is allocated
+		cs.open(&client{id: o.Client, run: &run})
 	}
 	return cs.lockOpen(o.Client)
 }

@@ -43,12 +43,12 @@ func (c *MemberLost) apply(s *Store) (Result, error) {
 }
 
 // ClientsOf returns the connections of a run of a member, sorted.
-func (s *Store) ClientsOf(home MemberRun) []ClientID {
+func (s *Store) ClientsOf(run MemberRun) []ClientID {
 	s.clients.mu.RLock()
 	defer s.clients.mu.RUnlock()
 	var ids []ClientID
 	for id, c := range s.clients.byID {
-		if c.at() == home {
+		if c.at() == run {
 			ids = append(ids, id)
 		}
 	}
@@ -61,24 +61,24 @@ func (s *Store) MemberRuns() []MemberRun {
 	s.clients.mu.RLock()
 	defer s.clients.mu.RUnlock()
 	seen := map[MemberRun]bool{}
-	var homes []MemberRun
+	var runs []MemberRun
 	for _, c := range s.clients.byID {
 		if c.at() != (MemberRun{}) && !seen[c.at()] {
 			seen[c.at()] = true
-			homes = append(homes, c.at())
+			runs = append(runs, c.at())
 		}
 	}
-	return homes
+	return runs
 }
 
 // AssignRun assigns the connections of a former standalone server to a run of this member that
 // has ended.
-func (s *Store) AssignRun(home MemberRun) {
+func (s *Store) AssignRun(run MemberRun) {
 	s.clients.mu.Lock()
 	defer s.clients.mu.Unlock()
 	for _, c := range s.clients.byID {
 		if c.at() == (MemberRun{}) {
-			c.home = &home
+			c.run = &run
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (s *Store) Replicated(committed map[RegistrationKey]*Registration, left []L
 	rest := make(map[ServiceKey][]ownership)
 	for p, r := range committed {
 		if r != nil {
-			rest[p.Service] = append(rest[p.Service], r.holding())
+			rest[p.Service] = append(rest[p.Service], r.ownership())
 		}
 	}
 	s.eachService(func(svc *service) {
@@ -190,11 +190,11 @@ func (s *Store) Replicated(committed map[RegistrationKey]*Registration, left []L
 	}
 }
 
-func (r *Registration) holding() ownership {
+func (r *Registration) ownership() ownership {
 	base := r.Instance
 	h := ownership{base: &base, kind: r.Owner.Kind, healthy: base.Healthy, number: uint32(r.Changed)}
 	if r.Owner.Client != "" {
-		h.client = &client{id: r.Owner.Client, home: &r.Owner.Run}
+		h.client = &client{id: r.Owner.Client, run: &r.Owner.Run}
 	}
 	return h
 }

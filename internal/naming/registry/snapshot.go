@@ -405,7 +405,7 @@ func (s *Store) load(e *entry, m Meta) {
 	case e.Shown != nil:
 		s.loadShown(e.Shown, m)
 	case e.Away != nil:
-		c := &client{id: e.Away.Client, home: &e.Away.Run}
+		c := &client{id: e.Away.Client, run: &e.Away.Run}
 		c.recalled.Store(true)
 		s.clients.open(c)
 	case e.Override != nil:

@@ -30,10 +30,10 @@ func appendInstanceLine(b []byte, key ServiceKey, h *ownership) []byte {
 	b = strconv.AppendInt(b, int64(h.kind), 10)
 	if h.client != nil {
 		b = appendText(b, `,"client":`, string(h.client.id))
-		if home := h.client.at(); home != (MemberRun{}) {
-			b = appendText(b, `,"home":{"member":`, home.Member)
+		if run := h.client.at(); run != (MemberRun{}) {
+			b = appendText(b, `,"home":{"member":`, run.Member)
 			b = append(b, `,"epoch":`...)
-			b = append(strconv.AppendUint(b, home.Epoch, 10), '}')
+			b = append(strconv.AppendUint(b, run.Epoch, 10), '}')
 		}
 	}
 	b = appendFlag(b, `},"healthy":`, h.healthy)
