@@ -94,9 +94,14 @@ const (
 // meet calls the servers of the join list. It returns the servers that have no cluster
 // and the same value of Expect, including this one; or, if one of them belongs to a
 // cluster, the ID of that cluster. faults holds the errors of the calls that failed.
+//
+// If the list has as many entries as expected and this server is not among them, it is no founder
+// and meet returns none: the listed ones would form a cluster without it.
 func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
+	own := c.cfg.Cluster
 	founders = []meeting{{ID: c.cfg.ID}}
-	for _, address := range c.peers.Resolve(ctx, c.cfg.Cluster.Join) {
+	isFounder := len(own.Join) < own.Expect || slices.Contains(own.Join, own.Advertise)
+	for _, address := range c.peers.Resolve(ctx, own.Join) {
 		limited, cancel := context.WithTimeout(ctx, reportTimeout)
 		m, err := c.meetOne(limited, address)
 		cancel()
@@ -105,11 +110,15 @@ func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string,
 			c.noteRefusal(err)
 			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))
 		case m.ID == c.cfg.ID:
+			isFounder = true
 		case m.Cluster != "":
 			return nil, m.Cluster, nil
-		case m.Expect == c.cfg.Cluster.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
+		case m.Expect == own.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
 			founders = append(founders, m)
 		}
+	}
+	if !isFounder {
+		return nil, "", faults
 	}
 	slices.SortFunc(founders, func(a, b meeting) int { return strings.Compare(a.ID, b.ID) })
 	return founders, "", faults
