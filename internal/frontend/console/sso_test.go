@@ -1,0 +1,39 @@
+package console_test
+
+import (
+	"net/http/httptest"
+	"net/http/httputil"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-registry/rollcall/internal/identity/identitytest"
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// TestCompanyLogin logs in at a real OpenID provider. For the browser, localhost and 127.0.0.1 are
+// different sites, so it applies the rules of SameSite cookies.
+func TestCompanyLogin(t *testing.T) {
+	var s *servertest.Server
+	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", s.Addr()
+	}})
+	t.Cleanup(proxy.Close)
+	public := "http://" + strings.Replace(proxy.Listener.Addr().String(), "127.0.0.1", "localhost", 1)
+	provider := identitytest.StartOIDC(t, public)
+	s = servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.OIDC = true, provider.Config })
+	proxy.Start()
+
+	p := newTab(t, browser(t), public+"/", "403", "404")
+	p.until(`document.querySelector('dialog.login')`)
+	p.do(chromedp.Navigate(evaluate[string](p, `fetch('rollcall/v1/login').then((r) => r.json()).then((m) => m.oidc + '?return=%23/history')`)))
+	p.fill("#provider input", "root")
+	p.click("#provider button", "Log in")
+	p.until(`location.href.startsWith(%q) && document.body.innerText.includes('of oidc has the roles')`, public+"/#/history")
+	const status = `fetch('rollcall/v1/self').then((r) => r.status)`
+	if got := evaluate[int](p, `fetch('rollcall/v1/logout', { method: 'POST' }).then(() => `+status+`)`); got != 403 {
+		t.Errorf("after the logout, the status is %d, want 403", got)
+	}
+}
