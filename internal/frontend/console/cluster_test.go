@@ -33,6 +33,7 @@ func testFleet(t *testing.T, chromium context.Context) {
 
 	// fiona may read one group.
 	p.click("#user-menu button", "Log out")
+	p.see("dialog.login.first h2", "Log in")
 	p.login("fiona")
 	p.open("#/services")
 	p.see("#services", "payment-service")

@@ -84,6 +84,7 @@ func (f *fleet) startMembers() {
 			c.Listen = []string{f.host + ":0"}
 			c.Cluster.Listen, c.Cluster.Secret, c.Cluster.Join = address, secret, first
 			c.Auth.Enabled, c.Auth.AdminPassword = true, password
+			c.GRPC.ProbeAfter = time.Hour // the clients do not reconnect
 		}))
 		if first == nil {
 			first = []string{address}

@@ -414,7 +414,7 @@ func testLogin(t *testing.T, chromium context.Context) {
 	p.see("main .grant", "Development")
 	p.see("main code", "dev:*:*")
 	p.click("#user-menu button", "Log out")
-	p.see("dialog.login h2", "Log in")
+	p.see("dialog.login.first h2", "Log in")
 	p.fill("dialog.login input[name=username]", "alice")
 	p.fill("dialog.login input[name=password]", "alice-has-a-password")
 	p.click("dialog.login button", "Log in")
@@ -462,7 +462,7 @@ func testLanguages(t *testing.T, chromium context.Context) {
 		t.Errorf("the page says that its language is %s", language)
 	}
 	p.open("#/service/public/DEFAULT_GROUP/none")
-	p.see("main .fault", "没有服务 none")
+	p.see("main .fault", "没有服务 DEFAULT_GROUP@@none")
 	p.script(`localStorage.clear()`)
 }
 

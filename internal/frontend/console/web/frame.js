@@ -86,7 +86,7 @@ function userMenu(update) {
       <div class="segments" role="group" aria-label=${t('theme')}>${['', 'light', 'dark'].map((theme) => html`
         <button aria-pressed=${theme === (dataset.theme ?? '')} @click=${() => choose(theme)}>${t(`theme.${theme || 'system'}`)}</button>`)}</div>
       <p>${t('language')}</p>${languageButtons(update)}
-      ${self.auth ? html`<hr><button @click=${changePassword}>${t('password.change')}</button><button @click=${logout}>${t('logout')}</button>` : nothing}
+      ${self.auth ? html`<hr>${self.source ? nothing : html`<button @click=${changePassword}>${t('password.change')}</button>`}<button @click=${logout}>${t('logout')}</button>` : nothing}
       <hr><p>Rollcall ${version()} · ${plain(about.server)}</p>
     </div>`
 }

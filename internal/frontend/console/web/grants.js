@@ -14,7 +14,7 @@ import { namespaceOptions, textOf } from './widgets.js'
 export function grantFields() {
   return html`<div class="fields">
     <label>${t('right')}<select name="action">${['r', 'rw', 'w'].map((r) => html`<option value=${r}>${t(`right.${r}`)}</option>`)}</select></label>
-    <label>${t('namespace')}<select name="namespace">${namespaceOptions(namespace)}<option value="*">${t('namespace.all')}</option></select></label>
+    <label>${t('namespace')}<select name="namespace">${namespaceOptions(namespace === '*' ? 'public' : namespace)}<option value="*">${t('namespace.all')}</option></select></label>
     <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services')}</option><option value="config">${t('configs')}</option></select></label>
     <label>${t('group')}<input name="group" value="*" spellcheck="false"></label></div>
     <label>${t('grant.name')}<input name="pattern" value="*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>`
@@ -46,7 +46,7 @@ export function describeGrant({ action, resource }) {
 /**
  * Returns the dialog that gives a user a permission. It creates the user if necessary, and a role
  * that is named after the user, because only roles have permissions.
- * @param {{ users: { name: string, roles: string[] }[], permissions: (Grant & { role: string })[] }} all
+ * @param {{ users: { name: string, roles: string[], source?: string }[], permissions: (Grant & { role: string })[] }} all
  * @param {string} [chosen] the user
  */
 export function grantDialog({ users, permissions }, chosen = '') {
@@ -65,7 +65,7 @@ export function grantDialog({ users, permissions }, chosen = '') {
     action: t('grant'),
     body: () => html`<label>${t('user')}<input name="user" required list="users" autocomplete="off" value=${chosen} placeholder=${t('grant.user')}
         @input=${(/** @type {FieldEvent} */ event) => { typed = event.target.value.trim() }}></label>
-      <datalist id="users">${users.map((u) => html`<option value=${u.name}></option>`)}</datalist>
+      <datalist id="users">${users.filter((u) => !u.source).map((u) => html`<option value=${u.name}></option>`)}</datalist>
       ${typed && !roles.has(typed) ? html`<label>${t('grant.password')}<input name="password" type="password" required autocomplete="new-password"></label>` : nothing}
       ${grantFields()}`,
     /** @param {FormData} form */

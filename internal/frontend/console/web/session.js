@@ -61,6 +61,7 @@ function askLogin() {
     dialog.className = self ? 'login' : 'login first'
     let fault = ''
     let busy = false
+    let methods = {} // other ways to log in than with a local user
     const draw = () => render(html`
       <form @submit=${submit}>
         <img src=${new URL('icon.svg', import.meta.url)} alt="" width="44" height="44">
@@ -70,7 +71,8 @@ function askLogin() {
         <label>${t('password')} <input name="password" type="password" autocomplete="current-password" required></label>
         <p class="fault" role="alert">${fault}</p>
         <footer><button class="primary" ?disabled=${busy}>${t('login')}</button></footer>
-        ${self ? '' : html`<p class="muted">${t('login.first')}</p>${languageButtons(draw)}`}
+        ${methods.oidc ? html`<a class="button" href="${methods.oidc}?return=${encodeURIComponent(location.hash)}">${t('login.company')}</a>` : ''}
+        ${self ? '' : html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>${languageButtons(draw)}`}
       </form>`, dialog)
     const submit = async (event) => {
       event.preventDefault()
@@ -103,6 +105,7 @@ function askLogin() {
     document.body.append(dialog)
     draw()
     dialog.showModal()
+    fetch(new URL('login', base)).then((response) => response.json()).then((answer) => { methods = answer; draw() }, () => {})
   })
 }
 

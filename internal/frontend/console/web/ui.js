@@ -16,9 +16,7 @@ export function plain(text) {
 // name shows a text from a client. Right-to-left text in it does not change the order of the text
 // around it.
 export function name(text) {
-  const all = plain(text)
-  // Long names, such as those of Dubbo, break after a dot or colon rather than within a word.
-  return html`<bdi>${all.length > 40 && all.length < 300 ? all.split(/(?<=[.:])/).map((part) => html`${part}<wbr>`) : all}</bdi>`
+  return html`<bdi>${plain(text)}</bdi>`
 }
 
 // place shows the group and the namespace of a service, except DEFAULT_GROUP, public and the chosen namespace.

@@ -1,6 +1,6 @@
 // The tab of a configuration with the editor.
 
-/** @import { FieldEvent, Update, Version } from '../types.js' */
+/** @import { FieldEvent, Update } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { t } from '../i18n.js'
@@ -119,13 +119,12 @@ function conflict(edit) {
     title: t('conflict.look'), type: latest.type,
     before: { label: base.version ? `v${base.version}` : t('none'), content: base.content }, after: { label: versionLabel(latest), content: latest.content },
   })
-  /** @param {Version} theirs */
-  const combine = async (theirs) => {
+  const combine = async () => {
     const { merge } = await import('./editor.js')
-    const merged = merge(base.content, edit.text, theirs.content ?? '')
-    if (merged !== undefined && theirs === edit.latest) edit.rebase(merged)
+    const merged = merge(base.content, edit.text, edit.latest?.content ?? '')
+    if (merged !== undefined) edit.rebase(merged)
     say(t(merged === undefined ? 'conflict.overlap' : 'conflict.merged'))
   }
   return html`<div class="banner warn actions" role="alert"><span>${t('conflict', { user: authorOf(latest), version: latest.version })} ${latest.message ? html`<q>${plain(latest.message)}</q>` : nothing}</span>
-    <button @click=${look}>${t('conflict.look')}</button><button @click=${() => combine(latest)}>${t('conflict.merge')}</button></div>`
+    <button @click=${look}>${t('conflict.look')}</button><button @click=${combine}>${t('conflict.merge')}</button></div>`
 }

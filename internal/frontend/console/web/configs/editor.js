@@ -33,12 +33,13 @@ const theme = cm.EditorView.theme({
   '.cm-searchMatch, .cm-selectionMatch': { background: tint('c2', 30) },
   '.cm-searchMatch-selected': { background: tint('c2', 60) },
   '.cm-panels, .cm-tooltip': { background: 'var(--soft)', color: 'var(--text)', borderColor: 'var(--line)' },
-  '.cm-textfield, .cm-button': { background: 'var(--surface)', color: 'inherit', border: '1px solid var(--field)', borderRadius: '6px', font: 'inherit' },
+  '.cm-textfield, .cm-button': { background: 'var(--surface)', color: 'inherit', border: '1px solid var(--field)', borderRadius: '6px', fontFamily: 'inherit', fontSize: '12px' },
   '.cm-panel.cm-search [name=close]': { color: 'inherit', fontSize: '18px' },
   '&.cm-merge-a .cm-changedLine, .cm-deletedChunk': { background: tint('bad', 11) },
   '&.cm-merge-b .cm-changedLine': { background: tint('ok', 12) },
   '&.cm-merge-a .cm-changedText, &.cm-merge-b .cm-deletedChunk .cm-deletedText': { background: tint('bad', 26) },
   '&.cm-merge-b .cm-changedText': { background: tint('ok', 28) },
+  '.cm-collapsedLines:before, .cm-collapsedLines:after': { content: 'none' },
   '.cm-collapsedLines': { background: 'var(--soft)', color: 'var(--muted)' },
 })
 

@@ -59,18 +59,18 @@ function users(all, act) {
     command: (form) => rollcall(['roles', 'add', form.get('role') || 'ROLE', u.name]),
     run: (form) => send('POST', 'roles', {}, { user: u.name, role: form.get('role') }),
   })
-  return section(t('users'), t('user.create'), create, [t('user'), t('permissions'), t('roles')], all.users.map((u) => html`<tr><td>${plain(u.name)}</td>
+  return section(t('users'), t('user.create'), create, [t('user'), t('permissions'), t('roles')], all.users.map((u) => html`<tr><td>${plain(u.name)} ${u.source ? html`<span class="badge">${u.source.toUpperCase()}</span>` : nothing}</td>
     <td>${u.admin ? html`<span class="badge accent">${t('admin')}</span>` : all.permissions.filter((p) => u.roles.includes(p.role)).map(describeGrant)}</td>
-    <td>${u.roles.map((r) => html`<span class="tag">${plain(r)}<button class="quiet" aria-label=${t('role.remove', { role: plain(r), user: plain(u.name) })}
+    <td>${u.roles.map((r) => u.source ? html`<span class="badge">${plain(r)}</span> ` : html`<span class="tag">${plain(r)}<button class="quiet" aria-label=${t('role.remove', { role: plain(r), user: plain(u.name) })}
       @click=${removal(act, t('role.remove', { role: plain(r), user: plain(u.name) }), 'roles', { role: r, user: u.name }, ['roles', 'delete', r, u.name])}>×</button></span>`)}</td>
-    <td class="number"><button @click=${() => role(u)}>${t('role.add')}</button> <button @click=${() => password(u)}>${t('password')}</button>
+    <td class="number">${u.source ? nothing : html`<button @click=${() => role(u)}>${t('role.add')}</button> <button @click=${() => password(u)}>${t('password')}</button>`}
       <button class="danger" @click=${removal(act, t('user.delete', { user: plain(u.name) }), `users/${encodeURIComponent(u.name)}`, {}, ['users', 'delete', u.name])}>${t('delete')}</button></td></tr>`))
 }
 
 function permissions(all, act) {
   const create = () => act({
     title: t('permission.create'), action: t('create'),
-    body: () => html`<label>${t('role')}<select name="role" required>${[...new Set(all.users.flatMap((u) => u.roles))].filter((r) => r !== 'ROLE_ADMIN').map((r) => html`<option value=${r}>${plain(r)}</option>`)}</select></label>
+    body: () => html`<label>${t('role')}<input name="role" required list="roles" autocomplete="off"><datalist id="roles">${[...new Set(all.users.flatMap((u) => u.roles))].map((r) => html`<option value=${r}></option>`)}</datalist></label>
       <p class="muted">${t('role.why')}</p>${grantFields()}`,
     command: (form) => grantsOf(form).map((g) => rollcall(['permissions', 'add', form.get('role') || 'ROLE', g.action, g.resource])).join('\n'),
     async run(form) {
@@ -106,7 +106,7 @@ function tokens(all, act) {
 function keys(all, act) {
   const create = () => act({
     title: t('key.create'), action: t('create'),
-    body: () => html`<label>${t('user')}<select name="user">${all.users.map((u) => html`<option>${u.name}</option>`)}</select></label>`,
+    body: () => html`<label>${t('user')}<select name="user">${all.users.filter((u) => !u.source).map((u) => html`<option>${u.name}</option>`)}</select></label>`,
     command: (form) => rollcall(['keys', 'add', form.get('user') ?? 'USER']),
     async run(form) {
       const key = await send('POST', 'access-keys', {}, Object.fromEntries(form))

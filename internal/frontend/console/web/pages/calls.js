@@ -9,7 +9,7 @@ import { command as shown, fault, health, name, plain, search } from '../ui.js'
 
 const most = 12 // neighbours on each side, until more are asked for
 const rows = 100 // services in the list
-const height = 54 // of a neighbour, in pixels, as in console.css
+const height = 72 // of a neighbour, in pixels, as in console.css
 
 // calls is the page that shows which applications subscribe to which services: a list of
 // services, and for one of them its callers and the services that it calls.

@@ -708,4 +708,6 @@ export default {
   "error.leader": "The cluster has no leader. Try again later.",
   "filters.more": "More filters",
   "why.fetches": "Configurations that it fetched shortly before",
+  "login.company": "Log in with your company account",
+  "login.ldap": "You can use the name and password of your company account.",
 }

@@ -708,4 +708,6 @@ export default {
   "error.leader": "集群当前没有 Leader，请稍后重试。",
   "filters.more": "高级查询",
   "why.fetches": "此前不久获取的配置",
+  "login.company": "使用企业账号登录",
+  "login.ldap": "可以使用企业账号的用户名和密码登录。",
 }
