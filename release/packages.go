@@ -65,8 +65,8 @@ func (r *release) writePackages(platform, program string, common []file) error {
 
 // installedAs says where a distribution of Linux has the files that go with the program;
 // empty if a package leaves one out.
-func installedAs(path, format string) string {
-	switch path {
+func installedAs(name, format string) string {
+	switch name {
 	case "completions/rollcall.bash":
 		return "/usr/share/bash-completion/completions/rollcall"
 	case "completions/_rollcall":
@@ -87,12 +87,12 @@ func installedAs(path, format string) string {
 	case "CHANGELOG.md":
 		return "/usr/share/doc/rollcall/changelog.gz"
 	case "THIRD-PARTY-LICENSES.txt", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md", "api/opsv1/openapi.json":
-		return "/usr/share/doc/rollcall/" + path
+		return "/usr/share/doc/rollcall/" + name
 	}
-	if strings.HasPrefix(path, "docs/") || strings.HasPrefix(path, "deploy/") {
-		return "/usr/share/doc/rollcall/" + path
+	if strings.HasPrefix(name, "docs/") || strings.HasPrefix(name, "deploy/") {
+		return "/usr/share/doc/rollcall/" + name
 	}
-	if page, ok := strings.CutPrefix(path, "man/"); ok {
+	if page, ok := strings.CutPrefix(name, "man/"); ok {
 		return "/usr/share/man/man1/" + page + ".gz"
 	}
 	return ""

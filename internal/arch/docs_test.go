@@ -217,6 +217,37 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestIndexes checks that the indexes of the manual and of the decisions link to every page.
+func TestIndexes(t *testing.T) {
+	for folder, patterns := range map[string][]string{"docs/": {"*.md", "protocol/*.md"}, "docs/decisions/": {"*.md"}} {
+		index := strings.Join(document(t, folder+"README.md"), "\n")
+		for _, pattern := range patterns {
+			paths, err := fs.Glob(repo, folder+pattern)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, path := range paths {
+				if page := strings.TrimPrefix(path, folder); page != "README.md" && !strings.Contains(index, "]("+page+")") {
+					t.Errorf("%sREADME.md has no link to %s", folder, page)
+				}
+			}
+		}
+	}
+}
+
+var goFile = regexp.MustCompile(`[\w/.-]+\.go\b`)
+
+// TestManualNamesNoGoFiles checks that the pages for users do not depend on the source code.
+func TestManualNamesNoGoFiles(t *testing.T) {
+	for _, path := range documents(t) {
+		for n, line := range document(t, path) {
+			if file := goFile.FindString(line); file != "" && !strings.HasPrefix(path, "docs/internals/") {
+				t.Errorf("%s:%d: names %s; move that to docs/internals", path, n+1, file)
+			}
+		}
+	}
+}
+
 var notInAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
 
 // headings returns the anchors of the headings of a document.
