@@ -79,7 +79,7 @@ func (l *ledger) olderThan(age time.Duration) []ledgerEntry {
 
 func (r *simRun) hasAll(entries []ledgerEntry) error {
 	for _, e := range entries {
-		if _, ok := r.parts.core.Store().NamespaceByID(e.id); !ok {
+		if _, ok := r.parts.core.NamespaceByID(e.id); !ok {
 			return fmt.Errorf("site %d lacks %s, which was acknowledged %v ago", r.site.number, e.id, time.Since(e.at).Round(time.Second))
 		}
 	}
@@ -138,7 +138,7 @@ func runNamespaces(w *world, random *rand.Rand) []invariant {
 		for _, run := range w.serving() {
 			for _, id := range history.IDs() {
 				history.Record(run.site.number, id, linearizable.Call{Op: linearizable.Read}, func() (linearizable.Answer, bool) {
-					n, _ := run.parts.core.Store().NamespaceByID(id)
+					n, _ := run.parts.core.NamespaceByID(id)
 					return linearizable.Answer{Name: n.Name}, false
 				})
 			}

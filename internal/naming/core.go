@@ -83,40 +83,6 @@ func (c *Core) IsClustered() bool { return c.replica != nil }
 // Now returns the present time.
 func (c *Core) Now() command.Instant { return c.clock.Now() }
 
-// Store returns the state for reading. Changes go through the methods of Core.
-func (c *Core) Store() Reader { return c.store }
-
-// Reader is the part of the store that front-ends may use. As an interface it cannot be
-// used to apply commands without the checks of [Core].
-type Reader interface {
-	View(registry.ServiceKey) *registry.View
-	Services(namespace, group string, offset, limit int) (page []registry.ServiceKey, total int)
-	UsedServices(namespace string, offset, limit int) (page []registry.ServiceKey, total int)
-	ServiceNamespaces() []string
-	Namespaces() []registry.Namespace
-	NamespaceByID(id string) (registry.Namespace, bool)
-	Switches() *registry.Switches
-	CheckSwitch(entry, value string) error
-	Subscribers(registry.ServiceKey) []*registry.Subscriber
-	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
-	CountSubscribers(registry.ServiceKey) int
-	FindSubscribers(match func(registry.ServiceKey) bool) []*registry.Subscriber
-	InstanceStatuses(registry.ServiceKey, command.Instant) []registry.InstanceStatus
-	EachOwnership(visit func(registry.Ownership))
-	EachBeating(visit func(registry.Ownership))
-	Registrants(in registry.ServiceKey) []registry.ClientID
-	ClientPages(ids []registry.ClientID, offset, limit int) []registry.ClientPage
-	Recalled(registry.ClientID) bool
-	ClientInstances(registry.ClientID) map[registry.ServiceKey][]registry.InstanceKey
-	Override(registry.ServiceKey, registry.InstanceKey) (registry.Override, bool)
-	HasOwner(registry.ServiceKey, registry.InstanceKey, registry.OwnerKind) bool
-	Held(registry.ServiceKey) bool
-	HeldServices() []registry.ServiceKey
-	Counts() registry.Counts
-}
-
-var _ Reader = (*registry.Store)(nil)
-
 // limits are the limits on the metadata of instances, services and clusters.
 func (c *Core) limits() registry.Limits { return registry.Limits{Metadata: c.cfg.MetadataLimit} }
 

@@ -68,7 +68,7 @@ func (c *client) mayRegisterAgain(now command.Instant) bool {
 			return false
 		}
 	}
-	return len(c.api.core.Store().ClientInstances(c.id)) == 0
+	return len(c.api.core.ClientInstances(c.id)) == 0
 }
 
 // Connection returns the registered client with this ID; ok is false if there is none.

@@ -69,7 +69,7 @@ type delivery struct {
 func (d *delivery) readView() {
 	core := d.client.api.core
 	if d.view == nil || d.view.Stale() {
-		d.view = core.Store().View(d.sub.Service)
+		d.view = core.ReadServices().View(d.sub.Service)
 	}
 	if d.view != nil {
 		d.revision = d.view.Revision
@@ -126,7 +126,7 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	given := func(s string) grpcv2.Optional { return grpcv2.Optional{Value: s, Given: true} }
 	head := grpcv2.ServiceHead{
 		Name: given(d.sub.Service.Name), Group: given(d.sub.Service.Group), Clusters: given(d.sub.Clusters),
-		CacheMillis: a.core.Store().Switches().DefaultPushCacheMillis,
+		CacheMillis: a.core.Switches().DefaultPushCacheMillis,
 	}
 	who := c.identity.Load()
 	if who != nil {

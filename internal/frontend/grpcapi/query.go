@@ -59,7 +59,7 @@ const maxClusters = 8 << 10
 func (x *call) head(s *grpcv2.Service, clusters grpcv2.Optional) grpcv2.ServiceHead {
 	return grpcv2.ServiceHead{
 		Name: s.Name, Group: s.Group, Clusters: clusters,
-		CacheMillis: x.client.api.core.Store().Switches().DefaultPushCacheMillis, Newer: x.who.newer,
+		CacheMillis: x.client.api.core.Switches().DefaultPushCacheMillis, Newer: x.who.newer,
 	}
 }
 
@@ -77,7 +77,7 @@ func (x *call) list() error {
 	var total int
 	if group := q.Group.Value; group != "" {
 		offset := (int64(q.PageNo) - 1) * int64(q.PageSize)
-		keys, total = x.client.api.core.Store().Services(registry.NamespaceID(q.Namespace), group,
+		keys, total = x.client.api.core.ReadServices().Services(registry.NamespaceID(q.Namespace), group,
 			int(min(max(offset, 0), math.MaxInt32)), int(max(q.PageSize, 0)))
 	}
 	if fault := pageFault(q.PageNo, q.PageSize, total); fault != "" {

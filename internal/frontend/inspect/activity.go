@@ -105,7 +105,7 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 	if visible := in.visibility(); !visible.all() {
 		return in.partialOverview(ctx, visible)
 	}
-	reader, now := in.cfg.Naming.Store(), in.cfg.Naming.Now().Wall
+	reader, now := in.cfg.Naming.ReadServices(), in.cfg.Naming.Now().Wall
 	counts := reader.Counts()
 	out := opsv1.Overview{
 		Time: now, Namespaces: len(reader.ServiceNamespaces()), Services: counts.Services,

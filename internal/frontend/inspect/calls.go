@@ -92,7 +92,7 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 	}
 	for key, clients := range callees {
 		callee := opsv1.Callee{Service: wireService(key), Clients: clients}
-		if view := in.cfg.Naming.Store().View(key); view != nil {
+		if view := in.cfg.Naming.ReadServices().View(key); view != nil {
 			callee.Instances, callee.Healthy = len(view.Instances), countHealthy(view.Instances)
 		}
 		out.Callees = append(out.Callees, callee)

@@ -21,7 +21,7 @@ func (in *Inspector) heartbeatsOf(q *serviceQuestion) []opsv1.InstanceState {
 		wanted[key] = true
 	}
 	names, list := in.agents(), []opsv1.InstanceState{}
-	for _, st := range in.cfg.Naming.Store().InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.ReadInstances().InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
 		if !wanted[st.Instance.Key()] {
 			continue
 		}
@@ -80,7 +80,7 @@ const maxCounted = 20_000
 func (in *Inspector) countSubscribers(keys []registry.ServiceKey) []int {
 	counts := make([]int, len(keys))
 	for i, key := range keys {
-		counts[i] = in.cfg.Naming.Store().CountSubscribers(key)
+		counts[i] = in.cfg.Naming.ReadSubscribers().CountSubscribers(key)
 	}
 	return counts
 }

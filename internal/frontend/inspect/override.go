@@ -18,12 +18,11 @@ func (in *Inspector) awaiting(q *Question) *opsv1.Override {
 	if !q.aboutOne() {
 		return nil
 	}
-	reader := in.cfg.Naming.Store()
 	target := registry.InstanceKey{IP: q.Instance.IP, Port: q.Instance.Port, Cluster: cmp.Or(q.Instance.Cluster, registry.DefaultCluster)}
-	if view := reader.View(q.Service); view != nil && view.Find(target) != nil {
+	if view := in.cfg.Naming.ReadServices().View(q.Service); view != nil && view.Find(target) != nil {
 		return nil
 	}
-	if o, ok := reader.Override(q.Service, target); ok {
+	if o, ok := in.cfg.Naming.ReadInstances().Override(q.Service, target); ok {
 		return wireOverride(&o)
 	}
 	return nil

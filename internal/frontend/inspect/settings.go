@@ -12,7 +12,7 @@ import (
 
 // Settings returns the settings of a service; ok is false when there is no such service.
 func (in *Inspector) Settings(key registry.ServiceKey) (out opsv1.ServiceSettings, ok bool) {
-	view := in.cfg.Naming.Store().View(key)
+	view := in.cfg.Naming.ReadServices().View(key)
 	if view == nil {
 		return out, false
 	}
@@ -40,21 +40,20 @@ func wireCluster(c *registry.Cluster) opsv1.ClusterSettings {
 // Namespaces returns the namespaces that were created and those that have services, the
 // default one first.
 func (in *Inspector) Namespaces() opsv1.Namespaces {
-	reader := in.cfg.Naming.Store()
 	byID := map[string]opsv1.Namespace{
 		registry.DefaultNamespace: {ID: registry.DefaultNamespace, Name: registry.DefaultNamespace, Listed: true},
 	}
-	for _, n := range reader.Namespaces() {
+	for _, n := range in.cfg.Naming.Namespaces() {
 		ns := opsv1.Namespace{ID: n.ID, Name: n.Name, Listed: true}
 		if n.Description != nil {
 			ns.Description = *n.Description
 		}
 		byID[n.ID] = ns
 	}
-	for _, id := range reader.ServiceNamespaces() {
+	for _, id := range in.cfg.Naming.ReadServices().ServiceNamespaces() {
 		ns := byID[id]
 		ns.ID, ns.Name = id, cmp.Or(ns.Name, id)
-		_, ns.Services = reader.Services(id, "", 0, 0)
+		_, ns.Services = in.cfg.Naming.ReadServices().Services(id, "", 0, 0)
 		byID[id] = ns
 	}
 	if in.cfg.ConfigCounts != nil {

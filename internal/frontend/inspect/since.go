@@ -238,7 +238,7 @@ func (s *pastOf) count(d opsv1.Difference) {
 // compareServices returns the services that were there then or are there now, sorted by
 // name. changed has those that the history names.
 func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceKey]*pastOf, selected func(registry.ServiceKey) bool) []opsv1.PastService {
-	reader := in.cfg.Naming.Store()
+	reader := in.cfg.Naming.ReadServices()
 	list := []opsv1.PastService{}
 	add := func(s *pastOf, is bool) {
 		s.Then = max(s.Now-s.Added+s.Removed, 0)
@@ -289,7 +289,7 @@ type detailed struct {
 
 // pastService answers for one service, with its instances.
 func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *changesReader, out *opsv1.Past) error {
-	view := in.cfg.Naming.Store().View(q.Service)
+	view := in.cfg.Naming.ReadServices().View(q.Service)
 	traces := map[registry.InstanceKey]*detailed{}
 	s := pastOf{PastService: opsv1.PastService{Service: wireService(q.Service)}, was: view != nil}
 	_, err := changes.eachSince(ctx, q, func(c pastChange) error {

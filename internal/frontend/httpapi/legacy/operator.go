@@ -13,7 +13,7 @@ import (
 // metrics answers with counts and the load of the host. This server is responsible for
 // all services, and it has no queue of Raft notifications.
 func (a *API) metrics(x *httpd.Exchange) {
-	counts := a.core.Store().Counts()
+	counts := a.core.ReadServices().Counts()
 	cpu, load, memory := a.load()
 	doms := strconv.FormatInt(counts.Services, 10)
 	ips := strconv.FormatInt(counts.Ephemeral+counts.Persistent, 10)

@@ -112,7 +112,7 @@ func qualifiedDom(text string) registry.ServiceKey {
 // domCount answers with the number of services.
 func (a *API) domCount(x *httpd.Exchange) {
 	b := append(x.Scratch[:0], `{"count":`...)
-	b = strconv.AppendInt(b, a.core.Store().Counts().Services, 10)
+	b = strconv.AppendInt(b, a.core.ReadServices().Counts().Services, 10)
 	x.Scratch = append(b, '}')
 	x.JSON(200, x.Scratch)
 }
@@ -132,7 +132,7 @@ func (a *API) allDomNames(x *httpd.Exchange) {
 		b, count = a.appendNames(b, registry.DefaultNamespace)
 	} else {
 		b = append(b, '{')
-		for i, namespace := range a.core.Store().ServiceNamespaces() {
+		for i, namespace := range a.core.ReadServices().ServiceNamespaces() {
 			if i > 0 {
 				b = append(b, ',')
 			}
@@ -150,7 +150,7 @@ func (a *API) allDomNames(x *httpd.Exchange) {
 }
 
 func (a *API) appendNames(b []byte, namespace string) (_ []byte, count int) {
-	keys, _ := a.core.Store().Services(namespace, "", 0, -1)
+	keys, _ := a.core.ReadServices().Services(namespace, "", 0, -1)
 	b = append(b, '[')
 	for n, key := range keys {
 		if n > 0 {
@@ -183,7 +183,7 @@ func (a *API) getDomsByIP(x *httpd.Exchange) {
 // domsAt returns the services with an instance at an address. Port 0 matches any port.
 // It visits every instance of the server.
 func (a *API) domsAt(host string, port int32) []string {
-	store := a.core.Store()
+	store := a.core.ReadServices()
 	doms := []string{}
 	for _, namespace := range store.ServiceNamespaces() {
 		keys, _ := store.Services(namespace, "", 0, -1)

@@ -33,7 +33,7 @@ func (a *API) search(namespace, expression string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	store, doms := a.core.Store(), []string{}
+	store, doms := a.core.ReadServices(), []string{}
 	keys, _ := store.Services(namespace, "", 0, -1)
 	for _, key := range keys {
 		view := store.View(key)

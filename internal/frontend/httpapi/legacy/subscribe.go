@@ -32,7 +32,7 @@ func (a *API) subscribe(x *httpd.Exchange, q *lookup.Query) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	s := a.core.Store().Switches()
+	s := a.core.Switches()
 	switch outcome {
 	case lookup.Pushed:
 		return s.DefaultPushCacheMillis, nil
@@ -49,7 +49,7 @@ func (a *API) subscribe(x *httpd.Exchange, q *lookup.Query) (int64, error) {
 // the service does not exist any more. For a disabled service the answer has no hosts
 // member, and clients ignore it.
 func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
-	millis := a.core.Store().Switches().DefaultPushCacheMillis
+	millis := a.core.Switches().DefaultPushCacheMillis
 	if view != nil && !view.Info.Disabled {
 		return a.appendLookup(nil, view, &lookup.Query{Clusters: sub.Clusters}, clusterNames(sub.Clusters), millis)
 	}

@@ -90,7 +90,7 @@ func notNil(list []string) []string {
 
 // switches answers with all switches.
 func (a *API) switches(x *httpd.Exchange) {
-	b, err := json.Marshal(a.shownSwitches(a.core.Store().Switches()))
+	b, err := json.Marshal(a.shownSwitches(a.core.Switches()))
 	if err != nil {
 		a.fail(x, err)
 		return
@@ -167,7 +167,7 @@ func (a *API) switchOf(p *httpd.Params) (entry, value string, err error) {
 // form of 1.x. Only values that differ from those that this API shows are merged,
 // because 0.9 does not have all switches of 1.x.
 func (a *API) batch(text string) (string, error) {
-	s := a.core.Store().Switches()
+	s := a.core.Switches()
 	var given map[string]any
 	if err := json.Unmarshal([]byte(text), &given); err != nil || given == nil {
 		return "", malformed("json", "it is not a JSON object")

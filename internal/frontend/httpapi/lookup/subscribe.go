@@ -65,7 +65,7 @@ func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 	if q.UDPPort <= 0 || q.size(x.UserAgent()) > maxSubscriber {
 		return Polls, nil
 	}
-	s := core.Store().Switches()
+	s := core.Switches()
 	verdict := admit(PacketRequest{
 		ClientIP: q.ClientIP, Port: q.UDPPort, Peer: x.Client(), Switches: s,
 		Eligible: x.Agent().PushEligible(httpd.ParsePushVersions(
@@ -79,7 +79,7 @@ func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 		SubscriberKey: key, Service: q.Key, Protocol: registry.ProtocolUDP, App: q.App, Form: form, Refused: verdict.Refused,
 	})
 	if x.User() != "" {
-		permitFor(core.Store().Subscriber(q.Key, key), x.Caller())
+		permitFor(core.ReadSubscribers().Subscriber(q.Key, key), x.Caller())
 	}
 	switch {
 	case beyondLimit(err):

@@ -129,7 +129,7 @@ func (a *API) ListSubscribers(parse ParseClients, each func([]byte, *registry.Su
 			return
 		}
 		var list []*registry.Subscriber
-		for _, s := range a.Core.Store().Subscribers(key) {
+		for _, s := range a.Core.ReadSubscribers().Subscribers(key) {
 			if address.Is(SubscriberAddress(s)) {
 				list = append(list, s)
 			}

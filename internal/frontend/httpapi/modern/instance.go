@@ -39,7 +39,7 @@ func InstanceForm(x *httpd.Exchange, ephemeral bool) (naming.Registration, error
 
 // instanceForm is [InstanceForm] with the server's default kind of instance.
 func (a *API) instanceForm(x *httpd.Exchange) (naming.Registration, error) {
-	return InstanceForm(x, a.Core.Store().Switches().DefaultInstanceEphemeral)
+	return InstanceForm(x, a.Core.Switches().DefaultInstanceEphemeral)
 }
 
 // Register registers an instance, or replaces its earlier registration.
@@ -120,7 +120,7 @@ func IsRefusal(err error, code command.Code) bool {
 // Find returns an instance and its service, or the error with which 2.x and later say
 // that it does not exist.
 func (a *API) Find(key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
-	view := a.Core.Store().View(key)
+	view := a.Core.ReadServices().View(key)
 	if view == nil || len(view.Instances) == 0 {
 		return nil, nil, &result.Fault{
 			Status: 404, Code: result.ResourceNotFound,

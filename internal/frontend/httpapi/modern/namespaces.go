@@ -32,7 +32,7 @@ func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		b := append(result.Begin(x.Scratch[:0]), '[')
 		b = a.appendPublic(b, s.PublicID)
-		for _, n := range a.Core.Store().Namespaces() {
+		for _, n := range a.Core.Namespaces() {
 			if !x.Caller().Rights().InNamespace(n.ID) {
 				n.Description = nil
 			}
@@ -56,7 +56,7 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 			a.Data(x, a.appendPublic(result.Begin(x.Scratch[:0]), id))
 			return
 		}
-		n, ok := a.Core.Store().NamespaceByID(id)
+		n, ok := a.Core.NamespaceByID(id)
 		if !ok {
 			a.Fail(x, command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
 			return
@@ -174,7 +174,7 @@ func unlessMissing(err error) error {
 
 // HasNamespace reports whether a namespace with this ID was created.
 func (a *API) HasNamespace(id string) bool {
-	_, taken := a.Core.Store().NamespaceByID(id)
+	_, taken := a.Core.NamespaceByID(id)
 	return taken
 }
 

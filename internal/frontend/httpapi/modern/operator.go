@@ -43,7 +43,7 @@ func (a *API) Metrics(x *httpd.Exchange, more func([]byte) []byte) {
 		return
 	}
 	b := append(result.Begin(x.Scratch[:0]), `{"status":`...)
-	b = registry.AppendJSONString(b, a.Core.Store().Switches().Status())
+	b = registry.AppendJSONString(b, a.Core.Switches().Status())
 	if !onlyStatus {
 		b = more(a.appendCounts(b))
 	}
@@ -51,7 +51,7 @@ func (a *API) Metrics(x *httpd.Exchange, more func([]byte) []byte) {
 }
 
 func (a *API) appendCounts(b []byte) []byte {
-	counts := a.Core.Store().Counts()
+	counts := a.Core.ReadServices().Counts()
 	b = strconv.AppendInt(append(b, `,"serviceCount":`...), counts.Services, 10)
 	b = strconv.AppendInt(append(b, `,"instanceCount":`...), counts.Ephemeral+counts.Persistent, 10)
 	return values.AppendClientCounts(b, a.Core, a.Connections)

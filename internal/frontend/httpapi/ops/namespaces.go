@@ -81,7 +81,7 @@ func (a *API) changedNamespaces(x *httpd.Exchange, action string, err error) {
 }
 
 // switches answers GET /rollcall/v1/switches.
-func (a *API) switches(x *httpd.Exchange) { a.answer(x, a.cfg.Naming.Store().Switches()) }
+func (a *API) switches(x *httpd.Exchange) { a.answer(x, a.cfg.Naming.Switches()) }
 
 // setSwitch answers PUT /rollcall/v1/switches/{name}. Parameter: value.
 func (a *API) setSwitch(x *httpd.Exchange) {

@@ -94,7 +94,7 @@ func (a *API) probeTimes(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	view := a.core.Store().View(key)
+	view := a.core.ReadServices().View(key)
 	if view == nil {
 		a.failAs(x, 400,
 			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "request service doesn't exist"), command.ServiceNotFound)

@@ -57,7 +57,7 @@ func enabled(p *httpd.Params) bool {
 // ephemeral returns whether the request is about an ephemeral instance. The default is
 // a setting of the server.
 func (a *API) ephemeral(p *httpd.Params) bool {
-	return p.BoolLenient("ephemeral", a.core.Store().Switches().DefaultInstanceEphemeral)
+	return p.BoolLenient("ephemeral", a.core.Switches().DefaultInstanceEphemeral)
 }
 
 // weight returns the weight, 1 by default. The core checks its range. NaN is refused

@@ -24,7 +24,7 @@ func (a *API) Groups() []httpd.Group {
 // overriddenServerStatus does not allow. It reports whether it has answered the
 // request. An allowed request costs no allocation.
 func (a *API) refuseDisabled(x *httpd.Exchange) bool {
-	switches := a.core.Store().Switches()
+	switches := a.core.Switches()
 	if len(switches.LimitedURLMap) > 0 {
 		if status, limited := limit(x, switches.LimitedURLMap); limited {
 			x.Empty(status)

@@ -67,7 +67,7 @@ func (a *API) cacheMillis(x *httpd.Exchange, q *lookup.Query) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	switches := a.core.Store().Switches()
+	switches := a.core.Switches()
 	if outcome == lookup.Pushed {
 		return switches.DefaultPushCacheMillis, nil
 	}

@@ -38,7 +38,7 @@ func (a *API) namespaceViews(x *httpd.Exchange) {
 // here.
 func (a *API) namespaceList(x *httpd.Exchange) {
 	list := []namespaceSummary{a.summarize("", registry.DefaultNamespace, globalType)}
-	for _, n := range a.core.Store().Namespaces() {
+	for _, n := range a.core.Namespaces() {
 		list = append(list, a.summarize(n.ID, n.Name, customType))
 	}
 	values.AnswerRest(x, list)
@@ -56,7 +56,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 		values.Answer(x, 200, namespaceDetail{a.summarize("", "Public", globalType), new("Public Namespace")})
 		return
 	}
-	n, ok := a.core.Store().NamespaceByID(id)
+	n, ok := a.core.NamespaceByID(id)
 	if !ok { // recorded: console-ns-bad; also for the ID public
 		a.failAs(x, 500,
 			command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), command.NamespaceNotFound)
@@ -76,7 +76,7 @@ func (a *API) namespaceExists(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	_, ok := a.core.Store().NamespaceByID(id)
+	_, ok := a.core.NamespaceByID(id)
 	answerBool(x, ok)
 }
 

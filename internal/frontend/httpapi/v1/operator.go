@@ -35,12 +35,11 @@ func (a *API) operatorRoutes() []httpd.Route {
 // this often and counting visits every instance, so the other answers omit these
 // counts.
 func (a *API) metrics(x *httpd.Exchange) {
-	store := a.core.Store()
-	counts, load := store.Counts(), a.host.Load()
+	counts, load := a.core.ReadServices().Counts(), a.host.Load()
 	services := strconv.FormatInt(counts.Services, 10)
 	instances := strconv.FormatInt(counts.Ephemeral+counts.Persistent, 10)
 	b := append(x.Scratch[:0], `{"status":`...)
-	b = registry.AppendJSONString(b, store.Switches().Status())
+	b = registry.AppendJSONString(b, a.core.Switches().Status())
 	b = append(b, `,"serviceCount":`+services+`,"instanceCount":`+instances+
 		// There is no queue of Raft notifications, and this server is responsible for
 		// all services.
@@ -105,7 +104,7 @@ func (a *API) pushState(x *httpd.Exchange) {
 
 // switches answers GET /operator/switches.
 func (a *API) switches(x *httpd.Exchange) {
-	b, err := javajson.Append(nil, a.core.Store().Switches())
+	b, err := javajson.Append(nil, a.core.Switches())
 	if err != nil {
 		a.fail(x, err)
 		return

@@ -84,7 +84,7 @@ func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMill
 // nil if the service does not exist any more. For a disabled service the list has no
 // hosts member, and clients ignore it.
 func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
-	cacheMillis := a.core.Store().Switches().DefaultPushCacheMillis
+	cacheMillis := a.core.Switches().DefaultPushCacheMillis
 	switch {
 	case view == nil:
 		return appendMissing(nil, key, sub.Clusters, cacheMillis)

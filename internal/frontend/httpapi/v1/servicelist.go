@@ -23,7 +23,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		return
 	}
 	var filter metadataFilter
-	if _, services := a.core.Store().Services(namespace(p), "", 0, 0); services > 0 { // as in 1.4.8, an empty list comes before errors
+	if _, services := a.core.ReadServices().Services(namespace(p), "", 0, 0); services > 0 { // as in 1.4.8, an empty list comes before errors
 		if filter, err = metadataFilterOf(p); err != nil {
 			a.failAs(x, 500, err, command.InvalidSelector)
 			return
@@ -56,12 +56,12 @@ func (a *API) serviceList(x *httpd.Exchange) {
 // With the zero filter it reads only the services of the page.
 func (a *API) listed(ns, group string, filter metadataFilter, page page) (keys []registry.ServiceKey, total int) {
 	if filter.key == "" {
-		return a.core.Store().Services(ns, group, page.offset, page.limit)
+		return a.core.ReadServices().Services(ns, group, page.offset, page.limit)
 	}
-	all, _ := a.core.Store().Services(ns, group, 0, -1)
+	all, _ := a.core.ReadServices().Services(ns, group, 0, -1)
 	passed := all[:0]
 	for _, key := range all {
-		if view := a.core.Store().View(key); view != nil && filter.passes(view) {
+		if view := a.core.ReadServices().View(key); view != nil && filter.passes(view) {
 			passed = append(passed, key)
 		}
 	}
@@ -158,12 +158,11 @@ func (a *API) serviceNames(x *httpd.Exchange) {
 // namespaces returns the namespace ns, or all namespaces with services if ns is empty.
 // It refuses a namespace that does not exist.
 func (a *API) namespaces(ns string) ([]string, error) {
-	store := a.core.Store()
 	if ns == "" {
-		return store.ServiceNamespaces(), nil
+		return a.core.ReadServices().ServiceNamespaces(), nil
 	}
-	if _, count := store.Services(ns, "", 0, 0); count == 0 && ns != registry.DefaultNamespace {
-		if _, known := store.NamespaceByID(ns); !known {
+	if _, count := a.core.ReadServices().Services(ns, "", 0, 0); count == 0 && ns != registry.DefaultNamespace {
+		if _, known := a.core.NamespaceByID(ns); !known {
 			return nil, command.Refuse(command.ServiceNotFound, "namespaceId", ns, "namespace %s has no services", ns)
 		}
 	}
@@ -173,7 +172,7 @@ func (a *API) namespaces(ns string) ([]string, error) {
 // appendNames appends a JSON array with the matching service names of a namespace. A
 // name that exists in several groups is listed once.
 func (a *API) appendNames(b []byte, ns string, find *values.Search) ([]byte, error) {
-	keys, _ := a.core.Store().Services(ns, "", 0, -1)
+	keys, _ := a.core.ReadServices().Services(ns, "", 0, -1)
 	seen := make(map[string]struct{}, len(keys))
 	b = append(b, '[')
 	for _, key := range keys {

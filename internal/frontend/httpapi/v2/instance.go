@@ -87,7 +87,7 @@ func (a *API) statuses(x *httpd.Exchange) {
 		return
 	}
 	var texts []string
-	if view := a.Core.Store().View(key); view != nil {
+	if view := a.Core.ReadServices().View(key); view != nil {
 		for _, i := range view.Instances {
 			texts = append(texts, i.IP+":"+strconv.Itoa(int(i.Port))+"_"+strconv.FormatBool(i.Healthy))
 		}
@@ -155,7 +155,7 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 	b = modern.AppendText(b, "name", key.Grouped())
 	b = modern.AppendText(b, "groupName", key.Group)
 	b = modern.AppendText(b, "clusters", filter.Clusters)
-	b = strconv.AppendInt(append(b, `,"cacheMillis":`...), a.Core.Store().Switches().DefaultPushCacheMillis, 10)
+	b = strconv.AppendInt(append(b, `,"cacheMillis":`...), a.Core.Switches().DefaultPushCacheMillis, 10)
 	b = append(append(b, `,"hosts":`...), list.Array...)
 	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), revision, 10)
 	b = append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
@@ -180,7 +180,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view := a.Core.Store().View(key)
+	view := a.Core.ReadServices().View(key)
 	if view == nil {
 		a.Data(x, append(result.Begin(x.Scratch[:0]), `{"count":0}`...))
 		return

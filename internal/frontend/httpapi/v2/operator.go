@@ -8,7 +8,7 @@ import (
 
 // switches answers GET /operator/switches, in the same form as 1.x.
 func (a *API) switches(x *httpd.Exchange) {
-	b, err := javajson.Append(result.Begin(x.Scratch[:0]), a.Core.Store().Switches())
+	b, err := javajson.Append(result.Begin(x.Scratch[:0]), a.Core.Switches())
 	if err != nil {
 		a.Fail(x, err)
 		return

@@ -69,7 +69,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	store := a.Core.Store()
+	store := a.Core.ReadServices()
 	_, count := store.Services(namespace, group, 0, 0)
 	from, to := modern.PageOf(page, size, count)
 	keys, _ := store.Services(namespace, group, from, to-from)

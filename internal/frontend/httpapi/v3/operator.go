@@ -28,7 +28,7 @@ type switches struct {
 
 // switches answers GET /admin/ns/ops/switches.
 func (a *API) switches(x *httpd.Exchange) {
-	s := a.Core.Store().Switches()
+	s := a.Core.Switches()
 	b, err := javajson.Append(result.Begin(x.Scratch[:0]), switches{
 		Switches: s, Go: s.PushGoVersion, Java: s.PushJavaVersion, Python: s.PushPythonVersion, C: s.PushCVersion, CSharp: s.PushCSharpVersion,
 	})

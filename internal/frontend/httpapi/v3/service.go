@@ -41,7 +41,7 @@ func (a *API) consoleService(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view := a.Core.Store().View(key)
+	view := a.Core.ReadServices().View(key)
 	if view == nil {
 		err = missingService(key)
 	}

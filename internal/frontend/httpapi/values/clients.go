@@ -16,7 +16,7 @@ func AppendClientCounts(b []byte, core *naming.Core, connected naming.Connected)
 		name string
 		n    int64
 	}{
-		{"subscribeCount", core.Store().Counts().Subscribers},
+		{"subscribeCount", core.ReadServices().Counts().Subscribers},
 		{"clientCount", int64(clients)},
 		{"connectionBasedClientCount", int64(connections)},
 		{"ephemeralIpPortClientCount", int64(addresses.Ephemeral)},
