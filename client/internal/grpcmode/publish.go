@@ -86,7 +86,7 @@ func (s *session) publish(ctx context.Context, service wire.Service, instances [
 	err := publish()
 	switch {
 	case err == nil:
-		err = s.shrink(ctx, service, without(before, instances), publish)
+		err = s.shrink(ctx, service, instances, without(before, instances), publish)
 	case wire.Refused(err):
 		p.held = before
 	}

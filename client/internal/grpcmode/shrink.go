@@ -2,6 +2,9 @@ package grpcmode
 
 import (
 	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
@@ -27,17 +30,22 @@ const (
 )
 
 // shrink makes sure that the server no longer lists the instances in left, which were
-// published before and are not in the current set. If it still lists them, shrink
+// published before and are not in the current set. If the server keeps them, shrink
 // deregisters them one by one and publishes the set again, because a deregistration may
 // remove all instances of the connection. Instances that are listed after that belong to
 // another client.
-func (s *session) shrink(ctx context.Context, service wire.Service, left []held, publish func() error) error {
+func (s *session) shrink(ctx context.Context, service wire.Service, set []wire.Instance, left []held, publish func() error) error {
 	if len(left) == 0 || shrinking(s.shrinks.Load()) == removes {
 		return nil
 	}
-	listed, err := s.remain(ctx, service, left)
-	if err != nil || !listed {
+	listed, known, err := s.remain(ctx, service, left)
+	if err != nil || len(listed) == 0 {
 		return err
+	}
+	if known && shrinking(s.shrinks.Load()) == unseen {
+		if err := s.probe(ctx, service, set, listed[0], publish); err != nil || shrinking(s.shrinks.Load()) == removes {
+			return err
+		}
 	}
 	for _, h := range left {
 		if err := s.deregister(ctx, service, h); err != nil {
@@ -54,28 +62,72 @@ func (s *session) shrink(ctx context.Context, service wire.Service, left []held,
 	return nil
 }
 
-// remain reports whether the server still lists any of the instances after the time that it
-// needs to update its list. If the server refuses the query, remain returns true.
-func (s *session) remain(ctx context.Context, service wire.Service, left []held) (bool, error) {
+// probeKey is the metadata entry by which probe recognizes its own registration.
+const probeKey = "rollcall.probe"
+
+// probe finds out why an instance is still listed: the server keeps it, or another client has
+// registered the same address. Deregistering is no way to find out, since Nacos then drops all
+// other instances of the connection for a moment. So probe publishes the instance once more with a
+// mark, withdraws it again, and looks whether the mark stays.
+func (s *session) probe(ctx context.Context, service wire.Service, set []wire.Instance, h held, publish func() error) error {
+	marked, mark := h.instance, rand.Text()[:8]
+	marked.Metadata = map[string]string{probeKey: mark}
+	maps.Copy(marked.Metadata, h.instance.Metadata)
+	if err := s.batch(ctx, service, append(slices.Clip(set), marked)); wire.Refused(err) {
+		return nil // the kind of server stays unknown
+	} else if err != nil {
+		return err
+	}
+	if err := publish(); err != nil {
+		return err
+	}
+	select {
+	case <-time.After(outdated):
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	list, err := s.query(ctx, service)
+	if err != nil {
+		return err
+	}
+	found := removes
+	err = grpcv2.ReadServiceInfo(list.Raw, new(grpcv2.ServiceInfo), func(host *grpcv2.Host) {
+		grpcv2.EachMetadata(host.Metadata, func(key, value string) bool {
+			if key == probeKey && value == mark {
+				found = keeps
+			}
+			return true
+		})
+	})
+	if err != nil {
+		return &wire.Error{Kind: wire.BadAnswer, Server: s.info.Server, Err: err, Attempts: 1}
+	}
+	s.shrinks.Store(uint32(found))
+	return nil
+}
+
+// remain returns the instances that the server still lists after the time that it needs to
+// update its list. If the server refuses the query, it returns all, and known is false.
+func (s *session) remain(ctx context.Context, service wire.Service, left []held) (listed []held, known bool, err error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for waited := time.Duration(0); ; waited += listPause {
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
-			return false, context.Cause(ctx)
+			return nil, false, context.Cause(ctx)
 		}
 		listed, known, err := s.lists(ctx, service, left)
 		switch {
 		case err != nil || !known:
-			return true, err
+			return left, false, err
 		case len(listed) == 0:
 			if waited > 0 { // it was listed before, so the server has removed it
 				s.shrinks.CompareAndSwap(uint32(unseen), uint32(removes))
 			}
-			return false, nil
+			return nil, true, nil
 		case waited >= outdated || shrinking(s.shrinks.Load()) == keeps:
-			return true, nil
+			return listed, true, nil
 		}
 		timer.Reset(listPause)
 	}

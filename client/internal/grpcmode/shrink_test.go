@@ -1,6 +1,7 @@
 package grpcmode
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -15,8 +16,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 )
 
-// port is an instance, reduced to its port.
-type port struct{ Port int }
+// port is an instance, reduced to its port and metadata.
+type port struct {
+	Port     int
+	Metadata json.RawMessage
+}
 
 // batches simulates a server with batch registration, for one connection and one service.
 type batches struct {
@@ -25,10 +29,11 @@ type batches struct {
 	stale  time.Duration
 	secret bool // the client may not query the list
 
-	mu    sync.Mutex
-	held  []int
-	shown []int
-	log   []string
+	mu       sync.Mutex
+	held     []int
+	shown    []int
+	log      []string
+	metadata map[int]string // of the last registration of each port
 }
 
 func (b *batches) answer(_ *grpctest.Peer, f grpctest.Frame) (grpctest.Message, bool) {
@@ -51,7 +56,7 @@ func (b *batches) answer(_ *grpctest.Peer, f grpctest.Frame) (grpctest.Message, 
 		}
 		var hosts []string
 		for _, port := range b.shown {
-			hosts = append(hosts, fmt.Sprintf(`{"ip":"10.0.0.1","port":%d}`, port))
+			hosts = append(hosts, fmt.Sprintf(`{"ip":"10.0.0.1","port":%d,"metadata":%s}`, port, cmp.Or(b.metadata[port], "{}")))
 		}
 		return grpctest.Answer(grpcv2.QueryServiceResponse, `"serviceInfo":{"hosts":[`+strings.Join(hosts, ",")+`]}`), true
 	}
@@ -66,6 +71,10 @@ func (b *batches) change(deregister bool, instances []port) {
 	for _, i := range instances {
 		if i.Port > 0 {
 			ports = append(ports, i.Port)
+			if b.metadata == nil {
+				b.metadata = make(map[int]string)
+			}
+			b.metadata[i.Port] = string(i.Metadata)
 		}
 	}
 	named := func(n int) bool { return slices.Contains(ports, n) }
@@ -115,8 +124,8 @@ func TestSmallerSet(t *testing.T) {
 	}{
 		"replaces":                           {&batches{}, "publish query", "publish query", "deregister query"},
 		"replaces, list is delayed":          {&batches{stale: 490 * time.Millisecond}, "publish query query query", "publish", "deregister"},
-		"adds":                               {&batches{adds: true}, "publish query query query query query query query deregister publish query", "publish query deregister publish query", "deregister query"},
-		"adds, deregisters single instances": {&batches{adds: true, single: true}, "publish query query query query query query query deregister publish query", "publish query deregister publish query", "deregister query deregister deregister"},
+		"adds":                               {&batches{adds: true}, "publish query query query query query query query publish publish query deregister publish query", "publish query deregister publish query", "deregister query"},
+		"adds, deregisters single instances": {&batches{adds: true, single: true}, "publish query query query query query query query publish publish query deregister publish query", "publish query deregister publish query", "deregister query deregister deregister"},
 		"queries are forbidden":              {&batches{secret: true}, "publish query deregister publish query", "publish query deregister publish query", "deregister query deregister deregister"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -149,7 +158,7 @@ func TestSmallerSet(t *testing.T) {
 }
 
 // If another client has registered the removed instance too, it stays in the list. This is
-// not an error.
+// not an error, and no reason to deregister, which would remove the other instances.
 func TestSmallerSetOfTwoClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -164,13 +173,13 @@ func TestSmallerSetOfTwoClients(t *testing.T) {
 		}})
 		r := start(t, to(first), on(w))
 		r.connected(t, 1)
-		for _, instances := range [][]wire.Instance{set(1, 2), set(2)} {
+		for _, instances := range [][]wire.Instance{set(1, 2), set(2), set(1, 2), set(2)} {
 			if err := r.Publish(limited(t), service("orders"), instances); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if held, _ := b.said(); held != "[2]" {
-			t.Errorf("the server has %v, want [2]", held)
+		if held, log := b.said(); held != "[2]" || log != strings.TrimSpace(strings.Repeat("publish ", 6)) {
+			t.Errorf("the server has %v after %s, want [2] after four sets and one probe", held, log)
 		}
 	})
 }
