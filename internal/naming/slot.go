@@ -85,10 +85,13 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 		return err
 	}
 	for _, i := range released {
+		named = slices.DeleteFunc(named, func(k registry.InstanceKey) bool { return k.Identity() == i.Key().Identity() })
+		if i.IsCopy() && c.instance(key, i.Key()) != nil {
+			continue // the mirror withdraws its copy, and the override is about the client that stays
+		}
 		if _, err := c.EndOverride(ctx, cause, key, i.Key()); err != nil {
 			return err
 		}
-		named = slices.DeleteFunc(named, func(k registry.InstanceKey) bool { return k.Identity() == i.Key().Identity() })
 	}
 	former, err := c.releaseFormer(ctx, cause, key, named)
 	if err != nil {

@@ -63,8 +63,8 @@ func rareOf(id string, m Metadata) *Rare {
 // mirroredFrom is the metadata entry of copies that `rollcall mirror` has registered.
 const mirroredFrom = "rollcall.mirrored-from"
 
-// isCopy reports whether `rollcall mirror` has copied the instance from another registry.
-func (i *Instance) isCopy() bool {
+// IsCopy reports whether `rollcall mirror` has copied the instance from another registry.
+func (i *Instance) IsCopy() bool {
 	_, copied := i.Metadata.Get(mirroredFrom)
 	return copied
 }

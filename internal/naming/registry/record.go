@@ -174,23 +174,23 @@ func (r *record) release(o Owner) {
 // registered, and whether the client is still there.
 func (r *record) seen() *ownership {
 	below := r.below()
-	if len(below) == 0 || !r.top.base.isCopy() {
+	if len(below) == 0 || !r.top.base.IsCopy() {
 		return &r.top
 	}
-	if i := slices.IndexFunc(below, func(h ownership) bool { return !h.base.isCopy() }); i >= 0 {
+	if i := slices.IndexFunc(below, func(h ownership) bool { return !h.base.IsCopy() }); i >= 0 {
 		return &below[i]
 	}
 	return &r.top
 }
 
 // healthy reports whether at least one owner reports the instance as healthy. Copies count
-// only if all owners are copies; see isCopy.
+// only if all owners are copies; see IsCopy.
 func (r *record) healthy() bool {
 	if len(r.below()) == 0 {
 		return r.top.healthy
 	}
-	onlyCopies := r.seen().base.isCopy()
-	says := func(h ownership) bool { return h.healthy && h.base.isCopy() == onlyCopies }
+	onlyCopies := r.seen().base.IsCopy()
+	says := func(h ownership) bool { return h.healthy && h.base.IsCopy() == onlyCopies }
 	return says(r.top) || slices.ContainsFunc(r.below(), says)
 }
 
