@@ -134,6 +134,9 @@ func (b *beat) send(ctx context.Context, d dialect) (beatAnswer, error) {
 
 // register registers the instance.
 func (b *beat) register(ctx context.Context) error {
+	if taken, err := b.transport.takenOver(ctx, b.service, &b.instance); taken || err != nil {
+		return err
+	}
 	return b.transport.change(ctx, b.service, func(d dialect) *request { return d.register(b.service, &b.instance) })
 }
 
@@ -277,7 +280,10 @@ func (t *Transport) withdraw(ctx context.Context, s wire.Service, b *beat) error
 	b.job.Stop()
 	b.stopped, b.unchecked = true, true // in case it is published again
 	i := b.instance
-	err := t.change(ctx, s, func(d dialect) *request { return d.deregister(s, &i) })
+	taken, err := t.takenOver(ctx, s, &i)
+	if !taken && err == nil {
+		err = t.change(ctx, s, func(d dialect) *request { return d.deregister(s, &i) })
+	}
 	if err != nil && wire.KindOf(err) != wire.NotFound {
 		return err
 	}

@@ -2,14 +2,11 @@ package migrate
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"net/http"
-	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
+	"github.com/rollcall-registry/rollcall/internal/tools/transfer"
 )
 
 // mirrorFlags are the flags of `rollcall mirror`.
@@ -34,6 +32,7 @@ type mirrorFlags struct {
 // mirrorStatus is where a mirror shows its state unless told otherwise.
 const mirrorStatus = "127.0.0.1:7850"
 
+// MirrorCommand returns `rollcall mirror`.
 func MirrorCommand(p *program.Process) *cobra.Command {
 	f := &mirrorFlags{}
 	cmd := &cobra.Command{
@@ -45,9 +44,11 @@ registered at --server, and with --both-ways the other way round too. Both speak
 Nacos protocol. docs/moving.md describes a whole move.
 
 A copy is removed with its original, but not when the other registry is away or
-restarts. "rollcall mirror status" shows how far a running mirror is.`,
+restarts. A persistent instance is the same on both sides: changing or removing it on
+one side reaches the other. "rollcall mirror configs" copies configurations, and
+"rollcall mirror status" shows how far running mirrors are.`,
 		Example: `  rollcall mirror --from nacos://10.0.0.1:8848 --dry-run
-  rollcall mirror --from nacos://10.0.0.1:8848 --both-ways
+  rollcall mirror --from nacos://10.0.0.1:8848 --both-ways --namespaces '*'
   rollcall mirror status`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 && f.from != "" {
@@ -70,9 +71,36 @@ restarts. "rollcall mirror status" shows how far a running mirror is.`,
 		Example: `  rollcall mirror status`,
 		Args:    program.Args(0, 0),
 	}
-	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Where the mirror serves its state.")
-	remote.Command(p, remote.WithoutLogin(status), func(ctx context.Context, c *remote.Client, _ []string) error { return showMirror(ctx, c, f.status) })
-	return program.ShareFlags(program.Subcommands(cmd, status))
+	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Where the mirror serves its state. By default, the mirror of configurations is asked as well.")
+	remote.Command(p, remote.WithoutLogin(status), func(ctx context.Context, c *remote.Client, _ []string) error {
+		if status.Flags().Changed("status-listen") || cmd.Flags().Changed("status-listen") {
+			return showMirrors(ctx, c, f.status)
+		}
+		return showMirrors(ctx, c, mirrorStatus, configsStatus)
+	})
+	program.ShareFlags(program.Subcommands(cmd, status))
+	cmd.AddCommand(configsCommand(p), finishCommand(p)) // they must refuse flags such as --dry-run
+	return cmd
+}
+
+func finishCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "finish",
+		Short: "Remove the marks of the mirror from persistent instances",
+		Long: `Remove the metadata entry rollcall.mirrored-from from the persistent instances at
+--server. Run it once, after the mirror has stopped for good.`,
+		Example: `  rollcall mirror finish`,
+		Args:    program.Args(0, 0),
+	}
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		server, done := c.Admin(patience)
+		defer done()
+		n, err := transfer.Unmark(ctx, server)
+		if err != nil {
+			return err
+		}
+		return c.Show(map[string]int{"instances": n}, func(w io.Writer) { fmt.Fprintln(w, "removed the mark from "+counted(n, "instance")) })
+	})
 }
 
 func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
@@ -80,18 +108,18 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 	if err != nil {
 		return err
 	}
-	namespaces, err := f.chosenNamespaces(c.Namespace, []string{remote.PublicNamespace})
-	if err != nil {
-		return err
+	remotes := [2]*remote.Client{from, c}
+	var sides [2]mirror.Side
+	for i, side := range remotes {
+		catalog, done := side.Admin(0)
+		defer done()
+		sides[i] = mirror.Side{Name: side.Server().Host, Catalog: catalog, HidesCopies: func(ctx context.Context) (bool, error) { return hidesCopies(ctx, side) }}
 	}
 	cfg := mirror.Config{BothWays: f.bothWays, Grace: f.grace}
-	for _, namespace := range namespaces {
-		for _, group := range f.groups {
-			cfg.Patterns = append(cfg.Patterns, rollcall.Pattern{Namespace: namespace, Group: group})
-		}
+	if cfg.Patterns, err = f.patterns(ctx, c, sides); err != nil {
+		return err
 	}
-	var sides [2]mirror.Side
-	for i, side := range []*remote.Client{from, c} {
+	for i, side := range remotes {
 		if err := checkListing(ctx, side, cfg.Patterns); err != nil {
 			if refused := (*remote.AdvisedError)(nil); f.dryRun || ctx.Err() != nil || errors.As(err, &refused) {
 				return err
@@ -103,20 +131,46 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 			return &program.UsageError{Err: err}
 		}
 		defer sdk.Close()
-		sides[i] = mirror.Side{Name: side.Server().Host, Client: sdk, HidesCopies: func(ctx context.Context) (bool, error) { return hidesCopies(ctx, side) }}
+		sides[i].Client = sdk
 	}
 	if f.dryRun {
 		return showDifferences(ctx, c, sides, cfg)
 	}
-	log := slog.New(slog.NewTextHandler(c.Notes, nil))
-	m := mirror.New(sides[0], sides[1], cfg, log)
-	address, stop, err := serveMirror(f.status, m)
+	m := mirror.New(sides[0], sides[1], cfg, slog.New(slog.NewTextHandler(c.Notes, nil)))
+	address, stop, err := serveStatus(f.status, func() status { return status{Status: new(m.Status())} })
 	if err != nil {
 		return err
 	}
 	defer stop()
 	fmt.Fprintf(c.Notes, "mirroring %s to %s; `rollcall mirror status` asks %s how far it is\n", sides[0].Name, sides[1].Name, address)
 	return m.Run(ctx)
+}
+
+// patterns returns the patterns of the services to mirror.
+func (f *mirrorFlags) patterns(ctx context.Context, c *remote.Client, sides [2]mirror.Side) (patterns []rollcall.Pattern, err error) {
+	namespaces, err := f.chosenNamespaces(c.Namespace, []string{remote.PublicNamespace})
+	if err != nil {
+		return nil, err
+	}
+	if namespaces == nil {
+		for _, side := range sides {
+			all, err := side.Catalog.Namespaces(ctx)
+			if err != nil {
+				return nil, fmt.Errorf("list the namespaces: %w", err)
+			}
+			for _, n := range all {
+				if !slices.Contains(namespaces, n.ID) {
+					namespaces = append(namespaces, n.ID)
+				}
+			}
+		}
+	}
+	for _, namespace := range namespaces {
+		for _, group := range f.groups {
+			patterns = append(patterns, rollcall.Pattern{Namespace: namespace, Group: group})
+		}
+	}
+	return patterns, nil
 }
 
 // hidesCopies reports whether the server lists a copy only while no client has registered the
@@ -153,102 +207,29 @@ func checkListing(ctx context.Context, c *remote.Client, patterns []rollcall.Pat
 }
 
 func showDifferences(ctx context.Context, c *remote.Client, sides [2]mirror.Side, cfg mirror.Config) error {
-	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	limited, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	found, err := mirror.Diff(limited, sides[0], sides[1], cfg)
 	if err != nil {
 		return c.WithAdvice(ctx, err)
 	}
+	others, err := mirror.OtherNamespaces(limited, sides[0].Catalog, cfg)
+	if err != nil {
+		return err
+	}
+	defer noteNamespaces(c.Notes, others)
 	return c.Show(found, func(w io.Writer) {
 		if len(found) == 0 {
 			fmt.Fprintln(w, "nothing to copy: both registries have the same instances")
 			return
 		}
-		table.Row(w, "SERVICE", "INSTANCE", "CLUSTER", "COPY TO")
+		table.Row(w, "SERVICE", "INSTANCE", "CLUSTER", "COPY TO", "NOTE")
 		for _, d := range found {
-			table.Row(w, d.Service, d.Instance, d.Cluster, d.To)
-		}
-	})
-}
-
-// serveMirror serves the state of a mirror until stop is called, and returns where.
-func serveMirror(address string, m *mirror.Mirror) (at net.Addr, stop func(), err error) {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, nil, fmt.Errorf("status-listen: %w", err)
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(m.Status()) // the reader is gone
-	})
-	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		writeMirrorMetrics(w, m.Status())
-	})
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = server.Serve(listener) // it ends with Close
-	}()
-	return listener.Addr(), func() { _ = server.Close(); <-done }, nil
-}
-
-// writeMirrorMetrics writes the state in the text form of Prometheus.
-func writeMirrorMetrics(w io.Writer, s mirror.Status) {
-	fmt.Fprintf(w, "# TYPE rollcall_mirror_services gauge\nrollcall_mirror_services %d\n", s.Services)
-	for _, metric := range []struct {
-		name  string
-		value func(mirror.SideStatus) int64
-	}{
-		{"connected", func(s mirror.SideStatus) int64 { return number(s.Connected) }},
-		{"copies", func(s mirror.SideStatus) int64 { return int64(s.Copies) }},
-		{"pending", func(s mirror.SideStatus) int64 { return int64(s.Pending) }},
-		{"behind_milliseconds", func(s mirror.SideStatus) int64 { return s.Behind }},
-	} {
-		fmt.Fprintf(w, "# TYPE rollcall_mirror_%s gauge\n", metric.name)
-		for _, side := range s.Sides {
-			fmt.Fprintf(w, "rollcall_mirror_%s{registry=%q} %d\n", metric.name, side.Name, metric.value(side))
-		}
-	}
-}
-
-func number(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-// showMirror shows the state of a mirror that runs on this machine.
-func showMirror(ctx context.Context, c *remote.Client, address string) error {
-	u := url.URL{Scheme: "http", Host: address, Path: "/status"}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
-	if err != nil {
-		return err
-	}
-	resp, err := c.HTTP.Do(req)
-	if err != nil {
-		return fmt.Errorf("no mirror answers at %s; --status-listen names another address: %w", address, errors.Unwrap(err))
-	}
-	defer resp.Body.Close()
-	var s mirror.Status
-	if err := json.NewDecoder(resp.Body).Decode(&s); err != nil {
-		return fmt.Errorf("%s is not the status address of a mirror: %w", address, err)
-	}
-	return c.Show(s, func(w io.Writer) {
-		table.Row(w, "REGISTRY", "STATE", "COPIES", "PENDING", "BEHIND")
-		for _, side := range s.Sides {
-			state := "connected"
-			switch {
-			case !side.Connected:
-				state = "away: " + side.Error
-			case side.Held:
-				state = "connected, removals wait"
+			note := ""
+			if d.OutOfService {
+				note = "stays out of service"
 			}
-			table.Row(w, side.Name, state, fmt.Sprint(side.Copies), fmt.Sprint(side.Pending), (time.Duration(side.Behind) * time.Millisecond).String())
+			table.Row(w, d.Service, d.Instance, d.Cluster, d.To, note)
 		}
-		fmt.Fprintf(w, "%d services, %d instances registered by clients on both sides\n", s.Services, s.Shared)
 	})
 }

@@ -8,10 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
-	"github.com/spf13/pflag"
 )
 
 // ownApp is the application name of commands that use the SDK.

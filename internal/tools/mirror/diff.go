@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // Difference is an instance that a mirror would copy.
@@ -17,12 +19,14 @@ type Difference struct {
 	Instance string `json:"instance"`
 	Cluster  string `json:"cluster"`
 	To       string `json:"to"`
+	// OutOfService is true if the instance is disabled or has weight 0.
+	OutOfService bool `json:"outOfService,omitempty"`
 }
 
 // lookups is how many services Diff compares at once.
 const lookups = 32
 
-// Diff returns what a mirror would copy now. It changes nothing.
+// Diff returns what a mirror would copy now. It changes nothing. Both sides need a catalog.
 func Diff(ctx context.Context, from, to Side, cfg Config) ([]Difference, error) {
 	services := make(map[rollcall.Service]bool)
 	for _, s := range []Side{from, to} {
@@ -60,31 +64,36 @@ func Diff(ctx context.Context, from, to Side, cfg Config) ([]Difference, error) 
 }
 
 func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Service) (found []Difference, err error) {
-	var lists [2]map[address]*rollcall.Instance
-	for i, s := range []Side{from, to} {
-		snapshot, err := s.Client.Lookup(ctx, service)
+	sides := [2]Side{from, to}
+	var lists [2]listing
+	for n, s := range sides {
+		instances, err := s.Catalog.Instances(ctx, service)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", service, err)
 		}
-		lists[i] = originalsIn(snapshot)
-	}
-	report := func(originals, here map[address]*rollcall.Instance, target string) {
-		for _, instance := range wanted(originals, here, "", false) {
-			found = append(found, Difference{service.String(), instance.Addr(), instance.Cluster, target})
+		lists[n] = make(listing)
+		for i := range instances {
+			lists[n].add(&instances[i])
 		}
 	}
-	report(lists[0], lists[1], to.Name)
-	if cfg.BothWays {
-		report(lists[1], lists[0], from.Name)
+	for n, list := range lists {
+		for a, i := range list {
+			other := lists[1-n][a]
+			has := other != nil && (!i.Ephemeral || !admin.IsCopy(other))
+			if n == 1 && !cfg.BothWays || admin.IsCopy(i) || has && (n == 1 || admin.InService(i) || !admin.InService(other)) {
+				continue
+			}
+			found = append(found, Difference{service.String(), i.Addr(), i.Cluster, sides[1-n].Name, !admin.InService(i)})
+		}
 	}
 	return found, nil
 }
 
 // originalsIn returns the instances that clients have registered.
-func originalsIn(snapshot *rollcall.Snapshot) map[address]*rollcall.Instance {
-	list := make(map[address]*rollcall.Instance)
+func originalsIn(snapshot *rollcall.Snapshot) listing {
+	list := make(listing)
 	for instance := range snapshot.All() {
-		if instance.Metadata[rollcall.MirroredFrom] == "" {
+		if !admin.IsCopy(instance) {
 			list[addressOf(instance)] = instance
 		}
 	}

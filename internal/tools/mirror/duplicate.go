@@ -31,7 +31,7 @@ type duplicate struct {
 // updateDuplicates adds, changes and removes the duplicates of a service. It deletes from
 // originals what may only be listed because of a duplicate that was just removed, and returns
 // these addresses.
-func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]map[address]*rollcall.Instance) (unsure [2]map[address]bool) {
+func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]listing) (unsure [2]map[address]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()

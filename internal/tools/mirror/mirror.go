@@ -1,21 +1,31 @@
-// Package mirror keeps the services of two registries the same while clients move from
-// one to the other. It watches the services of both with the Go SDK and registers
-// copies of the instances that only one of them has.
+// Package mirror keeps the services and configurations of two registries the same while clients
+// move from one to the other.
 //
-// A copy names its origin in the metadata entry [rollcall.MirroredFrom]. Instances with this
-// entry are never copied again, so there are no loops. A copy is removed when its original is
-// removed, but not when the origin cannot be reached, restarts, or loses many services at once.
+// It follows one rule: the mirror changes only what is as it left it. What anybody else has
+// changed is right.
+//
+//   - An ephemeral instance belongs to its client. The other registry gets a copy, which names its
+//     origin in the metadata entry [rollcall.MirroredFrom] and is never copied again. A copy is the
+//     mirror's as long as it is listed with this mark. It is removed with its original, but not when
+//     the origin cannot be reached, restarts, or loses many services at once.
+//   - A persistent instance is the same instance on both sides. Its last change on either side is
+//     repeated on the other one; see record.
+//   - A configuration is copied in one direction, so a change on the receiving side is a conflict;
+//     see [Configs].
 package mirror
 
 import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // Resync is the value of [rollcall.WithResync] for clients of a mirror. Both registries
@@ -43,6 +53,8 @@ type Side struct {
 	// Name is shown in the metadata of copies, such as the address of the registry.
 	Name   string
 	Client *rollcall.Client
+	// Catalog may be nil. Then only enabled ephemeral instances are mirrored.
+	Catalog Catalog
 	// HidesCopies reports whether the registry lists a copy only while no client has registered
 	// the instance itself. The mirror asks after each new connection; after an error it assumes
 	// what it knew before. nil means that the registry lists both.
@@ -64,15 +76,27 @@ type Config struct {
 	MoveTime time.Duration
 }
 
+// namespaces returns the namespaces of the patterns.
+func (c *Config) namespaces() (ids []string) {
+	for _, pattern := range c.Patterns {
+		ids = append(ids, cmp.Or(pattern.Namespace, admin.Public))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // Mirror copies instances between two registries. Create it with [New].
 type Mirror struct {
-	cfg   Config
-	sides [2]*side // from, to
-	queue *queue
-	log   *slog.Logger
+	cfg      Config
+	sides    [2]*side                 // from, to
+	queue    *queue[rollcall.Service] // services to compare
+	reads    *queue[rollcall.Service] // services to read from the catalogs
+	log      *slog.Logger
+	problems problems
 
-	mu    sync.Mutex
-	pairs map[rollcall.Service]*pair
+	mu              sync.Mutex
+	pairs           map[rollcall.Service]*pair
+	otherNamespaces []string
 }
 
 // side is a registry with what is known of its connection.
@@ -87,6 +111,7 @@ type side struct {
 
 	mu        sync.Mutex
 	connected time.Time                      // zero while it is not
+	failed    time.Time                      // when its catalog was last unreachable
 	copied    map[rollcall.Service]struct{}  // services whose instances have copies on the other side
 	emptied   map[rollcall.Service]time.Time // those of them that have no instances here any more, and since when
 	since     time.Time                      // when the first of them became empty
@@ -101,9 +126,11 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 			copied: make(map[rollcall.Service]struct{}), emptied: make(map[rollcall.Service]time.Time),
 		}
 	}
+	log := logger.With("component", "mirror")
 	return &Mirror{
 		cfg: cfg, sides: [2]*side{newSide(from, cfg.BothWays), newSide(to, true)},
-		queue: newQueue(), log: logger.With("component", "mirror"), pairs: make(map[rollcall.Service]*pair),
+		queue: newQueue[rollcall.Service](), reads: newQueue[rollcall.Service](),
+		log: log, problems: problems{log: log}, pairs: make(map[rollcall.Service]*pair),
 	}
 }
 
@@ -112,7 +139,10 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 func (m *Mirror) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	defer m.queue.close()
+	defer m.reads.close()
 	defer group.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	for i, s := range m.sides {
 		group.Go(func() { m.followConnection(ctx, s) })
 		for _, pattern := range m.cfg.Patterns {
@@ -125,12 +155,14 @@ func (m *Mirror) Run(ctx context.Context) error {
 		}
 	}
 	for range workers {
-		group.Go(func() {
-			for service, ok := m.queue.next(ctx); ok; service, ok = m.queue.next(ctx) {
-				m.compare(ctx, service)
-				m.queue.done(service)
-			}
-		})
+		group.Go(func() { m.queue.work(ctx, m.compare) })
+	}
+	for range catalogWorkers {
+		group.Go(func() { m.reads.work(ctx, m.readCatalogs) })
+	}
+	group.Go(func() { m.reportRefusals(ctx) })
+	if m.hasCatalogs() {
+		group.Go(func() { m.survey(ctx) })
 	}
 	<-ctx.Done()
 	return nil
@@ -146,7 +178,11 @@ func (m *Mirror) followConnection(ctx context.Context, s *side) {
 		if status.State == rollcall.Connected {
 			s.overHTTP.Store(status.Protocol != rollcall.GRPC)
 		}
-		if !isNew || status.State != rollcall.Connected || s.HidesCopies == nil {
+		if !isNew || status.State != rollcall.Connected {
+			continue
+		}
+		m.readStored()
+		if s.HidesCopies == nil {
 			continue
 		}
 		hides, err := s.HidesCopies(ctx)
@@ -154,6 +190,30 @@ func (m *Mirror) followConnection(ctx context.Context, s *side) {
 		if err == nil && s.hidesCopies.Swap(hides) != hides {
 			m.compareAll()
 		}
+	}
+}
+
+// pair returns a service, or nil if the mirror does not follow it.
+func (m *Mirror) pair(service rollcall.Service) *pair {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pairs[service]
+}
+
+func (m *Mirror) allPairs() []*pair {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Values(m.pairs))
+}
+
+// readStored reads all services with persistent instances again.
+func (m *Mirror) readStored() {
+	for _, p := range m.allPairs() {
+		p.mu.Lock()
+		if len(p.records) > 0 {
+			m.reads.add(p.service)
+		}
+		p.mu.Unlock()
 	}
 }
 
@@ -201,13 +261,13 @@ func (m *Mirror) watch(ctx context.Context, p *pair) {
 	for i, s := range m.sides {
 		watch, err := s.Client.Watch(ctx, p.service, rollcall.WithAsync())
 		if err != nil {
-			m.log.Error("cannot watch a service", "service", p.service.String(), "registry", s.Name, "err", err)
+			m.problems.set(p.topic(topicInvalid), Problem{Name: p.service.String(), Registry: s.Name, Text: err.Error()})
 			return
 		}
 		p.mu.Lock()
 		p.watches[i] = watch
 		p.mu.Unlock()
-		watch.OnUpdate(func(rollcall.Update) { m.queue.add(p.service) })
+		watch.OnUpdate(func(u rollcall.Update) { m.noteUpdate(p, i, &u) })
 	}
 }
 
@@ -219,7 +279,25 @@ func (m *Mirror) forget(p *pair) bool {
 		return false
 	}
 	delete(m.pairs, p.service)
+	m.problems.set(p.topic(topicCatalog))
+	m.problems.set(p.topic(topicInvalid))
 	return true
+}
+
+// noteFailure records that a request to the catalog has failed.
+func (s *side) noteFailure(err error) {
+	if !admin.Refused(err) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.failed = time.Now()
+	}
+}
+
+// upSince reports whether the registry has been reachable without a break since a time.
+func (s *side) upSince(t time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.connected.IsZero() && !t.Before(s.connected) && !t.Before(s.failed)
 }
 
 // track records whether the instances of a service have copies on the other side, and

@@ -26,7 +26,16 @@ type pair struct {
 	unsettled  [2]map[address]time.Time // until when an address may still be listed because of a duplicate
 	resident   [2]map[address]bool      // clients that stay registered with both sides, which need no duplicate
 
-	copyAfter [2]map[address]time.Time // from when a persistent instance may be copied to each side
+	// catalog has the last lists of the catalogs, while they show more than the watches.
+	catalog      [2]listing
+	catalogRead  time.Time
+	pushed       [2]time.Time        // when each watch changed last
+	movesUntil   time.Time           // until when an instance that is on both sides counts as moving
+	records      map[address]*record // persistent instances
+	storedCopies [2]int              // those of them that are marked as copies
+	// takenOut has the ephemeral instances that are out of service in the old registry, and whether
+	// the new one knows that about their clients.
+	takenOut map[address]bool
 }
 
 // address identifies an instance within a service.
@@ -43,18 +52,15 @@ type copied struct {
 	registration *rollcall.Registration
 	instance     rollcall.Instance
 	since        time.Time // when it was registered or last changed
-	removeAfter  time.Time // set for a persistent copy whose original has left
 }
 
 // compare brings the copies of a service in line with the originals.
 func (m *Mirror) compare(ctx context.Context, service rollcall.Service) {
-	m.mu.Lock()
-	p := m.pairs[service]
-	m.mu.Unlock()
+	p := m.pair(service)
 	if p == nil {
 		return
 	}
-	originals, known := p.originals()
+	originals, known := p.originals(m)
 	if !known {
 		return // the watch that is not ready yet will add the service again
 	}
@@ -63,8 +69,9 @@ func (m *Mirror) compare(ctx context.Context, service rollcall.Service) {
 
 // reconcile adds, changes and removes copies and duplicates, given the originals that each side
 // lists. The lists may be older than the mirror's own changes.
-func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[address]*rollcall.Instance) {
+func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 	service := p.service
+	var invalid []Problem
 	unsure := p.updateDuplicates(ctx, m, originals)
 	for to, target := range m.sides {
 		if !target.receives {
@@ -72,9 +79,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[addres
 		}
 		source := m.sides[1-to]
 		want := wanted(originals[1-to], originals[to], source.Name, target.hidesCopies.Load())
-		p.delayPersistentCopies(m, to, want, originals[1-to])
-		p.delayPersistentRemovals(m, to, want, originals[to])
-		p.add(ctx, m, to, want)
+		invalid = append(invalid, p.add(ctx, m, to, want)...)
 		source.track(service, p.count(to) > 0, len(originals[1-to]) == 0)
 		lost := p.missing(to, want, unsure[1-to])
 		if len(lost) == 0 {
@@ -87,6 +92,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[addres
 		p.remove(to, lost)
 		source.track(service, p.count(to) > 0, len(originals[1-to]) == 0)
 	}
+	m.problems.set(p.topic(topicInvalid), invalid...)
 	if len(originals[0])+len(originals[1]) == 0 && m.forget(p) {
 		p.close()
 	}
@@ -96,7 +102,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]map[addres
 func (p *pair) isEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1]) == 0
+	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records) == 0
 }
 
 // close ends the watches.
@@ -112,7 +118,7 @@ func (p *pair) close() {
 
 // originals returns the instances that clients have registered on each side, and
 // whether the lists of both sides are known.
-func (p *pair) originals() (lists [2]map[address]*rollcall.Instance, known bool) {
+func (p *pair) originals(m *Mirror) (lists [2]listing, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, watch := range p.watches {
@@ -124,31 +130,36 @@ func (p *pair) originals() (lists [2]map[address]*rollcall.Instance, known bool)
 			return lists, false
 		}
 		lists[i] = originalsIn(snapshot)
+		p.complete(i, lists[i], m.sides[i].overHTTP.Load())
 	}
+	before := p.shared
 	p.shared = 0
-	for a := range lists[0] {
-		if lists[1][a] != nil {
+	for a, i := range lists[0] {
+		if i.Ephemeral && lists[1][a] != nil {
 			p.shared++
 		}
+	}
+	if p.shared > before && (m.sides[0].overHTTP.Load() || m.sides[1].overHTTP.Load()) {
+		p.movesUntil = time.Now().Add(m.cfg.MoveTime)
+		m.reads.add(p.service)
 	}
 	return lists, true
 }
 
-// wanted returns the copies that a side should have: the originals of the other side that are
-// not registered here by clients. If this side hides copies, it gets them for those as well, so
-// that the instances stay listed when their clients leave it. Persistent instances are excepted,
-// because a copy would replace them.
+// wanted returns the copies that a side should have: the ephemeral originals of the other side
+// that are not registered here by clients. If this side hides copies, it gets them for those as
+// well, so that the instances stay listed when their clients leave it.
 //
 // If no original is healthy, all copies are healthy, because then the health checks are more
 // likely to be wrong than all instances to be down.
-func wanted(originals, here map[address]*rollcall.Instance, origin string, hidesCopies bool) map[address]rollcall.Instance {
+func wanted(originals, here listing, origin string, hidesCopies bool) map[address]rollcall.Instance {
 	anyHealthy := false
 	for _, i := range originals {
-		anyHealthy = anyHealthy || i.Healthy
+		anyHealthy = anyHealthy || i.Healthy && i.Enabled
 	}
 	want := make(map[address]rollcall.Instance)
 	for a, original := range originals {
-		if own := here[a]; own != nil && !(hidesCopies && own.Ephemeral && original.Ephemeral) {
+		if own := here[a]; !original.Ephemeral || own != nil && !(hidesCopies && own.Ephemeral) {
 			continue
 		}
 		instance := copyOf(original, origin)
@@ -199,8 +210,9 @@ func ended() context.Context {
 }
 
 // add registers new copies and updates changed ones. It does not wait for the server. It skips
-// addresses with a duplicate, which updateDuplicate turns into a copy.
-func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) {
+// addresses with a duplicate, which updateDuplicate turns into a copy, and returns the instances
+// that the SDK refuses.
+func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) (invalid []Problem) {
 	for a, instance := range want {
 		p.mu.Lock()
 		if p.copies[side] == nil {
@@ -212,10 +224,10 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 			continue
 		}
 		target := m.sides[side]
-		if c == nil || c.instance.Ephemeral != instance.Ephemeral {
+		if c == nil {
 			registration, err := target.Client.Register(ctx, p.service, instance, rollcall.WithAsync())
 			if err != nil {
-				m.log.Error("cannot copy an instance", "service", p.service.String(), "instance", instance.Addr(), "registry", target.Name, "err", err)
+				invalid = append(invalid, Problem{p.service.String(), instance.Addr(), target.Name, err.Error()})
 				continue
 			}
 			c = &copied{registration: registration}
@@ -231,6 +243,7 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 		p.copies[side][a] = &copied{registration: c.registration, instance: instance, since: time.Now()}
 		p.mu.Unlock()
 	}
+	return invalid
 }
 
 // remove deregisters copies. It does not wait for the server.

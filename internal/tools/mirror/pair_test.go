@@ -26,6 +26,7 @@ func newFixture(t *testing.T, grace time.Duration, options ...rollcall.InstanceO
 	m := New(Side{Name: "old", Client: old.Client(t)}, Side{Name: "new", Client: fresh.Client(t)},
 		Config{BothWays: true, MoveTime: time.Second, Grace: grace}, slog.New(slog.DiscardHandler))
 	t.Cleanup(m.queue.close)
+	t.Cleanup(m.reads.close)
 	for _, s := range m.sides {
 		s.connected = time.Now().Add(-time.Hour)
 	}
@@ -37,10 +38,10 @@ func newFixture(t *testing.T, grace time.Duration, options ...rollcall.InstanceO
 
 // see reconciles the service with lists that have the original or not.
 func (f *fixture) see(inOld, inNew bool) {
-	var originals [2]map[address]*rollcall.Instance
+	var originals [2]listing
 	for side, listed := range []bool{inOld, inNew} {
 		if listed {
-			originals[side] = map[address]*rollcall.Instance{addressOf(&f.instance): &f.instance}
+			originals[side] = listing{addressOf(&f.instance): &f.instance}
 		}
 	}
 	f.reconcile(f.t.Context(), f.pair, originals)

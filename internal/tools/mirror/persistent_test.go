@@ -1,61 +1,138 @@
 package mirror
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// register registers the instance with one registry as its client does. The returned function
-// deregisters it.
-func (f *fixture) register(side int) (leave func()) {
-	r, err := f.registries[side].Client(f.t).Register(f.t.Context(), f.pair.service, f.instance)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return func() {
-		if err := r.Deregister(f.t.Context()); err != nil {
-			f.t.Fatal(err)
-		}
-	}
+// memoryCatalog stores one instance as Nacos 2.x does: an override hides later registrations.
+type memoryCatalog struct {
+	Catalog
+	instance, override *rollcall.Instance
+	refusal            error
 }
 
-// TestPersistentInstanceMoves checks that the mirror neither replaces nor deletes what the client
-// has registered.
-func TestPersistentInstanceMoves(t *testing.T) {
+func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall.Instance, error) {
+	if c.instance == nil {
+		return nil, nil
+	}
+	i := *c.instance
+	if c.override != nil {
+		i.Enabled, i.Weight = c.override.Enabled, c.override.Weight
+	}
+	return []rollcall.Instance{i}, nil
+}
+
+func (c *memoryCatalog) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+	if c.refusal == nil {
+		c.instance = &i
+	}
+	return c.refusal
+}
+
+func (c *memoryCatalog) Update(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+	c.override = &i
+	return nil
+}
+
+func (c *memoryCatalog) Deregister(context.Context, rollcall.Service, rollcall.Instance) error {
+	c.instance = nil
+	return nil
+}
+
+func (c *memoryCatalog) String() string {
+	list, _ := c.Instances(context.Background(), rollcall.Service{})
+	if list == nil {
+		return "-"
+	}
+	return fmt.Sprint(map[bool]string{true: "copy", false: "original"}[admin.IsCopy(&list[0])], map[bool]string{false: "-off"}[list[0].Enabled])
+}
+
+// TestPersistentInstance runs scripts. A word with old or new changes that registry, "see" lets the
+// mirror look once, and "=a,b" lets it settle and checks both registries.
+func TestPersistentInstance(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ copied, overlaps bool }{
-		"the client is in both registries for a while": {copied: true, overlaps: true},
-		"its departure is pushed before its arrival":   {copied: true},
-		"it registers with both at the same time":      {overlaps: true},
+	const imported = "old+ new+ =original,copy "
+	for name, c := range map[string]struct{ script, problem string }{
+		"removed from the old registry": {script: imported + "old- =-,-"},
+		"removed from the new registry": {script: imported + "new- =-,-"},
+		"removed before it is marked":   {script: "old+ new+ see old- =-,-"},
+		"registered again as disabled":  {script: imported + "old+off =original-off,copy-off old+ =original,copy"},
+		"disabled there, enabled here":  {script: imported + "old:off =original-off,copy-off new:on =original,copy"},
+		"disabled here, enabled there":  {script: imported + "new:off =original-off,copy-off old:on =original,copy"},
+		"disabled before the start":     {script: "old+ new+ new:off =original-off,copy-off"},
+		"a new one is copied":           {script: "new+ =copy,original old- =-,-"},
+		"an imported one moves":         {script: imported + "new+ see old- =copy,original new- =-,-"},
+		"it leaves before it arrives":   {script: "old+ =original,copy old- see new+ =copy,original"},
+		"it moves between two looks":    {script: imported + "old- new+ =copy,original"},
+		"it moves before it is copied":  {script: "old+ see new+ see old- =copy,original"},
+		"it moves and stays in both":    {script: imported + "new+ =copy,original new- =-,-"},
+		"one way":                       {script: "one-way " + imported + "new:off =original,copy-off new- =original,- old+off =original-off,copy-off old- =-,-"},
+		"a registry restarts empty":     {script: imported + "new! =original,-", problem: "disappeared while"},
+		"and gets its data back":        {script: imported + "old! =-,copy old+ =original,copy"},
+		"removed while no mirror ran":   {script: imported + "old- restart =-,copy", problem: "disappeared while"},
+		"the registry refuses the copy": {script: "new-refuses old+ =original,-", problem: "too long"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, 0, rollcall.Persistent())
-				f.sides[1].hidesCopies.Store(true)
-				leaveOld := f.register(0)
-				if c.copied {
-					f.keepSeeing(true, false)
-					f.want("original", "copy")
+				f.pairs[f.pair.service] = f.pair
+				catalogs := [2]*memoryCatalog{{}, {}}
+				f.sides[0].Catalog, f.sides[1].Catalog = catalogs[0], catalogs[1]
+				for n, word := range strings.Fields(c.script) {
+					if got := f.step(word, catalogs); word[0] == '=' && got != word[1:] {
+						t.Fatalf("word %d of %q: the registries have %s", n+1, c.script, got)
+					}
 				}
-				leaveNew := f.register(1)
-				f.see(true, false) // the list of the new registry is late
-				if c.overlaps {
-					f.keepSeeing(true, true)
+				if got := fmt.Sprint(f.problems.list()); !strings.Contains(got, c.problem) || c.problem == "" && got != "[]" {
+					t.Errorf("problems: %s, want %q", got, c.problem)
 				}
-				f.want("original", "original")
-
-				leaveOld()
-				f.see(false, c.overlaps)
-				f.keepSeeing(false, true)
-				f.want("copy", "original")
-
-				leaveNew()
-				f.keepSeeing(false, false)
-				f.want("", "")
 			})
 		})
 	}
+}
+
+// step executes a word of TestPersistentInstance, and returns what the registries have.
+func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
+	side, i := 0, f.instance
+	if strings.HasPrefix(word, "new") {
+		side = 1
+	}
+	c := catalogs[side]
+	i.Enabled = !strings.HasSuffix(word, "off")
+	looks := 0
+	switch action := strings.TrimPrefix(strings.TrimPrefix(word, "old"), "new"); action {
+	case "+", "+off":
+		c.instance = &i
+	case ":on", ":off":
+		c.override = &i
+	case "-":
+		c.instance = nil
+	case "!":
+		c.instance, f.sides[side].connected = nil, time.Now()
+	case "-refuses":
+		c.refusal = errors.New("the metadata is too long")
+	case "one-way":
+		f.sides[0].receives = false
+	case "restart":
+		f.pair.records = nil
+	case "see":
+		looks = 1
+	default:
+		looks = 60
+	}
+	for range looks {
+		f.readCatalogs(f.t.Context(), f.pair.service)
+		time.Sleep(movePeriod)
+	}
+	return catalogs[0].String() + "," + catalogs[1].String()
 }

@@ -4,22 +4,20 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	rollcall "github.com/rollcall-registry/rollcall/client"
 )
 
-// queue holds the services to compare, each once. A service is given to one worker at a
+// queue holds the keys to compare, each once. A key is given to one worker at a
 // time; if it is added meanwhile, it comes again afterwards. Its length is bounded by
-// the number of services.
-type queue struct {
+// the number of keys.
+type queue[K comparable] struct {
 	mu      sync.Mutex
-	waiting []rollcall.Service
-	state   map[rollcall.Service]progress
-	later   map[rollcall.Service]*later // services that are added after a pause
-	ready   chan struct{}               // has a token while services wait
+	waiting []K
+	state   map[K]progress
+	later   map[K]*later  // keys that are added after a pause
+	ready   chan struct{} // has a token while keys wait
 }
 
-// later is when a service is added.
+// later is when a key is added.
 type later struct {
 	timer *time.Timer
 	due   time.Time
@@ -33,14 +31,14 @@ const (
 	runningAndQueued
 )
 
-func newQueue() *queue {
-	return &queue{
-		state: make(map[rollcall.Service]progress), later: make(map[rollcall.Service]*later),
+func newQueue[K comparable]() *queue[K] {
+	return &queue[K]{
+		state: make(map[K]progress), later: make(map[K]*later),
 		ready: make(chan struct{}, 1),
 	}
 }
 
-func (q *queue) add(s rollcall.Service) {
+func (q *queue[K]) add(s K) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch q.state[s] {
@@ -52,22 +50,47 @@ func (q *queue) add(s rollcall.Service) {
 	}
 }
 
-// push appends a service. The caller holds mu.
-func (q *queue) push(s rollcall.Service) {
+// addFirst is like add, but lets a key that does not wait yet pass the others.
+func (q *queue[K]) addFirst(s K) {
+	q.add(s)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if last := len(q.waiting) - 1; last > 0 && q.waiting[last] == s {
+		q.waiting[0], q.waiting[last] = s, q.waiting[0]
+	}
+}
+
+// length returns the number of keys that wait.
+func (q *queue[K]) length() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting)
+}
+
+// work calls f for one key after another until ctx ends.
+func (q *queue[K]) work(ctx context.Context, f func(context.Context, K)) {
+	for key, ok := q.next(ctx); ok; key, ok = q.next(ctx) {
+		f(ctx, key)
+		q.done(key)
+	}
+}
+
+// push appends a key. The caller holds mu.
+func (q *queue[K]) push(s K) {
 	q.state[s] = queued
 	q.waiting = append(q.waiting, s)
 	q.signal()
 }
 
-func (q *queue) signal() {
+func (q *queue[K]) signal() {
 	select {
 	case q.ready <- struct{}{}:
 	default:
 	}
 }
 
-// addAfter adds a service after a pause, or earlier if another call says so.
-func (q *queue) addAfter(s rollcall.Service, pause time.Duration) {
+// addAfter adds a key after a pause, or earlier if another call says so.
+func (q *queue[K]) addAfter(s K, pause time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	due := time.Now().Add(pause)
@@ -87,7 +110,7 @@ func (q *queue) addAfter(s rollcall.Service, pause time.Duration) {
 }
 
 // close stops the timers. The workers have ended.
-func (q *queue) close() {
+func (q *queue[K]) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, l := range q.later {
@@ -95,12 +118,13 @@ func (q *queue) close() {
 	}
 }
 
-// next waits for a service; false if ctx ends first.
-func (q *queue) next(ctx context.Context) (rollcall.Service, bool) {
+// next waits for a key; false if ctx ends first.
+func (q *queue[K]) next(ctx context.Context) (K, bool) {
+	var none K
 	for {
 		select {
 		case <-ctx.Done():
-			return rollcall.Service{}, false
+			return none, false
 		case <-q.ready:
 		}
 		q.mu.Lock()
@@ -119,8 +143,8 @@ func (q *queue) next(ctx context.Context) (rollcall.Service, bool) {
 	}
 }
 
-// done ends the work on a service that next returned.
-func (q *queue) done(s rollcall.Service) {
+// done ends the work on a key that next returned.
+func (q *queue[K]) done(s K) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.state[s] == runningAndQueued {
@@ -131,7 +155,7 @@ func (q *queue) done(s rollcall.Service) {
 }
 
 // idle reports whether nothing waits or runs.
-func (q *queue) idle() bool {
+func (q *queue[K]) idle() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.state) == 0

@@ -1,6 +1,9 @@
 package mirror
 
 import (
+	"net"
+	"slices"
+	"strconv"
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
@@ -14,7 +17,13 @@ type Status struct {
 	Shared int          `json:"shared"`
 	Sides  []SideStatus `json:"sides"`
 	// Busy is true while services wait to be compared.
-	Busy bool `json:"busy"`
+	Busy     bool      `json:"busy"`
+	Problems []Problem `json:"problems,omitempty"`
+	// OutOfService names the ephemeral instances that are disabled or have weight 0 in the old
+	// registry. They stay so when their clients move.
+	OutOfService []string `json:"outOfService,omitempty"`
+	// OtherNamespaces have instances in the old registry, and are not mirrored.
+	OtherNamespaces []string `json:"otherNamespaces,omitempty"`
 }
 
 // SideStatus is one registry.
@@ -22,10 +31,12 @@ type SideStatus struct {
 	Name      string `json:"name"`
 	Connected bool   `json:"connected"`
 	Error     string `json:"error,omitempty"`
-	// Copies counts the instances that the mirror keeps registered here, Pending those
+	// Copies counts the ephemeral instances that the mirror keeps registered here, Pending those
 	// that the registry has not accepted yet.
 	Copies  int `json:"copies"`
 	Pending int `json:"pending"`
+	// Persistent counts the persistent instances that are marked as copies here.
+	Persistent int `json:"persistent"`
 	// Behind is how long the oldest pending copy has been waiting, in milliseconds.
 	Behind int64 `json:"behind"`
 	// Held is true while copies of instances from here are not removed, because the
@@ -35,19 +46,18 @@ type SideStatus struct {
 
 // Status returns the present state.
 func (m *Mirror) Status() Status {
+	pairs := m.allPairs()
+	status := Status{Services: len(pairs), Busy: !m.queue.idle(), Problems: m.problems.list()}
 	m.mu.Lock()
-	pairs := make([]*pair, 0, len(m.pairs))
-	for _, p := range m.pairs {
-		pairs = append(pairs, p)
-	}
+	status.OtherNamespaces = m.otherNamespaces
 	m.mu.Unlock()
-	status := Status{Services: len(pairs), Busy: !m.queue.idle()}
 	for i, s := range m.sides {
 		now := time.Now()
 		at := s.status(now, m.cfg.Grace)
 		for _, p := range pairs {
 			p.mu.Lock()
 			at.Copies += len(p.copies[i])
+			at.Persistent += p.storedCopies[i]
 			for _, c := range p.copies[i] {
 				if c.registration.State().Phase != rollcall.Registered {
 					at.Pending++
@@ -61,11 +71,15 @@ func (m *Mirror) Status() Status {
 			}
 			if i == 0 {
 				status.Shared += p.shared
+				for a := range p.takenOut {
+					status.OutOfService = append(status.OutOfService, p.service.String()+" "+net.JoinHostPort(a.ip, strconv.Itoa(int(a.port))))
+				}
 			}
 			p.mu.Unlock()
 		}
 		status.Sides = append(status.Sides, at)
 	}
+	slices.Sort(status.OutOfService)
 	return status
 }
 

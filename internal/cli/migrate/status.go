@@ -1,0 +1,159 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
+)
+
+// status is the state of the mirrors of services and configurations. A part is nil if that mirror
+// does not run.
+type status struct {
+	*mirror.Status
+	Configs *mirror.ConfigStatus `json:"configs,omitempty"`
+}
+
+// serveStatus serves the state of a mirror until stop is called, and returns where.
+func serveStatus(address string, current func() status) (at net.Addr, stop func(), err error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, fmt.Errorf("status-listen: %w", err)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(current()) // the reader is gone
+	})
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+		if s := current(); s.Status != nil {
+			writeMirrorMetrics(w, s.Status)
+		} else {
+			writeConfigMetrics(w, s.Configs)
+		}
+	})
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = server.Serve(listener) // it ends with Close
+	}()
+	return listener.Addr(), func() { _ = server.Close(); <-done }, nil
+}
+
+// writeMirrorMetrics writes the state in the text form of Prometheus.
+func writeMirrorMetrics(w io.Writer, s *mirror.Status) {
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_services gauge\nrollcall_mirror_services %d\n", s.Services)
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", len(s.Problems))
+	for _, metric := range []struct {
+		name  string
+		value func(mirror.SideStatus) int64
+	}{
+		{"connected", func(s mirror.SideStatus) int64 { return number(s.Connected) }},
+		{"copies", func(s mirror.SideStatus) int64 { return int64(s.Copies) }},
+		{"pending", func(s mirror.SideStatus) int64 { return int64(s.Pending) }},
+		{"behind_milliseconds", func(s mirror.SideStatus) int64 { return s.Behind }},
+	} {
+		fmt.Fprintf(w, "# TYPE rollcall_mirror_%s gauge\n", metric.name)
+		for _, side := range s.Sides {
+			fmt.Fprintf(w, "rollcall_mirror_%s{registry=%q} %d\n", metric.name, side.Name, metric.value(side))
+		}
+	}
+}
+
+func number(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func writeConfigMetrics(w io.Writer, s *mirror.ConfigStatus) {
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs gauge\nrollcall_mirror_configs %d\n", s.Configs)
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs_waiting gauge\nrollcall_mirror_configs_waiting %d\n", s.Waiting)
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs_copied_total counter\nrollcall_mirror_configs_copied_total %d\n", s.Copied)
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", len(s.Problems))
+}
+
+// showMirrors shows the state of the mirrors at the addresses. At least one must answer.
+func showMirrors(ctx context.Context, c *remote.Client, addresses ...string) error {
+	var s status
+	var failure error
+	for _, address := range addresses {
+		failure = cmp.Or(failure, readStatus(ctx, c, address, &s))
+	}
+	if s.Status == nil && s.Configs == nil {
+		return cmp.Or(failure, fmt.Errorf("%s is not the status address of a mirror", addresses[0]))
+	}
+	return c.Show(s, func(w io.Writer) {
+		if s.Status != nil {
+			printServices(w, s.Status)
+		}
+		if k := s.Configs; k != nil {
+			fmt.Fprintf(w, "%s from %s to %s: %d waiting, %s copied\n", counted(k.Configs, "configuration"), k.From, k.To, k.Waiting, counted(k.Copied, "change"))
+			printProblems(w, k.Problems)
+		}
+	})
+}
+
+// readStatus adds the state of one mirror to s.
+func readStatus(ctx context.Context, c *remote.Client, address string, s *status) error {
+	u := url.URL{Scheme: "http", Host: address, Path: "/status"}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
+	if err != nil {
+		return err
+	}
+	resp, err := c.HTTP.Do(req)
+	if err != nil {
+		return fmt.Errorf("no mirror answers at %s; --status-listen names another address: %w", address, errors.Unwrap(err))
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(resp.Body).Decode(s); err != nil {
+		return fmt.Errorf("%s is not the status address of a mirror: %w", address, err)
+	}
+	return nil
+}
+
+func printServices(w io.Writer, s *mirror.Status) {
+	table.Row(w, "REGISTRY", "STATE", "COPIES", "PENDING", "BEHIND")
+	for _, side := range s.Sides {
+		state := "connected"
+		switch {
+		case !side.Connected:
+			state = "away: " + side.Error
+		case side.Held:
+			state = "connected, removals wait"
+		}
+		table.Row(w, side.Name, state, fmt.Sprint(side.Copies), fmt.Sprint(side.Pending), (time.Duration(side.Behind) * time.Millisecond).String())
+	}
+	fmt.Fprintf(w, "%d services, %d instances registered by clients on both sides\n", s.Services, s.Shared)
+	for _, instance := range s.OutOfService {
+		fmt.Fprintln(w, table.Printable("out of service in "+s.Sides[0].Name+": "+instance))
+	}
+	noteNamespaces(w, s.OtherNamespaces)
+	printProblems(w, s.Problems)
+}
+
+func noteNamespaces(w io.Writer, others []string) {
+	if len(others) > 0 {
+		fmt.Fprintln(w, table.Printable("these namespaces have instances and are not mirrored: "+strings.Join(others, ", ")+"; start the mirror with --namespaces '*'"))
+	}
+}
+
+func printProblems(w io.Writer, problems []mirror.Problem) {
+	for _, p := range problems {
+		fmt.Fprintln(w, table.Printable("not mirrored: "+strings.Join(strings.Fields(p.Name+" "+p.Instance+" in "+p.Registry), " ")+": "+p.Text))
+	}
+}

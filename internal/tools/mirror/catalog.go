@@ -1,0 +1,265 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// Catalog is a registry as its administrators see it. Look-ups and pushes leave out disabled
+// instances, so only the catalog tells a disabled instance from a removed one. [*admin.Server]
+// implements it.
+type Catalog interface {
+	Namespaces(ctx context.Context) ([]admin.Namespace, error)
+	Counts(ctx context.Context, namespace string) (map[rollcall.Service]int, error)
+	Instances(ctx context.Context, s rollcall.Service) ([]rollcall.Instance, error)
+	Register(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	Update(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	Deregister(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	TakeOut(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+}
+
+const (
+	// catalogWorkers is how many services are read from the catalogs at once.
+	catalogWorkers = 4
+	// surveyPeriod is the shortest pause between two comparisons of the numbers of instances.
+	surveyPeriod = 10 * time.Second
+	// hiddenPeriod is how often a service with disabled instances is read. No push says that they
+	// have changed or left.
+	hiddenPeriod = 5 * time.Second
+	// movePeriod is how often a service is read while one of its instances moves, if a registry is
+	// used over HTTP. Its pushes are late or missing.
+	movePeriod = 250 * time.Millisecond
+)
+
+// listing has the instances of a service on one side.
+type listing map[address]*rollcall.Instance
+
+// add adds an instance. A client's registration takes precedence over a copy.
+func (l listing) add(i *rollcall.Instance) {
+	if before := l[addressOf(i)]; before == nil || admin.IsCopy(before) {
+		l[addressOf(i)] = i
+	}
+}
+
+// hasCatalogs reports whether both sides have a catalog.
+func (m *Mirror) hasCatalogs() bool { return m.sides[0].Catalog != nil && m.sides[1].Catalog != nil }
+
+// noteUpdate reacts to a push. The catalog is read only if the push leaves a question open.
+func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
+	p.mu.Lock()
+	p.pushed[side] = time.Now()
+	ask := len(u.Removed) > 0 || p.catalog[side] != nil
+	p.mu.Unlock()
+	for i := range u.Snapshot.All() {
+		ask = ask || !i.Ephemeral || !admin.InService(i)
+	}
+	m.queue.add(p.service)
+	if ask {
+		m.reads.add(p.service)
+	}
+}
+
+// readCatalogs reads a service on both sides, and does what depends on that.
+func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
+	p := m.pair(service)
+	if p == nil || !m.hasCatalogs() {
+		return
+	}
+	began := time.Now()
+	var lists [2]listing
+	for side, s := range m.sides {
+		instances, err := s.Catalog.Instances(ctx, service)
+		if err != nil {
+			if ctx.Err() == nil {
+				s.noteFailure(err)
+				m.problems.set(p.topic(topicCatalog), Problem{service.String(), "", s.Name, "cannot read its disabled and persistent instances: " + err.Error()})
+				m.reads.addAfter(service, hiddenPeriod)
+			}
+			return
+		}
+		lists[side] = make(listing, len(instances))
+		for n := range instances {
+			lists[side].add(&instances[n])
+		}
+	}
+	problems := m.syncPersistent(ctx, p, lists, began)
+	problems = append(problems, m.carryOverrides(ctx, p, lists)...)
+	m.problems.set(p.topic(topicCatalog), problems...)
+	if pause := p.keepCatalogs(m, lists, began); pause > 0 {
+		m.reads.addAfter(service, pause)
+	}
+	m.queue.add(service)
+}
+
+// keepCatalogs stores the lists if they have more than the watches, and returns when to read them
+// again; 0 for never.
+func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	hidden, late := false, false
+	for side, list := range lists {
+		overHTTP := m.sides[side].overHTTP.Load()
+		hidden = hidden || len(p.records) > 0 && overHTTP
+		late = late || overHTTP && time.Now().Before(p.movesUntil)
+		var watched listing
+		if w := p.watches[side]; w != nil {
+			watched = originalsIn(w.Snapshot())
+		}
+		enabled := 0
+		for a, i := range list {
+			hidden = hidden || !i.Enabled
+			if i.Enabled && !admin.IsCopy(i) {
+				enabled++
+				late = late || overHTTP && watched[a] == nil
+			}
+		}
+		late = late || overHTTP && enabled != len(watched)
+	}
+	p.catalog, p.catalogRead = [2]listing{}, began
+	if hidden || late || len(p.takenOut) > 0 {
+		p.catalog = lists
+	}
+	switch {
+	case late && time.Now().Before(p.movesUntil):
+		return movePeriod
+	case late:
+		return time.Second
+	case hidden:
+		return hiddenPeriod
+	default:
+		return 0
+	}
+}
+
+// complete adds to the originals of a watch what only the catalog shows. Over HTTP, a catalog that
+// is newer than the last push also decides which instances exist. The caller holds mu.
+func (p *pair) complete(side int, originals listing, overHTTP bool) {
+	catalog := p.catalog[side]
+	newer := catalog != nil && overHTTP && p.catalogRead.After(p.pushed[side])
+	if newer {
+		maps.DeleteFunc(originals, func(a address, _ *rollcall.Instance) bool {
+			return catalog[a] == nil || admin.IsCopy(catalog[a]) || !catalog[a].Enabled
+		})
+	}
+	for a, i := range catalog {
+		if originals[a] == nil && !admin.IsCopy(i) && (newer || !i.Enabled) {
+			originals[a] = i
+		}
+	}
+}
+
+// carryOverrides keeps instances out of service when their clients move. If the old registry lists
+// an address as disabled or with weight 0, and its client registers it with the new one as usual,
+// an operator has decided that. The mirror repeats the decision once, so it can be undone there.
+func (m *Mirror) carryOverrides(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
+	takenOut := make(map[address]bool)
+	for a, old := range lists[0] {
+		if !old.Ephemeral || admin.InService(old) {
+			continue
+		}
+		moved := lists[1][a]
+		p.mu.Lock()
+		carried, c := p.takenOut[a], p.copies[0][a]
+		p.mu.Unlock()
+		switch {
+		case moved == nil || admin.IsCopy(moved):
+		case carried || !admin.InService(moved):
+			carried = true
+		case admin.IsCopy(old) && (c == nil || !admin.InService(&c.instance) || time.Since(c.since) < settleTime):
+			m.reads.addAfter(p.service, settleTime) // the list may show an earlier state of the copy
+		default:
+			err := m.sides[1].Catalog.TakeOut(ctx, p.service, *old)
+			if carried = err == nil; carried {
+				m.log.Info("an instance that was out of service stays so", "service", p.service.String(), "instance", old.Addr(), "registry", m.sides[1].Name)
+			} else {
+				problems = append(problems, Problem{p.service.String(), old.Addr(), m.sides[1].Name, "cannot take it out of service: " + err.Error()})
+				m.reads.addAfter(p.service, hiddenPeriod)
+			}
+		}
+		takenOut[a] = carried
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.takenOut = takenOut
+	return problems
+}
+
+// survey compares the numbers of instances in the catalogs with those that the mirror knows, until
+// ctx ends. That finds instances that were disabled from their start, and namespaces that are left
+// out.
+func (m *Mirror) survey(ctx context.Context) {
+	for pause := time.Second; ; {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+		began := time.Now()
+		var problems []Problem
+		for side, s := range m.sides {
+			if err := m.surveySide(ctx, side); err != nil && ctx.Err() == nil {
+				problems = append(problems, Problem{Registry: s.Name, Text: "cannot look for disabled instances: " + err.Error()})
+			}
+		}
+		m.problems.set(topic{kind: topicSurvey}, problems...)
+		pause = max(surveyPeriod, 20*time.Since(began))
+	}
+}
+
+func (m *Mirror) surveySide(ctx context.Context, side int) error {
+	catalog := m.sides[side].Catalog
+	for _, namespace := range m.cfg.namespaces() {
+		counts, err := catalog.Counts(ctx, namespace)
+		if err != nil {
+			return err
+		}
+		for service, n := range counts {
+			if p := m.pair(service); p != nil && p.hides(side, n) {
+				m.reads.add(service)
+			}
+		}
+	}
+	if side != 0 {
+		return nil
+	}
+	others, err := OtherNamespaces(ctx, catalog, m.cfg)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.otherNamespaces = others
+	return err
+}
+
+// hides reports whether a side has more instances than its watch shows.
+func (p *pair) hides(side, count int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := p.watches[side]
+	return w != nil && w.Snapshot().Source() != rollcall.FromNowhere && w.Snapshot().Len() < count
+}
+
+// OtherNamespaces returns the namespaces that have instances and are not mirrored, as far as the
+// user may read them.
+func OtherNamespaces(ctx context.Context, catalog Catalog, cfg Config) (others []string, err error) {
+	all, err := catalog.Namespaces(ctx)
+	for _, n := range all {
+		if slices.Contains(cfg.namespaces(), n.ID) {
+			continue
+		}
+		counts, err := catalog.Counts(ctx, n.ID)
+		if err != nil && !admin.Refused(err) {
+			return nil, err
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Values(counts)), func(n int) bool { return n > 0 }) {
+			others = append(others, n.ID)
+		}
+	}
+	if admin.Refused(err) {
+		return nil, nil
+	}
+	return others, err
+}

@@ -1,0 +1,202 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// memoryStore has configurations of one namespace without gray releases.
+type memoryStore struct {
+	mu       sync.Mutex
+	contents map[string]string
+	past     map[string][]admin.Version
+	away     bool
+	watchers map[string]func()
+}
+
+// newStore returns a store with entries of the form name=content.
+func newStore(entries string) *memoryStore {
+	s := &memoryStore{contents: map[string]string{}, past: map[string][]admin.Version{}, watchers: map[string]func(){}}
+	s.set(entries)
+	return s
+}
+
+// set changes entries; an empty content deletes.
+func (s *memoryStore) set(entries string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for entry := range strings.FieldsSeq(entries) {
+		name, content, _ := strings.Cut(entry, "=")
+		s.past[name] = append(s.past[name], admin.Version{Content: s.contents[name]})
+		if s.contents[name] = content; content == "" {
+			delete(s.contents, name)
+		}
+		if changed := s.watchers[name]; changed != nil {
+			changed()
+		}
+	}
+}
+
+func (s *memoryStore) setAway(away bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.away = away
+}
+
+func (s *memoryStore) read() (map[string]string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.away {
+		return nil, errors.New("connection refused")
+	}
+	return maps.Clone(s.contents), nil
+}
+
+func (s *memoryStore) Namespaces(context.Context) ([]admin.Namespace, error) {
+	return []admin.Namespace{{ID: admin.Public}}, nil
+}
+
+func (s *memoryStore) Configs(context.Context, []string, bool) (keys []admin.Listed, err error) {
+	all, err := s.read()
+	for name := range all {
+		keys = append(keys, admin.Listed{Key: admin.Key{Namespace: admin.Public, DataID: name}})
+	}
+	return keys, err
+}
+
+func (s *memoryStore) CountConfigs(context.Context, string) (int, error) {
+	all, err := s.read()
+	return len(all), err
+}
+
+func (s *memoryStore) Config(_ context.Context, key admin.Listed, _ admin.Config) (c admin.Config, err error) {
+	all, err := s.read()
+	if content := all[key.DataID]; content != "" {
+		c.Versions = map[string]admin.Version{"": {Content: content}}
+	}
+	return c, err
+}
+
+func (s *memoryStore) History(_ context.Context, key admin.Key) ([]admin.Version, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.past[key.DataID]), nil
+}
+
+func (s *memoryStore) Write(_ context.Context, changes ...admin.Change) error {
+	s.set(changes[0].DataID + "=" + changes[0].Want.Versions[""].Content)
+	return nil
+}
+
+func (s *memoryStore) watch(ctx context.Context, key admin.Key, changed func()) error {
+	s.mu.Lock()
+	s.watchers[key.DataID] = changed
+	s.mu.Unlock()
+	<-ctx.Done()
+	return nil
+}
+
+const configGrace = 30 * time.Second
+
+// configRig is a running mirror of configurations.
+type configRig struct {
+	*Configs
+	t                *testing.T
+	source, receiver *memoryStore
+}
+
+// after lets time pass, and checks the receiver and the names in the problems.
+func (r *configRig) after(d time.Duration, want string, problems ...string) {
+	r.t.Helper()
+	time.Sleep(d)
+	synctest.Wait()
+	got, _ := r.receiver.read()
+	var names []string
+	for _, p := range r.Status().Problems {
+		names = append(names, strings.TrimPrefix(p.Name, "public//"))
+	}
+	if !maps.Equal(got, newStore(want).contents) || !slices.Equal(names, problems) {
+		r.t.Fatalf("the receiver has %v with the problems %v; want %s with %q", got, r.Status().Problems, want, problems)
+	}
+}
+
+func testConfigs(t *testing.T, source, receiver string, f func(r *configRig)) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := &configRig{t: t, source: newStore(source), receiver: newStore(receiver)}
+		r.Configs = NewConfigs(ConfigSide{"old", r.source, r.source.watch}, ConfigSide{"new", r.receiver, nil}, nil, configGrace, slog.New(slog.DiscardHandler))
+		go r.Run(t.Context())
+		f(r)
+	})
+}
+
+func TestConfigsFollow(t *testing.T) {
+	var many strings.Builder // more than the sweep compares within seconds
+	for n := range 200 {
+		fmt.Fprintf(&many, " k%d=x", n)
+	}
+	testConfigs(t, "a=1 b=1"+many.String(), "a=1", func(r *configRig) {
+		r.after(configGrace, "a=1 b=1"+many.String())
+		r.source.set("a=2 c=1")
+		r.after(time.Second, "a=2 b=1 c=1"+many.String())
+		r.source.set("b=")
+		r.after(emptyHold+time.Second, "a=2 c=1"+many.String())
+		if s := r.Status(); s.Configs != 202 || s.Waiting != 0 {
+			r.t.Errorf("status = %+v", s)
+		}
+	})
+}
+
+func TestConfigsReportEditsOfTheReceiver(t *testing.T) {
+	testConfigs(t, "a=1 b=1 c=1", "a=1 b=1 c=1", func(r *configRig) {
+		r.after(configGrace, "a=1 b=1 c=1")
+		r.receiver.set("a=mine b= c=mine d=mine")
+		r.source.set("a=2 c=")
+		r.after(time.Minute, "a=mine c=mine d=mine", "a", "b", "c", "d")
+		r.receiver.set("a=2 b=1 c= d=")
+		r.after(time.Minute, "a=2 b=1")
+		r.source.set("a=3")
+		r.after(time.Second, "a=3 b=1")
+	})
+}
+
+// At its start, a mirror tells a receiver that is behind from one that was edited.
+func TestConfigsAfterRestart(t *testing.T) {
+	testConfigs(t, "a=1 a=2 b=1 c=1 c= e=1", "a=1 b=mine c=1 d=mine e=1", func(r *configRig) {
+		r.after(time.Second, "a=2 b=mine c=1 d=mine e=1", "b", "d")
+		r.after(configGrace, "a=2 b=mine d=mine e=1", "b", "d")
+	})
+}
+
+func TestConfigsOutliveFaultsOfTheSource(t *testing.T) {
+	const all = "a=1 b=1 c=1 d=1"
+	testConfigs(t, all, "", func(r *configRig) {
+		r.after(configGrace, all)
+		r.source.set("a=") // for a moment
+		r.after(emptyHold-time.Second, all)
+		r.source.set("a=1")
+
+		r.source.setAway(true)
+		r.after(time.Hour, all, "")
+		r.source.set("a=") // it has not loaded everything after its restart
+		r.source.setAway(false)
+		r.after(configGrace-time.Second, all)
+
+		r.source.set("b= c= d=") // it has lost its database
+		r.after(time.Hour, all, "a", "b", "c", "d")
+		r.source.set(all)
+		r.after(time.Minute, all)
+	})
+}
