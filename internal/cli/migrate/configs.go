@@ -85,7 +85,7 @@ func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
 		}
 		sides[i] = mirror.ConfigSide{Name: side.Server().Host, Store: store}
 	}
-	sdk, err := configs.New(remotes[0].SDKOptions(remotes[0].Via, remotes[0].Servers)...)
+	sdk, err := configs.New(f.sdkOptions(remotes[0])...)
 	if err != nil {
 		return &program.UsageError{Err: err}
 	}

@@ -126,7 +126,7 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 			}
 			fmt.Fprintf(c.Notes, "waiting for a registry: %v\n", err)
 		}
-		sdk, err := rollcall.New(append(side.SDKOptions(side.Via, side.Servers), rollcall.WithResync(mirror.Resync))...)
+		sdk, err := rollcall.New(append(f.sdkOptions(side), rollcall.WithResync(mirror.Resync))...)
 		if err != nil {
 			return &program.UsageError{Err: err}
 		}

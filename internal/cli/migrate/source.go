@@ -7,9 +7,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
@@ -57,6 +59,16 @@ func (f *sourceFlags) connect(ctx context.Context, c *remote.Client) (*remote.Cl
 		return nil, program.Usagef("from-password-file: %w", err)
 	}
 	return c.Source(servers, &remote.Login{User: f.user, Password: password}), nil
+}
+
+// sdkOptions returns the options for an SDK client of a mirror. A busy Nacos needs longer for a
+// login than the default timeout of the SDK.
+func (f *sourceFlags) sdkOptions(c *remote.Client) []rollcall.Option {
+	options := c.SDKOptions(c.Via, c.Servers)
+	if !f.flags.Changed("timeout") {
+		options = append(options, rollcall.WithTimeout(10*time.Second))
+	}
+	return options
 }
 
 // chosenNamespaces returns the namespaces of --namespaces or --namespace, or nil for all. Without

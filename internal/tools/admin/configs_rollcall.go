@@ -73,6 +73,9 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		c.Versions[""] = versionOf(&answer.ConfigVersion)
 	}
 	for i := range answer.Releases {
+		if answer.Releases[i].Gray == nil {
+			return Config{}, refuse("%s lists a gray release without a name", s.Name)
+		}
 		name := answer.Releases[i].Gray.Name
 		var gray opsv1.Config
 		if err := s.get(ctx, operatorAPI+"/config", with(keyQuery(key), "gray", name), &gray); err != nil {
