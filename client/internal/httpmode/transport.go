@@ -348,7 +348,11 @@ func (t *Transport) query(ctx context.Context, d dialect, s wire.Service, to udp
 		return wire.List{}, netip.Addr{}, err
 	}
 	list := wire.List{Service: s, Session: t.session.ID, Asked: true}
-	a, err := t.call(ctx, d.list(s, to))
+	r := d.list(s, to)
+	if to.port != 0 && t.cfg.AppName != "" {
+		r.query.Set("app", t.cfg.AppName) // Nacos 1.x shows subscribers with this parameter, not with the header
+	}
+	a, err := t.call(ctx, r)
 	switch {
 	case err != nil && wire.KindOf(err) == wire.NotFound:
 		list.Raw = []byte(`{"hosts":[]}`)

@@ -60,11 +60,8 @@ func releases(a, b Config) []string {
 
 // Differences names what differs between two configurations.
 func Differences(a, b Config) (parts []string) {
-	for _, name := range releases(a, b) {
-		x, inA := a.Versions[name]
-		y, inB := b.Versions[name]
-		switch {
-		case inA == inB && x.equal(&y):
+	for _, name := range Changed(a, b) {
+		switch x, y := a.Versions[name], b.Versions[name]; {
 		case name != "":
 			parts = append(parts, "gray release "+name)
 		case x.Content != y.Content || x.DataKey != y.DataKey:
@@ -194,12 +191,12 @@ func (s *Server) Write(ctx context.Context, changes ...Change) error {
 	return nil
 }
 
-// differing returns the names of the versions that a change publishes or deletes.
-func (c *Change) differing() []string {
-	return slices.DeleteFunc(releases(c.Have, c.Want), func(name string) bool {
-		have, had := c.Have.Versions[name]
-		want, wanted := c.Want.Versions[name]
-		return had == wanted && have.equal(&want)
+// Changed returns the names of the versions that differ between two configurations.
+func Changed(a, b Config) []string {
+	return slices.DeleteFunc(releases(a, b), func(name string) bool {
+		x, inA := a.Versions[name]
+		y, inB := b.Versions[name]
+		return inA == inB && x.equal(&y)
 	})
 }
 

@@ -328,7 +328,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 	if err != nil {
 		return err
 	}
-	key, names := keyV1(c.Key, tenant), c.differing()
+	key, names := keyV1(c.Key, tenant), Changed(c.Have, c.Want)
 	if !c.Want.Exists() {
 		slices.Reverse(names) // gray releases outlive the normal version
 	}

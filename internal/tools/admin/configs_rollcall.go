@@ -137,7 +137,7 @@ func (s *Server) rollcallWrite(ctx context.Context, changes []Change) error {
 	request := opsv1.ConfigApply{Source: copySource, Force: true}
 	for i := range changes {
 		c := &changes[i]
-		for _, name := range c.differing() {
+		for _, name := range Changed(c.Have, c.Want) {
 			have := c.Have.Versions[name]
 			want, wanted := c.Want.Versions[name]
 			if !wanted {

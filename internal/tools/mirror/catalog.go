@@ -59,8 +59,12 @@ func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
 		ask = ask || !i.Ephemeral || !admin.InService(i)
 	}
 	m.queue.add(p.service)
-	if ask {
+	arrived := side == 1 && slices.ContainsFunc(u.Added, func(i *rollcall.Instance) bool { return !admin.IsCopy(i) })
+	if ask || arrived { // the old registry may have an instance that has arrived as disabled
 		m.reads.add(p.service)
+	}
+	if arrived { // or it may apply an override to the copy
+		m.reads.addAfter(p.service, settleTime)
 	}
 }
 
@@ -207,7 +211,7 @@ func (m *Mirror) survey(ctx context.Context) {
 			}
 		}
 		m.problems.set(topic{kind: topicSurvey}, problems...)
-		pause = max(surveyPeriod, 20*time.Since(began))
+		pause = max(surveyPeriod, 10*time.Since(began))
 	}
 }
 

@@ -261,6 +261,14 @@ func (m *Configs) compare(ctx context.Context, key admin.Key) {
 
 func equal(a, b admin.Config) bool { return len(admin.Differences(a, b)) == 0 }
 
+// union returns a hint with the gray releases of two configurations.
+func union(a, b admin.Config) admin.Config {
+	all := make(map[string]admin.Version)
+	maps.Copy(all, a.Versions)
+	maps.Copy(all, b.Versions)
+	return admin.Config{Versions: all}
+}
+
 // copy copies a configuration if it has changed. It returns a conflict or an error with its side.
 func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *ConfigSide, conflict string, err error) {
 	listed := admin.Listed{Key: key}
@@ -268,7 +276,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 	if err != nil {
 		return &m.from, "", err
 	}
-	have, err := m.to.Store.Config(ctx, listed, want)
+	have, err := m.to.Store.Config(ctx, listed, union(want, e.source))
 	if err != nil {
 		return &m.to, "", err
 	}
@@ -305,7 +313,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 
 func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *ConfigSide, conflict string, err error) {
 	failure := m.to.Store.Write(ctx, c)
-	now, err := m.to.Store.Config(ctx, admin.Listed{Key: c.Key}, c.Want)
+	now, err := m.to.Store.Config(ctx, admin.Listed{Key: c.Key}, union(c.Want, c.Have))
 	if err != nil {
 		return &m.to, "", cmp.Or(failure, err)
 	}
@@ -324,14 +332,11 @@ func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *Co
 	return &m.to, "it does not show the written " + strings.Join(admin.Differences(c.Want, now), ", "), failure
 }
 
-// isBetween reports whether each version of c has the content that it has in a or in b.
+// isBetween reports whether each version of c is as in a or as in b. Nacos writes one version after
+// another, and shows tagged ones with a delay.
 func isBetween(c, a, b admin.Config) bool {
-	for name, v := range c.Versions {
-		if v.Content != a.Versions[name].Content && v.Content != b.Versions[name].Content {
-			return false
-		}
-	}
-	return c.Exists()
+	fromB := admin.Changed(c, b)
+	return !slices.ContainsFunc(admin.Changed(c, a), func(name string) bool { return slices.Contains(fromB, name) })
 }
 
 // agree records that the receiver has what it can take of the source.
@@ -354,7 +359,7 @@ func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, have ad
 	m.mu.Unlock()
 	switch {
 	case agreed:
-		return !equal(have, e.receiver), nil
+		return !isBetween(have, e.receiver, e.source), nil
 	case have.Copied:
 		return false, nil
 	case !have.Exists():

@@ -111,7 +111,7 @@ type side struct {
 
 	mu        sync.Mutex
 	connected time.Time                      // zero while it is not
-	failed    time.Time                      // when its catalog was last unreachable
+	failed    time.Time                      // when its connection was last lost, or its catalog unreachable
 	copied    map[rollcall.Service]struct{}  // services whose instances have copies on the other side
 	emptied   map[rollcall.Service]time.Time // those of them that have no instances here any more, and since when
 	since     time.Time                      // when the first of them became empty
@@ -173,6 +173,9 @@ func (m *Mirror) followConnection(ctx context.Context, s *side) {
 	for status := range s.Client.StatusChanges(ctx) {
 		s.mu.Lock()
 		isNew := !s.connected.Equal(status.Since)
+		if isNew && !s.connected.IsZero() {
+			s.failed = time.Now()
+		}
 		s.connected = status.Since
 		s.mu.Unlock()
 		if status.State == rollcall.Connected {
@@ -297,7 +300,7 @@ func (s *side) noteFailure(err error) {
 func (s *side) upSince(t time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.connected.IsZero() && !t.Before(s.connected) && !t.Before(s.failed)
+	return !s.connected.IsZero() && !t.Before(s.failed)
 }
 
 // track records whether the instances of a service have copies on the other side, and

@@ -118,7 +118,7 @@ func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
 	case "-":
 		c.instance = nil
 	case "!":
-		c.instance, f.sides[side].connected = nil, time.Now()
+		c.instance, f.sides[side].failed = nil, time.Now()
 	case "-refuses":
 		c.refusal = errors.New("the metadata is too long")
 	case "one-way":

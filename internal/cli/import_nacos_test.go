@@ -1,0 +1,215 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// recordedNacos serves the recorded answers of a Nacos. A fault may answer a request instead.
+func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter, *http.Request) bool) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", "nacos-"+version+".json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var answers map[string]struct {
+		Status int
+		Body   string
+	}
+	if err := json.Unmarshal(text, &answers); err != nil {
+		t.Fatal(err)
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if fault != nil && fault(w, r) {
+			return
+		}
+		if a, ok := answers[r.Method+" "+r.URL.RequestURI()]; ok {
+			w.WriteHeader(a.Status)
+			io.WriteString(w, a.Body)
+			return
+		}
+		t.Errorf("no recorded answer to %s %s", r.Method, r.URL)
+		http.NotFound(w, r)
+	}))
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
+}
+
+// importTarget is a server with login, and the commands for it.
+type importTarget struct {
+	t     *testing.T
+	login []string
+	from  string
+}
+
+func newImportTarget(t *testing.T, from string) *importTarget {
+	t.Helper()
+	const password = "the-first-password"
+	s := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	file := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return &importTarget{
+		t, []string{"--server", s.Addr(), "--user", "nacos", "--password-file", file},
+		"import --namespaces shop --from-user nacos --from-password-file " + file + " --from " + from,
+	}
+}
+
+// want runs a command, and checks its exit code and parts of its output without white space.
+func (i *importTarget) want(command string, code int, parts ...string) {
+	i.t.Helper()
+	got := run(i.t, Process{}, append(strings.Fields(command), i.login...)...)
+	squeeze := func(s string) string { return strings.Join(strings.Fields(s), "") }
+	for _, part := range append(parts, "") {
+		if got.code != code || !strings.Contains(squeeze(got.stdout+got.stderr), squeeze(part)) {
+			i.t.Fatalf("%s: %+v, want exit code %d and %q", command, got, code, part)
+		}
+	}
+}
+
+func TestImportFromNacos(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"1.4.8", "2.5.1", "3.0.3"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			to := newImportTarget(t, recordedNacos(t, version, nil))
+			const all = "1 namespace, 3 services, 2 clusters, 3 instances, 2 configurations, 1 user, 1 role, 2 permissions"
+			to.want(to.from+" --dry-run", exitOK, "would import "+all)
+			to.want(to.from+" --verify", exitFailed, "configuration shop/DEFAULT_GROUP/app.yaml missing", "do not switch")
+			to.want(to.from+" --history", exitOK, "imported "+all)
+			to.want(to.from+" --history", exitOK, "imported nothing")
+			to.want(to.from+" --verify", exitOK, "lists no clients")
+
+			to.want("service web -n shop --json", exitOK, `"probe":"http","port":81,"path":"/health","headers":"A:1"`, `"probe":"none"`)
+			to.want("service G@@empty -n shop --json", exitOK, `"protectThreshold":0.3`, `"owner":"billing"`)
+			to.want("list -n shop --json", exitOK, `"disabled":1`)
+			to.want("config get app.yaml -n shop --json", exitOK, `"content":"a: 2"`, `"description":"the app"`, `"tags":"x,y"`, `"addresses":"127.22.0.9"`)
+			to.want("config get app.yaml 1 -n shop", exitOK, "a: 1")
+			to.want("config get G/db.json -n shop", exitOK, "{broken")
+			if version != "1.4.8" { // it does not name tagged releases
+				to.want("config get app.yaml -n shop --json", exitOK, `"tag":"blue"`)
+			}
+			shop := *to
+			shop.login = []string{"--server", to.login[1], "--user", "shop", "--password-file", filepath.Join(t.TempDir(), "password")}
+			if err := os.WriteFile(shop.login[5], []byte("shop-pass-1"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			shop.want("list -n dev", exitOK)
+
+			to.want("config delete G/db.json -n shop", exitOK)
+			to.want(to.from, exitFailed, "shop/G/db.json: was deleted in")
+			to.want(to.from+" --overwrite", exitOK, "imported 1 configuration")
+		})
+	}
+}
+
+// An import outlasts a restart of the source, names an entry that the source refuses, and completes
+// the work when it is repeated.
+func TestImportWithFaults(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	var mended atomic.Bool
+	to := newImportTarget(t, recordedNacos(t, "2.5.1", func(w http.ResponseWriter, r *http.Request) bool {
+		switch n := requests.Add(1); {
+		case n == 12:
+			panic(http.ErrAbortHandler)
+		case n == 13 || n == 14:
+			http.Error(w, "server is DOWN now", http.StatusServiceUnavailable)
+		case r.URL.Query().Get("dataId") == "db.json" && !mended.Load():
+			http.Error(w, "caused: the row is locked;", http.StatusInternalServerError)
+		default:
+			return false
+		}
+		return true
+	}))
+	to.want(to.from, exitFailed, "3 instances, 1 configuration", "configuration shop/G/db.json", "the row is locked")
+	mended.Store(true)
+	to.want(to.from, exitOK, "imported 1 configuration")
+}
+
+func TestVerifyListsClients(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	instance := url.Values{"serviceName": {"orders"}, "ip": {"127.0.0.7"}, "port": {"80"}, "metadata": {"preserved.ip.delete.timeout=600000"}}
+	post(t, from, "/nacos/v1/ns/instance", instance)
+	target := &importTarget{t, []string{"--server", to.Addr()}, "import --from " + from.Addr()}
+	target.want(target.from, exitOK, "imported nothing")
+	target.want(target.from+" --verify", exitFailed, "127.0.0.7 registers public/DEFAULT_GROUP/orders", "1 difference, and 1 client host")
+
+	instance.Set("enabled", "false")
+	post(t, from, "/nacos/v1/ns/instance", instance)
+	target.want(target.from, exitFailed, "orders 127.0.0.7:80/DEFAULT: it is out of service")
+	instance.Del("enabled")
+	post(t, to, "/nacos/v1/ns/instance", instance)
+	target.want(target.from, exitOK, "imported 1 instance")
+	target.want("list --json", exitOK, `"disabled":1`)
+}
+
+func TestMirrorConfigsCommand(t *testing.T) {
+	t.Parallel()
+	servers := [2]*servertest.Server{servertest.New(t), servertest.New(t)}
+	key := url.Values{"dataId": {"app"}, "group": {"G"}, "tenant": {"dev"}}
+	publish := func(side int, content string) {
+		post(t, servers[side], "/nacos/v1/cs/configs", url.Values{"dataId": key["dataId"], "group": key["group"], "tenant": key["tenant"], "content": {content}})
+	}
+	arrives := func(side int, content string) {
+		eventually(t, "the configuration is "+content, func() bool {
+			return run(t, Process{}, "config", "get", "G/app", "-n", "dev", "-s", servers[side].Addr()).stdout == content
+		})
+	}
+	args := []string{"mirror", "configs", "--from", servers[0].Addr(), "--server", servers[1].Addr(), "--via", "http", "--status-listen", "127.0.0.1:0"}
+	if got := run(t, Process{}, append(args, "--dry-run")...); got.code != exitUsage {
+		t.Errorf("--dry-run: %+v, want misuse", got)
+	}
+	publish(0, "first\n")
+	for source, flags := range [][]string{nil, {"--back"}} {
+		m := start(t, append(args, flags...)...)
+		content := fmt.Sprintln("from", source)
+		publish(source, content)
+		arrives(1-source, content)
+		publish(1-source, "edited\n")
+		_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
+		address, _, _ := strings.Cut(rest, " ")
+		eventually(t, "the conflict is reported", func() bool {
+			return strings.Contains(run(t, Process{}, "mirror", "status", "--status-listen", address).stdout, "dev/G/app in "+servers[1-source].Addr()+": conflict")
+		})
+		m.interrupt()
+		publish(1-source, content)
+	}
+}
+
+// TestMirrorKeepsOperatorsDecisions moves an instance that is disabled in the old registry.
+func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	instance := func(namespace, enabled string) url.Values {
+		return url.Values{
+			"namespaceId": {namespace}, "serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "enabled": {enabled},
+			"metadata": {"preserved.ip.delete.timeout=600000"},
+		}
+	}
+	post(t, from, "/nacos/v1/ns/instance", instance("dev", "false"))
+	post(t, from, "/nacos/v1/ns/instance", instance("prod", "true"))
+	target := &importTarget{t, []string{"--server", to.Addr()}, "mirror --via http --namespace dev --from " + from.Addr()}
+	target.want(target.from+" --dry-run", exitOK, "dev/DEFAULT_GROUP/orders", "stays out of service", "not mirrored: prod;")
+	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
+	defer m.interrupt()
+	post(t, to, "/nacos/v1/ns/instance", instance("dev", "true"))
+	eventually(t, "the instance is disabled", func() bool {
+		return strings.Contains(m.stderr.String(), "out of service stays so")
+	})
+	target.want("list -n dev --json", exitOK, `"disabled":1`)
+}
