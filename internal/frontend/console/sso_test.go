@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/rollcall-registry/rollcall/internal/identity/identitytest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -26,9 +24,8 @@ func TestCompanyLogin(t *testing.T) {
 	s = servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.OIDC = true, provider.Config })
 	proxy.Start()
 
-	p := newTab(t, browser(t), public+"/", "403", "404")
-	p.until(`document.querySelector('dialog.login')`)
-	p.do(chromedp.Navigate(evaluate[string](p, `fetch('rollcall/v1/login').then((r) => r.json()).then((m) => m.oidc + '?return=%23/history')`)))
+	p := newTab(t, browser(t), public+"/#/history", "403", "404")
+	p.click("dialog.login a.button", "company account")
 	p.fill("#provider input", "root")
 	p.click("#provider button", "Log in")
 	p.until(`location.href.startsWith(%q) && document.body.innerText.includes('of oidc has the roles')`, public+"/#/history")
