@@ -110,14 +110,14 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 	}
 	entries := make([]archive.Config, len(list))
 	for i, c := range list {
-		entries[i] = archive.Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.App, Description: c.Description}
+		entries[i] = archive.Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.App, Description: c.Description, DataKey: c.DataKey}
 	}
 	var b bytes.Buffer
 	if err := archive.Write(&b, archive.Current, entries, time.Now()); err != nil {
 		return fmt.Errorf("%w, or export to a folder", err)
 	}
-	if more := selected(list, func(c *opsv1.Config) bool { return c.Tags+c.Use+c.Effect+c.Schema+c.DataKey != "" }); len(more) > 0 {
-		s.note("note: a ZIP file has no place for the tags, schemas and data keys of %s; a folder keeps them", s.names(more))
+	if more := selected(list, func(c *opsv1.Config) bool { return c.Tags+c.Use+c.Effect+c.Schema != "" }); len(more) > 0 {
+		s.note("note: a ZIP file has no place for the tags and schemas of %s; a folder keeps them", s.names(more))
 	}
 	return program.ReplaceFile(file, &b)
 }
@@ -203,7 +203,8 @@ func (s *session) readArchive(ctx context.Context, file string) (*batch, error) 
 			c.Type = configs.TypeByEnding("." + c.Type) // yml is yaml, and other words are text
 		}
 		s.add(b, &draft{file: fileName(file) + ":" + c.Group + "/" + c.DataID, ConfigChange: opsv1.ConfigChange{
-			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, Type: &c.Type, App: given(c.App), Description: given(c.Description),
+			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, DataKey: c.DataKey,
+			Type: &c.Type, App: given(c.App), Description: given(c.Description),
 		}})
 	}
 	return b, s.finishReading(b, file)

@@ -41,12 +41,18 @@ type Config struct {
 	Group, DataID, Content string
 	// Type comes from the metadata, or else from the ending of DataID.
 	Type, App, Description string
+	// DataKey is the encryptedDataKey of the content. The metadata of Nacos has no place for it, so
+	// it is in the comment of the entry, which Nacos ignores.
+	DataKey string
 }
+
+// dataKeyPrefix begins the comment of an entry whose content has a data key.
+const dataKeyPrefix = "encryptedDataKey="
 
 // FromVersion returns what an archive holds of a version.
 func FromVersion(key catalog.Key, v *catalog.Version) Config {
 	a := v.Attributes()
-	return Config{Group: key.Group, DataID: key.DataID, Content: v.Content, Type: a.Type, App: a.App, Description: a.Description}
+	return Config{Group: key.Group, DataID: key.DataID, Content: v.Content, Type: a.Type, App: a.App, Description: a.Description, DataKey: v.DataKey}
 }
 
 // Change returns the publish of c in a namespace. Attributes that c lacks keep their values.
@@ -60,6 +66,7 @@ func (c Config) Change(namespace string) catalog.Change {
 	return catalog.Change{
 		Key:     catalog.Key{Namespace: namespace, Group: c.Group, DataID: c.DataID},
 		Content: c.Content,
+		DataKey: c.DataKey,
 		Patch:   catalog.Patch{Type: given(c.Type), App: given(c.App), Description: given(c.Description)},
 	}
 }
@@ -83,20 +90,24 @@ func Write(w io.Writer, format Format, list []Config, modified time.Time) error 
 		return err
 	}
 	z := zip.NewWriter(w)
-	add := func(name, content string) error {
-		entry, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: modified})
+	add := func(name, content, dataKey string) error {
+		header := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: modified}
+		if dataKey != "" {
+			header.Comment = dataKeyPrefix + dataKey
+		}
+		entry, err := z.CreateHeader(header)
 		if err == nil {
 			_, err = io.WriteString(entry, content)
 		}
 		return err
 	}
 	for _, c := range list {
-		if err := add(c.entryName(), c.Content); err != nil {
+		if err := add(c.entryName(), c.Content, c.DataKey); err != nil {
 			return err
 		}
 	}
 	if metadata := encodeMetadata(format, list); metadata != "" {
-		if err := add(format.metadataName(), metadata); err != nil {
+		if err := add(format.metadataName(), metadata, ""); err != nil {
 			return err
 		}
 	}

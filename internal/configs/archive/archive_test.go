@@ -70,7 +70,7 @@ func TestExportsOfNacos(t *testing.T) {
 			case strings.HasSuffix(name, "-meta.zip"):
 				c.Type, c.Desc = configs.TypeByEnding(c.DataID), ""
 			}
-			want = append(want, Config{c.Group, c.DataID, c.Content, c.Type, c.AppName, c.Desc})
+			want = append(want, Config{c.Group, c.DataID, c.Content, c.Type, c.AppName, c.Desc, ""})
 		}
 		if !slices.Equal(got.Configs, want) {
 			t.Errorf("%s:\n got %q\nwant %q", name, got.Configs, want)
@@ -87,7 +87,7 @@ func TestArchiveMadeByHand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", ""}, {"G", "wide", "a", "text", "", ""}}; !slices.Equal(got.Configs, want) {
+	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", "", ""}, {"G", "wide", "a", "text", "", "", ""}}; !slices.Equal(got.Configs, want) {
 		t.Errorf("got %q, want %q", got.Configs, want)
 	}
 	if len(got.Skipped) != 7 {
@@ -157,5 +157,18 @@ func TestAliasesInMetadata(t *testing.T) {
 	}
 	if _, err := Read(metadata(strings.Repeat("G", 1<<20), 40), Limits{}); !errors.Is(err, ErrMetadata) {
 		t.Errorf("aliases of 40 MiB: got %v, want %v", err, ErrMetadata)
+	}
+}
+
+// An encrypted content is useless without its key.
+func TestDataKeySurvives(t *testing.T) {
+	var b bytes.Buffer
+	want := Config{Group: "G", DataID: "cipher-aes-db", Content: "c2VjcmV0", Type: "text", DataKey: "a2V5"}
+	if err := Write(&b, Current, []Config{want}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	got, err := Read(b.Bytes(), Limits{})
+	if err != nil || !slices.Equal(got.Configs, []Config{want}) || got.Configs[0].Change("").DataKey != want.DataKey {
+		t.Errorf("read %+v, %v; want %+v", got, err, want)
 	}
 }

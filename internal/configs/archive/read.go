@@ -266,6 +266,9 @@ func (r *reader) add(c Config, f entry) (err error) {
 	if c.Content, err = r.text(f, r.limits.Content); err != nil {
 		return err
 	}
+	if key, ok := strings.CutPrefix(f.Comment, dataKeyPrefix); ok {
+		c.DataKey = key
+	}
 	if strings.TrimSpace(c.Content) == "" {
 		r.skip(f.name, "it is empty")
 	} else {
