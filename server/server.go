@@ -47,6 +47,8 @@ type simulation struct {
 	diskFault func() error  // see [consensus.Config]
 	sink      registry.Sink // gets all events
 	adapt     func(*parts)  // is called before the tasks start
+	// listen runs for as long as the sockets for clients would be open.
+	listen func(context.Context) error
 }
 
 // Option changes a server before it runs.
@@ -205,6 +207,8 @@ func (s *Server) serve(ctx context.Context, group *taskGroup, p *parts) error {
 		if addrs, clients, err = s.openSockets(ctx, group, p); err != nil {
 			return err
 		}
+	} else {
+		clients = []task{{"simulated clients", s.simulation.listen}}
 	}
 	if p.pushes != nil {
 		group.start(task{"history of pushes", p.pushes.Run})

@@ -91,7 +91,7 @@ type simRun struct {
 	err   error
 
 	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
-	lostProvisional atomic.Bool // it crashed with changes that only it had
+	lostProvisional atomic.Bool // it ended with changes that only it had
 	healthy         since       // /readyz reports no problem
 	paused, hung    gate        // hung stops the disk
 	full            atomic.Int32
@@ -126,7 +126,7 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 		w.t.Fatal(err)
 	}
 	server.network = run.host
-	server.simulation = &simulation{diskFault: run.diskFault, sink: run, adapt: func(p *parts) {
+	server.simulation = &simulation{diskFault: run.diskFault, sink: run, listen: run.listen, adapt: func(p *parts) {
 		run.parts = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 		p.clock.BeforeTick, p.expirer.BeforeTick, p.checker.Prober = run.paused.wait, run.paused.wait, run
@@ -148,6 +148,16 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 		s.run.CompareAndSwap(run, nil)
 	})
 	return run
+}
+
+// listen refuses clients from the moment at which a stopping server closes its sockets. Without a
+// leader, its provisional changes are then lost as in a crash.
+func (r *simRun) listen(ctx context.Context) error {
+	<-ctx.Done()
+	if r.site.run.CompareAndSwap(r, nil) && r.parts.replica != nil && !r.parts.log.HasLeader() {
+		r.lostProvisional.Store(r.parts.replica.Pending() > 0)
+	}
+	return nil
 }
 
 // stop stops the server in order.
