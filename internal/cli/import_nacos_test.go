@@ -180,7 +180,7 @@ func TestMirrorConfigsCommand(t *testing.T) {
 		content := fmt.Sprintln("from", source)
 		publish(source, content)
 		arrives(1-source, content)
-		publish(1-source, "edited\n")
+		publish(1-source, "edited "+content)
 		_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
 		address, _, _ := strings.Cut(rest, " ")
 		eventually(t, "the conflict is reported", func() bool {
@@ -205,9 +205,9 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	post(t, from, "/nacos/v1/ns/instance", instance("prod", "true"))
 	target := &importTarget{t, []string{"--server", to.Addr()}, "mirror --via http --namespace dev --from " + from.Addr()}
 	target.want(target.from+" --dry-run", exitOK, "dev/DEFAULT_GROUP/orders", "stays out of service", "not mirrored: prod;")
+	post(t, to, "/nacos/v1/ns/instance", instance("dev", "true"))
 	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
 	defer m.interrupt()
-	post(t, to, "/nacos/v1/ns/instance", instance("dev", "true"))
 	eventually(t, "the instance is disabled", func() bool {
 		return strings.Contains(m.stderr.String(), "out of service stays so")
 	})

@@ -136,7 +136,9 @@ func (r *run) all(ctx context.Context) error {
 		if slices.Contains(r.Skip, part.name) {
 			continue
 		}
-		if err := r.tolerate(part.kind, "*", part.run(ctx, namespaces)); err != nil {
+		if err := part.run(ctx, namespaces); admin.Refused(err) {
+			r.leaveOut(part.kind, "*", err.Error())
+		} else if err != nil {
 			return err
 		}
 	}
