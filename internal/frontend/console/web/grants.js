@@ -15,7 +15,7 @@ export function grantFields() {
   return html`<div class="fields">
     <label>${t('right')}<select name="action">${['r', 'rw', 'w'].map((r) => html`<option value=${r}>${t(`right.${r}`)}</option>`)}</select></label>
     <label>${t('namespace')}<select name="namespace">${namespaceOptions(namespace === '*' ? 'public' : namespace)}<option value="*">${t('namespace.all')}</option></select></label>
-    <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services')}</option><option value="config">${t('configs')}</option></select></label>
+    <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services.noun')}</option><option value="config">${t('configs.noun')}</option></select></label>
     <label>${t('group')}<input name="group" value="*" spellcheck="false"></label></div>
     <label>${t('grant.name')}<input name="pattern" value="*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>`
 }
@@ -37,7 +37,7 @@ export function grantsOf(form) {
  */
 export function describeGrant({ action, resource }) {
   const p = parseResource(resource)
-  const parts = [p.group === '*' ? '' : p.group, p.kind ? t(p.kind === 'naming' ? 'services' : 'configs') : '', p.name === '*' ? '' : p.name].filter(Boolean)
+  const parts = [p.group === '*' ? '' : p.group, p.kind ? t(p.kind === 'naming' ? 'services.noun' : 'configs.noun') : '', p.name === '*' ? '' : p.name].filter(Boolean)
   return html`<p class="grant" title=${plain(resource)}><span class="badge ${action.includes('w') ? 'accent' : ''}">${t(`right.${action}`)}</span>
     <bdi>${namespaceName(p.namespace)}</bdi>${parts.map((part) => html` / ${name(part)}`)}
     ${about.namespaces.some((n) => matches(p.namespace, n.id)) ? nothing : mark('warn', t('grant.unknown'))}</p>`

@@ -31,11 +31,11 @@ export default function namespaces(_, update) {
     stop: () => refresher.stop(),
     render: () => html`<div class="head"><h1 tabindex="-1">${t('namespaces')}</h1><button class="primary" @click=${() => edit(undefined, set)}>${t('namespace.create')}</button></div>
       ${fault(error)}
-      ${list ? html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th>${t('id')}</th><th class="number">${t('services')}</th><th class="number">${t('configs')}</th><td></td></tr></thead>
+      ${list ? html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th>${t('id')}</th><th class="number">${t('services.noun')}</th><th class="number">${t('configs.noun')}</th><td></td></tr></thead>
         <tbody>${list.map((n) => html`<tr>
           <td><a href=${link('services', [], { namespace: n.id })}>${name(n.name)}</a> <small>${plain(n.description ?? '')}${n.listed ? nothing : t('namespace.unlisted')}</small></td>
-          <td><code>${plain(n.id)}</code></td><td class="number" data-label=${t('services')}>${number(n.services)}</td>
-          <td class="number" data-label=${t('configs')}><a href=${link('configs', [], { namespace: n.id })}>${number(n.configs ?? 0)}</a></td>
+          <td><code>${plain(n.id)}</code></td><td class="number" data-label=${t('services.noun')}>${number(n.services)}</td>
+          <td class="number" data-label=${t('configs.noun')}><a href=${link('configs', [], { namespace: n.id })}>${number(n.configs ?? 0)}</a></td>
           <td class="number">${n.id === 'public' || !n.listed ? nothing : html`<button @click=${() => edit(n, set)}>${t('change')}</button> <button class="danger" @click=${() => remove(n, set)}>${t('delete')}</button>`}</td></tr>`)}</tbody></table>` : nothing}`,
   }
 }

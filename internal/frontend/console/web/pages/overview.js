@@ -55,11 +55,11 @@ function content(o, troubled, latest, configs) {
   return html`
     ${warnings}
     <section class="tiles" aria-label=${t('totals')}>
-      ${tile(t('services'), o.services, t('overview.namespaces', { n: o.namespaces }), all('services'))}
+      ${tile(t('services.noun'), o.services, t('overview.namespaces', { n: o.namespaces }), all('services'))}
       ${tile(t('instances'), o.instances, t('overview.healthy', { n: o.healthy }), all('services', { order: 'instances' }))}
       ${tile(t('overview.unhealthy'), sick, sick ? t('overview.find') : t('health.all'), all('services', { problems: true }), sick ? 'bad' : '')}
       ${tile(t('subscriptions'), o.subscribers, nothing, all('services', { order: 'subscribers' }))}
-      ${configs ? tile(t('configs'), configs.total, nothing, all('configs')) : nothing}
+      ${configs ? tile(t('configs.noun'), configs.total, nothing, all('configs')) : nothing}
     </section>
     <div class="columns">
       <section><h2>${t('overview.troubled')}</h2>${troubled.total ? html`<ul class="card lines">${troubled.services.map((s) => html`<li><span><a href=${serviceLink(s, { problems: true })}>${name(s.service)}</a> ${place(s)}</span><span>${health(s)}${available(s)}</span></li>`)}

@@ -86,7 +86,7 @@ export default function past(to, update) {
       ${answer ? html`<p class="muted">${t('past.from', { time: when(answer.from) })} ${answer.lost ? t('past.lost', { n: answer.lost }) : ''}</p>
         ${total() === 0 ? html`<p class="empty">${t(query.same === 'true' ? 'past.nothing' : 'past.equal', { time: when(answer.at) })}</p>` : s ? instances(s, answer) : services(answer)}
         ${total() > limit ? html`<p class="more"><button @click=${() => { limit += page; refresher.request() }}>${t('and.more', { n: total() - limit })}</button></p>` : nothing}
-        ${shown(s ? command('past', s, options(answer, query)) : rollcall(['past'], options(answer, query)))}` : nothing}`,
+        ${shown(s ? command('past', s, options(answer, query)) : rollcall(['past'], { ...scope(), ...options(answer, query) }))}` : nothing}`,
   }
 }
 

@@ -710,4 +710,6 @@ export default {
   "why.fetches": "Configurations that it fetched shortly before",
   "login.company": "Log in with your company account",
   "login.ldap": "You can use the name and password of your company account.",
+  "services.noun": "Services",
+  "configs.noun": "Configurations",
 }

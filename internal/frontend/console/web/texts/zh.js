@@ -710,4 +710,6 @@ export default {
   "why.fetches": "此前不久获取的配置",
   "login.company": "使用企业账号登录",
   "login.ldap": "可以使用企业账号的用户名和密码登录。",
+  "services.noun": "服务",
+  "configs.noun": "配置",
 }
