@@ -33,8 +33,8 @@ type configListens struct {
 	// forbidden has keys that the client listens to without the permission. They are not in the
 	// listener. prompts has keys that get a notice only to make the client listen again.
 	forbidden, prompts keySet
-	// added has the keys that [client.withLostNotices] added, until the client queries them.
-	added keySet
+	// expected has the keys whose next query comes from the SDK's listener, whatever its header says.
+	expected keySet
 }
 
 // keySet is a set of keys. The zero value is empty.
@@ -98,6 +98,9 @@ func (x *call) configListen() error {
 			q.Entries, held = x.client.withLostNotices(l, q.Entries, held)
 		}
 		changed, err = l.Listen(x.ctx, x.permitted(l, held))
+		if x.who.isSDK("Python") {
+			x.client.expectQueries(changed)
+		}
 	default:
 		x.client.unlisten(l, held)
 	}
@@ -125,23 +128,40 @@ func (c *client) withLostNotices(l *configs.Listener, entries []grpcv2.ConfigLis
 	defer c.mu.Unlock()
 	for _, h := range unconfirmed {
 		if _, ok := asked[h.Key]; !ok {
-			c.configs.added.add(h.Key)
+			c.configs.expected.add(h.Key)
 			entries, held = append(entries, grpcv2.ConfigListenEntry{ConfigKey: wireKey(h.Key)}), append(held, h)
 		}
 	}
 	return entries, held
 }
 
+// expectQueries records that the SDK's listener will now query the keys.
+func (c *client) expectQueries(keys []catalog.Key) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, key := range keys {
+		if configs.CheckKey(key) == nil { // invalid names can have any length
+			c.configs.expected.add(cloneKey(key))
+		}
+	}
+}
+
+// cloneKey returns a key that does not point into the buffer of a request.
+func cloneKey(k catalog.Key) catalog.Key {
+	return catalog.Key{Namespace: strings.Clone(k.Namespace), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
+}
+
 // byListener reports whether a query comes from the SDK's listener, and not from the application.
-// The Go SDK does not always say so, and does not confirm added keys with another listen.
+// The Go SDK does not always say so, and does not confirm added keys with another listen. The
+// Python SDK never says so, and after a change may not listen again for five minutes.
 func (x *call) byListener(key catalog.Key) bool {
 	c := x.client
 	c.mu.Lock()
-	_, added := c.configs.added[key]
-	delete(c.configs.added, key)
+	_, expected := c.configs.expected[key]
+	delete(c.configs.expected, key)
 	c.mu.Unlock()
 	notify, _ := x.Header("notify")
-	return added || strings.EqualFold(notify, "true")
+	return expected || strings.EqualFold(notify, "true")
 }
 
 // wireKey returns a key for a message of the server. The empty namespace is left out.
@@ -222,7 +242,7 @@ func (c *client) forbid(l *configs.Listener, keys ...catalog.Key) {
 	l.Unlisten(keys...)
 	for _, k := range keys {
 		if len(c.configs.forbidden) < maxForbidden && configs.CheckKey(k) == nil { // invalid names can have any length
-			c.configs.forbidden.add(catalog.Key{Namespace: strings.Clone(k.Namespace), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)})
+			c.configs.forbidden.add(cloneKey(k))
 		}
 	}
 }
@@ -233,7 +253,7 @@ func (c *client) unlisten(l *configs.Listener, held []configs.Held) {
 	defer c.mu.Unlock()
 	for n, h := range held {
 		keys[n] = h.Key
-		delete(c.configs.added, h.Key)
+		delete(c.configs.expected, h.Key)
 		delete(c.configs.forbidden, h.Key)
 	}
 	l.Unlisten(keys...)
@@ -322,5 +342,5 @@ func (m *configListens) close() {
 	if l := m.listener.Swap(nil); l != nil {
 		l.Close()
 	}
-	m.waiting, m.forbidden, m.prompts, m.added = false, nil, nil, nil
+	m.waiting, m.forbidden, m.prompts, m.expected = false, nil, nil, nil
 }

@@ -256,6 +256,25 @@ func TestConfigListenNamesLostNotices(t *testing.T) {
 	})
 }
 
+// The listener of the Python SDK queries like an application, and then does not listen again.
+func TestConfigPythonListenerIsCurrentAfterItsQuery(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c := r.configClient("Python", "10.1.1.1", "")
+		c.listen("n/g/d")
+		current := func() string { return fmt.Sprint(r.configs.Holders(configs.HolderQuery{})[0].Current) }
+		r.set("n/g/d", "new")
+		c.noticed()
+		expect(t, "listen", c.listen("n/g/d"), "n/g/d")
+		expect(t, "before the query", current(), "false")
+		c.get("n/g/d")
+		expect(t, "after the query of the listener", current(), "true")
+
+		r.set("n/g/d", "newer")
+		c.get("n/g/d")
+		expect(t, "after a query of the application", current(), "false")
+	})
+}
+
 // A listener that does not read has one notice for each key, delays nobody, and is evicted in the
 // end.
 func TestConfigListenerThatDoesNotRead(t *testing.T) {
