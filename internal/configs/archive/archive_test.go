@@ -95,6 +95,21 @@ func TestArchiveMadeByHand(t *testing.T) {
 	}
 }
 
+func TestLineEndsOfOldMetadata(t *testing.T) {
+	got, err := Read(pack("G/a", "1", "G/b", "1", "G/c", "1", "G/d", "1",
+		".meta.yml", "G.a.app=A\rG.b.app=B\r\nG.c.app=C\nG.d.app=D"), Limits{Content: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var apps []string
+	for _, c := range got.Configs {
+		apps = append(apps, c.App)
+	}
+	if want := []string{"A", "B", "C", "D"}; !slices.Equal(apps, want) {
+		t.Errorf("got %q, want %q", apps, want)
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	damaged := pack("G/a", strings.Repeat("abc", 10))
 	damaged[35] ^= 0x55

@@ -63,9 +63,9 @@ func decodeOld(text string, found []Config) (map[string]string, error) {
 		apps[oldKey(c)] = ""
 	}
 	number := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		number++
-		key, app, ok := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
+		key, app, ok := strings.Cut(line, "=")
 		if !ok && strings.TrimSpace(line) != "" {
 			return nil, fmt.Errorf("%w: line %d is not of the form GROUP.DATAID.app=NAME", ErrMetadata, number)
 		}
