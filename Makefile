@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e compat compat-config generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
+.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,7 +28,7 @@ help: ## list the targets
 # Nothing runs twice: `lint` includes go vet and checks the format, and the tests compare the
 # generated files.
 check: ## everything that CI runs
-	@$(MAKE) --no-print-directory -j 2 -k lint console-check test-race test-rest arch tidy-check
+	@$(MAKE) --no-print-directory -j 2 -k lint lint-python console-check test-race test-rest arch tidy-check
 	@echo "check: all passed"
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
@@ -104,6 +104,9 @@ compat: ## drive the built binary with the official client SDKs (SDK=go-v1,java-
 compat-config: ## ten minutes of all client SDKs at once, their configuration half on
 	$(GO) test -count=1 -v -timeout 60m -parallel 40 ./test/compat -sdk $(SDK) -run 'TestSDKs/each/.*/config' -config-for 10m
 
+examples: ## build and run all examples (those in Java need Maven)
+	$(GO) test -count=1 -v -timeout 30m ./examples -all
+
 generate: ## write the generated files anew (docs/settings.md)
 	$(GO) generate ./...
 
@@ -142,6 +145,13 @@ lint: ## run the linters of .golangci.yml, which check the format, too
 	$(TOOL) golangci-lint run
 	cd bench && $(GO) tool -modfile=../tools/go.mod golangci-lint run
 	cd release && $(GO) tool -modfile=../tools/go.mod golangci-lint run
+
+lint-python: ## run ruff and mypy on the Python example
+	@if python3 -c 'import ensurepip' 2>/dev/null; then \
+	  python3 -m venv bin/venv && cd examples/python && \
+	  ../../bin/venv/bin/pip install --quiet --no-compile --disable-pip-version-check -r requirements-lint.txt && \
+	  PATH=../../bin/venv/bin:$$PATH && ruff check && ruff format --check && mypy .; \
+	else echo "no python3 with venv: ruff and mypy are skipped"; fi
 
 # Without the test cache, which does not see all that these tests read.
 arch: ## check the import rules and the documents

@@ -24,6 +24,7 @@ var rows = []row{
 	{"servertest", []string{"server", "client", "api", "internal"}, "it starts whole servers"},
 	{"client", []string{"api"}, "the SDK must build without the server"},
 	{"api", nil, "it has only the messages of the protocols"},
+	{"examples", []string{"client"}, "an example uses only what other programs can use"},
 	{"deploy", nil, "it has only files and their tests"},
 	{"test", []string{"server", "servertest", "client", "api", "internal"}, "tests may import everything"},
 

@@ -1,0 +1,68 @@
+//go:build unix
+
+package examples
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/processtest"
+)
+
+// testCompose runs the members of the Compose file as processes, so that it needs no container
+// engine. Each member has a loopback address in place of its container's network.
+func testCompose(t *testing.T, binary string) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has several loopback addresses")
+	}
+	text, err := os.ReadFile("compose/compose.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Services map[string]struct {
+			Command     []string
+			Environment map[string]string
+		}
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		t.Fatal(err)
+	}
+	hosts := make(map[string]string)
+	pairs := []string{"/run/secrets/cluster-secret", write(t, filepath.Join(t.TempDir(), "secret"), rand.Text()+rand.Text())}
+	for name := range file.Services {
+		hosts[name] = servertest.OwnHost()
+		pairs = append(pairs, name, hosts[name])
+	}
+	local := strings.NewReplacer(pairs...)
+
+	members := make(map[string]*processtest.Process)
+	for name, service := range file.Services {
+		p := processtest.New(t, "--data-dir", t.TempDir(), "--auth", "on", "--listen", hosts[name]+":0")
+		p.Binary = binary
+		for _, flag := range service.Command[1:] {
+			p.Flags = append(p.Flags, local.Replace(flag))
+		}
+		service.Environment["ROLLCALL_ADMIN_PASSWORD"] = password
+		service.Environment["ROLLCALL_CLUSTER_LISTEN"] = hosts[name] + service.Environment["ROLLCALL_CLUSTER_LISTEN"]
+		for key, value := range service.Environment {
+			p.Env = append(p.Env, key+"="+local.Replace(value))
+		}
+		p.Start()
+		members[name] = p
+	}
+
+	connect(t, binary, members["member1"].Await()).publish("greeter.yaml", "greeting: Hello")
+	for _, name := range []string{"member2", "member3"} {
+		if got := connect(t, binary, members[name].Await()).rollcall("config", "get", "greeter.yaml"); got != "greeting: Hello" {
+			t.Errorf("%s has %q", name, got)
+		}
+	}
+}

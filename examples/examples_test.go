@@ -1,0 +1,159 @@
+//go:build unix
+
+package examples
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
+)
+
+var all = flag.Bool("all", false, "also run the examples in Java and Python, which download their libraries")
+
+func TestExamples(t *testing.T) {
+	binary := processtest.Build(t)
+	for _, example := range []struct {
+		folder string
+		test   func(t *testing.T, binary string)
+	}{
+		{"go", testGo},
+		{"git", testGit},
+		{"compose", testCompose},
+		{"python", testPython},
+		{"spring-cloud", testSpringCloud},
+		{"dubbo", testDubbo},
+	} {
+		t.Run(example.folder, func(t *testing.T) { example.test(t, binary) })
+	}
+}
+
+func testGo(t *testing.T, binary string) {
+	program := filepath.Join(t.TempDir(), "greeter")
+	run(t, nil, "go", "build", "-o", program, "./go")
+	checkGreeter(t, binary, "greeter.json", `{"greeting": %q}`, `listening on http://127.0.0.1:(\d+)`, program)
+}
+
+func testPython(t *testing.T, binary string) {
+	need(t, "python3")
+	venv := t.TempDir()
+	run(t, nil, "python3", "-m", "venv", venv)
+	python := filepath.Join(venv, "bin", "python")
+	run(t, nil, python, "-m", "pip", "install", "--quiet", "--no-compile", "-r", "python/requirements.txt")
+	checkGreeter(t, binary, "greeter.json", `{"greeting": %q}`, `listening on http://127.0.0.1:(\d+)`, python, "python/greeter.py")
+}
+
+func testSpringCloud(t *testing.T, binary string) {
+	checkGreeter(t, binary, "greeter.yaml", "greeting: %q", `Tomcat started on port (\d+)`, java(t, "spring-cloud")...)
+}
+
+// checkGreeter starts a greeter as a user who may only use its service and read its configuration.
+// The greeter must find itself, follow a change, and deregister when it stops. The content is a
+// format for the greeting, and the pattern finds the port in the output.
+func checkGreeter(t *testing.T, binary, dataID, content, pattern string, command ...string) {
+	t.Helper()
+	s := newServer(t, binary)
+	s.publish(dataID, fmt.Sprintf(content, "Hello"))
+	greeter := start(t, s.user("rw demo:*:naming/greeter", "r demo:*:config/"+dataID), command...)
+	port := greeter.await(pattern)[1]
+	awaitAnswer(t, "http://127.0.0.1:"+port+"/call", "Hello\n")
+
+	s.publish(dataID, fmt.Sprintf(content, "你好"))
+	awaitAnswer(t, "http://127.0.0.1:"+port+"/call", "你好\n")
+
+	listed := func() bool {
+		out, _ := output(t, s.admin, s.binary, "instances", "greeter") // fails if the service is gone
+		return strings.Contains(out, "127.0.0.1:"+port)
+	}
+	if !listed() {
+		t.Error("the instance is not listed")
+	}
+	greeter.stop()
+	eventually(t, "the instance is removed", func() bool { return !listed() })
+}
+
+func awaitAnswer(t *testing.T, url, want string) {
+	t.Helper()
+	client := &http.Client{Timeout: patience}
+	eventually(t, fmt.Sprintf("%s answers %q", url, want), func() bool {
+		resp, err := client.Get(url)
+		if err != nil {
+			return false
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		return err == nil && string(body) == want
+	})
+}
+
+func testDubbo(t *testing.T, binary string) {
+	command := java(t, "dubbo")
+	s := newServer(t, binary)
+	env := s.user("rw demo:*:naming/*", "rw demo:mapping:config/*", "rw demo:dubbo:config/*")
+	start(t, env, append(command, "--spring.profiles.active=provider")...).await(`Started Main`)
+	start(t, env, append(command, "--spring.profiles.active=consumer")...).await(`Hello, Dubbo`)
+
+	if got := s.rollcall("config", "get", "mapping/example.Greeter"); strings.TrimSpace(got) != "greeter-provider" {
+		t.Errorf("the interface is mapped to %q, want greeter-provider", got)
+	}
+	if got := s.rollcall("services", "list"); strings.Contains(got, "providers:") {
+		t.Errorf("the provider has registered an interface:\n%s", got)
+	}
+}
+
+// java builds an example with Maven and returns the command that starts it.
+func java(t *testing.T, folder string) []string {
+	t.Helper()
+	need(t, "mvn", "java")
+	run(t, nil, "mvn", "--batch-mode", "--quiet", "--file", folder, "package")
+	return []string{
+		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-Duser.home=" + t.TempDir(), // The SDK keeps logs and copies of configurations there.
+		// On a busy machine, the SDK needs more than its default of 3 s to load its own classes.
+		"-Dnacos.remote.client.grpc.server.check.timeout=60000", "-Dspring.cloud.nacos.config.timeout=60000",
+		"-jar", folder + "/target/greeter.jar",
+	}
+}
+
+func testGit(t *testing.T, binary string) {
+	s := newServer(t, binary)
+	token := strings.TrimSpace(s.rollcall("tokens", "add", "pipeline", "--allow", "rw demo:*:config/*", "--ttl", "1h"))
+	env := append(s.anonymous(), "ROLLCALL_TOKEN="+token, "PATH="+s.path())
+	repo := t.TempDir()
+	if err := os.CopyFS(repo, os.DirFS("git")); err != nil {
+		t.Fatal(err)
+	}
+	git := func(args ...string) {
+		run(t, env, append([]string{"git", "-C", repo, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
+	}
+	pipeline := filepath.Join(repo, "pipeline.sh")
+	git("init")
+	git("add", ".")
+	git("commit", "-m", "Add the greetings")
+
+	if got := run(t, env, pipeline, "review"); !strings.Contains(got, "+greeting: Hello") {
+		t.Errorf("the review does not show the new content:\n%s", got)
+	}
+	run(t, env, pipeline, "apply")
+	if got := s.rollcall("config", "history", "greeter.yaml"); !strings.Contains(got, "Add the greetings") {
+		t.Errorf("the history does not name the commit:\n%s", got)
+	}
+
+	git("rm", "configs/DEFAULT_GROUP/greeter.json")
+	git("commit", "-m", "Remove a greeting")
+	run(t, env, pipeline, "apply")
+	if got := s.rollcall("config", "list"); strings.Contains(got, "greeter.json") || !strings.Contains(got, "greeter.yaml") {
+		t.Errorf("want only greeter.yaml, got:\n%s", got)
+	}
+
+	write(t, filepath.Join(repo, "configs/DEFAULT_GROUP/greeter.yaml"), "greeting: [")
+	if got, err := output(t, env, pipeline, "review"); err == nil {
+		t.Errorf("the review accepts broken YAML:\n%s", got)
+	}
+}

@@ -1,0 +1,23 @@
+#!/bin/sh
+# The two steps of a pipeline for the folder configs. The variables ROLLCALL_SERVER,
+# ROLLCALL_NAMESPACE and ROLLCALL_TOKEN say where it goes.
+set -eu
+cd "$(dirname "$0")"
+
+# Names the folder in every checkout, so that --prune recognizes what it has created.
+source=greeter-configs
+
+case "${1-}" in
+review)
+	# Exit code 3 means that there are differences. Content that does not parse fails the step.
+	rollcall config apply --source "$source" --prune --dry-run configs || [ $? = 3 ]
+	;;
+apply)
+	message=$(git log -1 --format='%h %s')
+	rollcall config apply --source "$source" --prune --wait --message "$message" configs
+	;;
+*)
+	echo "usage: $0 review|apply" >&2
+	exit 2
+	;;
+esac
