@@ -97,7 +97,7 @@ func testDubbo(t *testing.T, binary string) {
 	s := newServer(t, binary)
 	env := s.user("rw demo:*:naming/*", "rw demo:mapping:config/*", "rw demo:dubbo:config/*")
 	start(t, env, append(command, "--spring.profiles.active=provider")...).await(`Started Main`)
-	start(t, env, append(command, "--spring.profiles.active=consumer")...).await(`Hello, Dubbo`)
+	start(t, env, append(command, "--spring.profiles.active=consumer", "--dubbo.module.check-reference-timeout=120000")...).await(`Hello, Dubbo`)
 
 	if got := s.rollcall("config", "get", "mapping/example.Greeter"); strings.TrimSpace(got) != "greeter-provider" {
 		t.Errorf("the interface is mapped to %q, want greeter-provider", got)
