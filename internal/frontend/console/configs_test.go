@@ -67,11 +67,12 @@ func (p *tab) review() {
 	p.see("dialog h2", "Publish")
 }
 
-// confirm clicks the main button of a dialog and waits until the dialog has closed.
+// confirm clicks the main button of a dialog and waits until the dialog has closed. It clicks again
+// after an error, because a cluster on a busy machine can be without a leader for a moment.
 func (p *tab) confirm(label string) {
 	p.t.Helper()
 	p.click("dialog footer button:enabled:last-child", label)
-	p.until(`!document.querySelector('dialog')`)
+	p.until(`(document.querySelector('dialog:has(.fault) footer button:last-child')?.click(), !document.querySelector('dialog'))`)
 }
 
 // testEdit edits a configuration with a BOM and mixed line ends, while somebody else does too and

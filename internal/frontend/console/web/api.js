@@ -50,11 +50,22 @@ async function call(method, url, body) {
   return answer
 }
 
+let unavailable = false
+
+// wasUnavailable reports whether, since its last call, the server has refused a read for the moment,
+// for example during an election.
+export function wasUnavailable() {
+  const was = unavailable
+  unavailable = false
+  return was
+}
+
 // request sends a request. If the session has ended, it shows the login and then repeats the request.
 export async function request(method, url, body) {
   for (;;) {
     const response = await answerOf(url, { method, body, cache: 'no-store' })
     if (response.ok) return response
+    unavailable ||= method === 'GET' && response.status === 503
     const answer = await response.json().catch(() => ({}))
     if (response.status !== 403 || !await lostSession()) throw new Refusal(response.status, answer)
     await login()

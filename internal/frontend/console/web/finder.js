@@ -1,6 +1,6 @@
 // The search of the top bar, for services, addresses, applications and configurations.
 
-/** @import { Address, Client, Config, FieldEvent, Service, ServiceSummary } from './types.js' */
+/** @import { Address, Client, Config, Failure, FieldEvent, Service, ServiceSummary } from './types.js' */
 import { html, nothing, render } from './lit/lit-html.js'
 import { get } from './api.js'
 import { configLink } from './configs/common.js'
@@ -14,6 +14,7 @@ import { endpoint, fault, name, place } from './ui.js'
 import { available } from './widgets.js'
 
 const few = 6 // results of each kind
+const pause = 2e3 // ms until a search is repeated that the server could not answer
 
 /** @typedef {{ href: string, label: unknown, note?: unknown }} Result */
 /** @typedef {{ title: string, total: number, results: Result[] }} Section */
@@ -21,9 +22,10 @@ const few = 6 // results of each kind
 /**
  * Searches all namespaces.
  * @param {string} search
+ * @param {(error: Failure) => void} failed is called for each kind of result that is missing
  * @returns {Promise<Section[]>}
  */
-async function find(search) {
+async function find(search, failed) {
   const params = { namespace: '*', search, limit: few }
   const naming = may('r', 'naming')
   const [services, instances, configs, clients] = await Promise.all([
@@ -31,7 +33,7 @@ async function find(search) {
     naming && /^[^\s]*[\d.:][^\s]*$/.test(search) && get('addresses', params),
     may('r', 'config') && get('configs', params),
     naming && get('clients', { search, limit: few }),
-  ])
+  ].map((answer) => answer && answer.catch(failed)))
   /** @type {(page: string, answer: { total: number }, results: Result[]) => Section} */
   const section = (page, { total }, results) => ({
     title: t(page), total,
@@ -62,14 +64,13 @@ export function openFinder() {
   const results = () => sections.flatMap((s) => s.results)
   const refresher = new Refresher(async () => {
     const asked = text
-    try {
-      sections = asked ? await find(asked) : []
-      error = undefined
-    } catch (e) {
-      error = e
-    }
+    /** @type {Failure[]} */
+    const failures = []
+    sections = asked ? await find(asked, (e) => { failures.push(e) }) : []
+    error = failures[0]
+    if (failures.some((e) => (e.status ?? 503) === 503)) setTimeout(() => refresher.request(), pause)
+    if (answered !== asked || selected >= results().length) selected = 0
     answered = asked
-    selected = 0
     draw()
   })
   const close = () => {

@@ -3,6 +3,7 @@
 
 import { html, nothing, render } from './lit/lit-html.js'
 import { chooseNamespace, forgetUnanswered, namespace, namespaceName, watchAbout } from './about.js'
+import { wasUnavailable } from './api.js'
 import { finderShortcut } from './finder.js'
 import { banners, tools } from './frame.js'
 import { t } from './i18n.js'
@@ -152,7 +153,10 @@ async function start() {
     setTimeout(start, 1000)
     return
   }
-  await watchAbout(update)
+  await watchAbout(() => {
+    if (wasUnavailable()) page?.refresh()
+    update()
+  })
   // lit-html needs its own nodes in root, which are there after an error.
   for (const node of placeholder) node.remove()
   addEventListener('hashchange', navigate)
