@@ -148,7 +148,7 @@ func TestNewMembersKeepPersistentHealth(t *testing.T) {
 		case err := <-ended:
 			t.Fatal(err)
 		}
-		stop = sync.OnceFunc(func() { cancel(); <-ended })
+		stop = sync.OnceFunc(func() { cancel(); <-ended }) //nolint:errcheck // the test cuts the network, so a stop may fail
 		t.Cleanup(stop)
 		return s.parts.Load(), stop
 	}

@@ -137,7 +137,7 @@ func (c *Client) listenOnce() error {
 	changed, err := c.transport.Listen(ctx, held)
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the watches have changed
+			return nil // the watches have changed
 		}
 		return err
 	}

@@ -37,7 +37,7 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 		}
 		if a, ok := answers[r.Method+" "+r.URL.RequestURI()]; ok {
 			w.WriteHeader(a.Status)
-			io.WriteString(w, a.Body)
+			_, _ = io.WriteString(w, a.Body)
 			return
 		}
 		t.Errorf("no recorded answer to %s %s", r.Method, r.URL)
@@ -63,7 +63,8 @@ func newImportTarget(t *testing.T, from string) *importTarget {
 		t.Fatal(err)
 	}
 	return &importTarget{
-		t, []string{"--server", s.Addr(), "--user", "nacos", "--password-file", file},
+		t,
+		[]string{"--server", s.Addr(), "--user", "nacos", "--password-file", file},
 		"import --namespaces shop --from-user nacos --from-password-file " + file + " --from " + from,
 	}
 }

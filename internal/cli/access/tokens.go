@@ -47,10 +47,7 @@ send it as accessToken or in the header "Authorization: Bearer TOKEN".`,
 	}
 	allow := cmd.Flags().StringArray("allow", nil, "A permission of the token: `'ACTION RESOURCE'`, such as 'rw dev:*:*'. May be repeated.")
 	ttl := new(time.Duration)
-	cmd.Flags().Func("ttl", "How long the token is valid, a `duration` such as 12h or 30d; 0 means forever.", func(text string) (err error) {
-		*ttl, err = textvalue.ParseDuration(text)
-		return err
-	})
+	cmd.Flags().Var((*lifetime)(ttl), "ttl", "How long the token is valid, such as 12h or 30d; 0 means forever.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		form := url.Values{"name": {args[0]}, "grant": *allow}
 		if *ttl != 0 {
@@ -87,3 +84,16 @@ func listTokens(ctx context.Context, c *remote.Client) error {
 		}
 	})
 }
+
+// lifetime is a flag for a duration that may also be given in days.
+type lifetime time.Duration
+
+func (l *lifetime) Set(text string) error {
+	d, err := textvalue.ParseDuration(text)
+	*l = lifetime(d)
+	return err
+}
+
+func (l *lifetime) String() string { return time.Duration(*l).String() }
+
+func (*lifetime) Type() string { return "duration" }

@@ -72,7 +72,7 @@ func Command(p *program.Process, version string) *cobra.Command {
 	}
 	b := &benchCommand{version: version, process: p, flags: cmd.Flags()}
 	b.addFlags()
-	cmd.AddCommand(benchCompareCommand(p), benchWorkloadsCommand(p))
+	cmd.AddCommand(benchCompareCommand(), benchWorkloadsCommand())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		ctx, stop := program.UntilSignal(cmd.Context(), p.Signals)
 		defer stop()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 	benchreport "github.com/rollcall-registry/rollcall/internal/tools/bench/report"
@@ -17,7 +16,7 @@ import (
 )
 
 // benchCompareCommand compares saved runs.
-func benchCompareCommand(p *program.Process) *cobra.Command {
+func benchCompareCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "compare FILE FILE...",
 		Short: "Compare saved runs with the first one, with confidence intervals",
@@ -59,7 +58,7 @@ func readRun(name string) (*benchreport.Run, error) {
 }
 
 // benchWorkloadsCommand lists what a scenario may name.
-func benchWorkloadsCommand(p *program.Process) *cobra.Command {
+func benchWorkloadsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "workloads",
 		Short: "List the workloads that profiles and scenarios can use",

@@ -1,13 +1,13 @@
 package bench
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/cli/program"
-
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
 
 	"github.com/mattn/go-isatty"
 

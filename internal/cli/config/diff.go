@@ -233,7 +233,7 @@ func (s *session) snapshotOf(ctx context.Context, key opsv1.ConfigKey) (snapshot
 
 // copyOf returns the publish of a configuration with all its attributes.
 func copyOf(c *opsv1.Config) *draft {
-	return &draft{file: c.ConfigKey.String(), ConfigChange: opsv1.ConfigChange{
+	return &draft{file: c.String(), ConfigChange: opsv1.ConfigChange{
 		ConfigKey: c.ConfigKey, Content: c.Content, DataKey: c.DataKey,
 		Type: &c.Type, App: &c.App, Description: &c.Description, Tags: &c.Tags, Use: &c.Use, Effect: &c.Effect, Schema: &c.Schema,
 	}}
@@ -246,7 +246,7 @@ const noFile = "/dev/null"
 // deletes.
 func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 	o := opsv1.ConfigOutcome{ConfigKey: current.ConfigKey, Change: opsv1.ConfigUnchanged, Before: current.Version}
-	label := strings.TrimSuffix(current.ConfigKey.String()+" version "+number(current.Version), " version ")
+	label := strings.TrimSuffix(current.String()+" version "+number(current.Version), " version ")
 	switch {
 	case d == nil:
 		o.Change, o.Diff = opsv1.ConfigDeleted, unified(label, noFile, current.Content, "")
@@ -260,8 +260,14 @@ func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 		was  string
 		is   *string
 	}{
-		{"type", current.Type, d.Type}, {"app", current.App, d.App}, {"description", current.Description, d.Description}, {"tags", current.Tags, d.Tags},
-		{"use", current.Use, d.Use}, {"effect", current.Effect, d.Effect}, {"schema", current.Schema, d.Schema}, {"dataKey", current.DataKey, &d.DataKey},
+		{"type", current.Type, d.Type},
+		{"app", current.App, d.App},
+		{"description", current.Description, d.Description},
+		{"tags", current.Tags, d.Tags},
+		{"use", current.Use, d.Use},
+		{"effect", current.Effect, d.Effect},
+		{"schema", current.Schema, d.Schema},
+		{"dataKey", current.DataKey, &d.DataKey},
 	} {
 		if a.is != nil && *a.is != a.was {
 			o.Attributes = append(o.Attributes, a.name)

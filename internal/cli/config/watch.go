@@ -46,7 +46,7 @@ After a lost connection, the versions of the meantime are printed. With Nacos, N
 			s.Namespace = w.key.Namespace
 		}
 		if err = w.run(ctx); ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // an interrupt is how a watch ends
 		}
 		return err
 	})

@@ -63,7 +63,7 @@ func configName(c *opsv1.EventConfig) string {
 func configWords(v *opsv1.Event) (about, why string) {
 	// The detail names the version and the key, which have their own columns.
 	version := fmt.Sprintf("version %d", v.Config.Version)
-	what := strings.Replace(v.Detail, " of "+v.Config.ConfigKey.String(), "", 1)
+	what := strings.Replace(v.Detail, " of "+v.Config.String(), "", 1)
 	if v.Kind != kindFetched {
 		return version, joined(strings.Replace(what, ": "+version, "", 1), v.Cause.Text)
 	}

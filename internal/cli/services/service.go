@@ -125,7 +125,7 @@ func probeCommand(p *program.Process) *cobra.Command {
 
 func addSettingFlags(flags *pflag.FlagSet) {
 	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this, look-ups return all; 0 to 1.")
-	flags.String("selector", "", "Expression by which look-ups choose instances; empty for none.")
+	flags.String("selector", "", "Label expression, which is stored for compatibility and filters nothing; empty for none.")
 	flags.Bool("disabled", false, "Refuse look-ups by clients of 0.9 and 1.x.")
 	flags.StringArray("metadata", nil, "Entry `KEY=VALUE` to set, or KEY- to remove. May be repeated.")
 }

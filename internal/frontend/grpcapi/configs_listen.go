@@ -79,7 +79,7 @@ func (x *call) configListen() error {
 	// The header selects nothing: queries do not send it, so the client would loop.
 	if tag, _ := x.Header(tagHeader); !isBlank(tag) && configs.CheckTag(tag) != nil {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeServerError, "invalid tag : "+shorten(tag))
-		return nil
+		return nil //nolint:nilerr // fail has answered
 	}
 	held := make([]configs.Held, len(q.Entries))
 	for n := range q.Entries {

@@ -44,7 +44,7 @@ func (s *Server) Listeners(ctx context.Context, key Key) ([]string, error) {
 		return nil, refuse("r-nacos does not show listeners on this port")
 	}
 	var answer struct {
-		V1 map[string]string `json:"lisentersGroupkeyStatus"` //nolint:misspell // so spelled
+		V1 map[string]string `json:"lisentersGroupkeyStatus"` // so spelled
 		V3 map[string]string `json:"listenersStatus"`
 	}
 	if d == nacos3 {

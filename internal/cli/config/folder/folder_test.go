@@ -76,11 +76,11 @@ func TestNamesSurviveAFolder(t *testing.T) {
 	})
 	word := rapid.Map(rapid.SliceOfN(pieces, 1, 4), func(p []string) string { return strings.Join(p, "") })
 	name := rapid.Custom(func(t *rapid.T) Name { return Name{word.Draw(t, "group"), word.Draw(t, "dataId")} }).Filter(isValid)
-	base := t.TempDir()
+	tempDir := t.TempDir
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfNDistinct(name, 1, 12, rapid.ID).Draw(t, "names")
 		checkPaths(t, names)
-		dir, _ := os.MkdirTemp(base, "")
+		dir := tempDir()
 		var files []File
 		for _, n := range names {
 			files = append(files, File{Name: n, Content: n.String(), Attributes: Attributes{App: new(n.DataID)}})
