@@ -13,6 +13,10 @@ import (
 // firstAdmin is the user that every server creates by itself.
 const firstAdmin = "nacos"
 
+// ldapPrefix begins the names of the users that Nacos creates for people who log in through LDAP.
+// They all have the password "nacos". Nacos refuses it by the prefix, but Rollcall would accept it.
+const ldapPrefix = "LDAP_"
+
 // accounts adds the missing users, roles and permissions. Existing users keep their passwords.
 func (r *run) accounts(ctx context.Context, _ []string) error {
 	theirs, err := r.from.Accounts(ctx)
@@ -38,7 +42,13 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 		return err
 	}
 	for _, u := range theirs.Users {
-		if !slices.ContainsFunc(ours.Users, func(o admin.User) bool { return o.Name == u.Name }) {
+		switch {
+		case slices.ContainsFunc(ours.Users, func(o admin.User) bool { return o.Name == u.Name }):
+		case strings.HasPrefix(u.Name, ldapPrefix):
+			r.leaveOut(KindUser, u.Name, "it stands for an LDAP account and has a publicly known password, so neither it nor its roles are taken; "+
+				"give the roles to its group with ldap.roles, and later use --skip accounts")
+			theirs.Roles = slices.DeleteFunc(theirs.Roles, func(role admin.Role) bool { return role.User == u.Name })
+		default:
 			if err := r.mend(Item{KindUser, u.Name, missing}, func() error { return r.to.AddUser(ctx, u) }); err != nil {
 				return err
 			}
