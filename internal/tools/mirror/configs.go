@@ -294,7 +294,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 		m.agree(key, e, want, have)
 		return nil, "", nil
 	}
-	switch edited, err := m.isEdited(ctx, key, e, have); {
+	switch edited, err := m.isEdited(ctx, key, e, want, have); {
 	case err != nil:
 		return &m.from, "", err
 	case edited:
@@ -352,15 +352,16 @@ func (m *Configs) agree(key admin.Key, e *entry, source, receiver admin.Config) 
 
 // isEdited reports whether somebody has changed the receiver's configuration. If the mirror has not
 // seen both sides agree, the servers tell: by the author of the last change, or because the history
-// of the source has the receiver's content.
-func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, have admin.Config) (bool, error) {
+// of the source has the receiver's content. A copy that the source never had counts as edited, since
+// it was imported from another server.
+func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, want, have admin.Config) (bool, error) {
 	m.mu.Lock()
 	agreed := e.agreed
 	m.mu.Unlock()
 	switch {
 	case agreed:
 		return !isBetween(have, e.receiver, e.source), nil
-	case have.Copied:
+	case have.Copied && want.Exists():
 		return false, nil
 	case !have.Exists():
 		return have.Edited, nil
@@ -368,6 +369,9 @@ func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, have ad
 	past, err := m.from.Store.History(ctx, key)
 	if admin.Refused(err) {
 		return true, nil
+	}
+	if have.Copied {
+		return len(past) == 0, err
 	}
 	return len(have.Versions) > 1 || !slices.ContainsFunc(past, func(v admin.Version) bool { return v.Content == have.Versions[""].Content }), err
 }
@@ -377,6 +381,8 @@ func describeConflict(want, have admin.Config) string {
 	switch {
 	case !have.Exists():
 		return "conflict: it was deleted here" + advice
+	case !want.Exists() && have.Copied:
+		return "conflict: it was imported, and the source has neither it nor its history" + advice
 	case !want.Exists():
 		return "conflict: it was created or edited here, and the source does not have it" + advice
 	default:

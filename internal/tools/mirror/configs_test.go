@@ -22,6 +22,7 @@ type memoryStore struct {
 	contents map[string]string
 	past     map[string][]admin.Version
 	away     bool
+	imported bool // all contents were written by an import
 	watchers map[string]func()
 }
 
@@ -84,6 +85,7 @@ func (s *memoryStore) Config(_ context.Context, key admin.Listed, _ admin.Config
 	all, err := s.read()
 	if content := all[key.DataID]; content != "" {
 		c.Versions = map[string]admin.Version{"": {Content: content}}
+		c.Copied = s.imported
 	}
 	return c, err
 }
@@ -177,6 +179,18 @@ func TestConfigsAfterRestart(t *testing.T) {
 	testConfigs(t, "a=1 a=2 b=1 c=1 c= e=1", "a=1 b=mine c=1 d=mine e=1", func(r *configRig) {
 		r.after(time.Second, "a=2 b=mine c=1 d=mine e=1", "b", "d")
 		r.after(configGrace, "a=2 b=mine d=mine e=1", "b", "d")
+	})
+}
+
+// A receiver may have imports of several servers. The mirror deletes only those of its source.
+func TestConfigsKeepImportsOfOtherServers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := &configRig{t: t, source: newStore("a=2 b=1 c=1 gone=1 gone="), receiver: newStore("a=1 b=1 c=1 gone=1 other=1")}
+		r.receiver.imported = true
+		r.Configs = NewConfigs(ConfigSide{"old", r.source, r.source.watch}, ConfigSide{"new", r.receiver, nil}, nil, configGrace, slog.New(slog.DiscardHandler))
+		go r.Run(t.Context())
+		r.after(time.Hour, "a=2 b=1 c=1 other=1", "other")
 	})
 }
 
