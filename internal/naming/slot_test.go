@@ -130,6 +130,32 @@ func TestLeave(t *testing.T) {
 	r.must(r.Leave(t.Context(), testCause, registry.ServiceKey{Namespace: "x", Group: "g", Name: "s"}, "c1"))
 }
 
+// An override ends with the last registration of an instance, not with a copy of the mirror.
+func TestLeaveOfCopy(t *testing.T) {
+	for name, c := range map[string]struct {
+		moved  bool // the client has registered here too
+		weight float64
+	}{"the client stays": {true, 7}, "the copy was alone": {false, 1}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.Open("c1")
+			r.Open("mirror")
+			one := key("10.0.0.1", 1, "DEFAULT")
+			copied := registration(one, described(`{"rollcall.mirrored-from":"old"}`)).Instance
+			r.publish(Slot{Service: orders, Client: "mirror", Instances: []registry.Instance{copied}})
+			if c.moved {
+				r.publish(slot(one))
+			}
+			r.must(r.Patch(t.Context(), testCause, Patch{Service: orders, Instance: one, Change: Change{Weight: new(7.0)}}))
+			r.must(r.Leave(t.Context(), testCause, orders, "mirror"))
+			r.publish(slot(one))
+			if i := r.instance(orders, one); i.Weight != c.weight {
+				t.Errorf("weight %v after the copy has left, want %v", i.Weight, c.weight)
+			}
+		})
+	}
+}
+
 func TestAbsentRevision(t *testing.T) {
 	r := newRig(t)
 	r.Open("c1")

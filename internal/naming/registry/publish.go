@@ -96,8 +96,9 @@ func (c *Publish) finish(s *Store, sh *shard, client *client, batch []Instance, 
 // release removes the connection from the owners of an instance. The caller holds the
 // shard's lock.
 func (c *Publish) release(s *Store, sh *shard, r *record, res *Result) {
-	if owner := c.owner(); r.holding(owner) != nil {
-		res.Released = append(res.Released, r.inst)
+	owner := c.owner()
+	if h := r.holding(owner); h != nil {
+		res.Released = append(res.Released, h.base)
 		s.release(sh, r, c.Meta, owner)
 	}
 }

@@ -165,7 +165,8 @@ type Command interface {
 
 // Result is what some commands return.
 type Result struct {
-	// Released are the instances that a connection no longer registers after a [Publish].
+	// Released are the instances that a connection no longer registers after a [Publish],
+	// as it had registered them.
 	Released []*Instance
 }
 
