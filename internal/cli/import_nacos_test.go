@@ -214,3 +214,42 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	})
 	target.want("list -n dev --json", exitOK, `"disabled":1`)
 }
+
+func TestImportNamesListedButAbsentConfig(t *testing.T) {
+	t.Parallel()
+	to := newImportTarget(t, recordedNacos(t, "2.5.1", func(_ http.ResponseWriter, r *http.Request) bool {
+		return r.URL.Query().Get("dataId") == "db.json" // Nacos answers with an empty body
+	}))
+	for _, mode := range []string{" --dry-run", "", " --verify"} {
+		to.want(to.from+mode, exitFailed, "shop/G/db.json", "listed, but not found")
+	}
+}
+
+func TestImportNamesAccountsOfRollcall(t *testing.T) {
+	t.Parallel()
+	from := newImportTarget(t, "")
+	from.want("users add bob --new-password-file "+from.login[5], exitOK)
+	from.want("roles add dev bob", exitOK)
+	from.want("permissions add dev r shop:*:*", exitOK)
+	if got := run(t, Process{}, append([]string{"tokens", "add", "deploy", "--allow", "r shop:*:*"}, from.login...)...); got.code != exitOK {
+		t.Fatalf("tokens add: %+v", got)
+	}
+	from.want("keys add bob", exitOK)
+	from.want("certificates add CN=bob bob", exitOK)
+	to := newImportTarget(t, from.login[1])
+	for mode, summary := range map[string]string{" --dry-run": "would import nothing", "": "imported nothing", " --verify": "do not switch"} {
+		to.want(to.from+mode, exitFailed, summary, "user bob", "role dev of bob", "permission dev r", "token deploy", "access key", "certificate CN=bob")
+	}
+}
+
+func TestImportKeepsServiceSettings(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	post(t, from, "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}, "protectThreshold": {"0.3"}})
+	post(t, to, "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}, "protectThreshold": {"0.6"}})
+	target := &importTarget{t, []string{"--server", to.Addr()}, "import --from " + from.Addr()}
+	target.want(target.from, exitFailed, "imported nothing", "has its own settings")
+	target.want("service orders --json", exitOK, `"protectThreshold":0.6`)
+	target.want(target.from+" --overwrite", exitOK, "imported 1 service")
+	target.want("service orders --json", exitOK, `"protectThreshold":0.3`)
+}

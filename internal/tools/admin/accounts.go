@@ -15,6 +15,15 @@ type Accounts struct {
 	Permissions []opsv1.Permission
 }
 
+// Credential is a machine token, an access key or a certificate mapping. Only Rollcall has them.
+type Credential struct {
+	Kind, Name string
+	// User is the user that it stands for; empty for a token.
+	User string
+	// Command is the command of rollcall that creates one.
+	Command string
+}
+
 // User is a user.
 type User struct {
 	Name string `json:"username"`
@@ -81,11 +90,35 @@ func (s *Server) rollcallAccounts(ctx context.Context) (a Accounts, err error) {
 	return a, err
 }
 
-// AddUser creates a user in Rollcall.
-func (s *Server) AddUser(ctx context.Context, u User) error {
-	if u.Hash == "" {
-		return refuse("its password hash is not shown; create the user with `rollcall users add`, and import again")
+// Credentials returns the credentials other than passwords, without their secrets.
+func (s *Server) Credentials(ctx context.Context) (all []Credential, err error) {
+	if ok, err := s.IsRollcall(ctx); !ok {
+		return nil, err
 	}
+	var (
+		tokens       opsv1.Tokens
+		keys         opsv1.AccessKeys
+		certificates opsv1.Certificates
+	)
+	for path, answer := range map[string]any{"/tokens": &tokens, "/access-keys": &keys, "/certificates": &certificates} {
+		if err := s.get(ctx, operatorAPI+path, nil, answer); err != nil && !unknownPath(err) { // older versions lack some
+			return nil, err
+		}
+	}
+	for _, t := range tokens.Tokens {
+		all = append(all, Credential{"token", t.Name, "", "tokens add"})
+	}
+	for _, k := range keys.AccessKeys {
+		all = append(all, Credential{"access key", k.ID, k.User, "keys add"})
+	}
+	for _, c := range certificates.Certificates {
+		all = append(all, Credential{"certificate", c.Subject, c.User, "certificates add"})
+	}
+	return all, nil
+}
+
+// AddUser creates a user in Rollcall. The user must have a hash.
+func (s *Server) AddUser(ctx context.Context, u User) error {
 	return s.submit(ctx, http.MethodPost, operatorAPI+"/users", values("name", u.Name, "passwordHash", u.Hash))
 }
 

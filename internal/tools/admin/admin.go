@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -69,15 +70,19 @@ func hasStatus(err error, statuses ...int) bool {
 }
 
 // absent reports whether err says that the requested object does not exist. The 404 of a proxy
-// does not say that. For services, Nacos has only texts.
+// does not say that, nor does a server error such as "table does not exist".
 func absent(err error) bool {
-	r, ok := errors.AsType[*Refusal](err)
-	if !ok || hasStatus(err, 0, http.StatusUnauthorized, http.StatusForbidden) {
-		return false
-	}
-	text := r.Error()
-	return r.Status == http.StatusNotFound && !r.UnknownPath ||
-		strings.Contains(text, "is not found!") || strings.Contains(text, "not exist") || strings.Contains(text, "service not found")
+	return hasStatus(err, http.StatusNotFound) && (!unknownPath(err) || strings.Contains(err.Error(), "not exist"))
+}
+
+// noService matches the texts for a missing service or cluster.
+var noService = regexp.MustCompile(`is not found!|service not found|(?i:service|cluster) (\S+ )?(is |does )?not exist`)
+
+// serviceAbsent is like absent for a service or cluster. Nacos reports these only by a text, even
+// with status 500.
+func serviceAbsent(err error) bool {
+	return absent(err) ||
+		Refused(err) && !hasStatus(err, 0, http.StatusUnauthorized, http.StatusForbidden) && noService.MatchString(err.Error())
 }
 
 // dialect is a family of servers with the same calls for administrators.

@@ -96,6 +96,26 @@ func TestOtherAnswersAreNoAbsence(t *testing.T) {
 	}
 }
 
+func TestAbsence(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		status          int
+		text            string
+		config, service bool
+	}{
+		{404, "config data not exist", true, true},
+		{500, `relation "config_info" does not exist`, false, false},
+		{500, "caused: service G@@a is not found!;", false, true},
+		{400, "service not exist", false, true},
+		{403, "service not exist", false, false},
+	} {
+		err := &Refusal{Status: c.status, Err: errors.New(c.text)}
+		if absent(err) != c.config || serviceAbsent(err) != c.service {
+			t.Errorf("%+v: absent %t, serviceAbsent %t", c, absent(err), serviceAbsent(err))
+		}
+	}
+}
+
 func FuzzAnswers(f *testing.F) {
 	f.Add(`{"code":0,"totalCount":1,"pageItems":[{"id":"1","dataId":"a","opType":"U"}],"dataId":"a","clusters":[{}],"data":{}}`)
 	f.Add(`{"totalCount":1,"pageItems":[null],"releases":[{}],"versions":[{}],"next":"a"}`)

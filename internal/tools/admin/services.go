@@ -138,7 +138,7 @@ func (s *Server) Service(ctx context.Context, name sdk.Service) (*Service, error
 		path = "/nacos/v1/ns/service"
 	default:
 	}
-	if err := s.get(ctx, path, nameOf(name), &answer); absent(err) {
+	if err := s.get(ctx, path, nameOf(name), &answer); serviceAbsent(err) {
 		return nil, nil //nolint:nilnil // a missing service is no error
 	} else if err != nil {
 		return nil, err
@@ -154,7 +154,7 @@ func (s *Server) Service(ctx context.Context, name sdk.Service) (*Service, error
 	}
 	for _, c := range clusters {
 		instances, err := s.instancesOf(ctx, d, name, c.Name)
-		if err != nil && !absent(err) {
+		if err != nil && !serviceAbsent(err) {
 			return nil, err
 		}
 		service.Instances = append(service.Instances, instances...)

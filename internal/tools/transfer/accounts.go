@@ -30,6 +30,11 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 	r.count(KindRole, len(theirs.Roles))
 	r.count(KindPermission, len(theirs.Permissions))
 	ours, err := r.to.Accounts(ctx)
+	if err == nil || errors.Is(err, admin.ErrLoginOff) {
+		if err := r.tolerate("credential", "*", r.credentials(ctx, err == nil)); err != nil {
+			return err
+		}
+	}
 	if errors.Is(err, admin.ErrLoginOff) {
 		for _, u := range theirs.Users {
 			if u.Name != firstAdmin {
@@ -41,6 +46,7 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
+	withoutHash := make(map[string]bool)
 	for _, u := range theirs.Users {
 		switch {
 		case slices.ContainsFunc(ours.Users, func(o admin.User) bool { return o.Name == u.Name }):
@@ -48,6 +54,9 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 			r.leaveOut(KindUser, u.Name, "it stands for an LDAP account and has a publicly known password, so neither it nor its roles are taken; "+
 				"give the roles to its group with ldap.roles, and later use --skip accounts")
 			theirs.Roles = slices.DeleteFunc(theirs.Roles, func(role admin.Role) bool { return role.User == u.Name })
+		case u.Hash == "":
+			r.leaveOut(KindUser, u.Name, "its password hash is not shown; create the user with `rollcall users add`, and import again")
+			withoutHash[u.Name] = true
 		default:
 			if err := r.mend(Item{KindUser, u.Name, missing}, func() error { return r.to.AddUser(ctx, u) }); err != nil {
 				return err
@@ -55,8 +64,11 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 		}
 	}
 	for _, role := range theirs.Roles {
-		if !slices.Contains(ours.Roles, role) {
-			if err := r.mend(Item{KindRole, role.Role + " of " + role.User, missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
+		switch name := role.Role + " of " + role.User; {
+		case withoutHash[role.User]:
+			r.leaveOut(KindRole, name, "its user is left out")
+		case !slices.Contains(ours.Roles, role):
+			if err := r.mend(Item{KindRole, name, missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
 				return err
 			}
 		}
@@ -65,13 +77,41 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 	for _, p := range ours.Permissions {
 		granted[canonical(p)] = true
 	}
+	// A role exists only while a user has it.
+	held := make(map[string]bool)
+	for _, role := range slices.Concat(theirs.Roles, ours.Roles) {
+		held[role.Role] = held[role.Role] || !withoutHash[role.User]
+	}
 	for _, p := range theirs.Permissions {
 		if !granted[canonical(p)] {
 			granted[canonical(p)] = true
 			item := Item{KindPermission, p.Role + " " + p.Action + " " + p.Resource, missing}
-			if err := r.mend(item, func() error { return r.to.AddPermission(ctx, p) }); err != nil {
+			if exists, known := held[p.Role]; known && !exists {
+				r.leaveOut(item.Kind, item.Name, "all users of its role are left out")
+			} else if err := r.mend(item, func() error { return r.to.AddPermission(ctx, p) }); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// credentials names the tokens, access keys and certificate mappings that the target lacks. An
+// import copies none of them.
+func (r *run) credentials(ctx context.Context, targetHasLogin bool) error {
+	theirs, err := r.from.Credentials(ctx)
+	if err != nil || len(theirs) == 0 {
+		return err
+	}
+	var ours []admin.Credential
+	if targetHasLogin {
+		if ours, err = r.to.Credentials(ctx); err != nil {
+			return err
+		}
+	}
+	for _, c := range theirs {
+		if !slices.Contains(ours, c) {
+			r.leaveOut(c.Kind, c.Name, "an import does not copy it; replace it with `rollcall "+c.Command+"`, and delete it in "+r.from.Name)
 		}
 	}
 	return nil

@@ -81,8 +81,12 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 		return nil, err
 	}
 	theirs, err := r.from.Config(ctx, key, ours)
-	if err != nil || !theirs.Exists() { // it was just deleted
+	if err != nil {
 		return nil, err
+	}
+	if !theirs.Exists() {
+		r.leaveOut(KindConfig, key.String(), "it is listed, but not found under that name; if it was just deleted, run the command again")
+		return nil, nil //nolint:nilnil // there is no change
 	}
 	r.count(KindConfig, 1)
 	if theirs.Hidden {

@@ -29,7 +29,7 @@ func (r *run) services(ctx context.Context, namespaces []string) error {
 	if err != nil {
 		return err
 	}
-	return each(ctx, r, "services", workers, slices.Collect(maps.Keys(theirs)), func(ctx context.Context, name rollcall.Service) error {
+	return each(ctx, r, "services", serviceWorkers, slices.Collect(maps.Keys(theirs)), func(ctx context.Context, name rollcall.Service) error {
 		return r.tolerate(KindService, name.String(), r.service(ctx, name, theirs[name]))
 	})
 }
@@ -57,7 +57,7 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		if exists {
 			item.Detail = "differs in protect threshold, metadata or selector"
 		}
-		if err := r.mend(item, func() error { return r.to.PutService(ctx, name, theirs.Settings, exists) }); err != nil {
+		if err := r.mendSettings(item, !ours.Equal(admin.Settings{}), func() error { return r.to.PutService(ctx, name, theirs.Settings, exists) }); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,7 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		}
 		if !c.Equal(have) {
 			item := Item{KindCluster, name.String() + " " + c.Name, "differs in probe or metadata"}
-			if err := r.mend(item, func() error { return r.to.PutCluster(ctx, name, c) }); err != nil {
+			if err := r.mendSettings(item, !have.Equal(admin.DefaultCluster(c.Name)), func() error { return r.to.PutCluster(ctx, name, c) }); err != nil {
 				return err
 			}
 		}
@@ -83,6 +83,16 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		}
 	}
 	return r.subscribers(ctx, name)
+}
+
+// mendSettings is like mend, but keeps settings of the target that are not the defaults. No server
+// records who made them, so they may be an operator's.
+func (r *run) mendSettings(item Item, customized bool, fix func() error) error {
+	if customized && !r.Overwrite {
+		r.leaveOut(item.Kind, item.Name, item.Detail+", and has its own settings in "+r.to.Name+"; --overwrite replaces them")
+		return nil
+	}
+	return r.mend(item, fix)
 }
 
 // comesWithClients reports whether a service exists only because running clients have registered.

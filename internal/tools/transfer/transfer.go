@@ -43,7 +43,7 @@ type Options struct {
 	Skip       []string
 	// History also imports the old versions of configurations.
 	History bool
-	// Overwrite replaces configurations and overrides that were edited in the target.
+	// Overwrite replaces configurations, overrides and settings of services that were edited in the target.
 	Overwrite bool
 	// OwnApp is the application name of the mirror, which does not count as a client.
 	OwnApp string
@@ -92,6 +92,10 @@ type Report struct {
 
 // workers is the number of services or configurations that are read at once.
 const workers = 12
+
+// serviceWorkers is the number of services that are imported at once. Each takes several writes in
+// sequence, and concurrent writes share a sync of the disk.
+const serviceWorkers = 48
 
 // run is one import or verification.
 type run struct {
