@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -136,4 +137,22 @@ func (m modules) licences() []byte {
 		}
 	}
 	return text.Bytes()
+}
+
+// consoleLicences returns the licences of the JavaScript libraries that the program embeds.
+func consoleLicences(source string) ([]byte, error) {
+	web := os.DirFS(filepath.Join(source, "internal", "frontend", "console", "web"))
+	names, err := fs.Glob(web, "*/LICENSE")
+	if err != nil {
+		return nil, err
+	}
+	var text bytes.Buffer
+	for _, name := range names {
+		licence, err := fs.ReadFile(web, name)
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(&text, "\n%s\n%s (JavaScript, in the web console)\n\n%s\n", strings.Repeat("=", 80), filepath.Dir(name), bytes.TrimSpace(licence))
+	}
+	return text.Bytes(), nil
 }
