@@ -89,3 +89,19 @@ func TestDrainReportsClientsThatReturn(t *testing.T) {
 		t.Errorf("exit code %d with %q, want 1 and the number of clients", got.code, got.stderr)
 	}
 }
+
+func TestCopyWithoutLeaderWarns(t *testing.T) {
+	t.Parallel()
+	for leader, warns := range map[string]bool{"": true, "b": false} {
+		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: leader, Members: []opsv1.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}}})
+		}))
+		t.Cleanup(member.Close)
+		for _, command := range []string{"backup", "export"} {
+			got := run(t, Process{}, command, "--server", member.URL)
+			if got.stdout == "" || strings.Contains(got.stderr, "may lack the latest changes") != warns {
+				t.Errorf("%s with the leader %q printed %q and %q", command, leader, got.stdout, got.stderr)
+			}
+		}
+	}
+}

@@ -117,7 +117,7 @@ func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
 
 // whyDown returns the problem of a member that is down.
 func (d *diagnosis) whyDown(m *consensus.MemberStatus) opsv1.MemberProblem {
-	const forGood = " Only if it will never return, run `rollcall members remove ID`."
+	const forGood = " Only if it will never return, run `rollcall members remove ID`, or `rollcall members recover` if most voters are lost."
 	p := opsv1.MemberProblem{Kind: opsv1.ProblemDown, Text: "it does not answer", Advice: "Check its process, its machine and the network to " + m.Address + "." + forGood}
 	switch err := d.contacts[m.ID].err; {
 	case errors.Is(err, syscall.ECONNREFUSED):

@@ -120,14 +120,25 @@ func download(ctx context.Context, c *remote.Client, path, target string) error 
 		return context.Cause(ctx)
 	case whole.err != nil:
 		return fmt.Errorf("%s closed the connection after %d bytes: %w; the copy is incomplete, see the log of the server", c.Server(), whole.n, whole.err)
-	case err != nil || target == stdio:
+	case err != nil:
 		return err
+	}
+	if warnIfBehind(ctx, c); target == stdio {
+		return nil
 	}
 	answer := struct {
 		File  string `json:"file"`
 		Bytes int64  `json:"bytes"`
 	}{target, whole.n}
 	return c.Show(answer, func(w io.Writer) { fmt.Fprintf(w, "wrote %s, %d bytes\n", target, whole.n) })
+}
+
+// warnIfBehind warns if the server is a member of a cluster without a leader.
+func warnIfBehind(ctx context.Context, c *remote.Client) {
+	var all opsv1.Members
+	if c.Get(ctx, "/members", nil, &all) == nil && all.Leader == "" && len(all.Members) > 1 {
+		fmt.Fprintf(c.Notes, "warning: %s has no leader, so this copy may lack the latest changes; repeat the command when the cluster has one\n", c.Server())
+	}
 }
 
 // countingBody is the body of an answer. It counts the bytes, and distinguishes errors of the
