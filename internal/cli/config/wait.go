@@ -1,10 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -22,6 +24,49 @@ type delivery struct {
 	// Behind has the first listeners that have not fetched the change.
 	Behind     []opsv1.ConfigListener `json:"behind,omitempty"`
 	Unanswered []opsv1.Unanswered     `json:"unanswered,omitempty"`
+	// Lost counts the listeners that went away while they were behind. Listeners and Behind include them.
+	Lost int `json:"lost,omitempty"`
+}
+
+// listenerList is a status that knows whether it lacks listeners because of the size of a page.
+type listenerList struct {
+	opsv1.ConfigStatus
+	truncated bool
+}
+
+// listenerID identifies a listener across its connections.
+type listenerID struct {
+	key          opsv1.ConfigKey
+	address, app string
+}
+
+// stragglers has the listeners that were behind when they were last seen.
+type stragglers map[listenerID]opsv1.ConfigListener
+
+// update records who is behind in list. It adds those that have gone since to the start of list,
+// and returns their number. They count as behind until they return with the version.
+func (known stragglers) update(list *listenerList) (lost int) {
+	gone := maps.Clone(known)
+	clear(known)
+	for i := range list.Listeners {
+		l := &list.Listeners[i]
+		id := listenerID{l.ConfigKey, canonical(l.Address), l.App}
+		if delete(gone, id); !l.Current {
+			known[id] = *l
+		}
+	}
+	if list.truncated {
+		return 0 // the others may be up to date, and beyond the page
+	}
+	maps.Copy(known, gone)
+	if len(list.Unanswered) > 0 {
+		return 0 // the others may use a member that did not answer
+	}
+	sorted := slices.SortedFunc(maps.Values(gone), func(a, b opsv1.ConfigListener) int {
+		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.App, b.App), cmp.Compare(a.String(), b.String()))
+	})
+	list.Listeners, list.Total = append(sorted, list.Listeners...), list.Total+len(gone)
+	return len(gone)
 }
 
 // maxBehind limits the listeners that a failed wait names.
@@ -57,11 +102,14 @@ func isFinal(err error) bool {
 
 // awaitDelivery waits until all listeners of outcomes have fetched them, and fills d.
 func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, timeout time.Duration, d *delivery) error {
-	start, shown := time.Now(), opsv1.ConfigCount{}
+	start, shown, known := time.Now(), opsv1.ConfigCount{}, stragglers{}
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		status, err := s.listenersOf(ctx, outcomes)
+		var status *opsv1.ConfigStatus
+		list, err := s.listenersOf(ctx, outcomes)
 		if err == nil {
-			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered}
+			lost := known.update(list)
+			status = &list.ConfigStatus
+			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost}
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
 		}
 		_, replaced := errors.AsType[replacedError](err)
@@ -91,24 +139,25 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 }
 
 // listenersOf returns the listeners of the configurations in outcomes.
-func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*opsv1.ConfigStatus, error) {
+func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*listenerList, error) {
 	if len(outcomes) > 1 {
 		// One question for the namespace is much faster, but needs the permission to read all of it.
 		if all, err := s.listenersInNamespace(ctx, outcomes); all != nil || err != nil && !isFinal(err) {
 			return all, err
 		}
 	}
-	all, progress := new(opsv1.ConfigStatus), s.progress("asked for the listeners of %d configurations")
+	all, progress := new(listenerList), s.progress("asked for the listeners of %d configurations")
 	for i := 0; i < len(outcomes) && len(all.Unanswered) == 0; i++ {
 		var status opsv1.ConfigStatus
-		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey), &status); err != nil {
+		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey, "limit", strconv.Itoa(maxPage)), &status); err != nil {
 			return nil, err
 		}
 		if err := s.checkNotReplaced(&outcomes[i], status.Config); err != nil {
 			return nil, err
 		}
 		all.Total, all.Current, all.Unanswered = all.Total+status.Total, all.Current+status.Current, status.Unanswered
-		all.Listeners = append(all.Listeners, behind(&status)...)
+		all.Listeners = append(all.Listeners, status.Listeners...)
+		all.truncated = all.truncated || len(status.Listeners) < status.Total
 		progress(i + 1)
 	}
 	return all, nil
@@ -116,7 +165,7 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 
 // listenersInNamespace is like [session.listenersOf]. It returns nil if the namespace has too many
 // listeners that are behind. If it has more than one page in all, the counts are too low.
-func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*opsv1.ConfigStatus, error) {
+func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*listenerList, error) {
 	var status opsv1.ConfigStatus
 	if err := s.ask(ctx, "/configs/listeners", remote.Query("namespace", s.Namespace, "limit", strconv.Itoa(maxPage)), &status); err != nil {
 		return nil, err
@@ -124,6 +173,7 @@ func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.Con
 	if len(behind(&status)) < status.Total-status.Current {
 		return nil, nil //nolint:nilnil // see above
 	}
+	truncated := len(status.Listeners) < status.Total
 	awaited := make(map[opsv1.ConfigKey]*opsv1.ConfigOutcome, len(outcomes))
 	for i := range outcomes {
 		awaited[outcomes[i].ConfigKey] = &outcomes[i]
@@ -135,7 +185,7 @@ func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.Con
 		}
 	}
 	status.Total, status.Current = len(status.Listeners), len(status.Listeners)-len(behind(&status))
-	return &status, nil
+	return &listenerList{status, truncated}, nil
 }
 
 // replacedError says that clients get another version than the one that a command waits for.
@@ -169,5 +219,9 @@ func (s *session) explainDelay(ctx context.Context, d *delivery, timeout time.Du
 	services := s.servicesByAddress(ctx, d.Behind)
 	severalKeys := slices.ContainsFunc(d.Behind, func(l opsv1.ConfigListener) bool { return l.ConfigKey != d.Behind[0].ConfigKey })
 	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listenerRows(w, d.Behind, services, severalKeys) }) // the error below matters more
-	return fmt.Errorf("%d of %s did not fetch it within %v", n.Total-n.Current, count(n.Total, "listener"), timeout)
+	err := fmt.Errorf("%d of %s did not fetch it within %v", n.Total-n.Current, count(n.Total, "listener"), timeout)
+	if d.Lost > 0 {
+		return fmt.Errorf("%w; %d of them stopped listening", err, d.Lost)
+	}
+	return err
 }
