@@ -200,6 +200,16 @@ func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) er
 	if len(args) == 1 && len(sides[0])+len(sides[1]) == 0 {
 		return fmt.Errorf("%w %s on either side", errNotFound, s.name(key))
 	}
+	// A mistyped or forbidden namespace looks empty, and everything would seem to be deleted.
+	if len(sides[1]) == 0 && (len(args) == 0 || other.seemsEmpty(ctx)) {
+		if o.server != "" {
+			return fmt.Errorf("%s: %w", other.Server(), other.errEmptyNamespace())
+		}
+		return other.errEmptyNamespace()
+	}
+	if len(sides[0]) == 0 && len(args) == 0 {
+		s.note("note: %v", s.errEmptyNamespace())
+	}
 	var outcomes []opsv1.ConfigOutcome
 	for _, c := range sides[1] {
 		d := copyOf(c)
@@ -216,6 +226,12 @@ func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) er
 		outcomes = append(outcomes, compare(c, nil))
 	}
 	return s.showDifferences(ctx, outcomes, nil)
+}
+
+// seemsEmpty reports whether the server lists no configuration in the namespace.
+func (s *session) seemsEmpty(ctx context.Context) bool {
+	found, err := s.list(ctx, filter{})
+	return err == nil && len(found) == 0
 }
 
 // snapshotOf returns the configuration with the group and data ID of key, or without a data ID all.

@@ -45,7 +45,7 @@ format of Nacos. Their attributes go to .metadata.yml. Old versions and gray rel
 		list := current.sorted()
 		if len(list) == 0 {
 			s.NoteNamespace(ctx)
-			return fmt.Errorf("namespace %s has no configurations that match and that you may read", s.NamespaceID())
+			return s.errEmptyNamespace()
 		}
 		if gray := selected(list, func(c *opsv1.Config) bool { return len(c.Releases) > 0 }); len(gray) > 0 {
 			s.note("note: the gray releases of %s are not exported", s.names(gray))
@@ -61,6 +61,10 @@ format of Nacos. Their attributes go to .metadata.yml. Old versions and gray rel
 		return s.print(map[string]any{"namespace": s.NamespaceID(), "path": path, "configs": len(list)},
 			fmt.Sprintf("exported %s of namespace %s to %s\n", count(len(list), "configuration"), s.NamespaceID(), table.Printable(path)))
 	})
+}
+
+func (s *session) errEmptyNamespace() error {
+	return fmt.Errorf("namespace %s has no configurations that match and that you may read", s.NamespaceID())
 }
 
 func selected(list []*opsv1.Config, keep func(*opsv1.Config) bool) []*opsv1.Config {
