@@ -19,6 +19,9 @@ const (
 	// goneAfter is how long an address must be without a listener to count as failed. Clients
 	// that move to another member are back sooner.
 	goneAfter = 10 * time.Second
+	// ownApp is the application name of Rollcall's commands, such as a mirror. They accept any
+	// content, so they test nothing.
+	ownApp = "rollcall-cli"
 )
 
 // failure is something that happened at the address of a listener during a rollout.
@@ -44,6 +47,8 @@ type host struct {
 	failure *failure
 	// absent is when it was first seen without a listener, or zero.
 	absent time.Time
+	// hasOwnApp and hasOtherApp say whether [ownApp] and any other application have listened there.
+	hasOwnApp, hasOtherApp bool
 }
 
 // cohorts compares the addresses that have fetched the new content with the other listeners. It
@@ -84,6 +89,11 @@ func (c *cohorts) addStatus(status *opsv1.ConfigStatus, now time.Time) {
 	for i := range status.Listeners {
 		l := &status.Listeners[i]
 		h := c.host(l.Address)
+		if l.App == ownApp {
+			h.hasOwnApp = true
+			continue
+		}
+		h.hasOtherApp = true
 		h.app, h.absent, present[h] = cmp.Or(l.App, h.app), time.Time{}, true
 		if l.Gray == rolloutRelease && l.Current {
 			c.addFetch(l.Address, l.Since)
@@ -133,6 +143,7 @@ type verdict struct {
 func (c *cohorts) verdict() (v verdict) {
 	for _, address := range slices.Sorted(maps.Keys(c.hosts)) {
 		switch h := c.hosts[address]; {
+		case h.hasOwnApp && !h.hasOtherApp: // in neither group
 		case h.failedAfterFetch():
 			f := *h.failure
 			f.App, f.Fetched = h.app, h.fetched

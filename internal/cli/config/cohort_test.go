@@ -72,3 +72,20 @@ func TestLostListeners(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorsTestNothing(t *testing.T) {
+	mirror := opsv1.ConfigListener{Address: "a", App: ownApp, Protocol: "grpc"}
+	shop := opsv1.ConfigListener{Address: "b", App: "shop", Protocol: "grpc"}
+	if canTest(mirror) || !canTest(shop) {
+		t.Errorf("canTest is %v for a mirror and %v for an application", canTest(mirror), canTest(shop))
+	}
+	for address, fetched := range map[string]int{"b": 0, "a": 1} {
+		var c cohorts
+		shop.Address = address
+		c.addStatus(&opsv1.ConfigStatus{Listeners: []opsv1.ConfigListener{mirror, shop}}, time.Now())
+		c.addFetch("a", 1)
+		if v := c.verdict(); v.Fetched != fetched || v.Others != 1-fetched {
+			t.Errorf("with the application at %s: %+v", address, v)
+		}
+	}
+}

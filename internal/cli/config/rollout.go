@@ -173,13 +173,18 @@ func (r *rollout) prepare(ctx context.Context) error {
 		r.result.State, r.result.Version = opsv1.ConfigUnchanged, normal.Version
 		r.say("%s already has this content, as version %d", r.name(key), normal.Version)
 		return nil
-	case !slices.ContainsFunc(r.status.Listeners, func(l opsv1.ConfigListener) bool { return l.Protocol == "grpc" && l.Gray == "" }):
-		return fmt.Errorf("no gRPC client listens to the normal version of %s, so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
+	case !slices.ContainsFunc(r.status.Listeners, canTest):
+		return fmt.Errorf("no gRPC client listens to the normal version of %s (mirrors do not count), so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
 			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
 	}
 	r.cohorts.addStatus(&r.status, time.Now())
 	r.noteBlindness(ctx)
 	return nil
+}
+
+// canTest reports whether a new rollout can give its content to a listener that would use it.
+func canTest(l opsv1.ConfigListener) bool {
+	return l.Protocol == "grpc" && l.Gray == "" && l.App != ownApp
 }
 
 // findStart looks up the earlier steps of an interrupted rollout, so that failures since then count.
