@@ -259,6 +259,35 @@ func TestExportAndImport(t *testing.T) {
 	r.send(503, "GET /configs/export", "") // an archive cannot say that it is outdated
 }
 
+func TestUnchangedNeedsOnlyReading(t *testing.T) {
+	r := newRig(t)
+	for _, key := range []string{"dataId=pub1", "dataId=pub2", "dataId=secret", "group=SHOP&dataId=a"} {
+		r.send(200, "PUT /config?namespace=dev&"+key, "1")
+	}
+	shop := r.as("shop", "rw dev:SHOP:config/*", "r dev:DEFAULT_GROUP:config/pub*")
+	zip := shop.send(200, "GET /configs/export?namespace=dev", "")
+	for policy, change := range map[string]string{"overwrite": "unchanged", "skip": "skipped"} {
+		equal(t, policy, call[opsv1.ConfigOutcomes](shop, 200, "POST /configs/import?namespace=dev&policy="+policy, zip).Counts, map[string]int{change: 3})
+	}
+	const apply = "POST /configs/apply?namespace=dev"
+	with := func(change string) string {
+		return `{"changes":[{"dataId":"pub1","content":"1"},{"group":"SHOP","dataId":"a","content":"2"},{` + change + `}]}`
+	}
+	for _, change := range []string{
+		`"dataId":"pub2","content":"2"`, `"dataId":"pub2","content":"1","app":"x"`, `"dataId":"pub2","delete":true`, `"dataId":"pub2","content":"1","ifVersion":7`,
+		`"dataId":"pub2","content":"1","gray":{"percent":5}`, `"dataId":"pub3","content":"1"`, `"dataId":"secret","content":"1"`,
+	} {
+		if got := shop.send(403, apply, with(change)); strings.Contains(got, "pub1") {
+			t.Errorf("%s: the refusal names the unchanged configuration: %s", change, got)
+		}
+	}
+	var story []string
+	for _, o := range call[opsv1.ConfigOutcomes](shop, 200, apply, with(`"dataId":"pub2","content":"1"`)).Outcomes {
+		story = append(story, fmt.Sprint(o.DataID, " ", o.Change, " ", o.Version))
+	}
+	equal(t, "outcomes", story, []string{"pub1 unchanged 1", "a updated 2", "pub2 unchanged 1"})
+}
+
 func TestLists(t *testing.T) {
 	r := newRig(t)
 	r.send(200, "PUT /config?dataId=test_1&tags=a,b", "x=1\nurl=jdbc:MySQL://db\n")

@@ -36,11 +36,59 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 				return nil, err
 			}
 		}
-		if !mayWrite(x, changes) {
+		return a.writePermitted(x, request, changes, nil)
+	})
+}
+
+// writePermitted checks the permissions for changes, stores them, and returns the answer for a
+// [handler]. A change without effect needs only the permission to read, so that users can apply
+// their own export. It is not passed on to the store, where it might have an effect by then.
+func (a *API) writePermitted(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change, leftOut []opsv1.LeftOut) (any, error) {
+	rights := x.Caller().Rights()
+	var readOnly []catalog.Change
+	var places []int // of readOnly in changes
+	for i := range changes {
+		if r := resource(changes[i].Key); !rights.Allow(auth.Write, r) && rights.Allow(auth.Read, r) {
+			readOnly, places = append(readOnly, changes[i]), append(places, i)
+		}
+	}
+	preview, err := a.write(x, &opsv1.ConfigApply{Source: o.Source, Force: true, DryRun: true}, readOnly)
+	if r, ok := errors.AsType[*refusal](err); ok && r.details != nil && r.details.Key != nil {
+		if !x.Require(auth.Write, resource(catalog.Key(*r.details.Key))) {
 			return nil, nil
 		}
-		return a.write(x, request, changes)
-	})
+	} else if err != nil {
+		return nil, err
+	}
+	outcomes := make([]opsv1.ConfigOutcome, len(changes))
+	for i := range preview.Outcomes {
+		if p := &preview.Outcomes[i]; p.Change == opsv1.ConfigUnchanged || p.Change == opsv1.ConfigSkipped {
+			outcomes[places[i]] = *p
+		}
+	}
+	effective := changes[:0]
+	for i := range changes {
+		if outcomes[i].Change == "" {
+			effective = append(effective, changes[i])
+		}
+	}
+	if !mayWrite(x, effective) {
+		return nil, nil
+	}
+	answer, err := a.write(x, o, effective)
+	if err != nil {
+		return nil, err
+	}
+	written := answer.Outcomes
+	for i := range outcomes {
+		if change := outcomes[i].Change; change != "" {
+			answer.Counts[change]++
+		} else {
+			outcomes[i], written = written[0], written[1:]
+		}
+	}
+	answer.Outcomes, answer.LeftOut = outcomes, leftOut
+	return answer, nil
 }
 
 // mayWrite checks the permission for each change. If one is missing, it answers the request.

@@ -42,14 +42,11 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 				changes[i].Patch.Type = new("text") // as in Nacos
 			}
 		}
-		if !mayWrite(x, changes) {
-			return nil, nil
-		}
-		answer, err := a.write(x, options, changes)
+		var leftOut []opsv1.LeftOut
 		for _, s := range unpacked.Skipped {
-			answer.LeftOut = append(answer.LeftOut, opsv1.LeftOut(s))
+			leftOut = append(leftOut, opsv1.LeftOut(s))
 		}
-		return answer, err
+		return a.writePermitted(x, options, changes, leftOut)
 	})
 }
 
