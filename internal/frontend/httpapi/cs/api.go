@@ -100,6 +100,9 @@ func (a *API) Routes() []httpd.Route {
 		route(&v2, "GET", "/v2/cs/config", call.read),
 		route(&detail, "GET", "/v2/cs/config/searchDetail", call.search),
 		route(&client, "GET", "/v3/client/cs/config", call.read),
+		// Nacos has no such calls, but the first release of Rollcall had these routes.
+		upload(encoded, route(&admin, "POST", "/v3/client/cs/config", call.publish)),
+		route(&admin, "DELETE", "/v3/client/cs/config", call.remove),
 		route(&admin, "DELETE", "/v3/admin/cs/config/batch", call.deleteIDs),
 		route(&admin, "GET", "/v3/admin/cs/listener", call.listenersAtAddress),
 		route(&admin, "GET", "/v3/admin/cs/config/export", call.export),
