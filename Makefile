@@ -51,10 +51,10 @@ run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 
 test: test-race test-rest arch ## run all tests, nearly all with the race detector (needs a C compiler)
 
-# Packages that wait for real time come first, four packages run at once and eight tests of
+# Packages that wait for real time come first, two packages run at once and eight tests of
 # each, so that others compile and run meanwhile. The linters have vetted them.
 test-race:
-	$(GO) test -race -vet=off -timeout 30m -p 4 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -v '/internal/arch$$')
+	$(GO) test -race -vet=off -timeout 30m -p 2 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -v '/internal/arch$$')
 
 # With the race detector, package socket uses other system calls than in a release.
 test-rest:

@@ -37,12 +37,12 @@ func (b *suite) startServer(ctx context.Context, dataDir string, args ...string)
 }
 
 // newServer starts the measured binary with a new data directory.
-func (b *suite) newServer(ctx context.Context, args ...string) (*process, error) {
+func (b *suite) newServer(ctx context.Context) (*process, error) {
 	dir, err := os.MkdirTemp(b.dir, "data-")
 	if err != nil {
 		return nil, err
 	}
-	return b.startServer(ctx, dir, args...)
+	return b.startServer(ctx, dir)
 }
 
 // startNothing starts a server without logic on an HTTP or gRPC stack. It answers each request with

@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: critical, job: rollcall, instance: 'a:8848'}
             exp_annotations:
               summary: a:8848 refuses persistent changes
-              description: The disk does not take writes of durable data. Look-ups, heartbeats, ephemeral registrations and pushes go on.
+              description: The disk does not take writes of durable data. A standalone server goes on with ephemeral instances; a member of a cluster sends its clients to the others.
               runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcalldurablewritesfail
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -100,10 +100,15 @@ func TestHelpPages(t *testing.T) {
 	}
 }
 
+// stopExpiry keeps instances without heartbeats healthy, however long the steps take.
+func stopExpiry() step {
+	return step{"switches healthCheckEnabled off", exitOK, "healthCheckEnabled is false\n"}
+}
+
 // TestEarlierForms runs the forms of the first release that the help no longer shows.
 func TestEarlierForms(t *testing.T) {
 	t.Parallel()
-	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()},
+	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}, stopExpiry(),
 		step{"namespaces --name Dev create dev", exitOK, "created namespace dev\n"},
 		step{"namespaces list", exitOK, "dev        Dev\n"},
 		step{"namespaces delete dev --name ignored", exitOK, "deleted namespace dev\n"},
@@ -127,7 +132,7 @@ func TestEarlierForms(t *testing.T) {
 
 func TestInstanceCommands(t *testing.T) {
 	t.Parallel()
-	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()},
+	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}, stopExpiry(),
 		step{"register -n prod -g shop --cluster a --weight 3 --metadata x=1,y=2 orders 127.0.0.1:80", exitOK, `warning: "x" gets the value "1,y=2"`},
 		step{"drain -n prod --json --wait 0s shop@@orders 127.0.0.1:80", exitOK, ": rollcall undrain --namespace prod --cluster a shop@@orders 127.0.0.1:80\n"},
 		step{"enable -n prod shop@@orders 127.0.0.1:80", exitOK, "unchanged 127.0.0.1:80 in shop@@orders\nit has weight 0"},
@@ -163,7 +168,7 @@ func TestInstanceCommands(t *testing.T) {
 func TestWrongNames(t *testing.T) {
 	t.Parallel()
 	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
-	runSteps(t, environ,
+	runSteps(t, environ, stopExpiry(),
 		step{"namespaces add --name team-pay 47db", exitOK, "created"},
 		step{"register G@@d1 127.0.0.1:80", exitOK, "registered"},
 		step{"services list -n team-pay", exitOK, "team-pay is the display name of a namespace; its ID is 47db"},
