@@ -112,7 +112,7 @@ func TestReleasedMembersOpen(t *testing.T) {
 			t.Fatalf("a member did not start: %v", err)
 		}
 		bases = append(bases, "http://"+s.Addrs().HTTP[0].String())
-		checkEphemeral(t, bases[len(bases)-1]) // first, because these instances expire
+		checkEphemeral(t, bases[len(bases)-1])
 	}
 	for _, base := range bases {
 		checkDurable(t, base, files)
@@ -159,9 +159,11 @@ func freeAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// withLogin turns authentication on and probes off.
+// withLogin turns authentication on, and probes and expiry off. Under the race detector, the logins
+// with the stored hashes can take longer than an instance without heartbeats lasts.
 func withLogin(c *server.Config) {
 	c.Auth.Enabled = true
+	c.Expiry.Expire, c.Recovery.ReconnectTime = false, time.Hour
 	c.Health.ProbeDeny = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 }
 
