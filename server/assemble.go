@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
@@ -50,6 +51,7 @@ type cores struct {
 	pusher  *push.Pusher
 	checker *health.Checker
 	users   *accounts
+	configs *configs.Store
 }
 
 // workers has the tasks that change instances without a request.
@@ -70,7 +72,6 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
 	if p.storage, err = s.newStorage(dir, p.table, p.metrics); err != nil {
 		return nil, err
 	}
-	p.configs.SetLog(p.log)
 	p.cores = s.newCores(p.host, p.domains, p.log)
 	if p.users, err = s.newAccounts(p.domains, newAccountLog(p.log, p.members), p.clock); err != nil {
 		return nil, err
@@ -147,6 +148,7 @@ func (s *Server) newCores(h host, d domains, log *state.Log) cores {
 	} else {
 		c.core = naming.New(s.cfg.Limits, d.store, log, h.clock, s.log)
 	}
+	c.configs = s.newConfigs(d, log, c.members, h.clock)
 	c.checker = health.NewChecker(s.cfg.Health, d.store, c.core, s.log)
 	return c
 }

@@ -2,39 +2,33 @@ package server
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/configops"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
-	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
-
-// newConfigs returns the store of configurations. Its versions get the time of the cluster.
-func newConfigs(cfg configs.Config, clock *health.Clock, notes *notes, logger *slog.Logger) *configs.Store {
-	store := configs.New(cfg, configs.Options{
-		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
-		Logger:      logger,
-		CheckSyntax: syntax.Check,
-		Fetched:     notes.configFetched,
-	})
-	store.Subscribe(configs.Subscriber{Changed: notes.configsChanged})
-	return store
-}
 
 // callListeners is the path of the call that asks another member about its listeners.
 const callListeners = "config-listeners"
 
-// configRoutes connects the store to the other members, and returns its calls in the operator API.
-func (s *Server) configRoutes(p *parts) []httpd.Route {
-	if p.log.IsClustered() {
-		p.configs.SetMembers(configMembers{p.members})
-		p.members.Handle(callListeners, p.configs.AnswerReport)
+// newConfigs returns the store of configurations. Its versions get the time of the cluster.
+func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, clock *health.Clock) *configs.Store {
+	opts := configs.Options{
+		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
+		Logger:      s.log,
+		CheckSyntax: syntax.Check,
+		Fetched:     d.notes.configFetched,
 	}
-	return configops.New(p.configs, s.log).Routes()
+	if !log.IsClustered() {
+		return configs.New(d.configState, log, opts)
+	}
+	opts.Members = configMembers{members}
+	store := configs.New(d.configState, log, opts)
+	members.Handle(callListeners, store.AnswerReport)
+	return store
 }
 
 // configMembers implements [configs.Members].

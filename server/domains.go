@@ -18,12 +18,12 @@ type domains struct {
 	table state.Table
 	// events gets the changes of the registry, and notes those of the other domains. Both drop them
 	// until the log has been replayed.
-	events    *naming.EventRelay
-	notes     *notes
-	store     *registry.Store
-	replica   *naming.Replica // nil on a standalone server
-	directory *auth.Directory
-	configs   *configs.Store
+	events      *naming.EventRelay
+	notes       *notes
+	store       *registry.Store
+	replica     *naming.Replica // nil on a standalone server
+	directory   *auth.Directory
+	configState *configs.State
 }
 
 // newDomains returns the empty state of a standalone server or a member of a cluster. A new domain
@@ -42,10 +42,11 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 			d.notes.add(history.Note{Kind: history.AccountChanged, At: c.At.Wall, Cause: c.Cause, Detail: detail})
 		}
 	}}
-	d.configs = newConfigs(cfg.Configs, clock, d.notes, logger)
+	d.configState = configs.NewState(cfg.Configs)
+	d.configState.Subscribe(configs.Subscriber{Changed: d.notes.configsChanged})
 	d.table = state.Table{
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
-		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configs},
+		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configState},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, Machine: services},
 	}
 	return d

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/configops"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/cs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/legacy"
@@ -165,7 +166,7 @@ func (s *Server) assembleHTTP(p *parts) error {
 	}})
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), a.ops.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, a.v1.Routes(), a.legacy.Routes(),
-		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), nacosConfigs.Routes(), s.configRoutes(p), pages.Routes(), accounts)
+		a.v2.Routes(), a.v3.Routes(), a.ops.Routes(), a.integration.Routes(), nacosConfigs.Routes(), configops.New(p.configs, s.log).Routes(), pages.Routes(), accounts)
 	if err != nil {
 		return err
 	}

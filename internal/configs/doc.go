@@ -4,9 +4,10 @@
 //   - [Store.Write] checks changes and stores them through the log.
 //   - [Store.Read], [Store.Get] and [Store.Search] answer from memory.
 //   - A [Listener] stands for a gRPC connection, and [Store.Poll] serves a long poll.
-//   - [Store.Subscribe] reports every new version.
+//   - [State.Subscribe] reports every new version.
 //
-// The state is in package catalog. Permissions and wire formats are left to the front-ends.
+// The log applies commands to a [State], whose data is in package catalog.
+// Permissions and wire formats are left to the front-ends.
 //
 // # Namespaces
 //

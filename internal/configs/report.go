@@ -34,9 +34,6 @@ type Reply struct {
 	Err        error
 }
 
-// SetMembers connects the store to a cluster. It must be called before any request.
-func (s *Store) SetMembers(m Members) { s.members = m }
-
 // Count counts listens, and those of them whose client holds the content that it gets.
 type Count struct {
 	Total   int `json:"total"`
@@ -66,10 +63,10 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 	q.Limit = min(cmp.Or(q.Limit, MaxReported), MaxReported)
 	current := s.Sync(ctx)
 	r := s.localReport(q)
-	if s.members == nil {
+	if s.opts.Members == nil {
 		return r
 	}
-	self := s.members.Self()
+	self := s.opts.Members.Self()
 	for i := range r.Holders {
 		r.Holders[i].Member = self
 	}
@@ -77,7 +74,7 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 		r.Missing = append(r.Missing, Reply{Server: self, Err: errReportBehind})
 	}
 	question, _ := json.Marshal(q) // it has only strings and numbers
-	for _, reply := range s.members.Ask(ctx, question) {
+	for _, reply := range s.opts.Members.Ask(ctx, question) {
 		var other Report
 		if reply.Err == nil {
 			reply.Err = json.Unmarshal(reply.Answer, &other)

@@ -3,13 +3,11 @@ package configs
 import (
 	"context"
 	"hash/maphash"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -35,37 +33,31 @@ type Options struct {
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)
+	// Members is nil on a standalone server.
+	Members Members
 	// Now returns the time of new versions. The default is [time.Now].
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Store holds the configurations and listeners of one server. It is safe for concurrent use.
+// Store serves the configurations of one server. It is safe for concurrent use.
 type Store struct {
-	cfg     Config
-	opts    Options
-	log     Log
-	members Members
-	catalog *catalog.Catalog
-	table   table
-	seed    maphash.Seed
+	*State
+	opts Options
+	log  Log
+	seed maphash.Seed
 
-	behind   atomic.Bool   // sync has failed and not worked since
-	resync   chan struct{} // signals that behind was set
-	oversize chan struct{} // signals that the history is too large
-	staging  chan struct{} // held while a write is staged in parts
-
-	subscribersMu sync.Mutex
-	subscribers   map[*Subscriber]struct{}
+	behind  atomic.Bool   // sync has failed and not worked since
+	resync  chan struct{} // signals that behind was set
+	staging chan struct{} // held while a write is staged in parts
 
 	fetches       fetchFilter
 	refusals      refusals
 	reads, writes atomic.Int64
 }
 
-// New returns an empty store. The log needs the store as its state machine, so it is passed to
-// [Store.SetLog] later.
-func New(cfg Config, opts Options) *Store {
+// New returns the store for a state. The log must apply its commands to that state.
+func New(state *State, log Log, opts Options) *Store {
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
@@ -73,14 +65,8 @@ func New(cfg Config, opts Options) *Store {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	opts.Logger = opts.Logger.With("component", "configs")
-	return &Store{
-		cfg: cfg, opts: opts, catalog: catalog.New(), table: newTable(), seed: maphash.MakeSeed(), subscribers: map[*Subscriber]struct{}{},
-		resync: make(chan struct{}, 1), oversize: make(chan struct{}, 1), staging: make(chan struct{}, 1),
-	}
+	return &Store{State: state, opts: opts, log: log, seed: maphash.MakeSeed(), resync: make(chan struct{}, 1), staging: make(chan struct{}, 1)}
 }
-
-// SetLog must be called once, before Run and before any request.
-func (s *Store) SetLog(log Log) { s.log = log }
 
 // Config returns the settings.
 func (s *Store) Config() Config { return s.cfg }
@@ -104,80 +90,6 @@ func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
-	}
-}
-
-// Apply executes a committed command. With Snapshot, Backup and Restore, it makes the store a
-// state machine of the log.
-func (s *Store) Apply(data []byte, _ uint64, _ int64) command.Result {
-	applied := s.catalog.Apply(data)
-	if len(applied.Events) > 0 {
-		s.table.markChanged(applied.Events)
-		s.eachSubscriber(func(sub *Subscriber) {
-			if sub.Changed != nil {
-				sub.Changed(applied.Events)
-			}
-		})
-		if s.catalog.Usage().OldBytes > s.cfg.HistorySize {
-			signal(s.oversize)
-		}
-	}
-	return command.Result{Value: applied.Outcomes, Err: applied.Err, Unreadable: applied.Unreadable}
-}
-
-// Snapshot captures the state; see [catalog.Catalog.Snapshot].
-func (s *Store) Snapshot() func(io.Writer) error { return s.catalog.Snapshot(catalog.Whole) }
-
-// Backup is like Snapshot, without writes that are still being staged.
-func (s *Store) Backup() func(io.Writer) error { return s.catalog.Snapshot(catalog.Backup) }
-
-// Comparable is like Backup, but short. Members compare its hash.
-func (s *Store) Comparable() func(io.Writer) error { return s.catalog.Snapshot(catalog.Digest) }
-
-// Restore reads a snapshot or backup. The returned function installs it.
-func (s *Store) Restore(r io.Reader) (install func(), err error) {
-	replace, err := s.catalog.Restore(r)
-	if err != nil {
-		return nil, err
-	}
-	return func() {
-		replace()
-		signal(s.table.compareAll)
-		s.eachSubscriber(func(sub *Subscriber) {
-			if sub.Reset != nil {
-				sub.Reset()
-			}
-		})
-	}, nil
-}
-
-// Subscriber receives changes. Its functions may be nil. They are called by the goroutine that
-// applies commands, so they must not block, write, subscribe or cancel.
-type Subscriber struct {
-	// Changed gets the new versions of one write, after they have become readable. It must not
-	// modify the slice.
-	Changed func([]catalog.Event)
-	// Reset is called when a snapshot or backup has replaced all configurations.
-	Reset func()
-}
-
-// Subscribe reports changes to sub until cancel is called.
-func (s *Store) Subscribe(sub Subscriber) (cancel func()) {
-	s.subscribersMu.Lock()
-	defer s.subscribersMu.Unlock()
-	s.subscribers[&sub] = struct{}{}
-	return func() {
-		s.subscribersMu.Lock()
-		defer s.subscribersMu.Unlock()
-		delete(s.subscribers, &sub)
-	}
-}
-
-func (s *Store) eachSubscriber(f func(*Subscriber)) {
-	s.subscribersMu.Lock()
-	defer s.subscribersMu.Unlock()
-	for sub := range s.subscribers {
-		f(sub)
 	}
 }
 

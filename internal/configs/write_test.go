@@ -15,7 +15,7 @@ import (
 )
 
 func TestChecks(t *testing.T) {
-	store := configs.New(configs.DefaultConfig(), configs.Options{})
+	store := configs.New(configs.NewState(configs.DefaultConfig()), nil, configs.Options{})
 	long := func(n int) *string { return new(strings.Repeat("商", n)) }
 	for _, test := range []struct {
 		change catalog.Change

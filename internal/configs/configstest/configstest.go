@@ -19,17 +19,17 @@ type Log struct {
 	Clustered, Cut atomic.Bool
 
 	mu    sync.Mutex
-	store *configs.Store
+	state *configs.State
 }
 
 // Start returns a store that runs until the test ends, and its log.
 func Start(t testing.TB, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
-	log := &Log{store: configs.New(cfg, opts)}
-	log.store.SetLog(log)
+	log := &Log{state: configs.NewState(cfg)}
+	store := configs.New(log.state, log, opts)
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = log.store.Run(t.Context()) })
+	wg.Go(func() { _ = store.Run(t.Context()) })
 	t.Cleanup(wg.Wait)
-	return log.store, log
+	return store, log
 }
 
 // Propose implements [configs.Log].
@@ -39,7 +39,7 @@ func (l *Log) Propose(_ context.Context, data []byte) (any, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	result := l.store.Apply(data, 0, 0)
+	result := l.state.Apply(data, 0, 0)
 	return result.Value, result.Err
 }
 

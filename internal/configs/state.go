@@ -1,0 +1,100 @@
+package configs
+
+import (
+	"io"
+	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// State has the configurations, and those who wait for their changes. The log changes it, and a
+// [Store] reads it. It is safe for concurrent use.
+type State struct {
+	cfg      Config
+	catalog  *catalog.Catalog
+	table    table
+	oversize chan struct{} // signals that the history is too large
+
+	subscribersMu sync.Mutex
+	subscribers   map[*Subscriber]struct{}
+}
+
+// NewState returns a state without configurations.
+func NewState(cfg Config) *State {
+	return &State{cfg: cfg, catalog: catalog.New(), table: newTable(), oversize: make(chan struct{}, 1), subscribers: map[*Subscriber]struct{}{}}
+}
+
+// Apply executes a committed command. With Snapshot, Backup and Restore, it makes State a
+// state machine of the log.
+func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
+	applied := s.catalog.Apply(data)
+	if len(applied.Events) > 0 {
+		s.table.markChanged(applied.Events)
+		s.eachSubscriber(func(sub *Subscriber) {
+			if sub.Changed != nil {
+				sub.Changed(applied.Events)
+			}
+		})
+		if s.catalog.Usage().OldBytes > s.cfg.HistorySize {
+			signal(s.oversize)
+		}
+	}
+	return command.Result{Value: applied.Outcomes, Err: applied.Err, Unreadable: applied.Unreadable}
+}
+
+// Snapshot captures the state; see [catalog.Catalog.Snapshot].
+func (s *State) Snapshot() func(io.Writer) error { return s.catalog.Snapshot(catalog.Whole) }
+
+// Backup is like Snapshot, without writes that are still being staged.
+func (s *State) Backup() func(io.Writer) error { return s.catalog.Snapshot(catalog.Backup) }
+
+// Comparable is like Backup, but short. Members compare its hash.
+func (s *State) Comparable() func(io.Writer) error { return s.catalog.Snapshot(catalog.Digest) }
+
+// Restore reads a snapshot or backup. The returned function installs it.
+func (s *State) Restore(r io.Reader) (install func(), err error) {
+	replace, err := s.catalog.Restore(r)
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		replace()
+		signal(s.table.compareAll)
+		s.eachSubscriber(func(sub *Subscriber) {
+			if sub.Reset != nil {
+				sub.Reset()
+			}
+		})
+	}, nil
+}
+
+// Subscriber receives changes. Its functions may be nil. They are called by the goroutine that
+// applies commands, so they must not block, write, subscribe or cancel.
+type Subscriber struct {
+	// Changed gets the new versions of one write, after they have become readable. It must not
+	// modify the slice.
+	Changed func([]catalog.Event)
+	// Reset is called when a snapshot or backup has replaced all configurations.
+	Reset func()
+}
+
+// Subscribe reports changes to sub until cancel is called.
+func (s *State) Subscribe(sub Subscriber) (cancel func()) {
+	s.subscribersMu.Lock()
+	defer s.subscribersMu.Unlock()
+	s.subscribers[&sub] = struct{}{}
+	return func() {
+		s.subscribersMu.Lock()
+		defer s.subscribersMu.Unlock()
+		delete(s.subscribers, &sub)
+	}
+}
+
+func (s *State) eachSubscriber(f func(*Subscriber)) {
+	s.subscribersMu.Lock()
+	defer s.subscribersMu.Unlock()
+	for sub := range s.subscribers {
+		f(sub)
+	}
+}
