@@ -76,7 +76,7 @@ func TestCloseLeavesNoIdleConnection(t *testing.T) {
 	srv.Config.ConnState = func(_ net.Conn, s http.ConnState) { open <- s }
 	srv.Start()
 	defer srv.Close()
-	c, err := New(WithServers(srv.Listener.Addr().String()), WithProtocol(GRPC))
+	c, err := New(WithServers(srv.Listener.Addr().String()), WithProtocol(GRPC), WithGRPCPort(1)) // nothing listens there
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"syscall"
@@ -90,7 +89,7 @@ func answering(t *testing.T, status int, body string) string {
 		w.WriteHeader(status)
 		_, _ = w.Write([]byte(body))
 	})
-	server := httptest.NewServer(mux)
+	server := newFakeServer(t, mux)
 	t.Cleanup(server.Close)
 	return server.URL
 }
@@ -114,7 +113,7 @@ func TestReady(t *testing.T) {
 func TestSignalEndsClientCommand(t *testing.T) {
 	t.Parallel()
 	asked := make(chan struct{})
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		close(asked)
 		<-r.Context().Done()
 	}))

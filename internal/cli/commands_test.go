@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -135,7 +134,7 @@ func TestKeepingGoesOn(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	registered, away := 0, false
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -177,7 +176,7 @@ func TestRegisterAtNacos(t *testing.T) {
 	t.Parallel()
 	asked := make(chan string, 100)
 	there := true
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/nacos/v1/ns/instance" {
 			http.NotFound(w, r)
 			return
@@ -266,7 +265,7 @@ func TestFollow(t *testing.T) {
 func TestHistoryIsReadThrough(t *testing.T) {
 	t.Parallel()
 	var asked []string
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		asked = append(asked, q.Get("cursor")+"/"+q.Get("limit"))
 		answer := opsv1.History{}
@@ -292,7 +291,7 @@ func TestHistoryIsReadThrough(t *testing.T) {
 
 func TestListIsReadThrough(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page := opsv1.Services{Total: 1001}
 		switch r.URL.Query().Get("offset") {
 		case "0":
@@ -312,7 +311,7 @@ func TestListIsReadThrough(t *testing.T) {
 
 func TestAnotherKindOfServer(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.NotFoundHandler())
+	server := newFakeServer(t, http.NotFoundHandler())
 	t.Cleanup(server.Close)
 	got := run(t, Process{}, "list", "-s", server.URL)
 	want := "rollcall: " + server.URL + " answered 404 Not Found for /rollcall/v1/services; it is not a Rollcall server, or has a different version\n"
@@ -324,7 +323,7 @@ func TestAnotherKindOfServer(t *testing.T) {
 // A backup that breaks off leaves the file of before.
 func TestBackupBreaksOff(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "half of it")
 		_ = http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
@@ -351,7 +350,7 @@ func TestBackupBreaksOff(t *testing.T) {
 // Nobody knows what became of a restore whose server went away.
 func TestRestoreBreaksOff(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.CopyN(io.Discard, r.Body, 1)
 		panic(http.ErrAbortHandler)
 	}))

@@ -237,7 +237,7 @@ func (w *workplace) proxy(refuse func(*http.Request) int) *httptest.Server {
 	target, _ := url.Parse(w.server.URL())
 	forward := httputil.NewSingleHostReverseProxy(target)
 	forward.ErrorLog = log.New(io.Discard, "", 0)
-	proxy := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+	proxy := newFakeServer(w.t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if status := refuse(r); status != 0 {
 			rw.WriteHeader(status)
 			return

@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -19,7 +18,7 @@ func TestDoctor(t *testing.T) {
 	open := servertest.New(t)
 	guarded := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "nacos" })
 	// A server behind a proxy that passes HTTP/1.1 only, with a clock that is wrong.
-	odd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	odd := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat))
 		if r.URL.Path != "/readyz" {
 			w.WriteHeader(http.StatusForbidden)
@@ -104,7 +103,7 @@ func TestDoctorOfMember(t *testing.T) {
 		{http.StatusServiceUnavailable, "waiting for its cluster", "Unavailable: waiting for its cluster", false},
 		{http.StatusOK, "ok; there is no leader", "is ready, but there is no leader", true},
 	} {
-		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, tt.body, tt.status) }))
+		member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, tt.body, tt.status) }))
 		t.Cleanup(member.Close)
 		out := run(t, Process{}, "doctor", "--server", member.URL, "--grpc", member.Listener.Addr().String()).stdout
 		if !strings.HasPrefix(out, "action   server") || !strings.Contains(out, tt.want) || strings.Contains(out, "gRPC port") != tt.checksGRPC {
@@ -119,7 +118,7 @@ func TestDoctorReportsMembers(t *testing.T) {
 		"up":   "ok       members: all 3 are up\n",
 		"down": "action   members: member c at 127.0.0.3:7848 is down\n",
 	} {
-		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: "a", Members: []opsv1.Member{
 				{ID: "a", State: "up"}, {ID: "b", State: "up"}, {ID: "c", Address: "127.0.0.3:7848", State: state},
 			}})

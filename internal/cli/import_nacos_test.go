@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -31,7 +30,7 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 	if err := json.Unmarshal(text, &answers); err != nil {
 		t.Fatal(err)
 	}
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if fault != nil && fault(w, r) {
 			return
 		}

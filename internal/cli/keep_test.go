@@ -2,7 +2,6 @@ package cli
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
@@ -45,7 +44,7 @@ func TestMovesAreTold(t *testing.T) {
 			var away [2]atomic.Bool
 			var addresses [2]string
 			for i := range away {
-				s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				s := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if away[i].Load() {
 						panic(http.ErrAbortHandler)
 					}

@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,7 +14,7 @@ import (
 // that would change a member.
 func troubledMember(t *testing.T) (url string, changes *atomic.Int32) {
 	changes = &atomic.Int32{}
-	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/readyz":
 			http.Error(w, "this member cannot write to its disk", http.StatusServiceUnavailable)
@@ -58,7 +57,7 @@ func TestProblemsOfMembersAreNamed(t *testing.T) {
 
 func TestDoctorReportsWarnings(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"warnings": []opsv1.Warning{
 			{Kind: opsv1.WarnDisk, Text: "3 MiB are free"}, {Kind: opsv1.WarnLogin, Text: "a client is refused"},
 		}})
@@ -93,7 +92,7 @@ func TestDrainReportsClientsThatReturn(t *testing.T) {
 func TestCopyWithoutLeaderWarns(t *testing.T) {
 	t.Parallel()
 	for leader, warns := range map[string]bool{"": true, "b": false} {
-		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: leader, Members: []opsv1.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}}})
 		}))
 		t.Cleanup(member.Close)

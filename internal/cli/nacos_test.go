@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -95,7 +96,7 @@ func nacos(t *testing.T, g *generation) string {
 		t.Fatal(err)
 	}
 	proxy := httputil.NewSingleHostReverseProxy(u)
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status, body := http.StatusNotFound, htmlNotFound
 		switch path := r.URL.Path; {
 		case path == "/nacos/v1/console/server/state" && g.has(r.Method, path):
@@ -239,7 +240,9 @@ func TestServicesWithoutLogin(t *testing.T) {
 		}
 		return generations[3].refuse(r)
 	}
-	address, overGRPC := nacos(t, &g), servertest.New(t)
+	address := nacos(t, &g)
+	host := netip.MustParseAddrPort(strings.TrimPrefix(address, "http://")).Addr()
+	overGRPC := servertest.New(t, func(c *server.Config) { c.Listen = []string{host.String() + ":0"} })
 	post(t, overGRPC, "/nacos/v1/ns/instance", url.Values{"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}})
 	p := Process{GRPCPort: portOf(overGRPC)}
 	if got := run(t, p, "services", "-s", address); got.code != exitOK || !strings.Contains(got.stdout, "orders") {
@@ -260,7 +263,7 @@ func TestNacosShowsChangesLate(t *testing.T) {
 	}
 	proxy := httputil.NewSingleHostReverseProxy(address)
 	var applied sync.WaitGroup
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			proxy.ServeHTTP(w, r)
 			return
@@ -305,7 +308,7 @@ func TestDeregisterWordless(t *testing.T) {
 		}
 		return nil
 	}
-	front := httptest.NewServer(proxy)
+	front := newFakeServer(t, proxy)
 	t.Cleanup(front.Close)
 	for _, tt := range []struct {
 		args string

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
+	"net/netip"
 	"net/url"
 	"path/filepath"
 	"strings"
@@ -18,7 +18,7 @@ func proxyFor(t *testing.T, s *servertest.Server, prefix, strip string) string {
 	t.Helper()
 	mux := http.NewServeMux()
 	mux.Handle(prefix, http.StripPrefix(strip, httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})))
-	front := httptest.NewServer(mux)
+	front := newFakeServerAt(t, netip.MustParseAddrPort(s.Addr()).Addr().String(), mux)
 	t.Cleanup(front.Close)
 	return front.URL
 }
@@ -36,7 +36,7 @@ func TestOtherPaths(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := servertest.New(t, withLogin, func(c *server.Config) { c.HTTP.ContextPath = tt.context })
+			s := servertest.New(t, servertest.WithOwnHost(), withLogin, func(c *server.Config) { c.HTTP.ContextPath = tt.context })
 			environ := []string{
 				"ROLLCALL_SERVER=" + proxyFor(t, s, tt.forwarded, tt.stripped) + tt.path,
 				"ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE=" + passwordFile(t, testPassword),

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
@@ -26,7 +25,7 @@ func foreign(t *testing.T, server *servertest.Server, password string) string {
 		t.Fatal(err)
 	}
 	proxy := httputil.NewSingleHostReverseProxy(u)
-	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	front := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.Contains(r.URL.Path, remote.OperatorAPI):
 			http.NotFound(w, r)
@@ -130,7 +129,7 @@ func TestRegisterVia(t *testing.T) {
 // TestLoginOfThree: a server that logs in as 3.x alone does.
 func TestLoginOfThree(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/nacos/v3/auth/user/login" && r.FormValue("username") == "alice" && r.FormValue("password") == "secret":
 			_, _ = io.WriteString(w, `{"accessToken":"t0ken","tokenTtl":18000}`)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 func TestSeveralServers(t *testing.T) {
 	t.Parallel()
 	up := servertest.New(t).URL()
-	starting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	starting := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "server is STARTING now, please try again later!", http.StatusServiceUnavailable)
 	}))
 	t.Cleanup(starting.Close)
@@ -66,7 +65,7 @@ func TestLastingCommandsMove(t *testing.T) {
 // TestOtherServer: what is no registry is named so by all commands that clients could give.
 func TestOtherServer(t *testing.T) {
 	t.Parallel()
-	other := httptest.NewServer(http.NotFoundHandler())
+	other := newFakeServer(t, http.NotFoundHandler())
 	t.Cleanup(other.Close)
 	for _, command := range []string{"services", "services --via auto", "instances orders", "watch orders", "register orders 10.0.0.7:80 --beat"} {
 		got := run(t, Process{}, append(strings.Fields(command), "-s", other.URL)...)
@@ -80,7 +79,7 @@ func TestOtherServer(t *testing.T) {
 // said, and is passed over for another.
 func TestSilentServer(t *testing.T) {
 	t.Parallel()
-	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	silent := newFakeServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(silent.Close)
 	up := servertest.New(t).URL()
 	for _, tt := range []struct {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -50,7 +49,7 @@ func TestSession(t *testing.T) {
 		t.Errorf("got %v, %v, %s; want a file with mode 0600 and without the password", info, err, text)
 	}
 
-	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	other := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "" {
 			t.Error("the session was sent to another server")
 		}
