@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
-	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -47,31 +46,37 @@ func (m *Membership) Ask(ctx context.Context, path string, body []byte, except [
 	replies := make([]Reply, len(others))
 	var asking sync.WaitGroup
 	for i, other := range others {
-		asking.Go(func() { replies[i] = askMember(ctx, m.log, &other, path, body) })
+		asking.Go(func() { replies[i] = m.askMember(ctx, &other, path, body) })
 	}
 	asking.Wait()
 	slices.SortFunc(replies, func(a, b Reply) int { return cmp.Compare(a.Server, b.Server) })
 	return replies
 }
 
-func askMember(ctx context.Context, log *state.Log, m *consensus.MemberStatus, path string, body []byte) Reply {
-	r := Reply{ID: m.ID, Server: m.Address}
-	if address, ok := clientAddress(m); ok {
+// answerLimit returns how long a member has to answer. Its silence counts from the start of this
+// server at the earliest, because this server cannot have heard a report before.
+func (m *Membership) answerLimit(other *consensus.MemberStatus) time.Duration {
+	if time.Since(later(other.Seen, m.started)) > memberSilent {
+		return silentTime
+	}
+	return answerTime
+}
+
+func (m *Membership) askMember(ctx context.Context, other *consensus.MemberStatus, path string, body []byte) Reply {
+	r := Reply{ID: other.ID, Server: other.Address}
+	if address, ok := clientAddress(other); ok {
 		r.Server = address
 	}
-	limit := answerTime
-	if time.Since(m.Seen) > memberSilent {
-		limit = silentTime
-	}
+	limit := m.answerLimit(other)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	r.Answer, r.Err = log.Call(ctx, m.ID, path, body)
+	r.Answer, r.Err = m.log.Call(ctx, other.ID, path, body)
 	if call, ok := errors.AsType[*peer.CallError](r.Err); ok {
 		r.Err = errors.New(call.Text)
 	} else if errors.Is(r.Err, context.DeadlineExceeded) {
 		r.Err = fmt.Errorf("it did not answer within %v", limit)
 	} else if errors.Is(r.Err, syscall.ECONNREFUSED) {
-		r.Err = fmt.Errorf("nothing listens at %s", m.Address)
+		r.Err = fmt.Errorf("nothing listens at %s", other.Address)
 	}
 	return r
 }

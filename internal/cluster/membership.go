@@ -20,13 +20,14 @@ const memberSilent = 5 * time.Second
 type Membership struct {
 	self      *naming.Standalone
 	log       *state.Log
+	started   time.Time
 	drainedAt atomic.Pointer[time.Time] // nil if this member is not drained
 }
 
 // NewMembership returns the members of log. This server has no address for clients before
 // [Membership.SetAddress].
 func NewMembership(log *state.Log, clock Clock) *Membership {
-	return &Membership{self: naming.NewStandalone(clock), log: log}
+	return &Membership{self: naming.NewStandalone(clock), log: log, started: time.Now()}
 }
 
 // memberInfo is the data that a member publishes to the others.
