@@ -149,12 +149,8 @@ func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 	return nil
 }
 
-// The names that raft-boltdb and the library use; a test verifies them.
-const (
-	entriesBucket = "logs"
-	valuesBucket  = "conf"
-	termKey       = "CurrentTerm"
-)
+// termKey is the library's name for the current term; a test verifies it.
+const termKey = "CurrentTerm"
 
 // inspectLog reads every entry of the log at path. snapshot is the index of the newest
 // valid snapshot. Gaps before it are allowed: restoring a backup leaves one.

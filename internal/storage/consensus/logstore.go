@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -30,8 +28,8 @@ const entryOverhead = 128
 // retryPersist is the pause between attempts to store a term or a vote.
 const retryPersist = 250 * time.Millisecond
 
-// logStore stores the library's log and its few other values (term, vote) in one bbolt
-// file. It adds three things to raft-boltdb: a checksum for every entry (bbolt has
+// logStore stores the library's log and its few other values (term, vote) in a
+// [logFile]. It adds three things: a checksum for every entry (bbolt has
 // checksums only in its header pages), errors that name the path and the remedy, and
 // retries when the disk is full.
 //
@@ -39,7 +37,7 @@ const retryPersist = 250 * time.Millisecond
 //
 // The library writes from one goroutine and reads from several.
 type logStore struct {
-	bolt    *raftboltdb.BoltStore
+	file    *logFile
 	tail    *tail // nil on a standalone server
 	path    string
 	disk    *diskHealth
@@ -69,31 +67,20 @@ type logStore struct {
 	writeTime atomic.Int64  // their total duration in nanoseconds
 }
 
-// boltOptions returns the options for the log file. The list of free pages is not
-// stored but rebuilt at each start. This makes writes cheaper, since the list can be
-// long after many entries were deleted.
-func boltOptions() *bbolt.Options {
-	return &bbolt.Options{
-		Timeout:        time.Second, // for the lock of the file; the directory is already locked
-		NoFreelistSync: true,
-		FreelistType:   bbolt.FreelistMapType,
-	}
-}
-
 // openLogStore opens the log file, which [inspect] must have checked, or creates it.
 // applied is nil for a standalone server, see [logStore].
 func openLogStore(cfg Config, disk *diskHealth, applied *atomic.Uint64) (*logStore, error) {
 	path := filepath.Join(cfg.Dir, logName)
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(), NoSync: cfg.Simulated})
+	file, err := openLogFile(path, !cfg.Simulated)
 	if err != nil {
 		return nil, datadir.Explain("open", path, err)
 	}
 	if err := datadir.SyncDir(cfg.Dir); err != nil {
-		return nil, errors.Join(err, bolt.Close())
+		return nil, errors.Join(err, file.close())
 	}
-	s := &logStore{bolt: bolt, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied, fault: cfg.DiskFault}
+	s := &logStore{file: file, path: path, disk: disk, onWrite: cfg.OnWrite, applied: applied, fault: cfg.DiskFault}
 	if err := s.openTail(cfg); err != nil {
-		return nil, errors.Join(err, bolt.Close())
+		return nil, errors.Join(err, file.close())
 	}
 	return s, nil
 }
@@ -106,7 +93,7 @@ func (s *logStore) openTail(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	last, err := s.bolt.LastIndex()
+	last, err := s.file.lastIndex()
 	if err != nil {
 		return datadir.Explain("read", s.path, err)
 	}
@@ -145,7 +132,7 @@ func (s *logStore) close() error {
 	if s.tail != nil {
 		err = s.tail.close()
 	}
-	return errors.Join(err, datadir.Explain("close", s.path, s.bolt.Close()))
+	return errors.Join(err, datadir.Explain("close", s.path, s.file.close()))
 }
 
 // recentEntries holds the entries after the newest snapshot, in order and without
@@ -180,7 +167,7 @@ func (s *logStore) FirstIndex() (uint64, error) {
 	if s.tail != nil {
 		newest, _ = s.tail.bounds() // before the log file is read: entries move from the tail to it
 	}
-	first, err := s.bolt.FirstIndex()
+	first, err := s.file.firstIndex()
 	if first == 0 && err == nil {
 		first = newest
 	}
@@ -194,7 +181,7 @@ func (s *logStore) LastIndex() (uint64, error) {
 			return last, nil
 		}
 	}
-	return s.bolt.LastIndex()
+	return s.file.lastIndex()
 }
 
 // GetLog implements [raft.LogStore].
@@ -205,7 +192,7 @@ func (s *logStore) GetLog(index uint64, entry *raft.Log) error {
 	if recent := s.recent.Load(); recent != nil && recent.get(index, entry) {
 		return nil
 	}
-	if err := s.bolt.GetLog(index, entry); err != nil {
+	if err := s.file.read(index, entry); err != nil {
 		return err // unwrapped: the library compares raft.ErrLogNotFound with ==
 	}
 	return unseal(index, entry)
@@ -277,19 +264,17 @@ func (s *logStore) store(entries []*raft.Log, committed uint64) error {
 	// the write returned an error. They must be deleted, or they could follow the new
 	// entries after a restart.
 	if s.stale != 0 {
-		if err := s.bolt.DeleteRange(s.stale, math.MaxUint64); err != nil {
+		if err := s.file.remove(s.stale, math.MaxUint64); err != nil {
 			return err
 		}
 		s.stale = 0
 	}
 	sealed := make([]raft.Log, len(entries))
-	refs := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
 		sealed[i] = *entry
 		sealed[i].Extensions = seal(entry, s.extensions(entry, committed))
-		refs[i] = &sealed[i]
 	}
-	err := s.bolt.StoreLogs(refs)
+	err := s.file.write(sealed)
 	if err != nil {
 		s.stale = entries[0].Index
 	}
@@ -314,7 +299,10 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 			return datadir.Explain("compact", s.path, err)
 		}
 	}
-	remove := func() error { return s.bolt.DeleteRange(first, last) }
+	remove := func() error { return s.file.remove(first, last) }
+	if first <= start && last < end {
+		remove = func() error { return s.file.trim(last) }
+	}
 	if s.tail != nil {
 		return datadir.Explain("compact", s.path, s.tail.deleteFromFile(last, remove))
 	}
@@ -342,7 +330,7 @@ func (s *logStore) replaceBy(at snapshotInfo) error {
 	}
 	s.recent.Store(nil)
 	replace := func() error {
-		return errors.Join(s.bolt.DeleteRange(first, at.index),
+		return errors.Join(s.file.remove(first, at.index),
 			s.store([]*raft.Log{{Index: at.index, Term: at.term, Type: raft.LogNoop}}, at.index))
 	}
 	if s.tail != nil {
@@ -353,19 +341,25 @@ func (s *logStore) replaceBy(at snapshotInfo) error {
 
 // Set implements [raft.StableStore].
 func (s *logStore) Set(key, value []byte) error {
-	return s.persist(func() error { return s.bolt.Set(key, value) })
+	return s.persist(func() error { return s.file.setValue(key, value) })
 }
 
 // Get implements [raft.StableStore].
-func (s *logStore) Get(key []byte) ([]byte, error) { return s.bolt.Get(key) }
+func (s *logStore) Get(key []byte) ([]byte, error) { return s.file.value(key) }
 
 // SetUint64 implements [raft.StableStore].
 func (s *logStore) SetUint64(key []byte, value uint64) error {
-	return s.persist(func() error { return s.bolt.SetUint64(key, value) })
+	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
 // GetUint64 implements [raft.StableStore].
-func (s *logStore) GetUint64(key []byte) (uint64, error) { return s.bolt.GetUint64(key) }
+func (s *logStore) GetUint64(key []byte) (uint64, error) {
+	value, err := s.file.value(key)
+	if err != nil {
+		return 0, err
+	}
+	return binary.BigEndian.Uint64(value), nil
+}
 
 // persist stores a term or a vote. Once the library has started, persist retries until
 // the disk accepts the value, because the library panics if a term cannot be stored,
