@@ -72,7 +72,7 @@ func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
 	if _, wrong := g.wrongPasswords.get(pair); wrong {
 		return User{}, bad
 	}
-	a := attempt{user: user, addr: hostPrefix(c.Address)}
+	a := attempt{user: user, addr: HostPrefix(c.Address)}
 	place := g.fingerprint(user, a.addr.String())
 	_, a.familiar = g.familiar.get(place)
 	if _, right := g.rightPasswords.get(pair); right {

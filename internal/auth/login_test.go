@@ -57,7 +57,7 @@ func TestFailuresOfAnAddress(t *testing.T) {
 	const host, sameHost, otherHost = "2001:db8::1", "2001:db8::2", "2001:db8:0:1::2"
 	wantOK(t, "first login", r.try("root", "root-password", host))
 	for i := range addrFailures { // counted without hashing so many passwords
-		r.throttle.take(attempt{user: User{Name: strconv.Itoa(i)}, addr: hostPrefix(netip.MustParseAddr(host))}, r.time)
+		r.throttle.take(attempt{user: User{Name: strconv.Itoa(i)}, addr: HostPrefix(netip.MustParseAddr(host))}, r.time)
 	}
 	wantReason(t, "a further user", r.try("eve", "eve-password", sameHost), Throttled)
 	wantOK(t, "a user who has logged in from there", r.try("root", "root-password", sameHost))

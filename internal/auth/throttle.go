@@ -49,9 +49,9 @@ type attempt struct {
 	familiar bool
 }
 
-// hostPrefix returns the addresses that count as one client. A host usually has all addresses of
+// HostPrefix returns the addresses that count as one client. A host usually has all addresses of
 // an IPv6 /64.
-func hostPrefix(addr netip.Addr) netip.Prefix {
+func HostPrefix(addr netip.Addr) netip.Prefix {
 	addr = addr.Unmap().WithZone("")
 	bits := addr.BitLen()
 	if addr.Is6() {

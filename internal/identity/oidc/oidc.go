@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -28,9 +29,7 @@ const (
 	// discoveryTime is how long the description and the keys of the provider are cached. Keys are also
 	// read when a token has an unknown one.
 	discoveryTime = 10 * time.Minute
-	// maxRequests is the number of concurrent requests to the provider. Further logins are refused.
-	maxRequests = 32
-	maxAnswer   = 1 << 20 // bytes
+	maxAnswer     = 1 << 20 // bytes
 )
 
 // Provider is the client of a provider.
@@ -39,6 +38,8 @@ type Provider struct {
 	client     *http.Client
 	discovered atomic.Pointer[discovery]
 	discovers  singleflight.Group
+	// Each flow has its own limits, so that a flood of one does not block the other.
+	browsers, devices limiter
 }
 
 // discovery is the description that the provider publishes.
@@ -63,19 +64,14 @@ func New(cfg Config) (p *Provider, err error) {
 	return &Provider{cfg: cfg, client: &http.Client{Transport: &limitedTransport{next: next, timeout: cfg.Timeout}}}, nil
 }
 
-// limitedTransport refuses clear text, and limits the number of requests, their time and the size of
-// answers. It reads and closes each body, because package oauth2 does not close all.
+// limitedTransport refuses clear text, and limits the time of requests and the size of answers.
+// It reads and closes each body, because package oauth2 does not close all.
 type limitedTransport struct {
 	next    http.RoundTripper
 	timeout time.Duration
-	running atomic.Int32
 }
 
 func (t *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	defer t.running.Add(-1)
-	if t.running.Add(1) > maxRequests {
-		return nil, errors.New("too many logins wait for it")
-	}
 	if !isSecure(r.URL) {
 		return nil, errors.New("the URL does not use https")
 	}
@@ -103,7 +99,8 @@ func (p *Provider) RedirectURL() string { return p.cfg.RedirectURL }
 // discover reads the description of the provider.
 func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 	d, err, _ := p.discovers.Do("", func() (any, error) {
-		provider, err := gooidc.NewProvider(gooidc.ClientContext(ctx, p.client), p.cfg.Issuer)
+		// The request serves several callers, so the first must not be able to cancel it.
+		provider, err := gooidc.NewProvider(gooidc.ClientContext(context.WithoutCancel(ctx), p.client), p.cfg.Issuer)
 		if err != nil {
 			return nil, err
 		}
@@ -194,8 +191,13 @@ func (p *Provider) AuthURL(ctx context.Context, state, nonce, verifier string) (
 	return s.oauth.AuthCodeURL(state, gooidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)), nil
 }
 
-// Exchange returns the person for the code that the provider has sent to the redirect URL.
-func (p *Provider) Exchange(ctx context.Context, code, nonce, verifier string) (auth.Person, error) {
+// Exchange returns the person for the code that the provider has sent to the redirect URL. from is the
+// address of the caller, here and in the device flow.
+func (p *Provider) Exchange(ctx context.Context, from netip.Addr, code, nonce, verifier string) (auth.Person, error) {
+	if err := p.browsers.enter(from); err != nil {
+		return auth.Person{}, err
+	}
+	defer p.browsers.leave(from)
 	ctx, s, err := p.open(ctx)
 	if err != nil {
 		return auth.Person{}, err
@@ -208,7 +210,11 @@ func (p *Provider) Exchange(ctx context.Context, code, nonce, verifier string) (
 }
 
 // StartDevice begins a login that the person confirms on another device.
-func (p *Provider) StartDevice(ctx context.Context, verifier string) (*oauth2.DeviceAuthResponse, error) {
+func (p *Provider) StartDevice(ctx context.Context, from netip.Addr, verifier string) (*oauth2.DeviceAuthResponse, error) {
+	if err := p.devices.enter(from); err != nil {
+		return nil, err
+	}
+	defer p.devices.leave(from)
 	ctx, s, err := p.open(ctx)
 	if err != nil {
 		return nil, err
@@ -231,7 +237,11 @@ var (
 )
 
 // PollDevice asks once for the result of [Provider.StartDevice].
-func (p *Provider) PollDevice(ctx context.Context, deviceCode, verifier string) (auth.Person, error) {
+func (p *Provider) PollDevice(ctx context.Context, from netip.Addr, deviceCode, verifier string) (auth.Person, error) {
+	if p.devices.enter(from) != nil {
+		return auth.Person{}, ErrPending // an error would end the login
+	}
+	defer p.devices.leave(from)
 	ctx, s, err := p.open(ctx)
 	if err != nil {
 		return auth.Person{}, err

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -28,6 +29,9 @@ type faultyProvider struct {
 	mu  sync.Mutex
 	key *ecdsa.PrivateKey
 	kid string
+	// held gets a value for each request to /device, which fails when release is closed. Without
+	// held, there is no device flow.
+	held, release chan struct{}
 }
 
 func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
@@ -39,6 +43,10 @@ func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
 		switch code := r.FormValue("code"); {
 		case code == "slow":
 			<-r.Context().Done()
+		case r.URL.Path == "/device":
+			f.held <- struct{}{}
+			<-f.release
+			w.WriteHeader(http.StatusBadGateway)
 		case code == "huge":
 			answer = map[string]any{"access_token": strings.Repeat("x", 2*maxAnswer)}
 		case code == "broken":
@@ -58,6 +66,9 @@ func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
 			answer = map[string]any{
 				"issuer": base, "token_endpoint": base + "/token", "jwks_uri": base + "/keys", "userinfo_endpoint": base + "/userinfo",
 				"id_token_signing_alg_values_supported": []string{"ES256", "HS256", "none"},
+			}
+			if f.held != nil {
+				answer["device_authorization_endpoint"] = base + "/device"
 			}
 		}
 		w.Header().Set("Content-Type", "application/json")
@@ -110,7 +121,7 @@ func open(t *testing.T, cfg Config) *Provider {
 // expect exchanges a code, and checks that the person or the refusal contains want.
 func expect(t *testing.T, p *Provider, code, want string) {
 	t.Helper()
-	person, err := p.Exchange(t.Context(), code, "n", "verifier")
+	person, err := p.Exchange(t.Context(), host(0), code, "n", "verifier")
 	got := fmt.Sprint(person.Name, " ", person.Roles)
 	if refusal, ok := errors.AsType[*auth.Error](err); ok {
 		got = refusal.Reason.String() + ": " + refusal.Text
@@ -163,7 +174,7 @@ func TestProviderFaults(t *testing.T) {
 	p := open(t, cfg)
 	expect(t, p, "broken", unavailable+": it answers 502")
 	expect(t, p, "huge", unavailable)
-	if _, err := p.StartDevice(t.Context(), "verifier"); err == nil || !strings.Contains(err.Error(), "does not offer the device flow") {
+	if _, err := p.StartDevice(t.Context(), host(0), "verifier"); err == nil || !strings.Contains(err.Error(), "does not offer the device flow") {
 		t.Errorf("StartDevice: got %v", err)
 	}
 	other := cfg
@@ -176,6 +187,53 @@ func TestProviderFaults(t *testing.T) {
 	expect(t, p, "x", unavailable)
 	if err := p.Check(t.Context()); err == nil {
 		t.Error("Check found no fault, but the provider is down")
+	}
+}
+
+func host(n int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(n)}) }
+
+func TestDeviceLoginsDoNotBlockOthers(t *testing.T) {
+	t.Parallel()
+	f, cfg := newFaultyProvider(t)
+	f.held, f.release = make(chan struct{}, 2*maxLogins), make(chan struct{})
+	p := open(t, cfg)
+	ctx, release := t.Context(), sync.OnceFunc(func() { close(f.release) })
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer release()
+	// start returns nil once the login waits for the provider.
+	start := func(from netip.Addr) error {
+		refused := make(chan error, 1)
+		running.Go(func() { _, err := p.StartDevice(ctx, from, "verifier"); refused <- err })
+		select {
+		case err := <-refused:
+			return err
+		case <-f.held:
+			return nil
+		}
+	}
+	for n := range maxLogins / maxLoginsPerHost {
+		for range maxLoginsPerHost {
+			if err := start(host(n)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := start(host(n)); !errors.Is(err, &auth.Error{Reason: auth.Throttled}) {
+			t.Fatalf("beyond the share of an address: got %v, want Throttled", err)
+		}
+	}
+	if err := start(host(maxLogins)); !errors.Is(err, &auth.Error{Reason: auth.Unavailable}) {
+		t.Errorf("beyond the total: got %v, want Unavailable", err)
+	}
+	if _, err := p.PollDevice(ctx, host(0), "code", "verifier"); !errors.Is(err, ErrPending) {
+		t.Errorf("a login in progress: got %v, want it to go on", err)
+	}
+	expect(t, p, f.token(t, jwt.SigningMethodES256, f.key, nil), "alice [dev]")
+
+	release()
+	running.Wait()
+	if p.devices.total != 0 || len(p.devices.byHost) != 0 {
+		t.Errorf("logins that have ended are still counted: %d, %v", p.devices.total, p.devices.byHost)
 	}
 }
 

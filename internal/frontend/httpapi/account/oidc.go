@@ -156,7 +156,7 @@ func (a *API) completeBrowserLogin(x *httpd.Exchange, login browserLogin) error 
 	if code := param(x, "error"); code != "" {
 		return oidc.Refused(code, param(x, "error_description"))
 	}
-	person, err := a.providers.OIDC.Exchange(x.Context(), param(x, "code"), login.Nonce, login.Verifier)
+	person, err := a.providers.OIDC.Exchange(x.Context(), x.Client(), param(x, "code"), login.Nonce, login.Verifier)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (a *API) startDeviceLogin(x *httpd.Exchange) (any, error) {
 		return nil, errNoOIDC()
 	}
 	verifier := oauth2.GenerateVerifier()
-	device, err := a.providers.OIDC.StartDevice(x.Context(), verifier)
+	device, err := a.providers.OIDC.StartDevice(x.Context(), x.Client(), verifier)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +259,7 @@ func (a *API) redeem(x *httpd.Exchange) (auth.Admission, error) {
 	if err := a.guard.Unseal(forDevice, param(x, "device"), &device); err != nil {
 		return auth.Admission{}, err
 	}
-	person, err := a.providers.OIDC.PollDevice(x.Context(), device.Code, device.Verifier)
+	person, err := a.providers.OIDC.PollDevice(x.Context(), x.Client(), device.Code, device.Verifier)
 	if err != nil {
 		return auth.Admission{}, err
 	}
