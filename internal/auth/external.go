@@ -25,7 +25,7 @@ const (
 // Person is an account that an identity provider has verified.
 type Person struct {
 	Source string
-	// Subject identifies the account at a provider whose users may choose their names.
+	// Subject identifies the account at the provider. Names need not be unique there, and can be reused.
 	Subject string
 	Name    string
 	Groups  []string // only for messages

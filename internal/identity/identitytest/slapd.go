@@ -58,22 +58,24 @@ suffix dc=example,dc=com
 directory DIR
 access to attrs=userPassword by * auth
 access to dn.subtree=ou=groups,dc=example,dc=com by dn.exact=uid=search,dc=example,dc=com read
+access to dn.exact=uid=dave,dc=example,dc=com attrs=entryUUID by * none
 access to * by users read
 `
 
 // entries returns the content of the directory as LDIF. It also has "o(b)*" (developers), whose name
-// and DN need escapes, and two users named twin.
+// and DN need escapes, and two users named twin, whose cn differs.
 func entries() string {
 	var b strings.Builder
 	b.WriteString("dn: dc=example,dc=com\nobjectClass: domain\ndc: example\n\n")
 	b.WriteString("dn: ou=groups,dc=example,dc=com\nobjectClass: organizationalUnit\nou: groups\n\n")
 	user := func(rdn, name string) {
-		fmt.Fprintf(&b, "dn: %s,dc=example,dc=com\nobjectClass: inetOrgPerson\nuid: %s\ncn: %[2]s\nsn: %[2]s\nmail: %[2]s@example.com\nuserPassword: %s\n\n", rdn, name, Password)
+		_, cn, _ := strings.Cut(rdn, "=")
+		fmt.Fprintf(&b, "dn: %s,dc=example,dc=com\nobjectClass: inetOrgPerson\nuid: %s\ncn: %s\nsn: %[2]s\nmail: %[2]s@example.com\nuserPassword: %[4]s\n\n", rdn, name, cn, Password)
 	}
 	for _, name := range []string{"search", "alice", "root", "carol", "dave", "nacos", "o(b)*", "twin"} {
 		user("uid="+name, name)
 	}
-	user("cn=twin", "twin")
+	user("cn=double", "twin")
 	for group, members := range map[string][]string{"developers": {"alice", "o(b)*"}, "admins": {"root", "nacos"}, "sales": {"carol"}} {
 		fmt.Fprintf(&b, "dn: cn=%s,ou=groups,dc=example,dc=com\nobjectClass: groupOfNames\ncn: %[1]s\n", group)
 		for _, name := range members {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -235,7 +236,8 @@ const noAttributes = "1.1"
 func (d *Directory) findUser(conn *goldap.Conn, name string) (*goldap.Entry, error) {
 	filter := fill(d.cfg.userFilter(), name, "")
 	found, err := conn.Search(&goldap.SearchRequest{
-		BaseDN: d.cfg.Base, Scope: goldap.ScopeWholeSubtree, Filter: filter, SizeLimit: 2, Attributes: []string{d.cfg.UserAttribute},
+		BaseDN: d.cfg.Base, Scope: goldap.ScopeWholeSubtree, Filter: filter, SizeLimit: 2,
+		Attributes: []string{d.cfg.UserAttribute, standardID, activeDirectoryID},
 	})
 	switch {
 	case goldap.IsErrorWithCode(err, goldap.LDAPResultSizeLimitExceeded), err == nil && len(found.Entries) > 1:
@@ -246,6 +248,18 @@ func (d *Directory) findUser(conn *goldap.Conn, name string) (*goldap.Entry, err
 		return nil, auth.Refusal(auth.BadCredentials, "no entry below %q matches %s", d.cfg.Base, filter)
 	}
 	return found.Entries[0], nil
+}
+
+// The attributes that identify an entry, also after it was moved or renamed.
+const (
+	standardID        = "entryUUID" // RFC 4530
+	activeDirectoryID = "objectGUID"
+)
+
+// subject returns the ID of an entry, or its DN if the directory shows no ID.
+func subject(entry *goldap.Entry) string {
+	return strings.ToLower(cmp.Or(
+		entry.GetEqualFoldAttributeValue(standardID), hex.EncodeToString(entry.GetEqualFoldRawAttributeValue(activeDirectoryID)), entry.DN))
 }
 
 // describe returns the person of an entry, with its groups. The name is spelled as in the
@@ -263,7 +277,7 @@ func (d *Directory) describe(conn *goldap.Conn, entry *goldap.Entry, login strin
 	if err != nil {
 		return auth.Person{}, fmt.Errorf("search for groups below %q: %w", base, err)
 	}
-	person := auth.Person{Source: auth.SourceLDAP, Name: name}
+	person := auth.Person{Source: auth.SourceLDAP, Subject: subject(entry), Name: name}
 	var groups []*goldap.DN
 	for _, group := range found.Entries {
 		dn, err := goldap.ParseDN(group.DN)

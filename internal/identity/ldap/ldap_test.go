@@ -82,6 +82,30 @@ func TestVerify(t *testing.T) {
 	}
 }
 
+func TestEntriesWithOneNameAreTwoAccounts(t *testing.T) {
+	t.Parallel()
+	cfg := identitytest.StartLDAP(t).Config
+	cfg.UserFilter = "(cn={user})"
+	d := open(t, cfg)
+	verify := func(login string) auth.Person {
+		p, err := d.Verify(t.Context(), login, identitytest.Password)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	first, second := verify("twin"), verify("double")
+	if first.Name != second.Name || first.Subject == second.Subject || first.Subject != verify("TWIN").Subject {
+		t.Errorf("got %+v and %+v, want one name and a subject for each entry", first, second)
+	}
+	if strings.Contains(first.Subject, "dc=") {
+		t.Errorf("the subject %q would change when the entry is moved", first.Subject)
+	}
+	if got, want := verify("dave").Subject, "uid=dave,dc=example,dc=com"; got != want {
+		t.Errorf("without a readable ID: got the subject %q, want %q", got, want)
+	}
+}
+
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	server := identitytest.StartLDAP(t)
