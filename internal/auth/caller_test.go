@@ -93,6 +93,8 @@ func TestTokensOfNacos(t *testing.T) {
 	check("an administrator", root, Access{Action: Write, Resource: Resource{Kind: KindConfig}}, 0)
 	check("administration", root, Access{Action: Read, Resource: Resource{Kind: KindAdmin}}, Forbidden)
 	check("an unknown user", token(jwt.SigningMethodHS256, secret, "bob"), readDev, BadToken)
+	apply(t, r.dir, &SyncUser{Name: "bob", Source: SourceOIDC, Roles: []string{AdminRole}})
+	check("an external user", token(jwt.SigningMethodHS256, secret, "bob"), readDev, BadToken)
 	check("another key", token(jwt.SigningMethodHS256, "other", "eve"), readDev, BadToken)
 	apply(t, r.dir, &RevokeTokens{Name: "eve"})
 	check("after a logout", eve, readDev, BadToken)
