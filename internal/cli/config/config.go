@@ -66,6 +66,8 @@ type session struct {
 	colour  bool
 	nacos   bool        // set once the server has turned out to lack the operator API
 	sdk     *sdk.Client // for Nacos; nil until it is needed
+
+	warnedTruncated bool // see [session.warnTruncated]
 }
 
 // command completes cmd with the flags that all commands for configurations have.

@@ -317,6 +317,9 @@ func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, e
 		return nil, err
 	}
 	r.status = status
+	if len(status.Listeners) < status.Total {
+		r.warnTruncated()
+	}
 	r.cohorts.addStatus(&status, time.Now())
 	if v := liveVersion(status.Config, rolloutRelease); v != nil && r.since == 0 {
 		r.since = v.Time

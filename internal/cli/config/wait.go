@@ -26,6 +26,8 @@ type delivery struct {
 	Unanswered []opsv1.Unanswered     `json:"unanswered,omitempty"`
 	// Lost counts the listeners that went away while they were behind. Listeners and Behind include them.
 	Lost int `json:"lost,omitempty"`
+	// Truncated is set if there are too many listeners to notice lost ones.
+	Truncated bool `json:"truncated,omitempty"`
 }
 
 // listenerList is a status that knows whether it lacks listeners because of the size of a page.
@@ -69,6 +71,14 @@ func (known stragglers) update(list *listenerList) (lost int) {
 	return len(gone)
 }
 
+// warnTruncated says, once, that a list of listeners was longer than a page.
+func (s *session) warnTruncated() {
+	if !s.warnedTruncated {
+		s.warnedTruncated = true
+		s.note("warning: there are more than 10,000 listeners, so clients that stop listening are not noticed")
+	}
+}
+
 // maxBehind limits the listeners that a failed wait names.
 const maxBehind = 100
 
@@ -107,9 +117,12 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		var status *opsv1.ConfigStatus
 		list, err := s.listenersOf(ctx, outcomes)
 		if err == nil {
+			if list.truncated {
+				s.warnTruncated()
+			}
 			lost := known.update(list)
 			status = &list.ConfigStatus
-			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost}
+			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost, Truncated: list.truncated}
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
 		}
 		_, replaced := errors.AsType[replacedError](err)
