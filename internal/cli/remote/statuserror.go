@@ -18,8 +18,12 @@ const OperatorAPI = "/rollcall/v1"
 // reasonHeader is the header in which Rollcall explains why it refuses a request.
 const reasonHeader = "X-Rollcall-Reason"
 
-// shownText limits the length of a server's error text, in columns.
-const shownText = 400
+// Limits of a server's error text, in columns. Errors of the operator API are written for people and
+// may list all valid values. Others can be stack traces.
+const (
+	shownText         = 400
+	shownOperatorText = 2 << 10
+)
 
 // StatusError is an answer with an error status.
 type StatusError struct {
@@ -35,7 +39,11 @@ func (e *StatusError) Error() string {
 	c := cmp.Or(e.client, &Client{})
 	status := strings.TrimSpace(fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status)))
 	text, known := e.reason()
-	text = table.Cut(table.Printable(strings.TrimRight(strings.Join(strings.Fields(cmp.Or(e.why, text)), " "), ".;")), shownText)
+	limit := shownText
+	if known && strings.HasPrefix(e.path, OperatorAPI) {
+		limit = shownOperatorText
+	}
+	text = table.Cut(table.Printable(strings.TrimRight(strings.Join(strings.Fields(cmp.Or(e.why, text)), " "), ".;")), limit)
 	byRollcall := e.why != "" // and not by a proxy
 	switch {
 	case !known && e.noOperatorAPI():

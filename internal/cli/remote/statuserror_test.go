@@ -34,6 +34,17 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestOnlyErrorsOfOtherAPIsAreCut(t *testing.T) {
+	t.Parallel()
+	text := "kind: it is none of " + strings.Repeat("registered, ", 50) + "removed"
+	for path, whole := range map[string]bool{OperatorAPI + "/history": true, "/nacos/v1/ns/instance": false} {
+		e := &StatusError{path: path, Status: http.StatusBadRequest, text: `{"error":"` + text + `"}`}
+		if got := e.Error(); (got == text) != whole {
+			t.Errorf("%s: got %q", path, got)
+		}
+	}
+}
+
 // htmlNotFound is the page of a web server for an unknown path.
 const htmlNotFound = `<!doctype html><html lang="en"><head><title>HTTP Status 404 – Not Found</title></head></html>`
 
