@@ -201,7 +201,9 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 	if err := s.readBeta(ctx, d, key.Key, tenant, c); err != nil {
 		return Config{}, err
 	}
-	return c, s.readTagged(ctx, d, key.Key, tenant, c, hint)
+	err = s.readTagged(ctx, d, key.Key, tenant, c, hint)
+	c.Copied = c.Copied && len(releases(c, hint)) == 1 // Nacos does not say who began or ended a gray release
+	return c, err
 }
 
 // readBeta adds the beta release to c, if there is one.

@@ -65,9 +65,9 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		return Config{}, err
 	}
 	if err != nil || answer.Change == opsv1.ConfigDeleted {
-		last, err := s.rollcallVersions(ctx, key, 1)
-		return Config{Edited: len(last) > 0 && last[0].Author.Source != copySource}, err
+		return s.withLastAuthor(ctx, key, Config{})
 	}
+	newest := answer.Version
 	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource}
 	if answer.Gray == nil {
 		c.Versions[""] = versionOf(&answer.ConfigVersion)
@@ -83,9 +83,23 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		}
 		c.Versions[name] = versionOf(&gray.ConfigVersion)
 		c.Copied = c.Copied && gray.Author.Source == copySource
+		newest = max(newest, gray.Version)
+	}
+	if c.Copied && answer.Newest > newest { // the last change has ended a gray release
+		return s.withLastAuthor(ctx, key, c)
 	}
 	c.Edited = !c.Copied
 	return c, nil
+}
+
+// withLastAuthor sets Copied and Edited by the newest version, which c does not contain.
+func (s *Server) withLastAuthor(ctx context.Context, key Key, c Config) (Config, error) {
+	last, err := s.rollcallVersions(ctx, key, 1)
+	if len(last) > 0 {
+		c.Copied = last[0].Author.Source == copySource
+		c.Edited = !c.Copied
+	}
+	return c, err
 }
 
 // rollcallVersions returns the newest versions without their contents.

@@ -294,9 +294,9 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 		m.agree(key, e, want, have)
 		return nil, "", nil
 	}
-	switch edited, err := m.isEdited(ctx, key, e, want, have); {
+	switch edited, side, err := m.isEdited(ctx, key, e, want, have); {
 	case err != nil:
-		return &m.from, "", err
+		return side, "", err
 	case edited:
 		return &m.to, describeConflict(want, have), nil
 	}
@@ -351,29 +351,54 @@ func (m *Configs) agree(key admin.Key, e *entry, source, receiver admin.Config) 
 }
 
 // isEdited reports whether somebody has changed the receiver's configuration. If the mirror has not
-// seen both sides agree, the servers tell: by the author of the last change, or because the history
-// of the source has the receiver's content. A copy that the source never had counts as edited, since
-// it was imported from another server.
-func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, want, have admin.Config) (bool, error) {
+// seen both sides agree, the servers tell: by the author of the last change, or by their histories.
+// A copy that the source never had counts as edited, since it was imported from another server.
+// With an error it returns the side that failed.
+func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, want, have admin.Config) (bool, *ConfigSide, error) {
 	m.mu.Lock()
 	agreed := e.agreed
 	m.mu.Unlock()
 	switch {
 	case agreed:
-		return !isBetween(have, e.receiver, e.source), nil
+		return !isBetween(have, e.receiver, e.source), nil, nil
 	case have.Copied && want.Exists():
-		return false, nil
-	case !have.Exists():
-		return have.Edited, nil
+		return false, nil, nil
 	}
-	past, err := m.from.Store.History(ctx, key)
-	if admin.Refused(err) {
-		return true, nil
+	ours, err := m.to.Store.History(ctx, key)
+	switch {
+	case admin.Refused(err):
+		return have.Exists() || have.Edited, nil, nil
+	case err != nil || !have.Exists() && len(ours) == 0:
+		return false, &m.to, err
 	}
-	if have.Copied {
-		return len(past) == 0, err
+	theirs, err := m.from.Store.History(ctx, key)
+	switch {
+	case admin.Refused(err):
+		return true, nil, nil
+	case have.Copied:
+		return len(theirs) == 0, &m.from, err
+	default:
+		return !isBehind(have, ours, want, theirs), &m.from, err
 	}
-	return len(have.Versions) > 1 || !slices.ContainsFunc(past, func(v admin.Version) bool { return v.Content == have.Versions[""].Content }), err
+}
+
+// isBehind reports whether a receiver has only missed changes of the source: the source had its
+// content, and the receiver never had one of those that followed. After a rollback, only the first
+// is true. ours and theirs are the histories, in which a deletion is an empty content. They do not
+// tell who has changed attributes or gray releases.
+func isBehind(have admin.Config, ours []admin.Version, want admin.Config, theirs []admin.Version) bool {
+	content := have.Versions[""].Content
+	if content == want.Versions[""].Content || slices.ContainsFunc(admin.Changed(have, want), func(name string) bool { return name != "" }) {
+		return false
+	}
+	later := map[string]bool{want.Versions[""].Content: true}
+	for _, v := range slices.Backward(theirs) {
+		if v.Content == content {
+			return !slices.ContainsFunc(ours, func(v admin.Version) bool { return later[v.Content] })
+		}
+		later[v.Content] = true
+	}
+	return false
 }
 
 func describeConflict(want, have admin.Config) string {

@@ -39,7 +39,9 @@ func (s *memoryStore) set(entries string) {
 	defer s.mu.Unlock()
 	for entry := range strings.FieldsSeq(entries) {
 		name, content, _ := strings.Cut(entry, "=")
-		s.past[name] = append(s.past[name], admin.Version{Content: s.contents[name]})
+		if before := s.contents[name]; before != "" || s.past[name] != nil {
+			s.past[name] = append(s.past[name], admin.Version{Content: before, Deleted: before == ""})
+		}
 		if s.contents[name] = content; content == "" {
 			delete(s.contents, name)
 		}
@@ -213,4 +215,22 @@ func TestConfigsOutliveFaultsOfTheSource(t *testing.T) {
 		r.source.set(all)
 		r.after(time.Minute, all)
 	})
+}
+
+// A rollback gives the receiver a content that the source had, too.
+func TestConfigsKeepRollbacksAfterRestart(t *testing.T) {
+	for name, c := range map[string]struct{ source, receiver, want, conflict string }{
+		"rolled back":                 {"a=1 a=2", "a=1 a=2 a=1", "a=1", "a"},
+		"and the source has gone on":  {"a=1 a=2 a=3", "a=1 a=2 a=1", "a=1", "a"},
+		"to before the import":        {"a=1 a=2", "a=2 a=1", "a=1", "a"},
+		"and deleted at the source":   {"a=1 a=2 a=", "a=1 a=2 a=1", "a=1", "a"},
+		"restored after its deletion": {"a=1 a=", "a=1 a= a=1", "a=1", "a"},
+		"deleted":                     {"a=1", "a=1 a=", "", "a"},
+		"rolled back on both sides":   {"a=1 a=2 a=1 a=3", "a=1 a=2 a=1", "a=3", ""},
+		"created again at the source": {"a=1 a= a=2", "a=1 a=", "a=2", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testConfigs(t, c.source, c.receiver, func(r *configRig) { r.after(time.Minute, c.want, strings.Fields(c.conflict)...) })
+		})
+	}
 }
