@@ -252,3 +252,33 @@ func TestImportKeepsServiceSettings(t *testing.T) {
 	target.want(target.from+" --overwrite", exitOK, "imported 1 service")
 	target.want("service orders --json", exitOK, `"protectThreshold":0.3`)
 }
+
+// A repeated import names what it brings back, and keeps what was set in Rollcall.
+func TestRepeatedImport(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	source := &importTarget{t: t, login: []string{"--server", from.Addr()}}
+	target := &importTarget{t, []string{"--server", to.Addr()}, "import --from " + from.Addr()}
+	post(t, from, "/nacos/v1/console/namespaces", url.Values{"customNamespaceId": {"dev"}, "namespaceName": {"Development"}})
+	post(t, from, "/nacos/v1/ns/service", url.Values{"serviceName": {"orders"}})
+	source.want("switches set clientBeatInterval 7000", exitOK)
+	target.want(target.from, exitOK, "namespace dev created", "switch clientBeatInterval changed: 5000 instead of 7000")
+
+	target.want("switches set clientBeatInterval 9000", exitOK)
+	target.want("switches set pushEnabled false", exitOK)
+	target.want("namespaces rename dev --name Trials", exitOK)
+	target.want("service delete orders", exitOK)
+	target.want(target.from, exitFailed, "service public/DEFAULT_GROUP/orders created", "imported 1 service\n",
+		"switch clientBeatInterval: 9000 instead of 7000, and has its own", "switch pushEnabled:", "namespace dev: differs")
+	target.want("namespaces", exitOK, "Trials")
+	target.want(target.from+" --overwrite", exitOK, "imported 1 namespace, 2 switches")
+}
+
+// Ending a gray release is an edit, although the normal version stays as it was imported.
+func TestImportKeepsEndedGrayRelease(t *testing.T) {
+	t.Parallel()
+	to := newImportTarget(t, recordedNacos(t, "1.4.8", nil))
+	to.want(to.from, exitOK)
+	to.want("config abort app.yaml -n shop", exitOK)
+	to.want(to.from, exitFailed, "app.yaml: differs in gray release beta, and was edited in")
+}

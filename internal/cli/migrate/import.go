@@ -39,13 +39,13 @@ func ImportCommand(p *program.Process) *cobra.Command {
 persistent instances, configurations with their gray releases, users, roles,
 permissions and switches. Instances of running clients come with "rollcall mirror".
 
-An import can be interrupted and repeated. It deletes nothing, and keeps
-configurations and settings of services that were edited in Rollcall. It names
-whatever it leaves out, and then exits with 1.
+An import can be interrupted and repeated. It deletes nothing, and keeps the
+configurations, settings and switches that were edited in Rollcall. It lists what it
+creates or changes. It also names whatever it leaves out, and then exits with 1.
 
-A repeat brings back the users, roles, permissions, namespaces, services and
-persistent instances that were deleted in Rollcall, and resets the switches.
-"--skip accounts,switches" keeps the accounts and switches as they are.
+A repeat creates the users, roles, permissions, namespaces, services and persistent
+instances again that were deleted in Rollcall. "--skip accounts" keeps the accounts as
+they are.
 
 --verify changes nothing. It lists the differences and the clients that still use the
 other registry, and exits with 0 only if there are none. docs/moving.md describes a
@@ -65,7 +65,7 @@ whole move.`,
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be imported, and change nothing.")
 	flags.BoolVar(&f.verify, "verify", false, "Check whether the other registry can be switched off, and change nothing.")
 	flags.BoolVar(&f.options.History, "history", false, "Also import the old versions of configurations that are new to Rollcall.")
-	flags.BoolVar(&f.options.Overwrite, "overwrite", false, "Replace configurations, instances and service settings that were edited in Rollcall.")
+	flags.BoolVar(&f.options.Overwrite, "overwrite", false, "Replace configurations, instances, settings and switches that were edited in Rollcall.")
 	flags.StringSliceVar(&f.options.Skip, "skip", nil, "The `parts` to leave out, with commas: services, configs, accounts, switches.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runImport(ctx, c, f) })
 }
@@ -179,6 +179,16 @@ func summarize(report transfer.Report) summary {
 
 func (f *importFlags) print(w io.Writer, report *transfer.Report) {
 	if f.options.Mode == transfer.Import {
+		for n, item := range report.Changes {
+			if n == 0 {
+				table.Row(w, "KIND", "NAME", "IN ROLLCALL")
+			}
+			if item.Missing() {
+				table.Row(w, item.Kind, item.Name, "created")
+			} else {
+				table.Row(w, item.Kind, item.Name, "changed: "+item.Detail)
+			}
+		}
 		fmt.Fprintln(w, "imported "+listCounts(changesByKind(report)))
 		return
 	}

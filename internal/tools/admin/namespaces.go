@@ -86,8 +86,19 @@ func (s *Server) PutNamespace(ctx context.Context, n Namespace, exists bool) err
 	return s.submit(ctx, http.MethodPost, operatorAPI+"/namespaces", with(form, "id", n.ID))
 }
 
-// Switches returns the switches that affect clients or probes, with their values as JSON. r-nacos
-// has none.
+// DefaultSwitches returns the switches that affect clients or probes, with Rollcall's defaults as
+// JSON.
+func DefaultSwitches() map[string]string {
+	return map[string]string{
+		"clientBeatInterval": "5000", "defaultCacheMillis": "3000", "defaultPushCacheMillis": "10000", "checkTimes": "3",
+		"healthCheckEnabled": "true", "pushEnabled": "true", "lightBeatEnabled": "true", "defaultInstanceEphemeral": "true",
+		"httpHealthParams":  `{"factor":0.85,"max":5000,"min":500}`,
+		"tcpHealthParams":   `{"factor":0.75,"max":5000,"min":1000}`,
+		"mysqlHealthParams": `{"factor":0.65,"max":3000,"min":2000}`,
+	}
+}
+
+// Switches returns the current values of the switches in [DefaultSwitches]. r-nacos has none.
 func (s *Server) Switches(ctx context.Context) (map[string]string, error) {
 	d, err := s.dialect(ctx)
 	if err != nil || d == rnacos {
@@ -102,10 +113,7 @@ func (s *Server) Switches(ctx context.Context) (map[string]string, error) {
 		return nil, err
 	}
 	switches := make(map[string]string)
-	for _, name := range []string{
-		"clientBeatInterval", "defaultCacheMillis", "defaultPushCacheMillis", "healthCheckEnabled", "pushEnabled", "checkTimes",
-		"lightBeatEnabled", "defaultInstanceEphemeral", "httpHealthParams", "tcpHealthParams", "mysqlHealthParams",
-	} {
+	for name := range DefaultSwitches() {
 		if value, ok := all[name]; ok {
 			switches[name] = asJSON(value)
 		}

@@ -43,7 +43,7 @@ type Options struct {
 	Skip       []string
 	// History also imports the old versions of configurations.
 	History bool
-	// Overwrite replaces configurations, overrides and settings of services that were edited in the target.
+	// Overwrite replaces configurations, overrides and settings that were edited in the target.
 	Overwrite bool
 	// OwnApp is the application name of the mirror, which does not count as a client.
 	OwnApp string
@@ -74,6 +74,9 @@ type Item struct {
 	Name   string `json:"name"`
 	Detail string `json:"detail"`
 }
+
+// Missing reports whether the target does not have the object at all.
+func (i Item) Missing() bool { return i.Detail == missing }
 
 // Report is the result of [Run].
 type Report struct {
@@ -241,11 +244,13 @@ func (r *run) namespaces(ctx context.Context) (ids []string, err error) {
 			continue
 		}
 		item := Item{KindNamespace, n.ID, missing}
-		exists := slices.ContainsFunc(ours, func(o admin.Namespace) bool { return o.ID == n.ID && o.Listed })
+		at := slices.IndexFunc(ours, func(o admin.Namespace) bool { return o.ID == n.ID && o.Listed })
+		exists := at >= 0
 		if exists {
 			item.Detail = "differs in name or description"
 		}
-		if err := r.mend(item, func() error { return r.to.PutNamespace(ctx, n, exists) }); err != nil {
+		customized := exists && ours[at] != admin.Namespace{ID: n.ID, Name: n.ID, Listed: true}
+		if err := r.mendSettings(item, customized, func() error { return r.to.PutNamespace(ctx, n, exists) }); err != nil {
 			return nil, err
 		}
 	}
@@ -265,7 +270,7 @@ func (r *run) switches(ctx context.Context, _ []string) error {
 	for name, value := range theirs {
 		if ours[name] != value {
 			item := Item{KindSwitch, name, fmt.Sprintf("%s instead of %s", ours[name], value)}
-			if err := r.mend(item, func() error { return r.to.SetSwitch(ctx, name, value) }); err != nil {
+			if err := r.mendSettings(item, ours[name] != admin.DefaultSwitches()[name], func() error { return r.to.SetSwitch(ctx, name, value) }); err != nil {
 				return err
 			}
 		}
