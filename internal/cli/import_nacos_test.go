@@ -206,12 +206,17 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	target := &importTarget{t, []string{"--server", to.Addr()}, "mirror --via http --namespace dev --from " + from.Addr()}
 	target.want(target.from+" --dry-run", exitOK, "dev/DEFAULT_GROUP/orders", "stays out of service", "not mirrored: prod;")
 	post(t, to, "/nacos/v1/ns/instance", instance("dev", "true"))
+	waiting := instance("dev", "false")
+	waiting.Set("port", "81")
+	post(t, from, "/nacos/v1/ns/instance", waiting)
 	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
 	defer m.interrupt()
-	eventually(t, "the instance is disabled", func() bool {
-		return strings.Contains(m.stderr.String(), "out of service stays so")
+	eventually(t, "the instance and the copy are disabled", func() bool {
+		return strings.Count(m.stderr.String(), "is out of service stays so") >= 2
 	})
-	target.want("list -n dev --json", exitOK, `"disabled":1`)
+	waiting.Set("enabled", "true")
+	post(t, to, "/nacos/v1/ns/instance", waiting) // it is not in service for a moment
+	target.want("list -n dev --json", exitOK, `"disabled":2`)
 }
 
 func TestImportNamesListedButAbsentConfig(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 // overrideChange returns the change of an instance's override that results from an
 // operator's change. A field is overridden if its new value differs from the client's
 // registration; otherwise its override ends. If the instance does not exist, every field
-// counts as different.
+// counts as different. So does taking a copy of `rollcall mirror` out of service, which is meant
+// for the client that will replace the copy.
 func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceKey, change *Change) (registry.OverrideChange, error) {
 	base := c.store.Registered(key, target)
 	there := base != nil
@@ -20,10 +21,10 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	earlier, _ := c.store.Override(key, target)
 	e := registry.OverrideChange{Target: target}
 	if w := change.Weight; w != nil {
-		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && *w == base.Weight)
+		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && *w == base.Weight && (*w > 0 || !base.IsCopy()))
 	}
 	if on := change.Enabled; on != nil {
-		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, there && *on == base.Enabled)
+		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, there && *on == base.Enabled && (*on || !base.IsCopy()))
 	}
 	if app := change.App; app != nil {
 		setField(&e, registry.FieldApp, &e.Set.App, app, earlier.App, there && *app == base.App)

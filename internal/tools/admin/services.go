@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -261,20 +260,6 @@ func (s *Server) changeInstance(ctx context.Context, method string, name sdk.Ser
 
 // InService reports whether an instance may get calls: it is enabled and has a weight.
 func InService(i *sdk.Instance) bool { return i.Enabled && i.Weight > 0 }
-
-// TakeOut makes Rollcall keep an instance out of service as i is: disabled, with weight 0, or both.
-// Its other values remain those of its client.
-func (s *Server) TakeOut(ctx context.Context, name sdk.Service, i sdk.Instance) error {
-	form := values("namespace", cmp.Or(name.Namespace, Public), "group", name.Group, "service", name.Name,
-		"instance", net.JoinHostPort(strings.Trim(i.IP, "[]"), strconv.Itoa(int(i.Port)))+"/"+i.Cluster)
-	if !i.Enabled {
-		form.Set("enabled", "false")
-	}
-	if i.Weight <= 0 {
-		form.Set("weight", "0")
-	}
-	return s.submit(ctx, http.MethodPatch, operatorAPI+"/instances", form)
-}
 
 // IsCopy reports whether `rollcall mirror` has marked an instance as its copy.
 func IsCopy(i *sdk.Instance) bool { return i.Metadata[sdk.MirroredFrom] != "" }

@@ -20,7 +20,10 @@ type Catalog interface {
 	Register(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Update(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Deregister(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
-	TakeOut(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	// Only Rollcall has the following calls.
+	Override(ctx context.Context, s rollcall.Service, i rollcall.Instance, o admin.Override) error
+	EndOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	HasOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
 }
 
 const (
@@ -53,18 +56,19 @@ func (m *Mirror) hasCatalogs() bool { return m.sides[0].Catalog != nil && m.side
 func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
 	p.mu.Lock()
 	p.pushed[side] = time.Now()
-	ask := len(u.Removed) > 0 || p.catalog[side] != nil
+	ask := len(u.Removed) > 0 || p.catalog[side] != nil || side == 0 && (p.showsOverride(u.Added) || p.showsOverride(u.Changed))
 	p.mu.Unlock()
 	for i := range u.Snapshot.All() {
 		ask = ask || !i.Ephemeral || !admin.InService(i)
 	}
 	m.queue.add(p.service)
-	arrived := side == 1 && slices.ContainsFunc(u.Added, func(i *rollcall.Instance) bool { return !admin.IsCopy(i) })
+	isOriginal := func(i *rollcall.Instance) bool { return !admin.IsCopy(i) }
+	arrived := side == 1 && (slices.ContainsFunc(u.Added, isOriginal) || slices.ContainsFunc(u.Changed, isOriginal))
 	if ask || arrived { // the old registry may have an instance that has arrived as disabled
 		m.reads.add(p.service)
 	}
 	if arrived { // or it may apply an override to the copy
-		m.reads.addAfter(p.service, settleTime)
+		m.reads.addAfter(p.service, time.Second)
 	}
 }
 
@@ -76,6 +80,7 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 	}
 	began := time.Now()
 	var lists [2]listing
+	var old []rollcall.Instance
 	for side, s := range m.sides {
 		instances, err := s.Catalog.Instances(ctx, service)
 		if err != nil {
@@ -86,13 +91,17 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 			}
 			return
 		}
+		if side == 0 {
+			old = instances
+		}
 		lists[side] = make(listing, len(instances))
 		for n := range instances {
 			lists[side].add(&instances[n])
 		}
 	}
 	problems := m.syncPersistent(ctx, p, lists, began)
-	problems = append(problems, m.carryOverrides(ctx, p, lists)...)
+	problems = append(problems, m.updateHolds(ctx, p, lists)...)
+	problems = append(problems, m.carryOverrides(ctx, p, old, lists[1])...)
 	m.problems.set(p.topic(topicCatalog), problems...)
 	if pause := p.keepCatalogs(m, lists, began); pause > 0 {
 		m.reads.addAfter(service, pause)
@@ -105,7 +114,7 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hidden, late := false, false
+	hidden, late := len(p.holds) > 0, false
 	for side, list := range lists {
 		overHTTP := m.sides[side].overHTTP.Load()
 		hidden = hidden || len(p.records) > 0 && overHTTP
@@ -125,7 +134,7 @@ func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause
 		late = late || overHTTP && enabled != len(watched)
 	}
 	p.catalog, p.catalogRead = [2]listing{}, began
-	if hidden || late || len(p.takenOut) > 0 {
+	if hidden || late {
 		p.catalog = lists
 	}
 	switch {
@@ -155,42 +164,9 @@ func (p *pair) complete(side int, originals listing, overHTTP bool) {
 			originals[a] = i
 		}
 	}
-}
-
-// carryOverrides keeps instances out of service when their clients move. If the old registry lists
-// an address as disabled or with weight 0, and its client registers it with the new one as usual,
-// an operator has decided that. The mirror repeats the decision once, so it can be undone there.
-func (m *Mirror) carryOverrides(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
-	takenOut := make(map[address]bool)
-	for a, old := range lists[0] {
-		if !old.Ephemeral || admin.InService(old) {
-			continue
-		}
-		moved := lists[1][a]
-		p.mu.Lock()
-		carried, c := p.takenOut[a], p.copies[0][a]
-		p.mu.Unlock()
-		switch {
-		case moved == nil || admin.IsCopy(moved):
-		case carried || !admin.InService(moved):
-			carried = true
-		case admin.IsCopy(old) && (c == nil || !admin.InService(&c.instance) || time.Since(c.since) < settleTime):
-			m.reads.addAfter(p.service, settleTime) // the list may show an earlier state of the copy
-		default:
-			err := m.sides[1].Catalog.TakeOut(ctx, p.service, *old)
-			if carried = err == nil; carried {
-				m.log.Info("an instance that was out of service stays so", "service", p.service.String(), "instance", old.Addr(), "registry", m.sides[1].Name)
-			} else {
-				problems = append(problems, Problem{p.service.String(), old.Addr(), m.sides[1].Name, "cannot take it out of service: " + err.Error()})
-				m.reads.addAfter(p.service, hiddenPeriod)
-			}
-		}
-		takenOut[a] = carried
+	if side == 0 {
+		p.addHolds(originals)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.takenOut = takenOut
-	return problems
 }
 
 // survey compares the numbers of instances in the catalogs with those that the mirror knows, until

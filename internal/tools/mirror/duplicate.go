@@ -6,6 +6,7 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // settleTime is how long a registry may take to list a change. Nacos pushes changes after
@@ -21,11 +22,16 @@ const settleTime = 3 * time.Second
 // While the duplicate looks like the original, the mirror cannot see whether the original has
 // left. After Config.MoveTime it becomes a copy, which names its origin.
 type duplicate struct {
-	registration *rollcall.Registration
-	since        time.Time
-	moved        rollcall.Instance // the instance in the new registry
-	becomes      rollcall.Instance // what it was changed to, if marked
-	marked       time.Time         // since when it is a copy; zero before
+	copied
+	began  time.Time
+	moved  rollcall.Instance // the instance in the new registry
+	marked time.Time         // since when it is a copy; zero before
+}
+
+// set changes the registration. It does not wait for the server.
+func (d *duplicate) set(instance rollcall.Instance) {
+	d.instance, d.since = instance, time.Now()
+	_ = d.registration.Update(ended(), valuesOf(&instance)) // the error says that it goes on in the background
 }
 
 // updateDuplicates adds, changes and removes the duplicates of a service. It deletes from
@@ -56,7 +62,7 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]lis
 			}
 		}
 		for a, s := range p.duplicates[side] {
-			if rest := settleTime - now.Sub(s.since); there[a] == nil && rest > 0 {
+			if rest := settleTime - now.Sub(s.began); there[a] == nil && rest > 0 {
 				// The copy in the new registry is being removed. If it was sent again together
 				// with other instances, it may hide the original there for a moment.
 				wait(side, a, rest)
@@ -81,10 +87,14 @@ func (s *side) needsDuplicate(i *rollcall.Instance) bool {
 	return i.Ephemeral && !s.overHTTP.Load() && !s.hidesCopies.Load()
 }
 
-// addDuplicate registers an instance as it is listed on a side. The caller holds mu.
+// addDuplicate registers an instance on a side with the values of its client, so that an override
+// shows as a difference; see echo. One that is out of service here stays so. The caller holds mu.
 func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address, here, there *rollcall.Instance) {
 	instance := *here
 	instance.Metadata = maps.Clone(here.Metadata)
+	if admin.InService(here) {
+		valuesOf(there)(&instance)
+	}
 	registration, err := m.sides[side].Client.Register(ctx, p.service, instance, rollcall.WithAsync())
 	if err != nil {
 		m.log.Error("cannot keep an instance that moves", "service", p.service.String(), "instance", here.Addr(), "registry", m.sides[side].Name, "err", err)
@@ -95,7 +105,7 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 		p.resident[side] = make(map[address]bool)
 	}
 	delete(p.copies[side], a) // the new registration has replaced it
-	p.duplicates[side][a] = &duplicate{registration: registration, since: time.Now(), moved: *there}
+	p.duplicates[side][a] = &duplicate{copied: copied{registration, instance, time.Now()}, began: time.Now(), moved: *there}
 	m.queue.addAfter(p.service, m.cfg.MoveTime)
 }
 
@@ -115,17 +125,19 @@ func (p *pair) updateDuplicate(m *Mirror, side int, a address, s *duplicate, her
 		if p.copies[side] == nil {
 			p.copies[side] = make(map[address]*copied)
 		}
-		p.copies[side][a] = &copied{registration: s.registration, instance: s.becomes, since: now}
+		p.copies[side][a] = new(s.copied)
 		delete(p.duplicates[side], a)
 	case s.marked.IsZero():
-		if rest := m.cfg.MoveTime - now.Sub(s.since); rest > 0 && here != nil && there.Equal(&s.moved) {
+		if rest := m.cfg.MoveTime - now.Sub(s.began); rest > 0 && here != nil {
+			if !there.Equal(&s.moved) {
+				s.moved = *there
+				s.set(*there)
+			}
 			m.queue.addAfter(p.service, rest)
 			return
 		}
-		s.becomes, s.marked = copyOf(there, other.Name), now
-		_ = s.registration.Update(ended(), func(i *rollcall.Instance) { // the error says that it goes on in the background
-			i.Weight, i.Enabled, i.Healthy, i.Metadata = s.becomes.Weight, s.becomes.Enabled, s.becomes.Healthy, maps.Clone(s.becomes.Metadata)
-		})
+		s.marked = now
+		s.set(copyOf(there, other.Name))
 		m.queue.addAfter(p.service, settleTime)
 	case now.Sub(s.marked) >= settleTime: // the original is still here
 		p.endDuplicate(side, a, s)

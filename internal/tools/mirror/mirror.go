@@ -8,6 +8,8 @@
 //     origin in the metadata entry [rollcall.MirroredFrom] and is never copied again. A copy is the
 //     mirror's as long as it is listed with this mark. It is removed with its original, but not when
 //     the origin cannot be reached, restarts, or loses many services at once.
+//   - What an operator has set in the old registry becomes an override in the new one when the client
+//     moves; see hold and echo.
 //   - A persistent instance is the same instance on both sides. Its last change on either side is
 //     repeated on the other one; see record.
 //   - A configuration is copied in one direction, so a change on the receiving side is a conflict;
@@ -88,6 +90,7 @@ func (c *Config) namespaces() (ids []string) {
 // Mirror copies instances between two registries. Create it with [New].
 type Mirror struct {
 	cfg      Config
+	started  time.Time
 	sides    [2]*side                 // from, to
 	queue    *queue[rollcall.Service] // services to compare
 	reads    *queue[rollcall.Service] // services to read from the catalogs
@@ -128,7 +131,7 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 	}
 	log := logger.With("component", "mirror")
 	return &Mirror{
-		cfg: cfg, sides: [2]*side{newSide(from, cfg.BothWays), newSide(to, true)},
+		cfg: cfg, started: time.Now(), sides: [2]*side{newSide(from, cfg.BothWays), newSide(to, true)},
 		queue: newQueue[rollcall.Service](), reads: newQueue[rollcall.Service](),
 		log: log, problems: problems{log: log}, pairs: make(map[rollcall.Service]*pair),
 	}

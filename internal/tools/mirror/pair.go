@@ -33,9 +33,8 @@ type pair struct {
 	movesUntil   time.Time           // until when an instance that is on both sides counts as moving
 	records      map[address]*record // persistent instances
 	storedCopies [2]int              // those of them that are marked as copies
-	// takenOut has the ephemeral instances that are out of service in the old registry, and whether
-	// the new one knows that about their clients.
-	takenOut map[address]bool
+	holds        map[address]hold
+	echoes       map[address]echo
 }
 
 // address identifies an instance within a service.
@@ -102,7 +101,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 func (p *pair) isEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records) == 0
+	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records)+len(p.holds) == 0
 }
 
 // close ends the watches.
@@ -209,6 +208,13 @@ func ended() context.Context {
 	return ctx
 }
 
+// valuesOf returns a function that gives a registration the values of an instance.
+func valuesOf(from *rollcall.Instance) func(*rollcall.Instance) {
+	return func(i *rollcall.Instance) {
+		i.Weight, i.Enabled, i.Healthy, i.Metadata = from.Weight, from.Enabled, from.Healthy, maps.Clone(from.Metadata)
+	}
+}
+
 // add registers new copies and updates changed ones. It does not wait for the server. It skips
 // addresses with a duplicate, which updateDuplicate turns into a copy, and returns the instances
 // that the SDK refuses.
@@ -232,9 +238,7 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 			}
 			c = &copied{registration: registration}
 		} else {
-			err := c.registration.Update(ended(), func(i *rollcall.Instance) {
-				i.Weight, i.Enabled, i.Healthy, i.Metadata = instance.Weight, instance.Enabled, instance.Healthy, maps.Clone(instance.Metadata)
-			})
+			err := c.registration.Update(ended(), valuesOf(&instance))
 			if err != nil && !errors.Is(err, context.Canceled) && ctx.Err() == nil {
 				m.log.Warn("cannot update a copy", "service", p.service.String(), "instance", instance.Addr(), "registry", target.Name, "err", err)
 			}

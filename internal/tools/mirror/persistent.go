@@ -20,6 +20,7 @@ type record struct {
 	claimed [2]time.Time          // when somebody else registered it there while the mirror ran
 	leader  int                   // the side that is right
 	changed time.Time             // since when
+	moved   bool                  // the change was the arrival of a client
 	written *write                // a change of the mirror that is not listed yet
 }
 
@@ -68,12 +69,12 @@ func (r *record) observe(now time.Time, listed [2]*rollcall.Instance) {
 	if w := r.written; w != nil && w.isListed(listed[w.side]) {
 		r.seen[w.side], r.written = listed[w.side], nil
 	}
-	var changed [2]bool
+	var changed, arrived [2]bool
 	for side, i := range listed {
 		before := r.seen[side]
 		claimed := i != nil && !admin.IsCopy(i) && (before == nil || admin.IsCopy(before))
 		if claimed {
-			r.claimed[side] = now
+			r.claimed[side], arrived[side] = now, before != nil
 		}
 		changed[side] = claimed || (i == nil) != (before == nil) || i != nil && !admin.SameValues(i, before)
 		if i != nil {
@@ -90,7 +91,7 @@ func (r *record) observe(now time.Time, listed [2]*rollcall.Instance) {
 		if left && !admin.IsCopy(listed[other]) && !r.claimed[other].IsZero() { // its client has moved
 			side = other
 		}
-		r.leader, r.changed, r.written = side, now, nil
+		r.leader, r.changed, r.written, r.moved = side, now, nil, arrived[side]
 	}
 	r.seen = listed
 }
@@ -103,13 +104,18 @@ func (r *record) next(m *Mirror, now time.Time) (w *write, wait time.Duration, l
 	if r.written != nil && now.Sub(r.written.at) < settleTime {
 		return nil, movePeriod, false
 	}
+	hidden := r.written != nil && r.written.err == nil // by an override, since the write had no effect
 	switch {
 	case right != nil && other != nil && (admin.SameValues(right, other) || !m.sides[to].receives):
 		return r.mark(m, now)
 	case !m.sides[to].receives:
 		return nil, 0, false
+	case right != nil && other != nil && r.moved && hidden: // the client takes the operator's values along
+		w = &write{side: from, instance: admin.Unmarked(*other), override: true}
+		w.instance.Healthy = right.Healthy
+		return w, 0, false
 	case right != nil && other != nil:
-		w = &write{side: to, instance: admin.Unmarked(*right), override: r.written != nil && r.written.err == nil}
+		w = &write{side: to, instance: admin.Unmarked(*right), override: hidden}
 		if admin.IsCopy(other) {
 			w.instance = copyOf(right, m.sides[from].Name)
 		}

@@ -75,6 +75,7 @@ func TestPersistentInstance(t *testing.T) {
 		"it moves between two looks":    {script: imported + "old- new+ =copy,original"},
 		"it moves before it is copied":  {script: "old+ see new+ see old- =copy,original"},
 		"it moves and stays in both":    {script: imported + "new+ =copy,original new- =-,-"},
+		"it moves while it is disabled": {script: imported + "old:off =original-off,copy-off new+ =copy-off,original-off"},
 		"one way":                       {script: "one-way " + imported + "new:off =original,copy-off new- =original,- old+off =original-off,copy-off old- =-,-"},
 		"a registry restarts empty":     {script: imported + "new! =original,-", problem: "disappeared while"},
 		"and gets its data back":        {script: imported + "old! =-,copy old+ =original,copy"},

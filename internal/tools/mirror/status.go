@@ -71,7 +71,7 @@ func (m *Mirror) Status() Status {
 			}
 			if i == 0 {
 				status.Shared += p.shared
-				for a := range p.takenOut {
+				for a := range p.holds {
 					status.OutOfService = append(status.OutOfService, p.service.String()+" "+net.JoinHostPort(a.ip, strconv.Itoa(int(a.port))))
 				}
 			}

@@ -184,10 +184,13 @@ func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i
 			item.Detail = "missing; it comes with its client, or with the mirror"
 			return r.mend(item, nil)
 		}
+		if have != nil && !admin.IsCopy(have) && admin.InService(have) && have.Weight != i.Weight {
+			r.leaveOut(item.Kind, item.Name, item.Detail+"; if an operator has set that weight, set it with `rollcall weight`")
+		}
 	case have == nil:
 		r.leaveOut(item.Kind, item.Name, "it is out of service, which Rollcall can record only while it has the instance; the mirror does that, or import again after the client has moved")
 	case admin.InService(have):
-		return r.mend(item, func() error { return r.to.TakeOut(ctx, name, *i) })
+		return r.mend(item, func() error { return r.to.Override(ctx, name, *i, admin.OutOfService(i)) })
 	}
 	return nil
 }

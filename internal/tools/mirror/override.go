@@ -1,0 +1,214 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// overrideMemory is how long Nacos keeps an override after its instance has left.
+const overrideMemory = time.Minute
+
+// hold is an ephemeral instance that is out of service in the old registry. The mirror gives its
+// copy an override, so that its client is out of service from the moment when it arrives. It does
+// so once, so an operator can undo it in the new registry.
+type hold struct {
+	instance rollcall.Instance
+	since    time.Time // when it went out of service; zero if that was before the mirror started
+	left     time.Time // when the old registry stopped listing it
+	// lasting is true if it has been out of service for longer than a client that shuts down. Its
+	// copy then stays for overrideMemory, since a client that restarts to move leaves first.
+	lasting    bool
+	overridden bool // the mirror has set an override
+	arrived    bool // its client is in the new registry, and was out of service there
+}
+
+// updateHolds keeps instances out of service when their clients move. Only one goroutine calls it
+// for a service.
+func (m *Mirror) updateHolds(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
+	now := time.Now()
+	p.mu.Lock()
+	holds := make(map[address]hold, len(p.holds))
+	maps.Copy(holds, p.holds)
+	for a, i := range lists[0] {
+		if _, known := holds[a]; !known && i.Ephemeral && !admin.InService(i) && !admin.IsCopy(i) && p.duplicates[0][a] == nil {
+			h := hold{instance: *i}
+			if now.Sub(m.started) > surveyPeriod {
+				h.since = now
+			}
+			holds[a] = h
+		}
+	}
+	p.mu.Unlock()
+	for a, h := range holds {
+		keep, err := m.updateHold(ctx, p.service, &h, lists[0][a], lists[1][a])
+		if err != nil {
+			problems = append(problems, Problem{p.service.String(), h.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+		}
+		if holds[a] = h; !keep {
+			delete(holds, a)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.holds = holds
+	return problems
+}
+
+// updateHold reports whether the hold goes on. old and moved are the instances that the registries
+// list at its address; nil for none.
+func (m *Mirror) updateHold(ctx context.Context, service rollcall.Service, h *hold, old, moved *rollcall.Instance) (keep bool, err error) {
+	now, target := time.Now(), m.sides[1]
+	switch {
+	case old == nil || admin.IsCopy(old):
+		if h.left.IsZero() {
+			h.left = now
+		}
+		if !h.lasting || h.arrived || now.Sub(h.left) >= overrideMemory {
+			return false, nil
+		}
+	case admin.InService(old):
+		if h.overridden && moved != nil && !admin.InService(moved) {
+			err = target.Catalog.EndOverride(ctx, service, *old)
+		}
+		return err != nil, err
+	default:
+		h.instance, h.left, h.lasting = *old, time.Time{}, now.Sub(h.since) >= m.cfg.MoveTime
+	}
+	if moved == nil {
+		h.overridden = false // it has ended with the copy
+		m.reads.addAfter(service, time.Second)
+		return true, nil
+	}
+	isCopy := admin.IsCopy(moved)
+	if isCopy && !h.overridden || !isCopy && !h.arrived && admin.InService(moved) {
+		if err := target.Catalog.Override(ctx, service, h.instance, admin.OutOfService(&h.instance)); err != nil {
+			return true, err
+		}
+		m.log.Info("an instance that is out of service stays so", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
+		h.overridden = true
+	}
+	h.arrived = !isCopy
+	return true, nil
+}
+
+// addHolds adds the instances whose copies stay although they have left the old registry. They are
+// disabled, so that no subscriber gets them. The caller holds mu.
+func (p *pair) addHolds(originals listing) {
+	for a, h := range p.holds {
+		if originals[a] == nil && h.lasting && !h.arrived {
+			h.instance.Enabled = false
+			originals[a] = &h.instance
+		}
+	}
+}
+
+// echo is how the old registry lists an instance that the mirror has registered there. No server
+// shows the overrides of its operators, but it applies them to the copy of a client that has moved.
+// So what differs from the registration is an override.
+type echo struct {
+	listed  *rollcall.Instance // when it was last compared; nil before
+	differs time.Time          // since when it differs from the registration
+}
+
+// carryOverrides repeats the overrides of the old registry for the clients that have moved. old has
+// all its instances, since it may list an address twice. Only one goroutine calls it for a service.
+func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Instance, moved listing) (problems []Problem) {
+	p.mu.Lock()
+	sent, before := p.registered(0), p.echoes
+	p.mu.Unlock()
+	listed := make(listing)
+	for n := range old {
+		i, a := &old[n], addressOf(&old[n])
+		if c := sent[a]; c != nil && admin.IsCopy(i) == admin.IsCopy(&c.instance) && (listed[a] == nil || admin.OverrideOf(&c.instance, i).IsZero()) {
+			listed[a] = i
+		}
+	}
+	echoes := make(map[address]echo)
+	for a, c := range sent {
+		if moved[a] == nil || admin.IsCopy(moved[a]) {
+			continue
+		}
+		e := before[a]
+		if err := m.compareEcho(ctx, p.service, &e, c, listed[a]); err != nil {
+			problems = append(problems, Problem{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			m.reads.addAfter(p.service, hiddenPeriod)
+		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !admin.InService(&c.instance) {
+			problems = append(problems, Problem{p.service.String(), i.Addr(), m.sides[0].Name, "an override keeps its copy in service; take it out of service here, too"})
+			m.reads.addAfter(p.service, hiddenPeriod)
+		}
+		echoes[a] = e
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.echoes = echoes
+	return problems
+}
+
+// compareEcho gives the new registry the values in which listed differs from the registration c. It
+// leaves out those that have not changed since the last time, so that the later decision of an
+// operator wins. For the same reason, it adds nothing at first to an override in the new registry.
+func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *echo, c *copied, listed *rollcall.Instance) error {
+	now, target := time.Now(), m.sides[1]
+	if listed == nil || c.registration.State().Phase != rollcall.Registered {
+		if e.differs = (time.Time{}); now.Sub(c.since) < overrideMemory {
+			m.reads.addAfter(service, time.Second)
+		}
+		return nil
+	}
+	if admin.SameValues(&c.instance, listed) {
+		*e = echo{listed: listed}
+		return nil
+	}
+	if e.differs.Before(c.since) {
+		e.differs = now
+	}
+	if rest := settleTime - now.Sub(e.differs); rest > 0 { // the list may show an earlier state
+		m.reads.addAfter(service, rest)
+		return nil
+	}
+	o := admin.OverrideOf(&c.instance, listed)
+	if e.listed != nil {
+		o = o.Intersect(admin.OverrideOf(e.listed, listed))
+	} else if has, err := target.Catalog.HasOverride(ctx, service, *listed); err != nil {
+		return err
+	} else if has {
+		o = admin.Override{}
+	}
+	if !o.IsZero() {
+		if err := target.Catalog.Override(ctx, service, *listed, o); err != nil {
+			return err
+		}
+		m.log.Info("copied an override", "service", service.String(), "instance", listed.Addr(), "values", o.String(), "registry", target.Name)
+	}
+	e.listed = listed
+	return nil
+}
+
+// registered returns the copies and duplicates on a side. The caller holds mu.
+func (p *pair) registered(side int) map[address]*copied {
+	all := make(map[address]*copied, len(p.copies[side]))
+	maps.Copy(all, p.copies[side])
+	for a, d := range p.duplicates[side] {
+		all[a] = new(d.copied)
+	}
+	return all
+}
+
+// showsOverride reports whether the old registry lists one of the instances with other values than
+// the mirror has registered. The caller holds mu.
+func (p *pair) showsOverride(instances []*rollcall.Instance) bool {
+	for _, i := range instances {
+		c := p.copies[0][addressOf(i)]
+		if d := p.duplicates[0][addressOf(i)]; d != nil {
+			c = &d.copied
+		}
+		if c != nil && !admin.SameValues(&c.instance, i) {
+			return true
+		}
+	}
+	return false
+}
