@@ -60,13 +60,23 @@ func (s *Store) ByIDs(ctx context.Context, ids []int64) ([]*catalog.Config, erro
 	current := s.Sync(ctx)
 	var found []*catalog.Config
 	for _, id := range ids {
-		if c := s.catalog.ByID(id); c != nil {
+		if c := s.catalog.ByID(id); c.Exists() && c.ID == id {
 			found = append(found, c)
 		} else if !current {
 			return nil, errBehind()
 		}
 	}
 	return found, nil
+}
+
+// Owner returns the configuration that has a version with this ID or ConfigID, or nil. The error
+// has the code Unavailable if there is none and the member is behind. It does not sync.
+func (s *Store) Owner(id int64) (*catalog.Config, error) {
+	c := s.catalog.ByID(id)
+	if c == nil && s.behind.Load() {
+		return nil, errBehind()
+	}
+	return c, nil
 }
 
 // Count returns the number of configurations in a namespace, without gray-only ones. It does not
@@ -113,7 +123,11 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if q.AllNamespaces {
 		namespace = ""
 	}
-	found.Configs = slices.DeleteFunc(s.catalog.List(namespace), func(c *catalog.Config) bool {
+	dataID := q.DataID
+	if q.Wildcards && strings.Contains(dataID, "*") {
+		dataID = ""
+	}
+	found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
 		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c) || !q.matchesText(q.Content, c.Latest().Content)
 	})
 	if err := ctx.Err(); err != nil {

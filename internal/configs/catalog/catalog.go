@@ -47,7 +47,7 @@ type Catalog struct {
 // added into sorted. Both hold the write lock for that.
 type state struct {
 	slots  map[Key]*slot
-	byID   map[int64]*slot // keys that exist
+	byID   map[int64]*slot // by the ID and the ConfigID of each version
 	counts map[string]int  // normal versions in each namespace
 	usage  Usage
 	lastID int64
@@ -81,7 +81,8 @@ func (c *Catalog) Get(key Key) *Config {
 	return nil
 }
 
-// ByID returns the existing configuration with an ID, or nil.
+// ByID returns the configuration that has a version with this ID or ConfigID, or nil. The two kinds
+// of IDs never coincide.
 func (c *Catalog) ByID(id int64) *Config {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -114,17 +115,40 @@ func (c *Catalog) Usage() Usage {
 }
 
 // List returns the configurations of a namespace in key order, deleted ones included. If
-// namespace is empty, it returns those of all namespaces.
-func (c *Catalog) List(namespace string) []*Config {
+// namespace is empty, it returns those of all namespaces. If dataID is not empty, it returns only
+// those with that data ID, in a time that grows with the number of groups instead of keys.
+func (c *Catalog) List(namespace, dataID string) []*Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sortSlots()
 	slots := c.sorted
 	if namespace != "" {
-		slots = slots[sort.Search(len(slots), func(i int) bool { return slots[i].config.Key.Namespace >= namespace }):]
-		slots = slots[:sort.Search(len(slots), func(i int) bool { return slots[i].config.Key.Namespace > namespace })]
+		slots = skip(slots, func(k Key) bool { return k.Namespace < namespace })
+		slots = slots[:len(slots)-len(skip(slots, func(k Key) bool { return k.Namespace == namespace }))]
 	}
-	return configsOf(slots)
+	if dataID == "" {
+		return configsOf(slots)
+	}
+	var found []*Config
+	for len(slots) > 0 {
+		want := slots[0].config.Key
+		want.DataID = dataID
+		if slots = skip(slots, func(k Key) bool { return k.Compare(want) < 0 }); len(slots) > 0 && slots[0].config.Key == want {
+			found = append(found, slots[0].config)
+		}
+		slots = skip(slots, func(k Key) bool { return k.Group == want.Group && k.Namespace == want.Namespace })
+	}
+	return found
+}
+
+// skip drops the slots whose keys match, which must be the first ones. Its time is logarithmic in
+// their number.
+func skip(slots []*slot, match func(Key) bool) []*slot {
+	end := 1
+	for end < len(slots) && match(slots[end-1].config.Key) {
+		end *= 2
+	}
+	return slots[sort.Search(min(end, len(slots)), func(i int) bool { return !match(slots[i].config.Key) }):]
 }
 
 // unordered returns all configurations without the time that sorting takes.
@@ -142,6 +166,10 @@ func configsOf(lists ...[]*slot) []*Config {
 	}
 	return configs
 }
+
+// maxUnsorted is the number of new keys from which a write sorts them. Sorting a million at once,
+// for the first list, would hold up all reads for seconds.
+const maxUnsorted = 4096
 
 // sortSlots merges added into sorted.
 func (s *state) sortSlots() {
@@ -170,8 +198,10 @@ func (s *state) put(next *Config) {
 	if at == nil {
 		at = new(slot)
 		s.slots[next.Key], s.added = at, append(s.added, at)
+		s.indexIDs(at, nil, next.Versions)
 	} else {
-		s.index(at, -1)
+		s.count(at.config, -1)
+		s.indexIDs(at, at.config.Versions, next.Versions)
 	}
 	if len(next.Versions) == 0 {
 		delete(s.slots, next.Key)
@@ -180,21 +210,36 @@ func (s *state) put(next *Config) {
 		return
 	}
 	at.config = next
-	s.index(at, 1)
+	s.count(next, 1)
 }
 
-// index adds a slot to the totals and indexes (sign 1) or removes it (sign -1).
-func (s *state) index(at *slot, sign int) {
-	c := at.config
+// count adds a configuration to the totals (sign 1) or removes it (sign -1).
+func (s *state) count(c *Config, sign int) {
 	s.usage.add(c, sign)
 	if c.Current != nil {
 		if s.counts[c.Key.Namespace] += sign; s.counts[c.Key.Namespace] == 0 {
 			delete(s.counts, c.Key.Namespace)
 		}
 	}
-	if sign < 0 {
-		delete(s.byID, c.ID)
-	} else if c.Exists() {
-		s.byID[c.ID] = at
+}
+
+// indexIDs updates byID for a slot whose versions change. next has some of old, and then new ones.
+func (s *state) indexIDs(at *slot, old, next []*Version) {
+	kept := 0
+	for _, v := range old {
+		if kept < len(next) && next[kept] == v {
+			kept++
+		} else {
+			delete(s.byID, v.ID)
+			delete(s.byID, v.ConfigID)
+		}
+	}
+	for i, v := range next {
+		if i >= kept {
+			s.byID[v.ID] = at
+		}
+		if i == 0 || v.ConfigID != next[i-1].ConfigID {
+			s.byID[v.ConfigID] = at
+		}
 	}
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
@@ -66,7 +67,7 @@ func TestAttributesAndIDs(t *testing.T) {
 	}
 	deletion := write(t, c, 4, Change{Key: k, Action: Delete}).Version
 	again := publish(t, c, k, "3", 5)
-	if again.Number != 5 || again.ConfigID == first.ConfigID || again.Attributes() != (Attributes{Type: "text"}) || c.ByID(first.ConfigID) != nil {
+	if again.Number != 5 || again.ConfigID == first.ConfigID || again.Attributes() != (Attributes{Type: "text"}) || c.ByID(first.ConfigID).ID != again.ConfigID {
 		t.Errorf("after a deletion: %+v", again)
 	}
 	if config := c.Get(k); config.Before(deletion).Number != 3 || config.Before(again) != nil {
@@ -125,7 +126,7 @@ func TestPrune(t *testing.T) {
 		t.Helper()
 		c.Apply(encode(t, &p))
 		var got []string
-		for _, config := range c.List("") {
+		for _, config := range c.List("", "") {
 			got = append(got, fmt.Sprint(config.Key.DataID, " from ", config.Versions[0].Number))
 		}
 		if strings.Join(got, ", ") != want {
@@ -188,4 +189,27 @@ func TestMemoryOfAConfiguration(t *testing.T) {
 		t.Error("want at most 600")
 	}
 	runtime.KeepAlive(c)
+}
+
+// A list by data ID has what a scan of all keys finds, with groups of any size.
+func TestListByDataID(t *testing.T) {
+	r, c, w := rand.New(rand.NewPCG(1, 0)), New(), &Write{}
+	for range 2 * maxUnsorted {
+		key := Key{fmt.Sprint("n", r.IntN(3)), fmt.Sprint(r.IntN(1 + r.IntN(200))), fmt.Sprint(r.IntN(1 + r.IntN(300)))}
+		w.Changes = append(w.Changes, Change{Key: key, Content: "x"})
+	}
+	if c.Apply(encode(t, w)); len(c.added) > 0 {
+		t.Errorf("%d keys are left for the first list to sort", len(c.added))
+	}
+	all := c.List("", "")
+	for _, namespace := range []string{"", "n", "n0", "n2", "z"} {
+		for _, dataID := range []string{"!", "0", "17", "250", "99", "z"} {
+			want := slices.DeleteFunc(slices.Clone(all), func(c *Config) bool {
+				return c.Key.DataID != dataID || namespace != "" && c.Key.Namespace != namespace
+			})
+			if got := c.List(namespace, dataID); !slices.Equal(got, want) {
+				t.Errorf("%q, %q: got %d configurations, want %d", namespace, dataID, len(got), len(want))
+			}
+		}
+	}
 }

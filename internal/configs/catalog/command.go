@@ -1,12 +1,10 @@
 package catalog
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -104,16 +102,15 @@ func contentsOf(list []*string, changes []Change) []*string {
 // decode reads the output of [Encode], which is given in pieces. The result shares no memory
 // with them.
 func decode(pieces ...[]byte) (Command, error) {
-	readers, left := make([]io.Reader, len(pieces)), 0
-	for i, piece := range pieces {
-		readers[i], left = bytes.NewReader(piece), left+len(piece)
-	}
-	r := bufio.NewReaderSize(io.MultiReader(readers...), min(left, 64<<10))
-	line, err := r.ReadBytes('\n')
-	if err != nil {
+	r := pieceReader(slices.Clone(pieces))
+	line, ok := r.line()
+	if !ok {
 		return nil, errors.New("the header has no end")
 	}
-	left -= len(line)
+	left := 0
+	for _, piece := range r {
+		left += len(piece)
+	}
 	name := command.Name(line)
 	c := logCommands().New(name)
 	if c == nil {
@@ -131,9 +128,8 @@ func decode(pieces ...[]byte) (Command, error) {
 		}
 		contents = contentsOf(nil, c.Changes)
 	case *Part:
-		c.Data = make([]byte, left)
-		_, err := io.ReadFull(r, c.Data)
-		return c, err
+		c.Data = slices.Concat(r...)
+		return c, nil
 	}
 	if len(contents) != len(h.Sizes) {
 		return nil, fmt.Errorf("%d sizes for %d contents", len(h.Sizes), len(contents))
@@ -142,19 +138,40 @@ func decode(pieces ...[]byte) (Command, error) {
 		if left -= size; size < 0 || left < 0 {
 			return nil, errors.New("a content is cut short")
 		}
-		*contents[i] = readString(r, size)
+		*contents[i] = r.text(size)
 	}
 	return c, nil
 }
 
-// readString reads size bytes, which r must have, into a string with one allocation.
-func readString(r *bufio.Reader, size int) string {
+// pieceReader has the bytes that are not read yet.
+type pieceReader [][]byte
+
+// line reads up to the next line break, and reports whether there is one.
+func (r *pieceReader) line() (line []byte, ok bool) {
+	for i, piece := range *r {
+		if end, rest, found := bytes.Cut(piece, []byte("\n")); found {
+			if line = end; i > 0 {
+				line = slices.Concat(append((*r)[:i:i], end)...)
+			}
+			*r = (*r)[i:]
+			(*r)[0] = rest
+			return line, true
+		}
+	}
+	return nil, false
+}
+
+// text reads size bytes, which r must have, into a string with one allocation.
+func (r *pieceReader) text(size int) string {
 	var s strings.Builder
 	s.Grow(size)
 	for s.Len() < size {
-		b, _ := r.Peek(min(size-s.Len(), r.Size()))
-		s.Write(b)
-		_, _ = r.Discard(len(b))
+		piece := &(*r)[0]
+		n := min(size-s.Len(), len(*piece))
+		s.Write((*piece)[:n])
+		if *piece = (*piece)[n:]; len(*piece) == 0 {
+			*r = (*r)[1:]
+		}
 	}
 	return s.String()
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/md5" //nolint:gosec // the protocol identifies contents by MD5
 	"encoding/hex"
 	"strings"
+	"unsafe"
 )
 
 // DefaultNamespace is the namespace of keys that name none.
@@ -45,7 +46,7 @@ type MD5 [md5.Size]byte
 
 // Sum returns the MD5 of a content.
 func Sum(content string) MD5 {
-	return md5.Sum([]byte(content)) //nolint:gosec // see the import
+	return md5.Sum(unsafe.Slice(unsafe.StringData(content), len(content))) //nolint:gosec // Sum only reads; a conversion would copy
 }
 
 // ParseMD5 reads the text that a client sent. The empty text gives the zero value. Any other

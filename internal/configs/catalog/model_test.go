@@ -196,7 +196,7 @@ func TestModel(t *testing.T) {
 func compare(c *Catalog, m model) error {
 	live, counts := map[release]modelVersion{}, map[string]int{}
 	var usage Usage
-	all := c.List("")
+	all, ids := c.List("", ""), map[int64]bool{}
 	for _, config := range all {
 		usage.add(config, 1)
 		for _, gray := range []string{"", "tag_a"} {
@@ -207,9 +207,17 @@ func compare(c *Catalog, m model) error {
 		if config.Current != nil {
 			counts[config.Key.Namespace]++
 		}
-		if (c.ByID(config.ID) == config) != config.Exists() || !slices.Contains(c.List(config.Key.Namespace), config) {
+		for _, v := range config.Versions {
+			if ids[v.ID], ids[v.ConfigID] = true, true; c.ByID(v.ID) != config || c.ByID(v.ConfigID) != config {
+				return fmt.Errorf("version %d of %s is not found by its IDs", v.Number, config.Key)
+			}
+		}
+		if !slices.Contains(c.List(config.Key.Namespace, ""), config) {
 			return fmt.Errorf("%s is indexed wrongly", config.Key)
 		}
+	}
+	if len(c.byID) != len(ids) {
+		return fmt.Errorf("%d IDs are indexed, and %d exist", len(c.byID), len(ids))
 	}
 	sorted := slices.IsSortedFunc(all, func(a, b *Config) int { return a.Key.Compare(b.Key) })
 	if !maps.Equal(live, m.live) || !maps.Equal(counts, c.Counts()) || usage != c.Usage() || !sorted || len(all) != len(m.last) {
@@ -248,7 +256,7 @@ func FuzzRestore(f *testing.F) {
 		if install, err := c.Restore(strings.NewReader(text)); err == nil {
 			install()
 			c.Apply(encode(t, &Prune{Before: 1 << 60, Bytes: 1}))
-			c.List("public")
+			c.List("public", "")
 		}
 	})
 }

@@ -75,9 +75,10 @@ const (
 // states give equal bytes. Capturing copies one pointer for each key, and the function may run
 // while commands are applied. Snapshot returns nil if nothing was ever stored.
 func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
-	c.mu.RLock()
-	lastID, configs, uploads := c.lastID, c.unordered(), maps.Clone(c.uploads)
-	c.mu.RUnlock()
+	c.mu.Lock()
+	c.sortSlots()
+	lastID, configs, uploads := c.lastID, configsOf(c.sorted), maps.Clone(c.uploads)
+	c.mu.Unlock()
 	if lastID == 0 {
 		return nil
 	}
@@ -93,7 +94,6 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 			}
 		}
 		write(record{Catalog: &catalogRecord{Format: snapshotFormat, LastID: lastID, Keys: len(configs)}})
-		slices.SortFunc(configs, func(a, b *Config) int { return a.Key.Compare(b.Key) })
 		for _, c := range configs {
 			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Last: c.last, Versions: len(c.Versions)}})
 			for _, v := range c.Versions {

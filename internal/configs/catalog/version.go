@@ -71,7 +71,8 @@ type Version struct {
 	DataKey string
 	// Message is the author's comment.
 	Message string
-	// Warning describes a syntax error in the content, without quoting it.
+	// Warning describes a syntax error in the content, without quoting it, or says that the syntax
+	// was not checked.
 	Warning string
 	// CopyOf is the number of the version that was rolled back to or promoted, or 0.
 	CopyOf int64

@@ -163,6 +163,9 @@ func (c *Catalog) write(w *Write) Applied {
 	for _, next := range p.changed {
 		c.put(next)
 	}
+	if len(c.added) >= maxUnsorted {
+		c.sortSlots()
+	}
 	c.lastID = p.lastID
 	return Applied{Outcomes: p.outcomes, Events: p.events}
 }
@@ -171,22 +174,22 @@ func (c *Catalog) write(w *Write) Applied {
 type plan struct {
 	write    *Write
 	lastID   int64
-	changed  map[Key]*Config
+	changed  []*Config // in order; a key may occur again
 	outcomes []Outcome
 	events   []Event
 }
 
 func (c *Catalog) plan(w *Write) (*plan, error) {
 	c.mu.RLock()
-	p := &plan{write: w, lastID: c.lastID, changed: make(map[Key]*Config, len(w.Changes))}
+	p := &plan{write: w, lastID: c.lastID, outcomes: make([]Outcome, 0, len(w.Changes))}
 	before := c.usage
 	c.mu.RUnlock()
 
-	after := before
+	after, latest := before, map[Key]*Config{}
 	for i := range w.Changes {
 		change := &w.Changes[i]
 		key := change.Key.Canonical()
-		old := cmp.Or(p.changed[key], c.Get(key))
+		old := cmp.Or(latest[key], c.Get(key))
 		next := cmp.Or(old, &Config{Key: key}).clone()
 		outcome, err := p.change(next, change)
 		if err != nil {
@@ -197,7 +200,7 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 			continue
 		}
 		next.keepNewest(w.Limits.Versions)
-		p.changed[key] = next
+		latest[key], p.changed = next, append(p.changed, next)
 		after.add(old, -1)
 		after.add(next, 1)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 )
@@ -73,13 +72,12 @@ func (c call) sendRow(param string, matches func(v *catalog.Version, id int64) b
 		}
 	}
 	// Nacos tells an unknown ID from one of another key.
-	readable := c.readable()
-	others, err := c.Store.Search(c.x.Context(), configs.Query{AllNamespaces: true, GrayOnly: true, Deleted: true, Filter: func(other *catalog.Config) bool {
-		return other != config && slices.ContainsFunc(other.Versions, func(v *catalog.Version) bool { return matches(v, id) }) && readable(other)
-	}})
+	other, err := c.Store.Owner(id)
 	if err != nil {
 		return err
-	} else if len(others.Configs) > 0 {
+	}
+	if other != nil && (config == nil || other.Key != config.Key) && c.readable()(other) &&
+		slices.ContainsFunc(other.Versions, func(v *catalog.Version) bool { return matches(v, id) }) {
 		return &result.Fault{Status: 403, Code: result.AccessDenied, Data: "Please check dataId, group or namespaceId."}
 	}
 	return c.answer(nil)
