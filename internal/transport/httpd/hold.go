@@ -2,7 +2,10 @@ package httpd
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
 // pollersFactor is how many times the limits for connections the connections with long polls
@@ -18,11 +21,10 @@ const pollersFactor = 3
 func (x *Exchange) Hold(wait func(ctx context.Context)) error {
 	c := x.conn
 	if !c.polls {
-		if refusal := c.server.pollers.Admit(c.peer.Addr()); refusal != nil {
-			return refusal
+		if err := c.admitPolls(); err != nil {
+			x.CloseAfter() // a client that tries again and again must not keep a place of other requests
+			return err
 		}
-		c.server.admission.Release(c.peer.Addr())
-		c.polls = true
 	}
 	ctx, cancel := context.WithCancel(c.serving)
 	defer cancel()
@@ -35,6 +37,22 @@ func (x *Exchange) Hold(wait func(ctx context.Context)) error {
 		defer c.watch(cancel)()
 	}
 	wait(ctx)
+	return nil
+}
+
+// admitPolls moves the connection to the count of those with long polls, or returns why it may
+// not have any. Polls leave a tenth of the file descriptors to other requests and the disk.
+func (c *conn) admitPolls() error {
+	s := c.server
+	if socket.Descriptor(c.nc) >= s.maxFiles-s.maxFiles/10 {
+		s.noFiles.Add(1)
+		return fmt.Errorf("too many connections: the server is close to its limit of %d open files (ulimit -n)", s.maxFiles)
+	}
+	if refusal := s.pollers.Admit(c.peer.Addr()); refusal != nil {
+		return refusal
+	}
+	s.admission.Release(c.peer.Addr())
+	c.polls = true
 	return nil
 }
 

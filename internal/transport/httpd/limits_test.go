@@ -3,6 +3,7 @@ package httpd
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -189,5 +190,20 @@ func TestRefusalWaitsForTheRequest(t *testing.T) {
 			_ = client.Close()
 			<-done
 		})
+	}
+}
+
+func TestPollsLeaveFileDescriptors(t *testing.T) {
+	s := internalServer(t, DefaultConfig(), func(x *Exchange) { x.Text(200, fmt.Sprint(x.Hold(func(context.Context) {}))) })
+	_, client := serveOne(t, s, func(c *conn) { s.maxFiles = socket.Descriptor(c.nc) })
+	if s.maxFiles == 0 {
+		t.Skip("this system has no limit for open files")
+	}
+	if _, err := io.WriteString(client, "GET /ok HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	answer, err := io.ReadAll(client) // until the server closes the connection
+	if refused, _ := s.Refused(); err != nil || !strings.Contains(string(answer), "open files") || refused != 1 {
+		t.Errorf("got %q, %v and %d refusals", answer, err, refused)
 	}
 }

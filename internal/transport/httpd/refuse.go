@@ -24,7 +24,7 @@ func (s *Server) Connections() int { return s.admission.Connections() + s.poller
 func (s *Server) Refused() (total, perAddress uint64) {
 	total, perAddress = s.admission.Refused()
 	polls, pollsPerAddress := s.pollers.Refused()
-	return total + polls, perAddress + pollsPerAddress
+	return total + polls + s.noFiles.Load(), perAddress + pollsPerAddress
 }
 
 // refuse answers a client that exceeds a connection limit, and closes its connection.

@@ -24,6 +24,8 @@ type Server struct {
 
 	admission *admission.Limiter
 	pollers   *admission.Limiter // connections that have made a long poll
+	maxFiles  uint64             // the limit of the process for open files
+	noFiles   atomic.Uint64      // polls that were refused because of it
 	date      atomic.Pointer[dateLine]
 	panics    atomic.Uint64 // number of recovered panics, for their ids
 	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes
@@ -46,7 +48,7 @@ func New(cfg Config, router *Router, log *slog.Logger) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("http: %w", err)
 	}
-	s := &Server{cfg: cfg, router: router, log: log.With("component", "httpapi")}
+	s := &Server{cfg: cfg, router: router, log: log.With("component", "httpapi"), maxFiles: socket.MaxDescriptors()}
 	s.admission = admission.New(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.pollers = admission.New(pollersFactor*cfg.MaxConns, pollersFactor*cfg.MaxConnsPerIP)
 	s.answers.init(cfg.MaxAnswerMemory)

@@ -89,6 +89,9 @@ type replay struct {
 	prefix []byte
 }
 
+// NetConn returns the connection below, like that of package tls.
+func (c *replay) NetConn() net.Conn { return c.Conn }
+
 func (c *replay) Read(p []byte) (int, error) {
 	if len(c.prefix) > 0 {
 		n := copy(p, c.prefix)

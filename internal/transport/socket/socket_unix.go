@@ -5,6 +5,7 @@ package socket
 import (
 	"errors"
 	"io"
+	"math"
 	"net"
 	"syscall"
 )
@@ -22,6 +23,27 @@ func Raw(nc net.Conn) syscall.RawConn {
 		return nil
 	}
 	return raw
+}
+
+// Descriptor returns the number of the file descriptor below nc, or 0 if there is none. The system
+// gives out the lowest free number, so that many files were open when nc was accepted.
+func Descriptor(nc net.Conn) (number uint64) {
+	if wrapper, ok := nc.(interface{ NetConn() net.Conn }); ok {
+		return Descriptor(wrapper.NetConn())
+	}
+	if raw := Raw(nc); raw != nil {
+		_ = raw.Control(func(fd uintptr) { number = uint64(fd) }) // fails only if nc is closed
+	}
+	return number
+}
+
+// MaxDescriptors returns how many files the process may have open.
+func MaxDescriptors() uint64 {
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		return math.MaxUint64
+	}
+	return uint64(limit.Cur) //nolint:unconvert // it is signed on some systems
 }
 
 // readNow reads from fd without blocking. It returns [errWouldBlock] if no data has arrived,
