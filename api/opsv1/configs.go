@@ -74,7 +74,7 @@ type ConfigVersion struct {
 	ConfigAttributes
 	Author  ConfigAuthor `json:"author"`
 	Message string       `json:"message,omitempty"`
-	// Warning describes a syntax error in the content.
+	// Warning describes a syntax error in the content, or says that it was too large to check.
 	Warning string `json:"warning,omitempty"`
 	// CopyOf is the version that was rolled back to or promoted.
 	CopyOf int64 `json:"copyOf,omitempty"`

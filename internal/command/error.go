@@ -92,6 +92,8 @@ type Error struct {
 	Param string // the invalid parameter, if there is one
 	Value string // the invalid value, or the name that was requested
 	Msg   string // a sentence for users; never empty
+	// Uncertain is set with Unavailable if the command may still take effect.
+	Uncertain bool
 }
 
 // Error returns Msg.

@@ -29,6 +29,7 @@ type Log interface {
 type Options struct {
 	// CheckSyntax returns an error if content does not parse as the type, or as the ending of
 	// dataID says if the type does not tell. The error must not quote the content.
+	// It may be [ErrUnchecked].
 	CheckSyntax func(typ, dataID, content string) error
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.

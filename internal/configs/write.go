@@ -35,6 +35,10 @@ const (
 	SyntaxAccept
 )
 
+// ErrUnchecked is the result of a syntax check of content that is too large for it. Such content is
+// stored under every policy, with this text as its warning.
+var ErrUnchecked = errors.New("the syntax was not checked, because the content has too many lines or values")
+
 // Request is a set of changes that take effect together or not at all.
 type Request struct {
 	Changes []catalog.Change
@@ -110,7 +114,7 @@ func (s *Store) prepare(r *Request) error {
 		if err == nil {
 			correctTypes(c)
 			if cause = s.checkSyntax(c); cause != nil {
-				if c.Warning = cause.Error(); refuse {
+				if c.Warning = cause.Error(); refuse && !errors.Is(cause, ErrUnchecked) {
 					err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
 				}
 			}
@@ -184,6 +188,9 @@ func (s *Store) stage(ctx context.Context, data []byte) (any, error) {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			_, _ = s.propose(ctx, &catalog.Discard{Upload: commit.Upload})
 			cancel()
+			if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Uncertain { // only the part is
+				err = command.Refuse(command.Unavailable, "", "", "storing the change took too long, and it has no effect; try again, or split it")
+			}
 			return nil, err
 		}
 		commit.Parts++

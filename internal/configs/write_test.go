@@ -1,6 +1,7 @@
 package configs_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -55,6 +56,14 @@ func TestSyntaxPolicies(t *testing.T) {
 	}
 }
 
+func TestUncheckedContentIsStoredWithAWarning(t *testing.T) {
+	store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{CheckSyntax: func(_, _, _ string) error { return configs.ErrUnchecked }})
+	outcomes, err := store.Write(t.Context(), configs.Request{Changes: []catalog.Change{{Key: key("a"), Content: "x"}}, Syntax: configs.SyntaxRefuse})
+	if err != nil || !strings.Contains(outcomes[0].Version.Warning, "not checked") {
+		t.Errorf("got %+v, %v", outcomes, err)
+	}
+}
+
 func TestQuota(t *testing.T) {
 	bubble(t, func(c *configs.Config) { c.MaxTotal, c.MaxCount = 10, 2 }, func(r rig) {
 		r.publish(key("a"), "12345")
@@ -81,6 +90,32 @@ func TestLargeWrite(t *testing.T) {
 			r.t.Error("the content has changed")
 		}
 	})
+}
+
+// slowLog stores one kind of command, but reports that it does not know whether it has.
+type slowLog struct {
+	configs.Log
+	state *configs.State
+	slow  string
+}
+
+func (l slowLog) Propose(_ context.Context, data []byte) (any, error) {
+	result := l.state.Apply(data, 0, 0)
+	if command.Name(data) == l.slow {
+		return nil, &command.Error{Code: command.Unavailable, Uncertain: true, Msg: "unknown"}
+	}
+	return result.Value, result.Err
+}
+
+func TestLargeWriteIsUncertainOnlyIfItMayTakeEffect(t *testing.T) {
+	for _, slow := range []string{"config/part", "config/commit"} {
+		state := configs.NewState(configs.DefaultConfig())
+		store := configs.New(state, slowLog{state: state, slow: slow}, configs.Options{})
+		_, err := store.WriteOne(t.Context(), catalog.Change{Key: key("a"), Content: strings.Repeat("x", 1<<20)}, catalog.Author{})
+		if refusal, ok := errors.AsType[*command.Error](err); !ok || refusal.Uncertain != store.Peek(key("a")).Exists() {
+			t.Errorf("slow %s: got %#v", slow, err)
+		}
+	}
 }
 
 func TestLeaderPrunes(t *testing.T) {

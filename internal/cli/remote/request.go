@@ -149,7 +149,11 @@ func (c *Client) exchange(server *url.URL, req *http.Request, path string) (io.R
 	}
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		return nil, c.ExplainNetError(req.Context(), server, err)
+		unanswered := strings.Contains(err.Error(), "awaiting response headers") // net/http has no type for it
+		if err = c.ExplainNetError(req.Context(), server, err); unanswered && req.Method != http.MethodGet && strings.HasPrefix(path, OperatorAPI) {
+			err = fmt.Errorf("%w; a change may still take effect", err)
+		}
+		return nil, err
 	}
 	if resp.StatusCode/100 == 2 {
 		return resp.Body, nil

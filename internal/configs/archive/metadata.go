@@ -2,6 +2,7 @@ package archive
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -87,7 +88,7 @@ func decodeCurrent(text string, entries int) ([]Config, error) {
 	}
 	var document yaml.Node
 	if yaml.Unmarshal([]byte(text), &document) != nil {
-		if err := syntax.Check("yaml", "", text); err != nil {
+		if err, ok := errors.AsType[*syntax.Error](syntax.Check("yaml", "", text)); ok {
 			return fail("%v", err)
 		}
 		return fail("it is not YAML")

@@ -72,12 +72,8 @@ func blankComments(data []byte) {
 const maxTOMLKeys = 3000
 
 func checkTOML(text string) *Error {
-	dots := strings.Count(text, ".") // each part of a dotted key is a table
-	if Items(text)+dots > MaxItems {
-		return nil
-	}
 	return withPlaceholders(text, func(text string) *Error {
-		if strings.Count(text, "=")+strings.Count(text, "[")+dots > maxTOMLKeys {
+		if strings.Count(text, "=")+strings.Count(text, "[")+strings.Count(text, ".") > maxTOMLKeys {
 			return parseTOML(text)
 		}
 		var document map[string]any
@@ -126,9 +122,6 @@ var (
 func checkXML(text string) *Error {
 	if head := version11.FindString(text); head != "" { // encoding/xml knows only 1.0
 		text = head[:len(head)-1] + "0" + text[len(head):]
-	}
-	if strings.Count(text, "=") > 10*MaxItems { // the attributes of an element are held in memory
-		return nil
 	}
 	decoder := xml.NewDecoder(strings.NewReader(text))
 	// The content is UTF-8, whatever it declares.

@@ -17,7 +17,7 @@ import (
 
 const (
 	// MaxItems limits YAML and TOML, whose parsers hold the whole document in memory. Content
-	// with more [Items] is accepted without a check.
+	// with more [Items] is not checked, nor is XML with ten times as many attributes.
 	MaxItems = 100_000
 	// MaxDepth is the deepest nesting of YAML and XML that is accepted. The parsers of JSON and
 	// TOML have their own limits.
@@ -43,6 +43,7 @@ func (e *Error) Position() (line, column int) { return e.Line, e.Column }
 
 // Check returns an [*Error] if content does not parse as the type typ. If the type is empty,
 // "text" or "unset", the ending of dataID decides, as it does for Spring. Other types pass.
+// It returns [configs.ErrUnchecked] for content beyond [MaxItems].
 func Check(typ, dataID, content string) error {
 	if typ == "" || typ == "text" || typ == "unset" {
 		typ = configs.TypeByEnding(dataID)
@@ -50,20 +51,24 @@ func Check(typ, dataID, content string) error {
 	var (
 		format string
 		check  func(string) *Error
+		items  int
 	)
 	switch typ {
 	case "yaml":
-		format, check = "YAML", checkYAML
+		format, check, items = "YAML", checkYAML, Items(content)
 	case "json":
 		format, check = "JSON", checkJSON
 	case "toml":
-		format, check = "TOML", checkTOML
+		format, check, items = "TOML", checkTOML, Items(content)+strings.Count(content, ".") // each part of a dotted key is a table
 	case "xml":
-		format, check = "XML", checkXML
+		format, check, items = "XML", checkXML, strings.Count(content, "=")/10 // the attributes of an element are held in memory
 	case "properties":
 		format, check = "properties", checkProperties
 	default:
 		return nil
+	}
+	if items > MaxItems {
+		return configs.ErrUnchecked
 	}
 	err := check(strings.TrimPrefix(content, "\uFEFF"))
 	if err == nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
 )
 
 // In the contents, "secret" stands where a parser might quote it.
@@ -76,7 +78,7 @@ func TestHostileContentIsRefused(t *testing.T) {
 		{"toml", "a = " + deep},
 		{"xml", strings.Repeat("<a>", 1<<20)},
 	} {
-		if Check(c[0], "", c[1]) == nil {
+		if _, ok := errors.AsType[*Error](Check(c[0], "", c[1])); !ok {
 			t.Errorf("case %d (%s) was accepted", i, c[0])
 		}
 	}
@@ -92,6 +94,14 @@ func TestManyKeys(t *testing.T) {
 		text.WriteString("k0: 1") // a duplicate in YAML, and no key in TOML
 		if e, ok := errors.AsType[*Error](Check(typ, "", text.String())); !ok || e.Line != MaxItems {
 			t.Errorf("%s: got %v, want an error in the last line", typ, e)
+		}
+	}
+}
+
+func TestLargeContentIsReportedAsUnchecked(t *testing.T) {
+	for typ, item := range map[string]string{"yaml": "- :: [\n", "toml": "a.", "xml": strings.Repeat("=", 10)} {
+		if err := Check(typ, "", strings.Repeat(item, MaxItems+1)); !errors.Is(err, configs.ErrUnchecked) {
+			t.Errorf("%s: got %v", typ, err)
 		}
 	}
 }

@@ -15,9 +15,6 @@ import (
 const maxExpanded = 5_000_000
 
 func checkYAML(text string) *Error {
-	if Items(text) > MaxItems {
-		return nil
-	}
 	if strings.Contains(text, "@") { // a plain scalar must not begin with it
 		text = mavenFilter.ReplaceAllStringFunc(text, func(s string) string { return "_" + s[1:] })
 	}

@@ -112,6 +112,12 @@ func (l *Log) Unavailable(err error) error {
 	var unknown *consensus.UnknownCommandError
 	var why string
 	switch {
+	case errors.Is(err, consensus.ErrUncertain):
+		l.logger.Error("a durable change was not confirmed", "err", err)
+		return &command.Error{
+			Code: command.Unavailable, Uncertain: true,
+			Msg: "the outcome of the change is unknown: it was not confirmed in time, and may still take effect",
+		}
 	case errors.As(err, &unknown):
 		why = unknown.Error()
 	case errors.As(err, &disk):
@@ -122,8 +128,8 @@ func (l *Log) Unavailable(err error) error {
 		why = "the server is not ready to store it, try again"
 	case errors.Is(err, consensus.ErrClosed):
 		why = "the server is stopping"
-	case errors.Is(err, consensus.ErrUncertain), errors.Is(err, context.DeadlineExceeded):
-		why = "storing it took too long; it may still take effect"
+	case errors.Is(err, context.DeadlineExceeded):
+		why = "the server is too busy, try again"
 	default:
 		return err
 	}
