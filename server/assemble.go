@@ -2,10 +2,17 @@ package server
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/frontend/monitoring"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
@@ -16,10 +23,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/internal/transport/h2"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
-// parts holds the components of a running server, in layers. A layer uses those before it.
-type parts struct {
+// components holds the components of a running server, in layers. A layer uses those before it.
+type components struct {
 	host
 	domains
 	storage
@@ -31,8 +43,8 @@ type parts struct {
 // host has the clock and the measurements of this process.
 type host struct {
 	clock    *health.Clock
-	metrics  *metrics.Metrics
-	hostLoad hostLoad
+	hostLoad *metrics.HostLoad
+	observer monitoring.Observer
 }
 
 // storage has what is kept in the data directory.
@@ -40,7 +52,7 @@ type storage struct {
 	dir     *datadir.Dir
 	log     *state.Log
 	history *history.Log
-	pushes  *pushHistory // nil if pushes are not recorded
+	pushes  *history.Log // nil if pushes are not recorded
 }
 
 // cores has the APIs of the domains, which front-ends call.
@@ -49,60 +61,121 @@ type cores struct {
 	link    *cluster.Link // nil on a standalone server
 	core    *naming.Core
 	pusher  *push.Pusher
-	checker *health.Checker
-	users   *accounts
 	configs *configs.Store
+	users   accounts
+}
+
+// frontends has the APIs for clients and operators, and their transports.
+type frontends struct {
+	rate    *admission.Rate
+	encoder *naming.Encoder
+	feed    *inspect.Feed
+	grpc    *grpcapi.API
+	conns   *h2.Server
+	udp     *udppush.Sender
+	http    *httpd.Server
+	dns     *dnsapi.Server // nil if DNS is off
+	certs   *certs.Files   // nil without TLS, like tls
+	tls     *portmux.TLS
+	// pendingRefused counts connections that were closed before their protocol was known.
+	pendingRefused atomic.Uint64
 }
 
 // workers has the tasks that change instances without a request.
 type workers struct {
 	node        *cluster.Node // nil on a standalone server
+	checker     *health.Checker
 	expirer     *health.Expirer
 	snapshotter *recovery.Snapshotter
 }
 
-// assemble creates and connects the components for an open data directory. It starts nothing.
+// Entries of the data directory.
+const (
+	raftDir       = "raft"
+	historyDir    = "history"
+	pushesDir     = "pushes"
+	ephemeralFile = "ephemeral"
+)
+
+// assemble creates and connects all components for an open data directory. It starts nothing.
 //
 // Commands flow from the front-ends to the cores, and from there through the log to the state of
 // the domains; a standalone server applies ephemeral changes directly. Events flow from the domains
-// to [parts.sinks], and through the pusher back to the front-ends.
-func (s *Server) assemble(dir *datadir.Dir) (_ *parts, err error) {
-	p := &parts{host: host{health.NewClock(s.cfg.Health, s.log), metrics.New(), hostLoad{metrics.NewHostLoad()}}}
-	p.domains = newDomains(s.cfg, p.clock, s.cfg.Cluster.Enabled(), s.log)
-	if p.storage, err = s.newStorage(dir, p.table, p.metrics); err != nil {
+// to [components.openEvents], and through the pusher back to the front-ends.
+func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
+	cfg, c := s.cfg, &components{}
+	c.clock, c.hostLoad = health.NewClock(cfg.Health, s.log), metrics.NewHostLoad()
+	c.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
+
+	// The state of the domains, and the log that changes it.
+	c.domains = newDomains(cfg, c.clock, cfg.Cluster.Enabled(), s.log)
+	if c.storage, err = s.newStorage(dir, c.table, c.observer.Metrics); err != nil {
 		return nil, err
 	}
-	p.cores = s.newCores(p.host, p.domains, p.log)
-	if p.users, err = s.newAccounts(p.domains, newAccountLog(p.log, p.members), p.clock); err != nil {
+
+	// The APIs of the domains: naming, configurations and accounts.
+	c.members = cluster.NewMembership(c.log, c.clock)
+	if c.log.IsClustered() {
+		c.link = cluster.NewLink(c.log, c.store, c.clock, cfg.Cluster.Expect, s.log)
+		others := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, AskSubscribers: c.members.AskSubscribers}
+		c.core = naming.NewClustered(cfg.Limits, c.store, c.log, c.clock, others, s.log)
+	} else {
+		c.core = naming.New(cfg.Limits, c.store, c.log, c.clock, s.log)
+	}
+	c.pusher = push.New(cfg.Push, c.store, c.clock, c.observer, s.log)
+	c.configs = s.newConfigs(c.domains, c.log, c.members, c.clock)
+	if c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock); err != nil {
 		return nil, err
 	}
-	s.assembleGRPC(p)
-	p.dns = s.newDNS(p.core)
-	p.workers = s.newWorkers(p)
-	if err := errors.Join(s.assembleHTTP(p), s.assembleTLS(p)); err != nil {
+
+	// gRPC comes before the workers, which ask it about its clients.
+	c.rate, c.encoder, c.feed = admission.NewRate(cfg.ClientRate), naming.NewEncoder(cfg.CacheBytes), &inspect.Feed{}
+	c.grpc = s.newGRPC(c)
+	c.conns = h2.New(cfg.GRPCConn, c.grpc, s.log)
+
+	// The workers. In a cluster only the leader decides what has expired, and each persistent
+	// instance is probed by one member.
+	c.snapshotter = recovery.New(cfg.Recovery, dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.log)
+	if c.log.IsClustered() {
+		probes := cluster.NewProbeAssignment(dir.ID())
+		c.checker = health.NewChecker(cfg.Health, c.store, c.core, probes.IsOwn, s.log)
+		c.node = s.newNode(c, probes)
+		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.log)
+	} else {
+		c.checker = health.NewChecker(cfg.Health, c.store, c.core, nil, s.log)
+		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.log)
+	}
+
+	// The other front-ends. HTTP and the metrics come last, because they show all the rest.
+	if cfg.DNS.Enabled() {
+		c.dns = dnsapi.New(cfg.DNS, dnsRegistry{c.core}, s.log)
+	}
+	if c.certs, c.tls, err = cfg.TLS.load(s.log); err != nil {
 		return nil, err
 	}
-	p.pusher.Deliver(registry.ProtocolGRPC, p.grpc)
-	p.pusher.Deliver(registry.ProtocolUDP, p.udp)
-	p.expose(dir)
-	return p, nil
+	apis := s.newNamingAPIs(c)
+	c.udp = apis.udp
+	if c.http, err = s.newHTTP(c, apis); err != nil {
+		return nil, err
+	}
+	c.metricSources().Register(c.observer.Metrics)
+	return c, nil
 }
 
-// sinks returns the receivers of events.
-func (p *parts) sinks() []registry.Sink {
-	sinks := []registry.Sink{p.history, p.pusher, p.grpc, p.expirer, p.checker, eventCounter{p.metrics}, p.activity, p.feed}
-	if p.dns != nil {
-		sinks = append(sinks, p.dns)
+// openEvents connects the domains to the receivers of their events. Until then events are dropped,
+// because a starting server replays old changes.
+func (c *components) openEvents(more ...registry.Sink) {
+	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed}
+	if c.dns != nil {
+		sinks = append(sinks, c.dns)
 	}
-	return sinks
+	c.events.Open(append(sinks, more...)...)
+	c.audit.Open(func(n history.Note) {
+		c.history.Note(n)
+		c.feed.Wake()
+		c.observer.Note(n)
+	})
 }
-
-// Subdirectories of the data directory.
-const (
-	raftDir    = "raft"
-	historyDir = "history"
-	pushesDir  = "pushes"
-)
 
 func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metrics) (st storage, err error) {
 	raft := consensus.DefaultConfig(dir.Path(raftDir), dir.ID())
@@ -131,40 +204,44 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 		return st, err
 	}
 	if s.cfg.RecordPushes {
-		st.pushes, err = newPushHistory(s.cfg.History, dir.Path(pushesDir), s.log)
+		st.pushes, err = history.NewPushes(s.cfg.History, dir.Path(pushesDir), s.log)
 	}
 	return st, err
 }
 
-func (s *Server) newCores(h host, d domains, log *state.Log) cores {
-	c := cores{
-		members: cluster.NewMembership(log, h.clock),
-		pusher:  push.New(s.cfg.Push, d.store, h.clock, pushObserver{h.metrics}, s.log),
+// newConfigs returns the store of configurations. Its versions get the time of the cluster.
+func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, clock *health.Clock) *configs.Store {
+	opts := configs.Options{
+		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
+		Logger:      s.log,
+		CheckSyntax: syntax.Check,
+		Fetched:     d.audit.ConfigFetched,
 	}
-	if log.IsClustered() {
-		c.link = cluster.NewLink(log, d.store, h.clock, s.cfg.Cluster.Expect, s.log)
-		others := naming.Cluster{Replica: d.replica, Time: c.link.ClusterTime, AskSubscribers: c.members.AskSubscribers}
-		c.core = naming.NewClustered(s.cfg.Limits, d.store, log, h.clock, others, s.log)
-	} else {
-		c.core = naming.New(s.cfg.Limits, d.store, log, h.clock, s.log)
+	if !log.IsClustered() {
+		return configs.New(d.configState, log, opts)
 	}
-	c.configs = s.newConfigs(d, log, c.members, h.clock)
-	c.checker = health.NewChecker(s.cfg.Health, d.store, c.core, s.log)
-	return c
+	opts.Members = configMembers{members}
+	store := configs.New(d.configState, log, opts)
+	members.Handle(callListeners, store.AnswerReport)
+	return store
 }
 
-// newWorkers returns the workers. In a cluster only the leader decides what has expired, and each
-// persistent instance is probed by one member.
-func (s *Server) newWorkers(p *parts) workers {
-	w := workers{snapshotter: recovery.New(s.cfg.Recovery, p.dir.Path("ephemeral"), p.store, p.history, p.clock, p.grpc.Away, s.log)}
-	expire := p.core.Expire
-	if p.log.IsClustered() {
-		w.node = s.newNode(p)
-		expire, p.checker.Owns = w.node.Expire, w.node.Probes
+func (s *Server) newNode(c *components, probes *cluster.ProbeAssignment) *cluster.Node {
+	return cluster.NewNode(cluster.Deps{
+		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
+		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: c.checker.Reassign,
+		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
+		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
+	}, s.log)
+}
+
+func (c *components) metricSources() *monitoring.Sources {
+	return &monitoring.Sources{
+		Clock: c.clock, HostLoad: c.hostLoad,
+		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Snapshotter: c.snapshotter,
+		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard,
+		Node: c.node, Replica: c.replica,
+		HTTP: c.http, GRPC: c.grpc, GRPCConns: c.conns, UDP: c.udp, Rate: c.rate, TLS: c.tls, Certs: c.certs,
+		PendingRefused: c.pendingRefused.Load,
 	}
-	w.expirer = health.NewExpirer(expire, s.log)
-	if w.node != nil {
-		w.expirer.Timeout = cluster.ExpireTimeout
-	}
-	return w
 }

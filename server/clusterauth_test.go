@@ -23,12 +23,12 @@ func TestTokensUseClusterTime(t *testing.T) {
 	for i := range m.members {
 		waitFor(t, "all members accept a token with the time of the cluster", func() bool {
 			for _, s := range m.members { // a member may have been about to correct its clock
-				if p := s.parts.Load(); p.log.IsLeader() {
+				if p := s.components.Load(); p.log.IsLeader() {
 					p.clock.SetWall(time.Now().Add(20 * time.Minute).UnixMilli())
 				}
 			}
 			for _, s := range m.members {
-				s.parts.Load().link.Time.Follow(t.Context())
+				s.components.Load().link.Time.Follow(t.Context())
 			}
 			token := m.login(i)
 			var claims jwt.RegisteredClaims
@@ -80,7 +80,7 @@ func TestLogoutAppliesAtAllMembers(t *testing.T) {
 		waitFor(t, "a login", func() bool { token = m.login(at); return token != "" })
 		m.call(at, "DELETE", "/rollcall/v1/users/nacos/sessions", "accessToken", token)
 		for i, s := range m.members {
-			if _, err := s.parts.Load().users.guard.Identify(auth.Credentials{Token: token}); err == nil {
+			if _, err := s.components.Load().users.guard.Identify(auth.Credentials{Token: token}); err == nil {
 				t.Errorf("member %d accepts a session that member %d has ended", i, at)
 			}
 		}

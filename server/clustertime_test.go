@@ -15,7 +15,7 @@ import (
 func (w *world) wantTime(when string, ahead, slack time.Duration) {
 	w.t.Helper()
 	for _, s := range w.sites {
-		if got := time.Until(time.UnixMilli(s.run.Load().parts.clock.Now().Wall)); (got - ahead).Abs() > slack {
+		if got := time.Until(time.UnixMilli(s.run.Load().components.clock.Now().Wall)); (got - ahead).Abs() > slack {
 			w.t.Fatalf("%s: member %d is %v ahead, want %v", when, s.number, got, ahead)
 		}
 	}
@@ -35,7 +35,7 @@ func (w *world) registerSilent(at *site) {
 		IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`,
 		Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 	}
-	if err := at.run.Load().parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+	if err := at.run.Load().components.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -145,7 +145,7 @@ func TestPersistentChangeWithFastClock(t *testing.T) {
 		w, lone, heal := startAloneWithFastClock(t)
 		register := func() error {
 			i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`, Weight: 1, Healthy: true, Enabled: true}
-			return lone.run.Load().parts.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i})
+			return lone.run.Load().components.core.Register(w.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i})
 		}
 		if err := register(); err == nil || !strings.Contains(err.Error(), "no leader") {
 			t.Errorf("Register without a leader = %v, want an error that says so", err)

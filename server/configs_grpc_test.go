@@ -127,12 +127,12 @@ func TestConfigsOverGRPCInCluster(t *testing.T) {
 func TestDrainMovesConfigListeners(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3)
-	c, store := m.configConn(0), m.members[0].parts.Load().configs
+	c, store := m.configConn(0), m.members[0].components.Load().configs
 	c.ask(grpcv2.ConfigListen)
 	var draining sync.WaitGroup
 	defer draining.Wait()
 	draining.Go(func() {
-		m.call(0, http.MethodPost, "/rollcall/v1/members/"+m.members[0].parts.Load().dir.ID()+"/drain")
+		m.call(0, http.MethodPost, "/rollcall/v1/members/"+m.members[0].components.Load().dir.ID()+"/drain")
 	})
 	reset := c.stream.Expect(t, grpcv2.ConnectReset).Members(t)
 	c.stream.Say(t, grpcv2.ConnectResetResponse, fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, reset["requestId"]))

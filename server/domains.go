@@ -9,17 +9,17 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
 // domains holds the state of each domain, and the table that connects them to the log.
 type domains struct {
 	table state.Table
-	// events gets the changes of the registry, and notes those of the other domains. Both drop them
+	// events gets the changes of the registry, and audit those of the other domains. Both drop them
 	// until the log has been replayed.
 	events      *naming.EventRelay
-	notes       *notes
+	audit       *audit.Recorder
 	store       *registry.Store
 	replica     *naming.Replica // nil on a standalone server
 	directory   *auth.Directory
@@ -30,20 +30,15 @@ type domains struct {
 // needs one row in the table.
 func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Logger) domains {
 	events := &naming.EventRelay{}
-	d := domains{events: events, notes: &notes{clock: clock}, store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
+	d := domains{events: events, audit: audit.New(clock), store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
 	var services state.Machine = naming.NewStateMachine(d.store, clock)
 	if clustered {
 		d.replica = naming.NewReplica(d.store, clock, logger)
-		d.replica.Paused, d.replica.Age = clock.Held, clock.Age
 		services = d.replica
 	}
-	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
-		if detail := auth.Describe(c.Command); detail != "" {
-			d.notes.add(history.Note{Kind: history.AccountChanged, At: c.At.Wall, Cause: c.Cause, Detail: detail})
-		}
-	}}
+	accounts := auth.StateMachine{Directory: d.directory, Changed: d.audit.AccountChanged}
 	d.configState = configs.NewState(cfg.Configs)
-	d.configState.Subscribe(configs.Subscriber{Changed: d.notes.configsChanged})
+	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
 	d.table = state.Table{
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configState},

@@ -6,10 +6,10 @@ import (
 )
 
 // Routes returns the HTTP routes of a running server.
-func (s *Server) Routes() []httpd.Route { return s.parts.Load().http.Routes() }
+func (s *Server) Routes() []httpd.Route { return s.components.Load().http.Routes() }
 
 // HTTP returns the HTTP server of a running server, for requests without a socket.
-func (s *Server) HTTP() *httpd.Server { return s.parts.Load().http }
+func (s *Server) HTTP() *httpd.Server { return s.components.Load().http }
 
 // GRPC returns the gRPC API of a running server, for calls without a socket.
-func (s *Server) GRPC() *grpcapi.API { return s.parts.Load().grpc }
+func (s *Server) GRPC() *grpcapi.API { return s.components.Load().grpc }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
+	"os"
 	"strconv"
 
 	"golang.org/x/sync/errgroup"
@@ -162,13 +164,77 @@ func (l *listeners) serve(ctx context.Context, cfg portmux.Config, backends port
 
 // portConfig returns the connection settings of a port. They are configured for HTTP but
 // apply to all protocols.
-func portConfig(cfg Config, p *parts) portmux.Config {
+func portConfig(cfg Config, f *frontends) portmux.Config {
 	c := portmux.Config{
-		Timeout: cfg.HTTP.HeaderTimeout, Idle: cfg.HTTP.IdleTimeout, MaxPending: max(cfg.HTTP.MaxConns, 1), TLS: p.tls,
-		Overflow: func() { p.crowded.Add(1) },
+		Timeout: cfg.HTTP.HeaderTimeout, Idle: cfg.HTTP.IdleTimeout, MaxPending: max(cfg.HTTP.MaxConns, 1), TLS: f.tls,
+		Overflow: func() { f.pendingRefused.Add(1) },
 	}
 	if cfg.HTTP.ProxyProtocol {
 		c.Proxies = cfg.HTTP.TrustedProxies
 	}
 	return c
+}
+
+// clientHosts returns the IP addresses of the listeners for HTTP.
+func clientHosts(listeners []net.Addr) (hosts []netip.Addr) {
+	for _, l := range listeners {
+		if tcp, ok := l.(*net.TCPAddr); ok {
+			hosts = append(hosts, tcp.AddrPort().Addr().Unmap())
+		}
+	}
+	return hosts
+}
+
+// advertised returns the address at which clients reach the server. By default it is that of
+// the first listener. The configuration has been validated.
+func (c Config) advertised(listeners []net.Addr) (string, int) {
+	host, text, err := net.SplitHostPort(c.Advertise)
+	if err != nil {
+		return hostPort(listeners[0])
+	}
+	port, _ := strconv.Atoi(text)
+	return host, port
+}
+
+// hostPort returns the address at which clients reach a listener. For a listener on all
+// addresses this is the host name of the machine.
+func hostPort(addr net.Addr) (string, int) {
+	tcp, ok := addr.(*net.TCPAddr)
+	if !ok {
+		return addr.String(), 0
+	}
+	if !tcp.IP.IsUnspecified() {
+		return tcp.IP.String(), tcp.Port
+	}
+	name, err := os.Hostname()
+	if err != nil {
+		name = tcp.IP.String()
+	}
+	return name, tcp.Port
+}
+
+// openSockets opens the sockets for clients, and returns the tasks that accept their requests.
+func (s *Server) openSockets(ctx context.Context, group *taskGroup, c *components) (addrs Addrs, clients []task, err error) {
+	ports, err := s.listen(ctx)
+	if err != nil {
+		return addrs, nil, err
+	}
+	addrs = ports.addrs()
+	if err := c.udp.Listen(clientHosts(addrs.HTTP)); err != nil {
+		ports.close()
+		return addrs, nil, err
+	}
+	addrs.UDP = c.udp.Addr()
+	clients = []task{{"clients", func(ctx context.Context) error {
+		return ports.serve(ctx, portConfig(s.cfg, &c.frontends), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.log)
+	}}}
+	if c.dns != nil {
+		if err := c.dns.Listen(ctx); err != nil {
+			ports.close()
+			group.start(task{"UDP push", c.udp.Run}) // closes its socket when the group is stopped
+			return addrs, nil, err
+		}
+		addrs.DNS, clients = c.dns.Addr(), append(clients, task{"DNS", c.dns.Run})
+	}
+	return addrs, clients, nil
 }

@@ -86,7 +86,7 @@ func (m *team) start(i int, cfg Config) {
 func (m *team) await(i int) {
 	<-m.members[i].Ready()
 	waitFor(m.t, "a member knows all others", func() bool {
-		return len(m.members[i].parts.Load().members.Members()) == len(m.members)
+		return len(m.members[i].components.Load().members.Members()) == len(m.members)
 	})
 }
 
@@ -148,7 +148,7 @@ func TestAdvertise(t *testing.T) {
 	m := newTeam(t, 2, func(cfg *Config) { cfg.Advertise = filepath.Base(cfg.DataDir) + ".registry.example:80" })
 	want := []string{"0.registry.example:80", "1.registry.example:80"}
 	for i, s := range m.members {
-		if got := s.parts.Load().members.Addresses(); !slices.Equal(got, want) {
+		if got := s.components.Load().members.Addresses(); !slices.Equal(got, want) {
 			t.Errorf("member %d lists %q for clients, want %q", i, got, want)
 		}
 	}

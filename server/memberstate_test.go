@@ -40,7 +40,7 @@ func (m *team) readyz(i int, query string) int {
 func TestMemberWithoutAuthentication(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 2, func(cfg *Config) { cfg.Auth.Enabled = filepath.Base(cfg.DataDir) == "0" })
-	for _, member := range m.members[0].parts.Load().node.List(t.Context()).Members {
+	for _, member := range m.members[0].components.Load().node.List(t.Context()).Members {
 		open := member.Server == m.server(1)
 		named := slices.ContainsFunc(member.Problems, func(p opsv1.MemberProblem) bool { return p.Kind == opsv1.ProblemAuth })
 		if named != open || member.Auth == nil || *member.Auth == open || member.Version == "" {
@@ -103,7 +103,7 @@ const (
 
 // listsOrders reports whether a member lists an instance of orders.
 func (m *team) listsOrders(i int) bool {
-	view := m.members[i].parts.Load().store.View(registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"})
+	view := m.members[i].components.Load().store.View(registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"})
 	return view != nil && len(view.Instances) > 0
 }
 
@@ -131,7 +131,7 @@ func TestNewMembersKeepPersistentHealth(t *testing.T) {
 	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "db"}
 	instance := registry.Instance{IP: "127.0.0.1", Port: 1, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true}
 	data, network := t.TempDir(), peertest.New()
-	run := func(dir string, member ClusterConfig) (p *parts, stop func()) {
+	run := func(dir string, member ClusterConfig) (p *components, stop func()) {
 		cfg := DefaultConfig()
 		cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, "127.0.0.1", filepath.Join(data, dir)
 		cfg.Cluster, cfg.Health.ProbeMinInterval = member, time.Minute
@@ -150,7 +150,7 @@ func TestNewMembersKeepPersistentHealth(t *testing.T) {
 		}
 		stop = sync.OnceFunc(func() { cancel(); <-ended }) //nolint:errcheck // the test cuts the network, so a stop may fail
 		t.Cleanup(stop)
-		return s.parts.Load(), stop
+		return s.components.Load(), stop
 	}
 	alone, stop := run("first", ClusterConfig{})
 	err := errors.Join(
@@ -162,7 +162,7 @@ func TestNewMembersKeepPersistentHealth(t *testing.T) {
 	stop()
 	first, _ := run("first", ClusterConfig{Listen: "first:1", Secret: "none"})
 	second, _ := run("second", ClusterConfig{Listen: "second:1", Secret: "none", Join: []string{"first:1"}})
-	for n, p := range []*parts{first, second} {
+	for n, p := range []*components{first, second} {
 		if list := p.store.View(key).Instances; len(list) != 1 || list[0].Healthy {
 			t.Errorf("member %d lists %+v, want one unhealthy instance", n, list)
 		}

@@ -44,7 +44,7 @@ func TestMembersTakeOverProbes(t *testing.T) {
 	}
 	shares := func() (list []int64) {
 		for _, s := range m.members {
-			list = append(list, s.parts.Load().checker.Stats().Targets)
+			list = append(list, s.components.Load().checker.Stats().Targets)
 		}
 		return list
 	}
@@ -52,7 +52,7 @@ func TestMembersTakeOverProbes(t *testing.T) {
 		s := shares()
 		return s[0]+s[1]+s[2] == instances && min(s[0], s[1], s[2]) > 0
 	})
-	id := m.members[0].parts.Load().dir.ID()
+	id := m.members[0].components.Load().dir.ID()
 	m.call(1, "POST", "/rollcall/v1/members/"+id+"/drain")
 	waitFor(t, "the drained member probes nothing", func() bool {
 		s := shares()

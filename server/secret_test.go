@@ -38,8 +38,8 @@ func TestFormsOfAdminPassword(t *testing.T) {
 		configs[name] = AuthConfig{AdminPasswordFile: textfiletest.Save(t, content)}
 	}
 	for name, cfg := range configs {
-		if got, _, err := cfg.password(); err != nil || got != want {
-			t.Errorf("%s: got %q, %v", name, got, err)
+		if got, err := cfg.admin(); err != nil || got.Password != want {
+			t.Errorf("%s: got %q, %v", name, got.Password, err)
 		}
 	}
 }

@@ -1,23 +1,21 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
-	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
-	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
 // Server is one registry. Create it with [New] and start it with [Server.Run].
@@ -37,16 +35,16 @@ type Server struct {
 	network peer.Network
 	// simulation is nil outside of simulations.
 	simulation *simulation
-	// parts is set once the server is ready.
-	parts atomic.Pointer[parts]
+	// components is set once the server is ready.
+	components atomic.Pointer[components]
 }
 
-// simulation replaces the machine of a server that runs in virtual time. Such a server opens no
+// simulation has the hooks of a server that runs in virtual time. Such a server opens no
 // sockets for clients, because they would stop that time.
 type simulation struct {
-	diskFault func() error  // see [consensus.Config]
-	sink      registry.Sink // gets all events
-	adapt     func(*parts)  // is called before the tasks start
+	diskFault func() error      // see [consensus.Config]
+	sink      registry.Sink     // gets all events
+	adapt     func(*components) // is called before the tasks start
 	// listen runs for as long as the sockets for clients would be open.
 	listen func(context.Context) error
 }
@@ -57,6 +55,12 @@ type Option func(*Server)
 // WithLevel lets operators change the level of the log through the API.
 func WithLevel(level *slog.LevelVar) Option {
 	return func(s *Server) { s.levels = v1.OneLevel{Var: level} }
+}
+
+// WithVersion sets the version that the server reports in the list of members, where the members of
+// a cluster compare it. The default is "unknown".
+func WithVersion(version string) Option {
+	return func(s *Server) { s.version = cmp.Or(version, s.version) }
 }
 
 // Addrs are the addresses on which a server can be reached.
@@ -125,15 +129,15 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p, err := s.assemble(dir)
+	c, err := s.assemble(dir)
 	if err != nil {
 		return err
 	}
-	sinks := p.sinks()
+	var moreSinks []registry.Sink
 	if s.simulation != nil {
-		s.simulation.adapt(p)
-		sinks = append(sinks, s.simulation.sink)
-	} else if p.node != nil {
+		s.simulation.adapt(c)
+		moreSinks = append(moreSinks, s.simulation.sink)
+	} else if c.node != nil {
 		if err := s.checkPorts(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}
@@ -141,32 +145,33 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	group := newTaskGroup()
 	defer func() {
 		s.setState(grpcapi.ErrStopping)
-		if p.node != nil {
-			p.node.Leave()
-			p.replica.Stop()
+		if c.node != nil {
+			c.node.Leave()
+			c.replica.Stop()
 		}
 		err = errors.Join(err, group.stop())
 	}()
-	stopJoinStatus := s.startJoinStatus(ctx, p)
+	stopJoinStatus := s.startJoinStatus(ctx, c)
 	defer stopJoinStatus()
-	if err := s.load(ctx, group, p); err != nil || ctx.Err() != nil {
+	if err := s.load(ctx, group, c); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if restore {
-		if err := p.log.RestoreAtStart(s.cfg.Restore); err != nil {
+		if err := c.log.RestoreAtStart(s.cfg.Restore); err != nil {
 			return err
 		}
 	}
-	if err := p.pushes.open(); err != nil {
-		return err
+	if c.pushes != nil {
+		if err := c.pushes.OpenPushes(); err != nil {
+			return err
+		}
 	}
-	p.events.Open(sinks...)
-	p.openNotes()
-	if err := s.createAdmin(ctx, p); err != nil {
+	c.openEvents(moreSinks...)
+	if err := s.ensureAdmin(ctx, c.users.service); err != nil {
 		return err
 	}
 	stopJoinStatus()
-	if err := s.serve(ctx, group, p); err != nil {
+	if err := s.serve(ctx, group, c); err != nil {
 		return err
 	}
 	return group.wait(ctx)
@@ -174,165 +179,102 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
-func (s *Server) load(ctx context.Context, group *taskGroup, p *parts) error {
-	saved, err := p.snapshotter.Open()
+func (s *Server) load(ctx context.Context, group *taskGroup, c *components) error {
+	saved, err := c.snapshotter.Open()
 	if err != nil {
 		return err
 	}
-	group.start(task{"durable log", p.log.Run})
+	group.start(task{"durable log", c.log.Run})
 	select {
-	case <-p.log.Ready():
+	case <-c.log.Ready():
 	case r := <-group.first:
 		return r.fault()
 	case <-ctx.Done():
 		return nil
 	}
-	group.start(task{"lease clock", p.clock.Run})
+	group.start(task{"lease clock", c.clock.Run})
 	restore := func() error { return saved.Restore(ctx) }
-	if p.node == nil {
+	if c.node == nil {
 		return restore()
 	}
-	p.node.Join(ctx)
-	group.start(task{"cluster time", p.link.Time.Run})
-	group.start(task{"provisional changes", p.replica.Run})
-	return p.node.Open(ctx, restore)
+	c.node.Join(ctx)
+	group.start(task{"cluster time", c.link.Time.Run})
+	group.start(task{"provisional changes", c.replica.Run})
+	return c.node.Open(ctx, restore)
 }
 
 // serve opens the listeners and starts all tasks that need the complete state.
-func (s *Server) serve(ctx context.Context, group *taskGroup, p *parts) error {
+func (s *Server) serve(ctx context.Context, group *taskGroup, c *components) error {
 	var addrs Addrs
 	var clients []task
 	if s.simulation == nil {
 		var err error
-		if addrs, clients, err = s.openSockets(ctx, group, p); err != nil {
+		if addrs, clients, err = s.openSockets(ctx, group, c); err != nil {
 			return err
 		}
 	} else {
 		clients = []task{{"simulated clients", s.simulation.listen}}
 	}
-	if p.pushes != nil {
-		group.start(task{"history of pushes", p.pushes.Run})
-	}
-	for _, task := range []task{
-		{"disk watch", func(ctx context.Context) error { watchDisk(ctx, p.dir); return nil }},
-		{"certificate", p.watchCertificate},
-		{"history", p.history.Run},
-		{"snapshots of ephemeral instances", p.saveEphemeral()},
-		{"expiry", p.expirer.Run},
-		{"probes", p.checker.Run},
-	} {
-		group.start(task)
-	}
-	if s.simulation == nil {
-		group.start(task{"UDP push", p.udp.Run})
-	}
-	for _, task := range append([]task{
-		{"configurations", p.configs.Run},
-		{"gRPC clients", p.grpc.Run},
-		{"gRPC connections", p.conns.Run},
-		{"push", p.pusher.Run},
-	}, clients...) {
-		group.start(task)
-	}
-	if p.node != nil {
-		group.start(task{"cluster", p.node.Run})
+	for _, t := range s.tasks(c, clients) {
+		group.start(t)
 	}
 	s.addrs.Store(&addrs)
-	p.members.SetAddress(s.cfg.advertised(addrs.HTTP))
-	s.parts.Store(p)
+	c.members.SetAddress(s.cfg.advertised(addrs.HTTP))
+	s.components.Store(c)
 	s.setState(nil)
 	close(s.ready)
 	return nil
 }
 
-// openSockets opens the sockets for clients, and returns the tasks that accept their requests.
-func (s *Server) openSockets(ctx context.Context, group *taskGroup, p *parts) (addrs Addrs, clients []task, err error) {
-	ports, err := s.listen(ctx)
-	if err != nil {
-		return addrs, nil, err
-	}
-	addrs = ports.addrs()
-	if err := p.udp.Listen(clientHosts(addrs.HTTP)); err != nil {
-		ports.close()
-		return addrs, nil, err
-	}
-	addrs.UDP = p.udp.Addr()
-	clients = []task{{"clients", func(ctx context.Context) error {
-		return ports.serve(ctx, portConfig(s.cfg, p), portmux.Backends{HTTP: p.http.ServeConn, GRPC: p.conns.ServeConn}, s.log)
-	}}}
-	if p.dns != nil {
-		if err := p.dns.Listen(ctx); err != nil {
-			ports.close()
-			group.start(task{"UDP push", p.udp.Run}) // closes its socket when the group is stopped
-			return addrs, nil, err
+// tasks returns the tasks that need the complete state, in the order of their start. clients are
+// those that accept requests.
+func (s *Server) tasks(c *components, clients []task) (tasks []task) {
+	add := func(wanted bool, name string, run func(context.Context) error) {
+		if wanted {
+			tasks = append(tasks, task{name, run})
 		}
-		addrs.DNS, clients = p.dns.Addr(), append(clients, task{"DNS", p.dns.Run})
 	}
-	return addrs, clients, nil
+	const always = true
+	clustered := c.node != nil
+	// Writers to the disk stop last, so that they store what the others do while they stop.
+	add(c.pushes != nil, "history of pushes", c.pushes.Run)
+	add(always, "disk watch", func(ctx context.Context) error {
+		c.dir.WatchSpace(ctx, datadir.SpaceInterval, datadir.SpaceFloor, func(datadir.Space, bool) {})
+		return nil
+	})
+	add(c.certs != nil, "certificate", c.certs.Run)
+	add(always, "history", c.history.Run)
+	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
+	add(!clustered, "snapshots of ephemeral instances", c.snapshotter.Run)
+	add(always, "expiry", c.expirer.Run)
+	add(always, "probes", c.checker.Run)
+	// Senders stop after the pusher, so that they deliver its last pushes.
+	add(s.simulation == nil, "UDP push", c.udp.Run)
+	add(always, "configurations", c.configs.Run)
+	add(always, "gRPC clients", c.grpc.Run)
+	add(always, "gRPC connections", c.conns.Run)
+	add(always, "push", func(ctx context.Context) error {
+		return c.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: c.grpc}, push.Route{Protocol: registry.ProtocolUDP, Sender: c.udp})
+	})
+	// Requests stop before everything that they use.
+	tasks = append(tasks, clients...)
+	add(clustered, "cluster", c.node.Run)
+	return tasks
 }
 
 // Reload applies the settings of cfg that can change while the server runs: the
 // addresses that UDP pushes may go to, and the connection limits. It also reads the
 // certificate again. The caller has validated cfg.
 func (s *Server) Reload(cfg Config) {
-	p := s.parts.Load()
-	if p == nil {
+	c := s.components.Load()
+	if c == nil {
 		return
 	}
-	p.udp.Admission().SetAllowed(cfg.UDP.Allow)
-	p.rate.Limit(cfg.ClientRate)
-	p.http.Limit(cfg.HTTP.MaxConns, cfg.HTTP.MaxConnsPerIP)
-	p.conns.Limit(cfg.GRPCConn.MaxConns, cfg.GRPCConn.MaxConnsPerIP)
-	if p.certs != nil {
-		p.certs.Reload()
+	c.udp.Admission().SetAllowed(cfg.UDP.Allow)
+	c.rate.Limit(cfg.ClientRate)
+	c.http.Limit(cfg.HTTP.MaxConns, cfg.HTTP.MaxConnsPerIP)
+	c.conns.Limit(cfg.GRPCConn.MaxConns, cfg.GRPCConn.MaxConnsPerIP)
+	if c.certs != nil {
+		c.certs.Reload()
 	}
-}
-
-// clientHosts returns the IP addresses of the listeners for HTTP.
-func clientHosts(listeners []net.Addr) (hosts []netip.Addr) {
-	for _, l := range listeners {
-		if tcp, ok := l.(*net.TCPAddr); ok {
-			hosts = append(hosts, tcp.AddrPort().Addr().Unmap())
-		}
-	}
-	return hosts
-}
-
-// advertised returns the address at which clients reach the server. By default it is that of
-// the first listener. The configuration has been validated.
-func (c Config) advertised(listeners []net.Addr) (string, int) {
-	host, text, err := net.SplitHostPort(c.Advertise)
-	if err != nil {
-		return hostPort(listeners[0])
-	}
-	port, _ := strconv.Atoi(text)
-	return host, port
-}
-
-// hostPort returns the address at which clients reach a listener. For a listener on all
-// addresses this is the host name of the machine.
-func hostPort(addr net.Addr) (string, int) {
-	tcp, ok := addr.(*net.TCPAddr)
-	if !ok {
-		return addr.String(), 0
-	}
-	if !tcp.IP.IsUnspecified() {
-		return tcp.IP.String(), tcp.Port
-	}
-	name, err := os.Hostname()
-	if err != nil {
-		name = tcp.IP.String()
-	}
-	return name, tcp.Port
-}
-
-// The free space of the data directory is read every 30 s. Below 256 MiB the log warns,
-// because a snapshot of a large registry needs tens of megabytes.
-const (
-	diskInterval = 30 * time.Second
-	diskFloor    = 256 << 20
-)
-
-func watchDisk(ctx context.Context, dir *datadir.Dir) {
-	dir.WatchSpace(ctx, diskInterval, diskFloor, func(datadir.Space, bool) {})
 }

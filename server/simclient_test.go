@@ -141,7 +141,7 @@ func (c *simClient) end(orderly bool) {
 	} else if orderly && !c.usesGRPC() {
 		i := c.instance()
 		run := c.request(func(ctx context.Context, run *simRun) error {
-			return run.parts.core.Deregister(ctx, httpCause(), simService(), i.Key(), true)
+			return run.components.core.Deregister(ctx, httpCause(), simService(), i.Key(), true)
 		})
 		if run != nil {
 			checkGone(run)
@@ -201,16 +201,16 @@ func (c *simClient) dial(s *site) *simRun {
 func (c *simClient) beat(ctx context.Context, run *simRun) error {
 	r := naming.Registration{Service: simService(), Instance: c.instance(), Agent: c.agent()}
 	if c.registered.Load() {
-		answer, err := run.parts.core.Beat(ctx, httpCause(), r.Service, r.Instance.Key(), func() (naming.Registration, error) { return r, nil })
+		answer, err := run.components.core.Beat(ctx, httpCause(), r.Service, r.Instance.Key(), func() (naming.Registration, error) { return r, nil })
 		if answer.Unnamed {
-			run.parts.core.Introduce(r.Service, r.Instance.Key(), r.Agent)
+			run.components.core.Introduce(r.Service, r.Instance.Key(), r.Agent)
 		}
 		return err
 	}
-	err := run.parts.core.Register(ctx, httpCause(), r)
+	err := run.components.core.Register(ctx, httpCause(), r)
 	if still, _ := run.site.reach(c.site); err == nil && still == run {
 		c.registered.Store(true)
-		if run.parts.replica != nil && run.parts.replica.Pending() > 0 {
+		if run.components.replica != nil && run.components.replica.Pending() > 0 {
 			c.provisionalAt.Store(run)
 		}
 	}

@@ -95,7 +95,7 @@ func (c *configWorkload) newContent() string {
 func (c *configWorkload) write(run *simRun, changes ...catalog.Change) ([]catalog.Outcome, error) {
 	ctx, cancel := context.WithTimeout(c.world.ctx, simTimeout)
 	defer cancel()
-	outcomes, err := run.parts.configs.Write(ctx, configs.Request{Changes: changes})
+	outcomes, err := run.components.configs.Write(ctx, configs.Request{Changes: changes})
 	if run.ended.Load() {
 		return nil, errors.New("the member has crashed")
 	}
@@ -122,7 +122,7 @@ func (c *configWorkload) lastAcknowledged(dataID string) int64 {
 
 // read reads a key and checks the answer, unless the key may have been deleted.
 func (c *configWorkload) read(run *simRun, key catalog.Key, client *catalog.Client) (v *catalog.Version, ok bool) {
-	store, least := run.parts.configs, c.lastAcknowledged(key.DataID)
+	store, least := run.components.configs, c.lastAcknowledged(key.DataID)
 	wasBehind := store.Stats().Behind
 	answer, err := store.Read(c.world.ctx, key, client)
 	if err != nil || run.ended.Load() || c.world.ctx.Err() != nil {
@@ -236,9 +236,9 @@ func (c *configWorkload) churn(run *simRun, random *rand.Rand) {
 func (c *configWorkload) setsAreWhole() error {
 	synctest.Wait() // no command is being applied
 	for _, run := range c.world.serving() {
-		first := run.parts.configs.Peek(setKey(0)).Live("")
+		first := run.components.configs.Peek(setKey(0)).Live("")
 		for n := range simSetKeys {
-			if v := run.parts.configs.Peek(setKey(n)).Live(""); v.Sum() != first.Sum() {
+			if v := run.components.configs.Peek(setKey(n)).Live(""); v.Sum() != first.Sum() {
 				return fmt.Errorf("site %d has version %d of %s and %d of %s", run.site.number, numberOf(first), setKey(0), numberOf(v), setKey(n))
 			}
 		}
@@ -248,11 +248,11 @@ func (c *configWorkload) setsAreWhole() error {
 
 func (c *configWorkload) allHaveAll() error {
 	for _, run := range c.world.serving() {
-		if run.parts.configs.Stats().Behind {
+		if run.components.configs.Stats().Behind {
 			return fmt.Errorf("site %d cannot sync", run.site.number)
 		}
 		for _, key := range []catalog.Key{simKey("counter"), setKey(0)} {
-			if have, want := numberOf(run.parts.configs.Peek(key).Live("")), c.lastAcknowledged(key.DataID); have < want {
+			if have, want := numberOf(run.components.configs.Peek(key).Live("")), c.lastAcknowledged(key.DataID); have < want {
 				return fmt.Errorf("site %d has version %d of %s, but %d was acknowledged", run.site.number, have, key, want)
 			}
 		}
@@ -264,7 +264,7 @@ func (c *configWorkload) snapshotsAgree() error {
 	var first []byte
 	for n, run := range c.world.serving() {
 		var snapshot bytes.Buffer
-		if write := run.parts.configs.Comparable(); write != nil {
+		if write := run.components.configs.Comparable(); write != nil {
 			if err := write(&snapshot); err != nil {
 				return err
 			}

@@ -29,7 +29,7 @@ type simConn struct {
 func newSimConn(client *simClient, run *simRun) *simConn {
 	ip := netip.AddrFrom4([4]byte{10, 1, 0, byte(client.number)})
 	c := &simConn{client: client, run: run, peer: netip.AddrPortFrom(ip, 1+rand.N[uint16](65535)), woken: make(chan struct{}, 1)}
-	c.session = run.parts.grpc.Accept(c)
+	c.session = run.components.grpc.Accept(c)
 	c.frames = c.session.Open(c)
 	setup := grpcv2.SetupRequest{ClientVersion: "Nacos-Java-Client:v2.5.1", Labels: map[string]string{"source": "sdk", "module": "naming"}}
 	c.frames.Received(c.payload(grpcv2.ConnectionSetup, setup.Append(nil)))

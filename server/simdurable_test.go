@@ -79,7 +79,7 @@ func (l *ledger) olderThan(age time.Duration) []ledgerEntry {
 
 func (r *simRun) hasAll(entries []ledgerEntry) error {
 	for _, e := range entries {
-		if _, ok := r.parts.core.NamespaceByID(e.id); !ok {
+		if _, ok := r.components.core.NamespaceByID(e.id); !ok {
 			return fmt.Errorf("site %d lacks %s, which was acknowledged %v ago", r.site.number, e.id, time.Since(e.at).Round(time.Second))
 		}
 	}
@@ -138,7 +138,7 @@ func runNamespaces(w *world, random *rand.Rand) []invariant {
 		for _, run := range w.serving() {
 			for _, id := range history.IDs() {
 				history.Record(run.site.number, id, linearizable.Call{Op: linearizable.Read}, func() (linearizable.Answer, bool) {
-					n, _ := run.parts.core.NamespaceByID(id)
+					n, _ := run.components.core.NamespaceByID(id)
 					return linearizable.Answer{Name: n.Name}, false
 				})
 			}
@@ -158,11 +158,11 @@ func (r *simRun) changeNamespace(ctx context.Context, id string, call linearizab
 	var err error
 	switch call.Op {
 	case linearizable.Create:
-		err = r.parts.core.CreateNamespace(ctx, cause, n)
+		err = r.components.core.CreateNamespace(ctx, cause, n)
 	case linearizable.Rename:
-		err = r.parts.core.UpdateNamespace(ctx, cause, n)
+		err = r.components.core.UpdateNamespace(ctx, cause, n)
 	default:
-		err = r.parts.core.DeleteNamespace(ctx, cause, id)
+		err = r.components.core.DeleteNamespace(ctx, cause, id)
 	}
 	refusal, _ := errors.AsType[*command.Error](err)
 	switch {
@@ -194,7 +194,7 @@ func runPersistent(w *world, random *rand.Rand) []invariant {
 			ctx, cancel := context.WithTimeout(w.ctx, simTimeout)
 			defer cancel()
 			i := registry.Instance{IP: "10.0.0.3", Port: registered.Load() + 1, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true}
-			if runs[0].parts.core.Register(ctx, command.Cause{}, naming.Registration{Service: service, Instance: i}) == nil {
+			if runs[0].components.core.Register(ctx, command.Cause{}, naming.Registration{Service: service, Instance: i}) == nil {
 				registered.Add(1)
 				return 0
 			}
@@ -206,7 +206,7 @@ func runPersistent(w *world, random *rand.Rand) []invariant {
 	})
 	return []invariant{{name: "members know the health of persistent instances", settled: func() error {
 		for _, run := range w.serving() {
-			view, _ := run.parts.core.View(service)
+			view, _ := run.components.core.View(service)
 			if view == nil || len(view.Instances) != len(up) {
 				return fmt.Errorf("site %d does not list all of them", run.site.number)
 			}

@@ -62,7 +62,7 @@ func simService() registry.ServiceKey {
 // the instance is unhealthy.
 func (r *simRun) view() map[int]int {
 	shown := map[int]int{}
-	view, _ := r.parts.core.View(simService())
+	view, _ := r.components.core.View(simService())
 	if view == nil {
 		return shown
 	}
@@ -164,7 +164,7 @@ func (e *ephemeral) viewsAreExact() error {
 
 // revision returns the revision of the service that clients get; 0 if it does not exist.
 func (r *simRun) revision() int64 {
-	if view, _ := r.parts.core.View(simService()); view != nil {
+	if view, _ := r.components.core.View(simService()); view != nil {
 		return view.Revision
 	}
 	return 0
@@ -183,7 +183,7 @@ func (e *ephemeral) noteRevisions() error {
 func (e *ephemeral) revisionsContinue() error {
 	runs := e.world.serving()
 	i := registry.Instance{IP: "10.0.0.2", Port: simClients + 1, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
-	if err := runs[0].parts.core.Register(e.world.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
+	if err := runs[0].components.core.Register(e.world.ctx, command.Cause{}, naming.Registration{Service: simService(), Instance: i}); err != nil {
 		return err
 	}
 	time.Sleep(time.Second)

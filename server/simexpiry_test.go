@@ -30,7 +30,7 @@ func TestReturningMemberDoesNotRenewLeases(t *testing.T) {
 				leader := w.leader().run.Load()
 				register := func() {
 					i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
-					if err := leader.parts.core.Register(t.Context(), httpCause(), naming.Registration{Service: simService(), Instance: i}); err != nil {
+					if err := leader.components.core.Register(t.Context(), httpCause(), naming.Registration{Service: simService(), Instance: i}); err != nil {
 						t.Fatal(err)
 					}
 					time.Sleep(time.Second)

@@ -63,7 +63,7 @@ func (l *simListener) poll() (pause time.Duration) {
 	if run == nil {
 		return time.Second
 	}
-	changed, _ := run.parts.configs.Poll(l.world.ctx, l.client, l.holdings(), 5*time.Second) // no limit is reached
+	changed, _ := run.components.configs.Poll(l.world.ctx, l.client, l.holdings(), 5*time.Second) // no limit is reached
 	for _, key := range changed {
 		l.fetch(run, key)
 	}
@@ -79,7 +79,7 @@ func (l *simListener) connect() (pause time.Duration) {
 		return time.Second
 	}
 	woken := make(chan struct{}, 1)
-	listener := run.parts.configs.NewListener(l.client, simRepeat, func() {
+	listener := run.components.configs.NewListener(l.client, simRepeat, func() {
 		select {
 		case woken <- struct{}{}:
 		default:
@@ -117,7 +117,7 @@ func (l *simListener) fetch(run *simRun, key catalog.Key) (v *catalog.Version, o
 		return nil, false
 	}
 	var latest int64
-	if c := run.parts.configs.Peek(key); c != nil {
+	if c := run.components.configs.Peek(key); c != nil {
 		latest = slices.MaxFunc(c.Versions, func(a, b *catalog.Version) int { return int(a.ID - b.ID) }).ID
 	}
 	if held := l.version(key); held != nil && latest < held.ID && key.DataID == "counter" {
@@ -140,7 +140,7 @@ func (l *simListener) fetch(run *simRun, key catalog.Key) (v *catalog.Version, o
 func (l *simListener) hasLast() error {
 	for _, run := range l.world.serving() {
 		for _, key := range l.keys {
-			if have, want := l.version(key), run.parts.configs.Peek(key).Choose(&l.client); have.Sum() != want.Sum() {
+			if have, want := l.version(key), run.components.configs.Peek(key).Choose(&l.client); have.Sum() != want.Sum() {
 				return fmt.Errorf("%s has version %d of %s, and site %d has %d", l.client.Address, numberOf(have), key, run.site.number, numberOf(want))
 			}
 		}

@@ -48,11 +48,11 @@ func (w *world) allAreVoters() error {
 		if !run.healthy.lasts(3 * time.Second) {
 			return fmt.Errorf("site %d says: %s", s.number, run.get("/readyz"))
 		}
-		members := run.parts.log.Members()
+		members := run.components.log.Members()
 		if len(members) != len(w.sites) || slices.ContainsFunc(members, func(m consensus.MemberStatus) bool { return m.Role == consensus.RoleObserver }) {
 			return fmt.Errorf("site %d knows these members: %s", s.number, run.get("/rollcall/v1/members"))
 		}
-		if n := run.parts.replica.Pending(); n > 0 {
+		if n := run.components.replica.Pending(); n > 0 {
 			return fmt.Errorf("site %d has %d provisional changes", s.number, n)
 		}
 	}

@@ -83,12 +83,12 @@ func (s *site) isSilent() bool {
 
 // simRun is one process of a server.
 type simRun struct {
-	site  *site
-	parts *parts
-	host  *peertest.Host
-	stop  context.CancelFunc
-	done  chan struct{} // closed when Run has returned err
-	err   error
+	site       *site
+	components *components
+	host       *peertest.Host
+	stop       context.CancelFunc
+	done       chan struct{} // closed when Run has returned err
+	err        error
 
 	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
 	lostProvisional atomic.Bool // it ended with changes that only it had
@@ -126,8 +126,8 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 		w.t.Fatal(err)
 	}
 	server.network = run.host
-	server.simulation = &simulation{diskFault: run.diskFault, sink: run, listen: run.listen, adapt: func(p *parts) {
-		run.parts = p
+	server.simulation = &simulation{diskFault: run.diskFault, sink: run, listen: run.listen, adapt: func(p *components) {
+		run.components = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 		p.clock.BeforeTick, p.expirer.BeforeTick, p.checker.Prober = run.paused.wait, run.paused.wait, run
 	}}
@@ -154,8 +154,8 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 // leader, its provisional changes are then lost as in a crash.
 func (r *simRun) listen(ctx context.Context) error {
 	<-ctx.Done()
-	if r.site.run.CompareAndSwap(r, nil) && r.parts.replica != nil && !r.parts.log.HasLeader() {
-		r.lostProvisional.Store(r.parts.replica.Pending() > 0)
+	if r.site.run.CompareAndSwap(r, nil) && r.components.replica != nil && !r.components.log.HasLeader() {
+		r.lostProvisional.Store(r.components.replica.Pending() > 0)
 	}
 	return nil
 }
@@ -180,8 +180,8 @@ func (s *site) kill() {
 		return
 	}
 	dir := s.copyDir()
-	if run := s.run.Load(); run != nil && run.parts.replica != nil {
-		run.lostProvisional.Store(run.parts.replica.Pending() > 0)
+	if run := s.run.Load(); run != nil && run.components.replica != nil {
+		run.lostProvisional.Store(run.components.replica.Pending() > 0)
 	}
 	s.abandon()
 	s.dir = dir
@@ -229,7 +229,7 @@ func (r *simRun) pause() (resume func()) {
 	w.servers.Go(func() {
 		ctx, cancel := context.WithTimeout(w.ctx, time.Second)
 		defer cancel()
-		_ = r.parts.core.CreateNamespace(ctx, command.Cause{}, registry.Namespace{ID: "paused", Name: "paused"}) // any write
+		_ = r.components.core.CreateNamespace(ctx, command.Cause{}, registry.Namespace{ID: "paused", Name: "paused"}) // any write
 	})
 	synctest.Wait()
 	restore := w.net.Drop(func(from, to string) bool {
@@ -252,7 +252,7 @@ func (r *simRun) diskFault() error {
 
 // works reports whether the server is a voter without a fault of its own.
 func (r *simRun) works() bool {
-	r.voter = r.voter || slices.ContainsFunc(r.parts.log.Members(), func(m consensus.MemberStatus) bool {
+	r.voter = r.voter || slices.ContainsFunc(r.components.log.Members(), func(m consensus.MemberStatus) bool {
 		return m.Self && m.Role != consensus.RoleObserver
 	})
 	return r.voter && !r.paused.isClosed() && !r.hung.isClosed() && r.full.Load() == 0
@@ -260,7 +260,7 @@ func (r *simRun) works() bool {
 
 // get returns the answer of the server to an HTTP request, after its status unless that is 200.
 func (r *simRun) get(path string) string {
-	raw := httpapitest.Replay(r.parts.http, []byte("GET "+path+" HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"), 1)
+	raw := httpapitest.Replay(r.components.http, []byte("GET "+path+" HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"), 1)
 	answer, err := http.ReadResponse(bufio.NewReaderSize(bytes.NewReader(raw), 256), nil)
 	if err != nil {
 		return err.Error()

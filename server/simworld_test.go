@@ -128,7 +128,7 @@ func (w *world) spawn(do func() (pause time.Duration)) {
 // leader returns a site whose member leads; nil if there is none.
 func (w *world) leader() *site {
 	for _, s := range w.sites {
-		if run := s.run.Load(); run != nil && run.parts.log.IsLeader() {
+		if run := s.run.Load(); run != nil && run.components.log.IsLeader() {
 			return s
 		}
 	}

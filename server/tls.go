@@ -1,9 +1,9 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
@@ -47,24 +47,14 @@ func (c TLSConfig) Validate() error {
 	return errors.Join(faults...)
 }
 
-// assembleTLS loads the certificate, if TLS is enabled.
-func (s *Server) assembleTLS(p *parts) (err error) {
-	cfg := s.cfg.TLS
-	if !cfg.Enabled() {
-		return nil
+// load reads the certificate. It returns nil if TLS is off.
+func (c TLSConfig) load(logger *slog.Logger) (*certs.Files, *portmux.TLS, error) {
+	if !c.Enabled() {
+		return nil, nil, nil
 	}
-	if p.certs, err = certs.Load(cfg.Files, s.log); err != nil {
-		return err
+	files, err := certs.Load(c.Files, logger)
+	if err != nil {
+		return nil, nil, err
 	}
-	p.tls = portmux.NewTLS(portmux.TLSConfig{Settings: p.certs.TLS(), Only: !cfg.ClearText(), MaxHandshakes: cfg.MaxHandshakes})
-	return nil
-}
-
-// watchCertificate reloads the certificate when its files change.
-func (p *parts) watchCertificate(ctx context.Context) error {
-	if p.certs == nil {
-		<-ctx.Done()
-		return nil
-	}
-	return p.certs.Run(ctx)
+	return files, portmux.NewTLS(portmux.TLSConfig{Settings: files.TLS(), Only: !c.ClearText(), MaxHandshakes: c.MaxHandshakes}), nil
 }

@@ -28,7 +28,7 @@ type Accounts struct {
 	*Directory // to read
 	log        Log
 	now        func() time.Time
-	mapped     []string // the roles of external users; see [Guard.UseProviders]
+	mapped     []string // the roles of external users; see [New]
 }
 
 // NewAccounts returns the operations on a directory whose changes go through log.

@@ -82,14 +82,16 @@ type Providers struct {
 	Roles RoleMap
 }
 
-// UseProviders lets external users log in, and stores them through accounts. Call it before the
-// first use of g and accounts.
-func (g *Guard) UseProviders(accounts *Accounts, p Providers) {
-	g.accounts = accounts
-	accounts.mapped = p.Roles.Roles(func(string) bool { return true })
+// New returns the guard and the accounts of a server. The guard lets the users of the providers log
+// in, and stores them through the accounts.
+func New(cfg Config, dir *Directory, log Log, p Providers, now func() time.Time) (*Guard, *Accounts) {
+	g := NewGuard(cfg, dir, now)
+	g.accounts = NewAccounts(dir, log, now)
+	g.accounts.mapped = p.Roles.Roles(func(string) bool { return true })
 	if p.Passwords != nil {
 		g.remote = newRemotePasswords(p.Passwords, p.CacheTime)
 	}
+	return g, g.accounts
 }
 
 // UnusedRoles returns the roles that groups of providers have, but that allow nothing.

@@ -30,8 +30,8 @@ type company struct {
 func newCompany(t *testing.T) *company {
 	t.Helper()
 	dir := NewDirectory()
-	c := &company{Guard: NewGuard(DefaultConfig(), dir, time.Now), t: t, password: "right", roles: []string{"dev"}}
-	c.UseProviders(NewAccounts(dir, directLog{dir}, time.Now), Providers{Passwords: c, CacheTime: 5 * time.Minute, Roles: RoleMap{"cn=a,dc=b=dev"}})
+	c := &company{t: t, password: "right", roles: []string{"dev"}}
+	c.Guard, _ = New(DefaultConfig(), dir, directLog{dir}, Providers{Passwords: c, CacheTime: 5 * time.Minute, Roles: RoleMap{"cn=a,dc=b=dev"}}, time.Now)
 	_, err := c.accounts.Initialize(t.Context(), "nacos", "local")
 	c.expect(err, "")
 	return c

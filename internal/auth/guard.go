@@ -90,7 +90,7 @@ type Guard struct {
 	now    func() time.Time
 	parser *jwt.Parser
 
-	accounts *Accounts        // stores external users; see [Guard.UseProviders]
+	accounts *Accounts        // stores external users; see [New]
 	remote   *remotePasswords // nil if all passwords are local
 
 	nacos  *nacosTokens
@@ -117,7 +117,7 @@ type session struct {
 	key        string // ID of the signing key; empty for a token of Nacos
 }
 
-// NewGuard returns a guard over a directory. now is the wall clock.
+// NewGuard returns a guard for the local users of a directory. now is the wall clock.
 func NewGuard(cfg Config, dir *Directory, now func() time.Time) *Guard {
 	g := &Guard{
 		cfg: cfg, dir: dir, now: now, parser: newParser(),

@@ -25,7 +25,7 @@ const (
 type Load struct {
 	Server  string // host:port for clients
 	Clients int    // gRPC connections
-	Machine
+	HostStats
 
 	id      string
 	accepts bool // it has a leader and is not drained
@@ -38,7 +38,7 @@ func (n *Node) Loads(ctx context.Context) (list []Load) {
 	for _, m := range n.log.Members() {
 		server, ok := clientAddress(&m)
 		if c := contacts[m.ID]; ok && c.answers() && c.status.Version != "" {
-			list = append(list, Load{server, c.status.Clients, c.status.Machine, m.ID, c.status.HasLeader && !isDrained(&m)})
+			list = append(list, Load{server, c.status.Clients, c.status.HostStats, m.ID, c.status.HasLeader && !isDrained(&m)})
 		}
 	}
 	slices.SortFunc(list, func(a, b Load) int { return cmp.Compare(a.Server, b.Server) })

@@ -25,8 +25,8 @@ const (
 	distantTrip = 300 * time.Millisecond
 )
 
-// Machine describes the machine of a member.
-type Machine struct {
+// HostStats has the load and the disk space of the machine of a member.
+type HostStats struct {
 	// CPU is the used share of the processors, and Load the load average of one minute.
 	CPU  float64 `json:"cpu"`
 	Load float64 `json:"load"`
@@ -38,7 +38,7 @@ type Machine struct {
 // status is what a member says about itself. It is sent directly and not through the log, so that
 // it is current when the log is not.
 type status struct {
-	Machine
+	HostStats
 	// Version is empty for a member of the first release, of which only HasLeader is known.
 	Version   string            `json:"version"`
 	Auth      bool              `json:"auth"`
@@ -134,7 +134,7 @@ func (m *monitor) retain(members []consensus.MemberStatus) {
 // ownStatus returns the status of this member.
 func (n *Node) ownStatus() status {
 	return status{
-		Machine: n.machine(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
+		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
 		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Problem: n.log.Problem(),
 	}
 }

@@ -44,15 +44,16 @@ type Deps struct {
 	Replica    *naming.Replica
 	Clock      Clock
 	Clients    Clients
-	// ReassignProbes is called when the results of [Node.Probes] have changed.
+	// Probes is updated by the node, which then calls ReassignProbes.
+	Probes         *ProbeAssignment
 	ReassignProbes func()
 	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
 	ReconnectTime time.Duration
 	// Version is that of the program, and Auth is true if clients must log in.
 	Version string
 	Auth    bool
-	// Machine returns the current state of this machine.
-	Machine func() Machine
+	// HostStats returns the current state of this machine.
+	HostStats func() HostStats
 }
 
 // Node does the work of one member of a cluster: it joins, answers the other members, divides the
@@ -68,10 +69,10 @@ type Node struct {
 	replica        *naming.Replica
 	clients        Clients
 	reassignProbes func()
-	probing        probeAssignment
+	probing        *ProbeAssignment
 	version        string
 	auth           bool
-	machine        func() Machine
+	hostStats      func() HostStats
 	monitor        monitor
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
@@ -83,13 +84,14 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	n := &Node{
 		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
-		version: d.Version, auth: d.Auth, machine: d.Machine, balancing: make(chan struct{}, 1),
-		probing: probeAssignment{self: d.ID}, logger: logger.With("component", "cluster"),
+		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
+		probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
 	n.Handle(CallHeard, n.Tasks.Answer)
 	n.Handle(CallAway, n.Tasks.AnswerAway)
 	n.Handle(CallTime, d.Link.Time.AnswerTime)
 	n.Handle(CallSync, d.Link.Time.AnswerSync)
+	n.Handle(callCatchUp, n.answerCatchUp)
 	n.Handle(callDrain, n.answerDrain)
 	n.Handle(callHasLeader, n.answerHasLeader)
 	n.Handle(callStatus, n.answerStatus)
@@ -157,9 +159,4 @@ func (n *Node) Expire(ctx context.Context) error {
 		return health.ErrNoLeader
 	}
 	return err
-}
-
-// Probes reports whether this member probes a persistent instance.
-func (n *Node) Probes(service registry.ServiceKey, instance registry.InstanceKey) bool {
-	return n.probing.isOwn(service, instance)
 }

@@ -16,18 +16,21 @@ import (
 // it restarts before.
 const drainedFor = 10 * time.Minute
 
-// probeAssignment divides the probes of persistent instances among the members of a cluster.
-type probeAssignment struct {
+// ProbeAssignment divides the probes of persistent instances among the members of a cluster.
+type ProbeAssignment struct {
 	self string
 	// members has the IDs of the members that probe, sorted. It is nil until they are known;
 	// this member then probes everything.
 	members atomic.Pointer[[]string]
 }
 
-// isOwn reports whether this member probes an instance. Each instance is probed by the member
+// NewProbeAssignment returns the assignment of the member with the ID self. Its [Node] updates it.
+func NewProbeAssignment(self string) *ProbeAssignment { return &ProbeAssignment{self: self} }
+
+// IsOwn reports whether this member probes an instance. Each instance is probed by the member
 // with the highest hash of its ID and the instance (rendezvous hashing), so that a change of
 // the members moves only the probes of those that come or go.
-func (s *probeAssignment) isOwn(service registry.ServiceKey, i registry.InstanceKey) bool {
+func (s *ProbeAssignment) IsOwn(service registry.ServiceKey, i registry.InstanceKey) bool {
 	members := s.members.Load()
 	if members == nil {
 		return true
@@ -45,7 +48,7 @@ func (s *probeAssignment) isOwn(service registry.ServiceKey, i registry.Instance
 }
 
 // update sets the members that probe, and reports whether they have changed.
-func (s *probeAssignment) update(members []string) (changed bool) {
+func (s *ProbeAssignment) update(members []string) (changed bool) {
 	if before := s.members.Load(); before != nil && slices.Equal(*before, members) {
 		return false
 	}
@@ -54,7 +57,7 @@ func (s *probeAssignment) update(members []string) (changed bool) {
 }
 
 // assignProbes divides the probes again when a member starts, stops or is drained. Without a
-// leader this member does not know which others run, so it keeps its share. assignProbes also
+// leader this member does not know which others run, so it keeps its probes. assignProbes also
 // ends the draining of this member after [drainedFor].
 func (n *Node) assignProbes(ctx context.Context) {
 	ticker := time.NewTicker(time.Second)

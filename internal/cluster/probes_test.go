@@ -16,10 +16,10 @@ func TestProbeAssignment(t *testing.T) {
 	owners := func(members ...string) []string {
 		list := make([]string, instances)
 		for _, id := range ids {
-			s := probeAssignment{self: id}
+			s := ProbeAssignment{self: id}
 			s.update(members)
 			for n := range list {
-				if s.isOwn(registry.ServiceKey{Name: fmt.Sprint(n / 10)}, registry.InstanceKey{IP: fmt.Sprint("10.0.0.", n%10), Port: 80}) {
+				if s.IsOwn(registry.ServiceKey{Name: fmt.Sprint(n / 10)}, registry.InstanceKey{IP: fmt.Sprint("10.0.0.", n%10), Port: 80}) {
 					list[n] += id
 				}
 			}
@@ -39,8 +39,8 @@ func TestProbeAssignment(t *testing.T) {
 			t.Errorf("shares of %d instances: %v", instances, count)
 		}
 	}
-	alone := probeAssignment{self: "a"}
-	if !alone.isOwn(registry.ServiceKey{}, registry.InstanceKey{}) {
+	alone := ProbeAssignment{self: "a"}
+	if !alone.IsOwn(registry.ServiceKey{}, registry.InstanceKey{}) {
 		t.Error("a member that does not know the others yet probes nothing")
 	}
 	if !alone.update(ids) || alone.update(slices.Clone(ids)) {

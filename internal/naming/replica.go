@@ -26,6 +26,15 @@ type ClusterLog interface {
 	HasClient(ctx context.Context, connection registry.Owner) bool
 }
 
+// ReplicaClock is a [Clock] that notices when the process does not run. Its methods must not block.
+type ReplicaClock interface {
+	Clock
+	// Paused reports whether this member did not run until a moment ago.
+	Paused() bool
+	// Age returns the time since a time of the lease clock, including the pauses of this member.
+	Age(lease time.Duration) time.Duration
+}
+
 const (
 	// commitTime is how long a change of an ephemeral instance waits for its commit
 	// before it becomes provisional. A commit takes milliseconds.
@@ -53,15 +62,8 @@ const (
 // the log, except for the registrations in pending. These are provisional changes,
 // which the replica proposes until they are committed.
 type Replica struct {
-	// Paused reports whether this member did not run until a moment ago. Set it before the
-	// replica is used; nil means never.
-	Paused func() bool
-	// Age returns the time since a time of the lease clock, including the pauses of this member.
-	// The default knows no pauses.
-	Age func(lease time.Duration) time.Duration
-
 	store *registry.Store
-	clock Clock
+	clock ReplicaClock
 	log   ClusterLog
 	slog  *slog.Logger
 	wake  chan struct{} // capacity 1
@@ -119,9 +121,8 @@ type endedRegistration struct {
 }
 
 // NewReplica returns a replica with the given store, which must be empty.
-func NewReplica(store *registry.Store, clock Clock, logger *slog.Logger) *Replica {
+func NewReplica(store *registry.Store, clock ReplicaClock, logger *slog.Logger) *Replica {
 	return &Replica{
-		Age:   func(lease time.Duration) time.Duration { return clock.Now().Lease - lease },
 		store: store, clock: clock, slog: logger.With("component", "naming"), wake: make(chan struct{}, 1),
 		pending: map[registry.RegistrationKey]*pending{}, left: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
 	}
@@ -440,7 +441,7 @@ func (r *Replica) isStale(part registry.RegistrationKey, p *pending) bool {
 		return false
 	}
 	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
-	return ok && r.Age(state.Heard) > state.Timeout
+	return ok && r.clock.Age(state.Heard) > state.Timeout
 }
 
 // commandOf returns the command that proposes a provisional change.
@@ -522,7 +523,7 @@ func (r *Replica) disconnect(c *registry.CloseClient) {
 	if r.stopping {
 		return
 	}
-	if closed.moved || r.Paused != nil && r.Paused() {
+	if closed.moved || r.clock.Paused() {
 		// The client has probably registered at another member, but this one has not
 		// applied that yet. closeForgotten ends the connection in the order of the log.
 		r.store.EndSubscriptions(c.Client, c.Meta)

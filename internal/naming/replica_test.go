@@ -239,13 +239,13 @@ func TestPausedMemberKeepsClientsThatMoved(t *testing.T) {
 		paused, other := c.members[0], c.members[1]
 		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
 		paused.connectWith(t, "before", instance)
-		paused.replica.Paused = func() bool { return true }
+		paused.replica.clock = pausedClock{bubbleClock{c.start}}
 		other.connectWith(t, "after", instance)
 		paused.Close(testCause, "before")
 		if got := paused.generation(instance.Key()); got != 1 {
 			t.Errorf("the member lists generation %d, want 1", got)
 		}
-		paused.replica.Paused = nil
+		paused.replica.clock = bubbleClock{c.start}
 		c.settle()
 		c.expect(instance.Key(), 1)
 		other.Close(testCause, "after")
@@ -740,3 +740,12 @@ func TestRevisionsWithoutLeader(t *testing.T) {
 		}
 	})
 }
+
+func (bubbleClock) Paused() bool { return false }
+
+func (c bubbleClock) Age(lease time.Duration) time.Duration { return c.Now().Lease - lease }
+
+// pausedClock is the clock of a member that has just woken up.
+type pausedClock struct{ bubbleClock }
+
+func (pausedClock) Paused() bool { return true }

@@ -241,7 +241,7 @@ func (r *Replica) proposeAnew(part registry.RegistrationKey, p *pending) *pendin
 func (r *Replica) isAlive(part registry.RegistrationKey, i *registry.Instance) bool {
 	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
 	timeout, _ := i.Lease()
-	return ok && r.log != nil && state.Heard > r.restored && r.Age(state.Heard) < timeout
+	return ok && r.log != nil && state.Heard > r.restored && r.clock.Age(state.Heard) < timeout
 }
 
 // setHealth updates the health in the committed state of registrations that have

@@ -138,12 +138,11 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 		f(&parts)
 	}
 	r.API = New(DefaultConfig(), parts)
-	pusher.Deliver(registry.ProtocolGRPC, r.API)
 	gate.Open(pusher, r.API, r.history)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.Run(ctx) })
-	running.Go(func() { _ = pusher.Run(ctx) })
+	running.Go(func() { _ = pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: r.API}) })
 	t.Cleanup(func() {
 		cancel()
 		running.Wait()

@@ -43,3 +43,7 @@ func TestMayReconnect(t *testing.T) {
 		})
 	}
 }
+
+func (bubbleClock) Paused() bool { return false }
+
+func (c bubbleClock) Age(lease time.Duration) time.Duration { return c.Now().Lease - lease }

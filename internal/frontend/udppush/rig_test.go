@@ -110,14 +110,15 @@ func newRig(t testing.TB, cfg Config) *rig {
 	r.pusher = push.New(push.DefaultConfig(), r.store, r.clock, r.counts, logger)
 	out.Sink = r.pusher
 	r.sender = New(cfg, Deps{Store: r.store, Clock: r.clock, Payload: listPayload, Later: r.pusher.Schedule, Observer: r.counts}, logger)
-	r.pusher.Deliver(registry.ProtocolUDP, r.sender)
 	return r
 }
 
 // run runs pusher and sender until the returned function is called.
 func (r *rig) run() (stop func()) {
 	stopSender := r.start(r.sender.Run)
-	stopPusher := r.start(r.pusher.Run)
+	stopPusher := r.start(func(ctx context.Context) error {
+		return r.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolUDP, Sender: r.sender})
+	})
 	return func() {
 		r.t.Helper()
 		stopPusher()

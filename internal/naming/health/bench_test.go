@@ -18,7 +18,7 @@ func BenchmarkRound(b *testing.B) {
 	for n := range 10_000 {
 		apply(b, store, persistent(fmt.Sprint("svc-", n/10), n))
 	}
-	c := NewChecker(DefaultConfig(), store, nil, slog.New(slog.DiscardHandler))
+	c := NewChecker(DefaultConfig(), store, nil, nil, slog.New(slog.DiscardHandler))
 	c.Prober = ready{}
 	c.cfg.ProbeRate = 1_000_000
 	p := newScheduler(c)
@@ -41,7 +41,7 @@ func BenchmarkReadAll(b *testing.B) {
 	for n := range 100_000 {
 		apply(b, store, ephemeral(command.Instant{}, fmt.Sprint("svc-", n/10), n, ""))
 	}
-	c := NewChecker(DefaultConfig(), store, nil, slog.New(slog.DiscardHandler))
+	c := NewChecker(DefaultConfig(), store, nil, nil, slog.New(slog.DiscardHandler))
 	b.ReportAllocs()
 	for b.Loop() {
 		newScheduler(c).readAll(b.Context())

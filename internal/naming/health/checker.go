@@ -32,6 +32,10 @@ type Reporter interface {
 	Probed(key registry.ServiceKey, instance registry.InstanceKey, healthy bool, detail string) error
 }
 
+// Assignment reports whether this server probes an instance, rather than another member of its
+// cluster. It must not block. Call [Checker.Reassign] when its results change.
+type Assignment func(registry.ServiceKey, registry.InstanceKey) bool
+
 // Prober probes instances.
 type Prober interface {
 	// Probe checks an instance once. It returns soon after ctx ends. It is called
@@ -48,38 +52,36 @@ type Prober interface {
 // overdue one starts first, and the intervals become longer. Create a Checker with
 // [NewChecker] and call Run once.
 type Checker struct {
-	// Owns, if set before Run, reports whether this server probes an instance, or another
-	// member of the cluster does. Call Reassign when its results change.
-	Owns func(registry.ServiceKey, registry.InstanceKey) bool
 	// Prober makes the probes. Simulations replace it before Run.
 	Prober Prober
 
-	cfg     Config
-	source  Source
-	report  Reporter
-	log     *slog.Logger
-	random  func() float64 // at least 0, below 1
-	changes *changes
-	shares  chan struct{} // signals that Owns has changed; capacity 1
-	timings *timings
+	cfg      Config
+	source   Source
+	report   Reporter
+	assigned Assignment
+	log      *slog.Logger
+	random   func() float64 // at least 0, below 1
+	changes  *changes
+	reassign chan struct{} // signals that the assignment has changed; capacity 1
+	timings  *timings
 
 	targets, inFlight, flips, denied, late, lag atomic.Int64
 	tcp, http, mySQL                            atomic.Int64 // probes
 }
 
 // NewChecker returns a checker for the persistent instances in source. It reports changes
-// of health to report.
-func NewChecker(cfg Config, source Source, report Reporter, logger *slog.Logger) *Checker {
+// of health to report. If assigned is nil, it probes all instances.
+func NewChecker(cfg Config, source Source, report Reporter, assigned Assignment, logger *slog.Logger) *Checker {
 	return &Checker{
-		cfg: cfg, source: source, report: report,
+		cfg: cfg, source: source, report: report, assigned: assigned,
 		Prober: probe.New(probe.Config{
 			Timeout: cfg.ProbeTimeout, AnswerTimeout: cfg.AnswerTimeout, Allow: cfg.ProbeAllow, Deny: cfg.ProbeDeny,
 		}),
-		log:     logger.With("component", "probes"),
-		random:  rand.Float64,
-		changes: newChanges(),
-		shares:  make(chan struct{}, 1),
-		timings: newTimings(),
+		log:      logger.With("component", "probes"),
+		random:   rand.Float64,
+		changes:  newChanges(),
+		reassign: make(chan struct{}, 1),
+		timings:  newTimings(),
 	}
 }
 
@@ -98,10 +100,10 @@ func (c *Checker) Emit(e *registry.Event) {
 	}
 }
 
-// Reassign makes the checker call [Checker].Owns again for every instance.
+// Reassign makes the checker ask its [Assignment] again for every instance.
 func (c *Checker) Reassign() {
 	select {
-	case c.shares <- struct{}{}:
+	case c.reassign <- struct{}{}:
 	default: // a signal is already pending
 	}
 }
@@ -124,7 +126,7 @@ func (c *Checker) Run(ctx context.Context) error {
 			gather.Reset(time.Until(p.gatheredAt.Add(gatherFor)))
 		case <-gather.C:
 			p.readChanged(time.Now())
-		case <-c.shares:
+		case <-c.reassign:
 			p.readAll(ctx)
 		case f := <-p.finished:
 			p.finishProbe(f, time.Now())

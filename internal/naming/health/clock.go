@@ -200,9 +200,9 @@ func (c *Clock) Ago(age time.Duration) (lease time.Duration) {
 	return lease
 }
 
-// Held reports whether the lease clock stands still after a pause, or will when Run has
+// Paused reports whether the lease clock stands still after a pause, or will when Run has
 // noticed the pause.
-func (c *Clock) Held() bool {
+func (c *Clock) Paused() bool {
 	m := c.last.Load()
 	_, mono := c.read()
 	return mono < m.hold || mono-m.mono > maxGap

@@ -55,8 +55,8 @@ func TestLeaseClockFollowsTime(t *testing.T) {
 	if got := c.Now().Wall; got != 1_700_000_010_100 {
 		t.Errorf("wall clock shows %d", got)
 	}
-	if c.Held() || log.Len() > 0 {
-		t.Errorf("held %v, logged %q without a pause", c.Held(), log)
+	if c.Paused() || log.Len() > 0 {
+		t.Errorf("paused %v, logged %q without a pause", c.Paused(), log)
 	}
 }
 
@@ -67,14 +67,14 @@ func TestPauseCountsForASecondAndGrantsGrace(t *testing.T) {
 	wantLease(t, c, time.Minute+time.Second) // before the clock itself wakes
 	c.tick()
 	wantLease(t, c, time.Minute+time.Second)
-	if !c.Held() {
+	if !c.Paused() {
 		t.Error("no grace after a pause")
 	}
 	m.run(c, 5*time.Second)
 	wantLease(t, c, time.Minute+time.Second)
 	m.run(c, 3*time.Second)
 	wantLease(t, c, time.Minute+4*time.Second)
-	if c.Held() {
+	if c.Paused() {
 		t.Error("grace does not end")
 	}
 	want := Pauses{Count: 1, Total: 45 * time.Second, Latest: 45 * time.Second}

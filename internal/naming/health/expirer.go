@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -16,9 +15,9 @@ import (
 const (
 	// expireTick is the tick of the registry's timer wheel.
 	expireTick = 250 * time.Millisecond
-	// expireTimeout limits how long a slow disk can delay expiry. Changes that could not be
-	// stored are retried at the next tick.
-	expireTimeout = time.Second
+	// ExpireTimeout is the timeout for a standalone server. It limits how long a slow disk can delay
+	// expiry. Changes that could not be stored are retried at the next tick.
+	ExpireTimeout = time.Second
 	// maxBrakeNotes limits the log messages about the brake per tick. Further ones are only
 	// counted.
 	maxBrakeNotes = 32
@@ -34,11 +33,9 @@ type Expirer struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
 
-	// Timeout, if set before Run, replaces the time limit of one second for each call.
-	Timeout time.Duration
-
-	expire func(context.Context) error
-	log    *slog.Logger
+	expire  func(context.Context) error
+	timeout time.Duration
+	log     *slog.Logger
 
 	ticks, unhealthy, expired, holds, releases, failures atomic.Int64
 
@@ -58,9 +55,10 @@ type brakeNote struct {
 	detail  string
 }
 
-// NewExpirer returns an expirer that calls expire, which is naming.Core.Expire.
-func NewExpirer(expire func(context.Context) error, logger *slog.Logger) *Expirer {
-	return &Expirer{expire: expire, log: logger.With("component", "expiry")}
+// NewExpirer returns an expirer that calls expire, which is naming.Core.Expire, and cancels each
+// call after timeout.
+func NewExpirer(expire func(context.Context) error, timeout time.Duration, logger *slog.Logger) *Expirer {
+	return &Expirer{expire: expire, timeout: timeout, log: logger.With("component", "expiry")}
 }
 
 // Run removes expired instances until ctx ends.
@@ -81,7 +79,7 @@ func (e *Expirer) Run(ctx context.Context) error {
 }
 
 func (e *Expirer) tick(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, cmp.Or(e.Timeout, expireTimeout))
+	limited, cancel := context.WithTimeout(ctx, e.timeout)
 	err := e.expire(limited)
 	cancel()
 	e.ticks.Add(1)

@@ -107,7 +107,7 @@ func TestLifeTimes(t *testing.T) {
 				store := registry.NewStore(registry.DefaultConfig(), out)
 				log := slog.New(slog.DiscardHandler)
 				clock := NewClock(DefaultConfig(), log)
-				expirer := NewExpirer(func(context.Context) error { store.Expire(clock.Now()); return nil }, log)
+				expirer := NewExpirer(func(context.Context) error { store.Expire(clock.Now()); return nil }, ExpireTimeout, log)
 				ctx, cancel := context.WithCancel(t.Context())
 				var parts sync.WaitGroup
 				for _, run := range []func(context.Context) error{clock.Run, expirer.Run} {
@@ -196,7 +196,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 	out := &sinks{}
 	store := registry.NewStore(registry.DefaultConfig(), out)
 	now := command.Instant{}
-	e := NewExpirer(func(context.Context) error { store.Expire(now); return nil }, slog.New(slog.NewTextHandler(&text, nil)))
+	e := NewExpirer(func(context.Context) error { store.Expire(now); return nil }, ExpireTimeout, slog.New(slog.NewTextHandler(&text, nil)))
 	out.set(e)
 	for service := range maxBrakeNotes + 3 {
 		for n := range 10 {
@@ -243,7 +243,7 @@ func TestFailedExpiryIsLoggedOnce(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			return fault
-		}, slog.New(slog.NewTextHandler(&text, nil)))
+		}, ExpireTimeout, slog.New(slog.NewTextHandler(&text, nil)))
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() { defer close(ended); _ = e.Run(ctx) }()
@@ -276,7 +276,7 @@ func TestExpiryWithoutLeader(t *testing.T) {
 		return slog.Attr{}
 	}}))
 	var outcome error
-	e := NewExpirer(func(context.Context) error { return outcome }, log)
+	e := NewExpirer(func(context.Context) error { return outcome }, ExpireTimeout, log)
 	for _, outcome = range []error{nil, ErrNoLeader, ErrNoLeader, nil, ErrNoLeader, errors.New("disk full"), ErrNoLeader, nil, nil} {
 		e.tick(t.Context())
 	}

@@ -39,7 +39,7 @@ func newField(t *testing.T) *field {
 		probes: map[string][]time.Time{}, aims: map[string]probe.Target{},
 	}
 	f.store = registry.NewStore(registry.DefaultConfig(), f.out)
-	f.checker = NewChecker(DefaultConfig(), f.store, f, slog.New(slog.DiscardHandler))
+	f.checker = NewChecker(DefaultConfig(), f.store, f, nil, slog.New(slog.DiscardHandler))
 	f.checker.Prober = f
 	f.out.set(f.checker)
 	return f

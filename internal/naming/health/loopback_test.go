@@ -32,7 +32,7 @@ func TestRealSockets(t *testing.T) {
 	f := newField(t)
 	cfg := DefaultConfig()
 	cfg.ProbeMinInterval, cfg.ProbeTimeout = 100*time.Millisecond, time.Minute
-	f.checker = NewChecker(cfg, f.store, f, slog.New(slog.DiscardHandler))
+	f.checker = NewChecker(cfg, f.store, f, nil, slog.New(slog.DiscardHandler))
 	f.checker.random = func() float64 { return 0 } // the first probes after 2 s
 	f.out.set(f.checker)
 	tcp, asked, absent := persistent("tcp", 0), persistent("web", 0), persistent("tcp", 0)

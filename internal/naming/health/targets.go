@@ -105,7 +105,7 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 		}
 		id := s.Instance.Key()
 		id.IP = registry.CanonicalIP(id.IP)
-		if p.Owns != nil && !p.Owns(key, id) {
+		if p.assigned != nil && !p.assigned(key, id) {
 			continue
 		}
 		found = append(found, candidate{key: id, cluster: cluster, healthy: healthy})

@@ -15,7 +15,7 @@ func BenchmarkEmit(b *testing.B) {
 	for _, watched := range []bool{false, true} {
 		b.Run(map[bool]string{false: "unwatched", true: "watched"}[watched], func(b *testing.B) {
 			h := newRig(b, DefaultConfig())
-			h.pusher.Deliver(registry.ProtocolUDP, senderFunc(func() {}))
+			h.udp = senderFunc(func() {})
 			defer h.run()()
 			events := make([]registry.Event, 10_000)
 			for i := range events {
@@ -44,12 +44,12 @@ func BenchmarkPush(b *testing.B) {
 	cfg := Config{MinWindow: time.Nanosecond, MaxWindow: time.Nanosecond}
 	h := newRig(b, cfg)
 	got := make(chan struct{}, 1)
-	h.pusher.Deliver(registry.ProtocolUDP, senderFunc(func() { got <- struct{}{} }))
+	h.udp = senderFunc(func() { got <- struct{}{} })
 	h.subscribe(service1(0), addr(0), registry.ProtocolUDP)
 	h.register(service1(0), 1, 1)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- h.pusher.Run(ctx) }()
+	go func() { done <- h.pusher.Run(ctx, Route{registry.ProtocolUDP, h.udp}) }()
 	<-got
 	e := registry.Event{Kind: registry.InstanceUpdated, Service: service1(0), Revision: 1}
 	b.ReportAllocs()

@@ -122,7 +122,7 @@ func TestPushRecipients(t *testing.T) {
 	bubble(t, func(t *testing.T, h *rig, r *recorder) {
 		key := service1(0)
 		grpc := &recorder{start: r.start}
-		h.pusher.senders = append(h.pusher.senders, sender{registry.ProtocolGRPC, grpc})
+		h.pusher.routes = append(h.pusher.routes, Route{registry.ProtocolGRPC, grpc})
 		h.subscribe(key, addr(1), registry.ProtocolUDP)
 		h.subscribe(key, addr(2), registry.ProtocolGRPC)
 		refused := &registry.Subscriber{Service: key, SubscriberKey: addr(3), Protocol: registry.ProtocolUDP, Refused: "not its own address"}
@@ -245,7 +245,7 @@ func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRig(t, DefaultConfig())
 		r := &recorder{start: time.Now(), backlog: time.Hour}
-		h.pusher.Deliver(registry.ProtocolUDP, r)
+		h.udp = r
 		for n := range 3 {
 			h.subscribe(service1(n), addr(n), registry.ProtocolUDP)
 		}
@@ -268,7 +268,7 @@ func TestDrainIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRig(t, DefaultConfig())
 		r := &recorder{start: time.Now(), during: func(registry.ServiceKey) { time.Sleep(300 * time.Millisecond) }}
-		h.pusher.Deliver(registry.ProtocolUDP, r)
+		h.udp = r
 		stop := h.run()
 		h.setSwitch("pushEnabled", "false")
 		for n := range 100 {
@@ -304,7 +304,7 @@ func TestNoChangeIsLost(t *testing.T) {
 				mu.Unlock()
 				time.Sleep(d)
 			}}
-			h.pusher.Deliver(registry.ProtocolUDP, r)
+			h.udp = r
 			stop := h.run()
 			defer stop()
 

@@ -56,7 +56,7 @@ type Pusher struct {
 	clock    Clock
 	observer Observer
 	log      *slog.Logger
-	senders  []sender // must not change while Run runs
+	routes   []Route // set by Run
 
 	// wake holds a token while there may be something to do. One token is enough, because a
 	// worker goes on until the queue is empty.
@@ -72,12 +72,13 @@ type Pusher struct {
 	armed    time.Time   // when timer fires; zero if it is stopped
 }
 
-type sender struct {
-	protocol registry.Protocol
-	Sender
+// Route names the sender for the subscribers of a protocol.
+type Route struct {
+	Protocol registry.Protocol
+	Sender   Sender
 }
 
-// New returns a pusher without senders; see [Pusher.Deliver].
+// New returns a pusher. Senders need its Schedule method, so they are passed to [Pusher.Run].
 func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.Logger) *Pusher {
 	return &Pusher{
 		cfg: cfg, store: store, clock: clock, observer: observer,
@@ -85,12 +86,6 @@ func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.L
 		wake:     make(chan struct{}, 1),
 		services: map[registry.ServiceKey]*service{},
 	}
-}
-
-// Deliver sets the sender for the subscribers of a protocol. It is called before
-// Run. Subscribers without a sender are not pushed to.
-func (p *Pusher) Deliver(protocol registry.Protocol, s Sender) {
-	p.senders = append(p.senders, sender{protocol, s})
 }
 
 // Emit implements [registry.Sink].

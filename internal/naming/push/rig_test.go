@@ -34,6 +34,7 @@ func (s *sink) Emit(e *registry.Event) { s.Sink.Emit(e) }
 
 // rig is a registry store with a pusher as its sink.
 type rig struct {
+	udp    Sender // set before run
 	t      testing.TB
 	clock  clock
 	store  *registry.Store
@@ -69,7 +70,7 @@ func newRig(t testing.TB, cfg Config) *rig {
 func (h *rig) run() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- h.pusher.Run(ctx) }()
+	go func() { done <- h.pusher.Run(ctx, Route{registry.ProtocolUDP, h.udp}) }()
 	return func() {
 		h.t.Helper()
 		cancel()
@@ -182,7 +183,7 @@ func bubble(t *testing.T, test func(t *testing.T, h *rig, r *recorder)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRig(t, DefaultConfig())
 		r := &recorder{start: time.Now()}
-		h.pusher.Deliver(registry.ProtocolUDP, r)
+		h.udp = r
 		h.subscribe(service1(0), addr(0), registry.ProtocolUDP)
 		stop := h.run()
 		defer stop()

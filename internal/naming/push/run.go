@@ -19,9 +19,10 @@ const (
 
 // Run pushes until ctx ends. Then it pushes the pending changes at once, for at most
 // two seconds, and returns nil. While the switch pushEnabled is off, changes are kept
-// and not pushed. Run may be called once.
-func (p *Pusher) Run(ctx context.Context) error {
+// and not pushed. Subscribers of a protocol without a route get no pushes. Run may be called once.
+func (p *Pusher) Run(ctx context.Context, routes ...Route) error {
 	p.mu.Lock()
+	p.routes = routes
 	p.timer = time.AfterFunc(0, p.signal)
 	p.mu.Unlock()
 
@@ -116,14 +117,14 @@ func (p *Pusher) send(j *job, subs []*registry.Subscriber) (cost time.Duration) 
 		p.observer.Pushed(j.changes, waited, view == nil || len(view.Instances) == 0)
 	}
 	var backlog time.Duration
-	for _, s := range p.senders {
+	for _, r := range p.routes {
 		// As in Nacos 1.x, changes of settings alone are not pushed over UDP (recorded:
 		// packets_by_cause), because those clients poll. gRPC clients do not.
-		if j.settings && s.protocol == registry.ProtocolUDP {
+		if j.settings && r.Protocol == registry.ProtocolUDP {
 			continue
 		}
-		if mine := ofProtocol(subs, s.protocol); len(mine) > 0 {
-			backlog = max(backlog, s.Push(view, key, mine, j.changed))
+		if mine := ofProtocol(subs, r.Protocol); len(mine) > 0 {
+			backlog = max(backlog, r.Sender.Push(view, key, mine, j.changed))
 		}
 	}
 	return time.Since(start) + backlog

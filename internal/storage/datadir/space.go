@@ -11,6 +11,16 @@ type Space struct {
 	Total uint64
 }
 
+// A server reads its free space every SpaceInterval, and warns below SpaceFloor, because a snapshot
+// of a large registry needs tens of megabytes.
+const (
+	SpaceInterval = 30 * time.Second
+	SpaceFloor    = 256 << 20
+)
+
+// Low reports whether less than [SpaceFloor] is free.
+func (s Space) Low() bool { return s.Free < SpaceFloor }
+
 // SpaceOf returns the disk space of the file system that contains path.
 func SpaceOf(path string) (Space, error) {
 	s, err := diskSpace(path)

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,13 @@ func (r *Rate) Limit(perSecond int) { r.perSecond.Store(int64(perSecond)) }
 // Refused returns how many requests were refused.
 func (r *Rate) Refused() uint64 { return r.refused.Load() }
 
-// PerSecond returns the limit; 0 if there is none.
-func (r *Rate) PerSecond() int { return int(r.perSecond.Load()) }
+// Refusal is like [Rate.Admit], but returns the error text for the client, or "" if it is admitted.
+func (r *Rate) Refusal(addr netip.Addr) string {
+	if r.Admit(addr) {
+		return ""
+	}
+	return "too many requests from this address: at most " + strconv.FormatInt(r.perSecond.Load(), 10) + " a second (limits.requests-per-client)"
+}
 
 // Admit reports whether an address may make a request now. An IPv6 host usually has a whole
 // /64, so that counts as one address.

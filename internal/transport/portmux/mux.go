@@ -96,7 +96,10 @@ func New(cfg Config, backends Backends, logger *slog.Logger) *Mux {
 // backends have finished and returns nil. It returns an error only if ln fails
 // permanently. It may be called for several listeners.
 func (m *Mux) Serve(ctx context.Context, ln net.Listener) error {
-	stop := context.AfterFunc(ctx, func() { _ = ln.Close() })
+	// The second call waits for the first, so the port is free when Serve returns.
+	closeListener := sync.OnceFunc(func() { _ = ln.Close() })
+	defer closeListener()
+	stop := context.AfterFunc(ctx, closeListener)
 	defer stop()
 	var conns sync.WaitGroup
 	defer conns.Wait()
@@ -109,7 +112,7 @@ func (m *Mux) Serve(ctx context.Context, ln net.Listener) error {
 		case ctx.Err() != nil:
 			return nil
 		case !isTemporary(err):
-			_ = ln.Close()
+			closeListener()
 			return fmt.Errorf("accept: %w", err)
 		default:
 			delay = min(max(2*delay, 5*time.Millisecond), time.Second)

@@ -24,8 +24,8 @@ type API struct {
 }
 
 // New returns an API.
-func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, logger *slog.Logger) *API {
-	return &API{accounts: accounts, guard: guard, authorizer: authorizer, log: logger.With("component", "auth")}
+func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, logger *slog.Logger) *API {
+	return &API{accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, log: logger.With("component", "auth")}
 }
 
 const (

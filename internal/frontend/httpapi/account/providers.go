@@ -19,12 +19,6 @@ type Providers struct {
 	OIDC *oidc.Provider
 }
 
-// WithProviders sets the identity providers and returns a. Call it before the first request.
-func (a *API) WithProviders(p Providers) *API {
-	a.providers = p
-	return a
-}
-
 func (a *API) providerRoutes() []httpd.Route {
 	return []httpd.Route{
 		httpd.Get(operatorAPI+"login", httpd.Open, a.loginMethods),

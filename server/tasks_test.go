@@ -68,7 +68,7 @@ func TestTaskGroupReportsFaultOnce(t *testing.T) {
 	}
 }
 
-// TestTaskGroupReportsAllFaults checks that the errors of several parts are all reported, also if a
+// TestTaskGroupReportsAllFaults checks that the errors of several tasks are all reported, also if a
 // task fails while it stops.
 func TestTaskGroupReportsAllFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,14 +1,12 @@
-package server
+package monitoring
 
 import (
-	"fmt"
-
-	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
 )
 
-// exposeConfigs registers the metrics of configuration management.
-func (p *parts) exposeConfigs() {
-	m, stats, cfg := p.metrics, p.configs.Stats, p.configs.Config()
+// registerConfigs registers the metrics of configuration management.
+func (s *Sources) registerConfigs(m *metrics.Metrics) {
+	stats, cfg := s.Configs.Stats, s.Configs.Config()
 	count := func() float64 { return float64(stats().Configs) }
 	reads := func() float64 { return float64(stats().Reads) }
 	writes := func() float64 { return float64(stats().Writes) }
@@ -27,7 +25,7 @@ func (p *parts) exposeConfigs() {
 	m.Counter("config_notices_total", "Notices of changed configurations, repeated ones included.", func() float64 { return float64(stats().Notices) })
 	m.Counter("config_refused_reads_total", "Reads and listens of existing configurations without the permission.", func() float64 { return float64(stats().Refusals) })
 	m.Counter("config_unrecorded_fetches_total", "Fetches of configurations that are not in the history, because there were too many.",
-		func() float64 { return float64(p.notes.unrecordedFetches.Load()) })
+		func() float64 { return float64(s.Audit.UnrecordedFetches()) })
 
 	const usage, help = "config_limit_usage", "Used share of a limit for configurations, from 0 to 1."
 	m.Gauge(usage, help, func() float64 { return float64(stats().Bytes) / float64(cfg.MaxTotal) }, label("limit", "configs.max-total"))
@@ -41,19 +39,4 @@ func (p *parts) exposeConfigs() {
 	for _, queue := range []string{"notifyTask", "dumpTask"} { // Rollcall has no such queues
 		m.Legacy("config", queue, func() float64 { return 0 })
 	}
-}
-
-// configWarnings warns from 80 % of the limits for configurations.
-func (p *parts) configWarnings() (list []opsv1.Warning) {
-	stats, cfg := p.configs.Stats(), p.configs.Config()
-	warn := func(setting string, used, limit int64) {
-		if percent := 100 * used / limit; percent >= 80 {
-			list = append(list, opsv1.Warning{
-				Kind: opsv1.WarnConfigLimit, Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, publishes that add to it are refused", percent, setting),
-			})
-		}
-	}
-	warn("configs.max-total", stats.Bytes, cfg.MaxTotal)
-	warn("configs.max-count", int64(stats.Configs), int64(cfg.MaxCount))
-	return list
 }

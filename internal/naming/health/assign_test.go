@@ -9,13 +9,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// TestSharedProbes has two servers with the same instances. Each probes its share, and one
+// TestAssignedProbes has two servers with the same instances. Each probes its share, and one
 // takes over that of the other.
-func TestSharedProbes(t *testing.T) {
+func TestAssignedProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newField(t)
 		var ownsAll atomic.Bool
-		f.checker.Owns = func(_ registry.ServiceKey, i registry.InstanceKey) bool { return ownsAll.Load() || i.IP == "10.0.0.1" }
+		f.checker.assigned = func(_ registry.ServiceKey, i registry.InstanceKey) bool { return ownsAll.Load() || i.IP == "10.0.0.1" }
 		first, second := persistent("orders", 1), persistent("billing", 2)
 		apply(t, f.store, first)
 		apply(t, f.store, second)

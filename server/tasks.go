@@ -41,14 +41,14 @@ type taskGroup struct {
 
 func newTaskGroup() *taskGroup { return &taskGroup{first: make(chan *running, 1)} }
 
-// start runs p in a new goroutine. The context of p does not end with the server's, so that
+// start runs t in a new goroutine. The context of t does not end with the server's, so that
 // stop can end the tasks one after the other.
-func (g *taskGroup) start(p task) {
+func (g *taskGroup) start(t task) {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{task: p, cancel: cancel, ended: make(chan struct{})}
+	r := &running{task: t, cancel: cancel, ended: make(chan struct{})}
 	g.tasks = append(g.tasks, r)
 	go func() {
-		r.err = p.run(ctx)
+		r.err = t.run(ctx)
 		close(r.ended)
 		select {
 		case g.first <- r:

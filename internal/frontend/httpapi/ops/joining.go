@@ -1,0 +1,33 @@
+package ops
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// joiningDrain is the longest time for which a slow request keeps the ports closed after the join.
+const joiningDrain = 20 * time.Millisecond
+
+// errJoining is the body of the refusals. The Go SDK recognizes it by the words "not ready".
+var errJoining = errors.New("the server is not ready while it loads its data or waits for its cluster; if this lasts, its log has the reason")
+
+// NewJoiningServer returns an HTTP server with the probes and the metrics of a member that waits for
+// its cluster. All other requests get status 503, as from a starting Nacos server, so that SDKs try
+// another member.
+func NewJoiningServer(cfg httpd.Config, writeMetrics func(io.Writer) (contentType string, err error), log *slog.Logger) (*httpd.Server, error) {
+	api := New(Config{Ready: func() error { return errJoining }, Metrics: writeMetrics, Log: log})
+	refuse := func(x *httpd.Exchange) {
+		x.SetHeader("Retry-After", "1")
+		x.Text(503, errJoining.Error())
+	}
+	cfg.DrainTimeout = min(cfg.DrainTimeout, joiningDrain)
+	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, []httpd.Group{{NoRoute: refuse, WrongMethod: refuse}}, api.StatusRoutes())
+	if err != nil {
+		return nil, err
+	}
+	return httpd.New(cfg, router, log)
+}

@@ -1,0 +1,152 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
+	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
+)
+
+// The types in this file implement interfaces that one component declares with the methods of
+// another, so that neither imports the other.
+
+// Paths of calls between members.
+const (
+	callListeners = "config-listeners" // report the listeners of configurations
+	callInspect   = "inspect"          // answer an operator's question about this member
+)
+
+// accountLog implements auth.Log.
+type accountLog struct {
+	*state.Log
+	members *cluster.Membership
+}
+
+// SyncOthers implements auth.Log.
+func (l accountLog) SyncOthers(ctx context.Context) { l.members.SyncOthers(ctx) }
+
+// configMembers implements [configs.Members].
+type configMembers struct{ members *cluster.Membership }
+
+func (m configMembers) Self() string { return m.members.Self().Address() }
+
+func (m configMembers) Ask(ctx context.Context, question []byte) (replies []configs.Reply) {
+	for _, r := range m.members.Ask(ctx, callListeners, question, nil) {
+		replies = append(replies, configs.Reply(r))
+	}
+	return replies
+}
+
+// udpPushes shows the UDP sender to the HTTP front-ends.
+type udpPushes struct{ *udppush.Sender }
+
+// admit decides whether pushes may be sent to the address in a look-up.
+func (u udpPushes) admit(r lookup.PacketRequest) lookup.PacketVerdict {
+	return lookup.PacketVerdict(u.Admission().Decide(udppush.Request(r)))
+}
+
+// PushState implements v1.PushCounter.
+func (u udpPushes) PushState(maxUnacked int) v1.PushState { return v1.PushState(u.State(maxUnacked)) }
+
+// ResetPushState implements v1.PushCounter.
+func (u udpPushes) ResetPushState() { u.Reset() }
+
+// probeTimer provides the response times of health probes.
+type probeTimer struct{ checker *health.Checker }
+
+// ProbeTime implements v1.ProbeTimer.
+func (t probeTimer) ProbeTime(key registry.ServiceKey, cluster string) v1.ProbeTime {
+	rt := t.checker.RT(key, cluster)
+	return v1.ProbeTime{Best: rt.BestMillis, Worst: rt.WorstMillis, Normalized: rt.NormalizedMillis}
+}
+
+// grpcClients implements cluster.Clients.
+type grpcClients struct{ *grpcapi.API }
+
+// HandOver implements cluster.Clients.
+func (c grpcClients) HandOver(ctx context.Context, h cluster.Handover) int {
+	return c.API.HandOver(ctx, grpcapi.Handover(h))
+}
+
+// hostLoad provides the load of the machine.
+type hostLoad struct{ reader *metrics.HostLoad }
+
+// Load implements v1.Host.
+func (m hostLoad) Load() v1.HostLoad { return v1.HostLoad(m.reader.Load()) }
+
+// numbers returns the load as plain numbers.
+func (m hostLoad) numbers() (cpu, average, memory float64) {
+	l := m.Load()
+	return l.CPU, l.Average, l.Memory
+}
+
+// dnsRegistry provides the services for DNS answers.
+type dnsRegistry struct{ *naming.Core }
+
+// Services implements dnsapi.Registry.
+func (r dnsRegistry) Services(namespace string) []registry.ServiceKey {
+	keys, _ := r.ReadServices().Services(namespace, "", 0, -1)
+	return keys
+}
+
+// nodeBalancer implements [modern.Balancer].
+type nodeBalancer struct{ *cluster.Node }
+
+// Loads implements [modern.Balancer].
+func (b nodeBalancer) Loads(ctx context.Context) (list []modern.ServerLoad) {
+	for _, l := range b.Node.Loads(ctx) {
+		list = append(list, modern.ServerLoad{Address: l.Server, Connections: l.Clients, CPU: l.CPU, Average: l.Load})
+	}
+	return list
+}
+
+// backups implements ops.Durable with the log.
+type backups struct{ log *state.Log }
+
+// catchUp waits until this member has all acknowledged changes. Without a leader it gives up after
+// a few seconds, because a copy of the last member that runs is worth most then.
+func (b backups) catchUp() { _ = b.log.Sync(context.Background()) }
+
+// Backup implements ops.Durable.
+func (b backups) Backup(w io.Writer) (opsv1.BackupInfo, error) {
+	b.catchUp()
+	info, err := b.log.Backup(w)
+	return wireBackup(info, ""), err
+}
+
+// Restore implements ops.Durable.
+func (b backups) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, err error) {
+	info, replaced, err := b.log.Restore(r)
+	switch {
+	case errors.Is(err, state.ErrClustered):
+		return made, true, ops.ErrCluster
+	case err != nil:
+		return made, !errors.Is(err, consensus.ErrBadBackup), err
+	}
+	return wireBackup(info, replaced), true, nil
+}
+
+// Export implements ops.Durable.
+func (b backups) Export(w io.Writer) error {
+	b.catchUp()
+	return b.log.Export(w)
+}
+
+func wireBackup(i consensus.BackupInfo, replaced string) opsv1.BackupInfo {
+	return opsv1.BackupInfo{Index: i.Index, ID: i.ID, Time: i.Time.UnixMilli(), Replaced: replaced}
+}

@@ -1,0 +1,86 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
+	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// AuthConfig configures authentication and the first administrator.
+type AuthConfig struct {
+	// Enabled requires every client to log in. The command line sets it from --auth and the
+	// addresses; a program that embeds the server sets it itself.
+	Enabled bool `config:"-"`
+	// AdminPassword is the password of the first administrator. When it and
+	// AdminPasswordFile are empty, a random one is created; see [WithAdminPassword].
+	AdminPassword     string `config:"-"`
+	AdminUser         string `config:"admin-user" value:"name" help:"Name of the administrator that the first start with authentication creates."`
+	AdminPasswordFile string `config:"admin-password-file" value:"file" help:"File with the password of the new administrator. ROLLCALL_ADMIN_PASSWORD can contain the password itself." unset:"a random password, printed once"`
+	// ResetAdmin gives the administrator the password of this configuration at the start.
+	ResetAdmin    bool   `config:"reset-admin" bare:"true" help:"Give admin-user a new password if the old one is lost: the one in admin-password-file, or a random one that is printed. Start the server once with this setting, then without."`
+	NacosKeyFile  string `config:"login.nacos-key-file" value:"file" help:"File with the token.secret.key of a Nacos server whose address this server takes over. Tokens of that server are then accepted for users that exist here, but not for administration."`
+	NacosKeyUntil string `config:"login.nacos-key-until" value:"time" help:"When login.nacos-key-file stops being accepted, such as 2030-01-31T18:00:00+08:00. Five hours after the move is enough with the default of Nacos."`
+
+	Guard auth.Config
+	LDAP  ldap.Config `help:"Logins with the passwords of an LDAP directory or Active Directory."`
+	OIDC  oidc.Config `help:"Logins through an OpenID Connect provider."`
+}
+
+func defaultAuthConfig() AuthConfig {
+	return AuthConfig{AdminUser: "nacos", Guard: auth.DefaultConfig(), LDAP: ldap.DefaultConfig(), OIDC: oidc.DefaultConfig()}
+}
+
+// Validate returns an error that lists everything wrong with the settings.
+func (c AuthConfig) Validate() error {
+	_, err := auth.UserName(c.AdminUser)
+	if err != nil {
+		err = fmt.Errorf("admin-user: %w", err)
+	}
+	if c.AdminPassword != "" && c.AdminPasswordFile != "" {
+		err = errors.Join(err, errors.New("admin-password-file: ROLLCALL_ADMIN_PASSWORD is set too; give one of them"))
+	}
+	_, keyErr := c.guardConfig()
+	return errors.Join(err, keyErr, c.Guard.Validate(), c.LDAP.Validate(), c.OIDC.Validate())
+}
+
+// WithAdminPassword sets a function that receives the random password of the first
+// administrator. It is called when the administrator is created or reset; the password cannot
+// be retrieved later.
+func WithAdminPassword(f func(user, password string)) Option {
+	return func(s *Server) { s.showPassword = f }
+}
+
+// guardConfig returns the settings of the guard, with the key of Nacos.
+func (c AuthConfig) guardConfig() (cfg auth.Config, err error) {
+	cfg = c.Guard
+	if c.NacosKeyFile == "" && c.NacosKeyUntil == "" {
+		return cfg, nil
+	}
+	if cfg.NacosKeyUntil, err = time.Parse(time.RFC3339, c.NacosKeyUntil); err != nil {
+		return cfg, fmt.Errorf("login.nacos-key-until: %q is not a time such as 2030-01-31T18:00:00+08:00; login.nacos-key-file needs one", c.NacosKeyUntil)
+	}
+	if c.NacosKeyFile == "" {
+		return cfg, errors.New("login.nacos-key-until: it needs login.nacos-key-file")
+	}
+	if cfg.NacosKey, err = textfile.ReadSecret(c.NacosKeyFile); err != nil {
+		return cfg, fmt.Errorf("login.nacos-key-file: %w", err)
+	}
+	return cfg, nil
+}
+
+// admin returns the first administrator, with the password that the operator chose, if any.
+func (c AuthConfig) admin() (admin auth.Admin, err error) {
+	admin = auth.Admin{Name: c.AdminUser, Password: strings.TrimSpace(c.AdminPassword), Reset: c.ResetAdmin}
+	if admin.Password == "" && c.AdminPasswordFile != "" {
+		if admin.Password, err = textfile.ReadSecret(c.AdminPasswordFile); err != nil {
+			return admin, fmt.Errorf("admin-password-file: %w", err)
+		}
+	}
+	return admin, nil
+}
