@@ -134,7 +134,7 @@ type search struct {
 func (g *search) run() []*candidate {
 	g.found = map[clientKey]*candidate{}
 	store := g.roster.core.store
-	for _, id := range store.Registrants(registry.ServiceKey{Namespace: g.filter.Namespace, Group: g.filter.Group, Name: g.filter.Service}) {
+	for _, id := range g.registrants() {
 		if s := g.candidate(clientKey{connection: id}); s != nil {
 			s.fits = true
 		}
@@ -154,6 +154,15 @@ func (g *search) run() []*candidate {
 	}
 	slices.SortFunc(list, func(a, b *candidate) int { return a.key.compare(b.key) })
 	return list
+}
+
+// registrants returns the connections that have an instance in a service of the filter.
+func (g *search) registrants() []registry.ClientID {
+	f, store := &g.filter, g.roster.core.store
+	if in := (registry.ServiceKey{Namespace: f.Namespace, Group: f.Group, Name: f.Service}); f.Visible == nil || f.Visible(in) {
+		return store.Registrants(in)
+	}
+	return store.RegistrantsWhere(f.covers)
 }
 
 // candidate returns the candidate for a client, nil when it is not searched for.

@@ -109,6 +109,9 @@ func TestRosterList(t *testing.T) {
 		{ClientFilter{Namespace: "dev"}, "java 10.0.0.1:80 10.0.0.4:5000"},
 		{ClientFilter{Namespace: "dev", Service: "orders"}, ""},
 		{ClientFilter{Service: "stock"}, "10.0.0.1:80 10.0.0.4:5000"},
+		{ClientFilter{Visible: func(k registry.ServiceKey) bool { return k.Group == "g" }}, "10.0.0.1:80 10.0.0.4:5000"},
+		{ClientFilter{Visible: func(k registry.ServiceKey) bool { return k == orders }}, "java away 10.0.0.1:80 10.0.0.2:80 10.0.0.4:5000"},
+		{ClientFilter{Namespace: "public", Visible: func(registry.ServiceKey) bool { return false }}, ""},
 		{ClientFilter{Group: "g"}, "10.0.0.1:80 10.0.0.4:5000"},
 		{ClientFilter{Group: "g", Protocol: registry.ProtocolUDP, SDK: "java", Version: "1.4.6"}, "10.0.0.4:5000"},
 	} {

@@ -26,10 +26,17 @@ func (s *Store) Registrants(in ServiceKey) []ClientID {
 	if in.Group == "" && in.Name == "" {
 		return s.registrantsOf(in.Namespace)
 	}
+	return s.RegistrantsWhere(func(k ServiceKey) bool {
+		return (in.Namespace == "" || in.Namespace == k.Namespace) && (in.Group == "" || in.Group == k.Group) && (in.Name == "" || in.Name == k.Name)
+	})
+}
+
+// RegistrantsWhere is [Store.Registrants] for the services that match accepts. It scans their
+// instances. match must not use the store.
+func (s *Store) RegistrantsWhere(match func(ServiceKey) bool) []ClientID {
 	found := map[ClientID]bool{}
 	s.eachService(func(svc *service) {
-		if (in.Namespace != "" && in.Namespace != svc.key.Namespace) ||
-			(in.Group != "" && in.Group != svc.key.Group) || (in.Name != "" && in.Name != svc.key.Name) {
+		if !match(svc.key) {
 			return
 		}
 		for _, r := range svc.records {
