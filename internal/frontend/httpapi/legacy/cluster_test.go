@@ -75,7 +75,7 @@ func FuzzClusters(f *testing.F) {
 			if err := errors.Join(registry.CheckCluster(c.Name), registry.CheckProbe(&c)); err != nil {
 				t.Fatalf("%q: read %+v: %v", text, c, err)
 			}
-			if shown := appendCluster(nil, &c, 1); !json.Valid(shown) {
+			if shown := encoded(t, describeCluster(&c, 1)); !json.Valid(shown) {
 				t.Fatalf("%q: shown as %q", text, shown)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/hex"
-	"strconv"
 	"strings"
 	"time"
 
@@ -26,46 +25,56 @@ func (a *API) dom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	x.Scratch = a.appendDom(x.Scratch[:0], view)
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, a.describeDom(view))
 }
 
-// appendDom appends the answer of dom. The members are in the order of 0.9.
-func (a *API) appendDom(b []byte, view *registry.View) []byte {
-	legacy := legacyOf(view.Info)
-	m := modeOf(view)
-	clusters, average := a.appendClusters(nil, view)
-	b = append(b, `{"lastModifiedTime":`...)
-	b = registry.AppendJSONString(b, time.UnixMilli(view.Revision).Format(time.DateTime))
-	b = append(b, `,"resetWeight":`...)
-	b = strconv.AppendBool(b, legacy.ResetWeight)
-	b = append(b, `,"owners":`...)
-	b = javajson.AppendStrings(b, legacy.Owners)
-	b = append(b, `,"avgCkRTMillis":`...)
-	b = strconv.AppendInt(b, average, 10)
-	b = append(b, `,"protectThreshold":`...)
-	b = javajson.AppendFloat(b, view.Info.ProtectThreshold)
-	b = append(b, `,"token":`...)
-	b = registry.AppendJSONString(b, tokenOf(view.Key, &legacy))
-	b = append(b, `,"invalidIPCount":`...)
-	b = strconv.AppendInt(b, int64(unhealthy(view)), 10)
-	b = append(b, `,"useSpecifiedURL":`...)
-	b = strconv.AppendBool(b, legacy.UseSpecifiedURL)
-	b = append(b, `,"enableClientBeat":`...)
-	b = strconv.AppendBool(b, m.beats)
-	b = append(b, `,"checkServer":"unknown","enable":`...)
-	b = strconv.AppendBool(b, !view.Info.Disabled)
-	b = append(b, `,"enableHealthCheck":`...)
-	b = strconv.AppendBool(b, m.probes)
-	b = append(b, `,"name":`...)
-	b = registry.AppendJSONString(b, shown(view.Key))
-	b = append(b, `,"checksum":"`...)
-	b = appendChecksum(b, view)
-	b = append(b, `","ipCount":`...)
-	b = strconv.AppendInt(b, int64(len(view.Instances)), 10)
-	b = append(b, `,"clusters":`...)
-	b = append(b, clusters...)
-	return append(b, '}')
+// shownDom is the answer of dom. The members are in the order of 0.9.
+type shownDom struct {
+	Modified        string         `json:"lastModifiedTime"`
+	ResetWeight     bool           `json:"resetWeight"`
+	Owners          []string       `json:"owners"`
+	ProbeTime       int64          `json:"avgCkRTMillis"` // the mean of the clusters with instances
+	Threshold       javajson.Float `json:"protectThreshold"`
+	Token           string         `json:"token"`
+	Unhealthy       int            `json:"invalidIPCount"`
+	UseSpecifiedURL bool           `json:"useSpecifiedURL"`
+	Beats           bool           `json:"enableClientBeat"`
+	CheckServer     string         `json:"checkServer"`
+	Enabled         bool           `json:"enable"`
+	Probes          bool           `json:"enableHealthCheck"`
+	Name            string         `json:"name"`
+	Checksum        string         `json:"checksum"`
+	Instances       int            `json:"ipCount"`
+	Clusters        []shownCluster `json:"clusters"`
+}
+
+type shownCluster struct {
+	Checker         shownChecker      `json:"healthChecker"`
+	DefaultPort     int32             `json:"defIPPort"`
+	CheckPort       int32             `json:"defCkport"`
+	Metadata        registry.Metadata `json:"metadatas"`
+	Name            string            `json:"name"`
+	UseInstancePort bool              `json:"useIPPort4Check"`
+	ProbeTime       int64             `json:"ckRTMillis"`
+	SiteGroup       string            `json:"sitegroup"`
+}
+
+// shownChecker is a health check. 0.9 also shows the headers of an HTTP check as an object.
+type shownChecker struct {
+	values.Checker
+	CustomHeaders *registry.Metadata `json:"customHeaders,omitempty"`
+}
+
+func (a *API) describeDom(view *registry.View) shownDom {
+	legacy, mode := legacyOf(view.Info), modeOf(view)
+	clusters, average := a.describeClusters(view)
+	return shownDom{
+		Name: shown(view.Key), Modified: time.UnixMilli(view.Revision).Format(time.DateTime), Checksum: string(appendChecksum(nil, view)),
+		ResetWeight: legacy.ResetWeight, Owners: legacy.Owners, Token: tokenOf(view.Key, &legacy), UseSpecifiedURL: legacy.UseSpecifiedURL,
+		Threshold: javajson.Float(view.Info.ProtectThreshold), Enabled: !view.Info.Disabled,
+		Beats: mode.beats, Probes: mode.probes, CheckServer: "unknown", ProbeTime: average,
+		Instances: len(view.Instances), Unhealthy: unhealthy(view), Clusters: clusters,
+	}
 }
 
 // legacyOf returns a copy of the settings that only this API has, with the defaults of
@@ -101,58 +110,40 @@ func unhealthy(view *registry.View) int {
 	return n
 }
 
-// appendClusters appends the clusters of a service. It also returns the mean duration
-// of the health checks in clusters with instances.
-func (a *API) appendClusters(b []byte, view *registry.View) (_ []byte, average int64) {
+// describeClusters returns the clusters of a service, and the mean duration of the health checks in
+// those with instances.
+func (a *API) describeClusters(view *registry.View) (clusters []shownCluster, average int64) {
 	used := make(map[string]bool, len(view.Clusters))
 	for _, i := range view.Instances {
 		used[i.Cluster] = true
 	}
 	var total, count int64
-	b = append(b, '[')
+	clusters = make([]shownCluster, len(view.Clusters))
 	for n, c := range view.Clusters {
-		if n > 0 {
-			b = append(b, ',')
-		}
 		_, _, took := a.probeTime(view.Key, c.Name)
 		if used[c.Name] {
 			total, count = total+took, count+1
 		}
-		b = appendCluster(b, c, took)
+		clusters[n] = describeCluster(c, took)
 	}
-	return append(b, ']'), total / max(count, 1)
+	return clusters, total / max(count, 1)
 }
 
-func appendCluster(b []byte, c *registry.Cluster, took int64) []byte {
-	b = append(b, `{"healthChecker":`...)
-	b = appendChecker(b, c.Checker)
-	b = append(b, `,"defIPPort":`...)
-	b = strconv.AppendInt(b, int64(c.DefaultPort), 10)
-	b = append(b, `,"defCkport":`...)
-	b = strconv.AppendInt(b, int64(c.CheckPort), 10)
-	b = append(b, `,"metadatas":`...)
-	b = c.Metadata.AppendJSON(b)
-	b = append(b, `,"name":`...)
-	b = registry.AppendJSONString(b, c.Name)
-	b = append(b, `,"useIPPort4Check":`...)
-	b = strconv.AppendBool(b, c.UseInstancePort)
-	b = append(b, `,"ckRTMillis":`...)
-	b = strconv.AppendInt(b, took, 10)
-	b = append(b, `,"sitegroup":`...)
-	b = registry.AppendJSONString(b, c.SiteGroup)
-	return append(b, '}')
+func describeCluster(c *registry.Cluster, took int64) shownCluster {
+	return shownCluster{
+		Name: c.Name, Checker: describeChecker(c.Checker), DefaultPort: c.DefaultPort, CheckPort: c.CheckPort,
+		Metadata: c.Metadata, UseInstancePort: c.UseInstancePort, ProbeTime: took, SiteGroup: c.SiteGroup,
+	}
 }
 
-// appendChecker appends the health check of a cluster; if it is disabled, the former
-// one. 0.9 also shows the headers of an HTTP check as an object.
-func appendChecker(b []byte, c registry.HealthCheck) []byte {
+// describeChecker returns the health check of a cluster; if it is disabled, the former one.
+func describeChecker(c registry.HealthCheck) shownChecker {
 	c.Type = formerType(c)
-	b = values.AppendChecker(b, c)
-	if c.Type != registry.CheckHTTP {
-		return b
+	described := shownChecker{Checker: values.ShowChecker(c)}
+	if c.Type == registry.CheckHTTP {
+		described.CustomHeaders = new(customHeaders(c.Headers))
 	}
-	b = append(b[:len(b)-1], `,"customHeaders":`...)
-	return append(customHeaders(c.Headers).AppendJSON(b), '}')
+	return described
 }
 
 // customHeaders parses headers in the form k:v|k:v.
@@ -183,9 +174,7 @@ func (a *API) reCalculateCheckSum4Dom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	b := append(x.Scratch[:0], `{"checksum":"`...)
-	x.Scratch = append(appendChecksum(b, view), `"}`...)
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string]string{"checksum": string(appendChecksum(nil, view))})
 }
 
 // rt4Dom answers with the durations of health checks for each cluster, in milliseconds.
@@ -195,22 +184,15 @@ func (a *API) rt4Dom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	b := append(x.Scratch[:0], `{"clusters":[`...)
-	for n, c := range view.Clusters {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		best, worst, normalized := a.probeTime(view.Key, c.Name)
-		b = append(b, `{"checkRTNormalized":`...)
-		b = strconv.AppendInt(b, normalized, 10)
-		b = append(b, `,"name":`...)
-		b = registry.AppendJSONString(b, c.Name)
-		b = append(b, `,"checkRTBest":`...)
-		b = strconv.AppendInt(b, best, 10)
-		b = append(b, `,"checkRTWorst":`...)
-		b = strconv.AppendInt(b, worst, 10)
-		b = append(b, '}')
+	type times struct {
+		Normalized int64  `json:"checkRTNormalized"`
+		Name       string `json:"name"`
+		Best       int64  `json:"checkRTBest"`
+		Worst      int64  `json:"checkRTWorst"`
 	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	clusters := javajson.List(view.Clusters, func(c *registry.Cluster) times {
+		best, worst, normalized := a.probeTime(view.Key, c.Name)
+		return times{normalized, c.Name, best, worst}
+	})
+	values.Answer(x, 200, map[string][]times{"clusters": clusters})
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 )
@@ -57,7 +59,7 @@ func (s *testServer) checkShown(t *testing.T, after string) {
 		for _, key := range keys {
 			view := s.store.View(key)
 			for _, text := range [][]byte{
-				s.api.appendDom(nil, view), s.api.appendLookup(nil, view, &lookup.Query{Key: key}, nil, 1),
+				encoded(t, s.api.describeDom(view)), s.api.appendLookup(nil, view, &lookup.Query{Key: key}, nil, 1),
 			} {
 				if !json.Valid(text) || !utf8.Valid(text) {
 					t.Errorf("%s: shown as %q", after, text)
@@ -65,4 +67,14 @@ func (s *testServer) checkShown(t *testing.T, after string) {
 			}
 		}
 	}
+}
+
+// encoded returns v as an answer has it.
+func encoded(t *testing.T, v any) []byte {
+	t.Helper()
+	b, err := javajson.Append(nil, v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
 }

@@ -145,7 +145,7 @@ func FuzzIPList(f *testing.F) {
 			if math.IsNaN(i.Weight) || i.Weight < 0 || i.Weight > 10000 || i.Cluster == "" {
 				t.Fatalf("%q: read %+v", text, i)
 			}
-			for _, host := range [][]byte{appendHost(nil, &i, true, "d"), appendIP(nil, &i, true)} {
+			for _, host := range [][]byte{appendHost(nil, &i, true, "d"), encoded(t, describeIP(&i, true))} {
 				if !json.Valid(host) {
 					t.Fatalf("%q: listed as %q", text, host)
 				}

@@ -1,12 +1,12 @@
 package legacy
 
 import (
-	"strconv"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -14,18 +14,15 @@ import (
 // all services, and it has no queue of Raft notifications.
 func (a *API) metrics(x *httpd.Exchange) {
 	counts := a.core.ReadServices().Counts()
-	cpu, load, memory := a.load()
-	doms := strconv.FormatInt(counts.Services, 10)
-	ips := strconv.FormatInt(counts.Ephemeral+counts.Persistent, 10)
-	b := append(x.Scratch[:0], `{"domCount":`+doms+`,"ipCount":`+ips+
-		`,"responsibleDomCount":`+doms+`,"responsibleIPCount":`+ips+`,"notifyTask":0,"cpu":`...)
-	b = javajson.AppendFloat(b, float32(cpu))
-	b = append(b, `,"load":`...)
-	b = javajson.AppendFloat(b, float32(load))
-	b = append(b, `,"mem":`...)
-	b = javajson.AppendFloat(b, float32(memory))
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	instances := counts.Ephemeral + counts.Persistent
+	values.Answer(x, 200, struct {
+		Services             int64 `json:"domCount"`
+		Instances            int64 `json:"ipCount"`
+		ResponsibleServices  int64 `json:"responsibleDomCount"`
+		ResponsibleInstances int64 `json:"responsibleIPCount"`
+		NotifyTasks          int   `json:"notifyTask"`
+		values.HostLoad
+	}{counts.Services, instances, counts.Services, instances, 0, values.NewHostLoad(a.load())})
 }
 
 // unknownSite is the site of every server. 0.9 shows it for a server without a
@@ -35,48 +32,46 @@ const unknownSite = "unknown"
 // distroStatus answers with the servers by their site. Actions other than view have no
 // effect.
 func (a *API) distroStatus(x *httpd.Exchange) {
-	b := append(x.Scratch[:0], '{')
-	if x.Params().Optional("action", "view") == "view" {
-		b = append(b, `"status":{"`+unknownSite+`":[`...)
-		for n, m := range a.members.Members() {
-			if n > 0 {
-				b = append(b, ',')
-			}
-			b = appendServer(b, m)
-		}
-		b = append(b, "]}"...)
+	var answer struct {
+		Status map[string][]shownServer `json:"status,omitempty"`
 	}
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	if x.Params().Optional("action", "view") == "view" {
+		answer.Status = map[string][]shownServer{unknownSite: javajson.List(a.members.Members(), describeServer)}
+	}
+	values.Answer(x, 200, answer)
 }
 
-func appendServer(b []byte, m naming.Member) []byte {
-	b = append(b, `{"ip":`...)
-	b = registry.AppendJSONString(b, m.Address())
-	b = append(b, `,"site":"`+unknownSite+`","alive":`...)
-	b = strconv.AppendBool(b, m.State == naming.MemberUp)
-	b = append(b, `,"weight":1,"adWeight":0,"lastRefTime":`...)
-	b = strconv.AppendInt(b, m.Seen, 10)
-	b = append(b, `,"lastRefTimeStr":`...)
-	b = registry.AppendJSONString(b, time.UnixMilli(m.Seen).Format(time.DateTime))
-	return append(b, '}')
+type shownServer struct {
+	Address     string `json:"ip"`
+	Site        string `json:"site"`
+	Alive       bool   `json:"alive"`
+	Weight      int    `json:"weight"`
+	AddedWeight int    `json:"adWeight"`
+	Seen        int64  `json:"lastRefTime"`
+	SeenText    string `json:"lastRefTimeStr"`
+}
+
+func describeServer(m naming.Member) shownServer {
+	return shownServer{
+		Address: m.Address(), Site: unknownSite, Alive: m.State == naming.MemberUp, Weight: 1,
+		Seen: m.Seen, SeenText: time.UnixMilli(m.Seen).Format(time.DateTime),
+	}
 }
 
 // getHealthyServerList answers with the addresses of the servers that are up.
 func (a *API) getHealthyServerList(x *httpd.Exchange) {
-	healthy := []string{}
+	var healthy []string
 	for _, m := range a.members.Members() {
 		if m.State == naming.MemberUp {
 			healthy = append(healthy, m.Address())
 		}
 	}
-	a.answerList(x, "healthyList", healthy)
+	answerList(x, "healthyList", healthy)
 }
 
-func (a *API) answerList(x *httpd.Exchange, name string, list []string) {
-	b := append(x.Scratch[:0], `{"`+name+`":`...)
-	x.Scratch = append(javajson.AppendStrings(b, list), '}')
-	x.JSON(200, x.Scratch)
+// answerList answers with an object that has one array.
+func answerList[T any](x *httpd.Exchange, name string, list []T) {
+	values.Answer(x, 200, map[string][]T{name: javajson.Array(list)})
 }
 
 // responsible answers whether this server is responsible for a service. It is for every
@@ -95,10 +90,7 @@ func (a *API) getResponsibleServer4Dom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	b := append(x.Scratch[:0], `{"responsibleServer":`...)
-	b = registry.AppendJSONString(b, a.members.Self().Address())
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string]string{"responsibleServer": a.members.Self().Address()})
 }
 
 // updateClusterConf lists the servers. It cannot change the list, which Rollcall does
@@ -115,7 +107,7 @@ func (a *API) updateClusterConf(x *httpd.Exchange) {
 		for _, m := range a.members.Members() {
 			list = append(list, m.Address())
 		}
-		a.answerList(x, "list", list)
+		answerList(x, "list", list)
 	case "add", "replace", "delete":
 		a.fail(x, illegal("action is not qualified, action: %s; the members of Rollcall are not changed by this call", action))
 	default:
@@ -144,16 +136,16 @@ func (a *API) getAllChangeLog(x *httpd.Exchange) {
 // effect.
 func (a *API) containerNotify(x *httpd.Exchange) {
 	p := x.Params()
-	values := make([]any, 0, 8)
+	attrs := make([]any, 0, 8)
 	for _, name := range []string{"type", "domain", "ip", "port"} {
 		value, err := p.Required(name)
 		if err != nil {
 			a.fail(x, err)
 			return
 		}
-		values = append(values, name, httpd.ErrorText(value))
+		attrs = append(attrs, name, httpd.ErrorText(value))
 	}
-	a.log.Debug("container notify", values...)
+	a.log.Debug("container notify", attrs...)
 	x.OK()
 }
 

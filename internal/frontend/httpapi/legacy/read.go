@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -30,46 +32,37 @@ func (a *API) ip4Dom(x *httpd.Exchange) {
 	agent := httpd.ParseAgent(p.Optional("header:Client-Version", ""), "")
 	whole := agent.Version.Less(httpd.Version{Major: 1, Minor: 5})
 	sel := registry.Select(view, registry.Query{Clusters: clusters, WithDisabled: true})
-	b := append(x.Scratch[:0], `{"ips":[`...)
-	for n, i := range sel.Instances {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = appendIP(b, i, whole)
-	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	answerList(x, "ips", javajson.List(sel.Instances, func(i *registry.Instance) shownIP { return describeIP(i, whole) }))
 }
 
 // noCheckRT is the duration of an instance's health check, which 0.9 does not measure
 // (recorded: api-ip4dom).
-const noCheckRT = "-1"
+const noCheckRT = -1
 
-// appendIP appends an instance. If whole is set, for clients before 1.5.0, the weight
-// is an integer: it is rounded down, but a weight between 0 and 1 becomes 1.
-func appendIP(b []byte, i *registry.Instance, whole bool) []byte {
-	b = append(b, `{"valid":`...)
-	b = strconv.AppendBool(b, i.Healthy)
-	b = append(b, `,"marked":`...)
-	b = strconv.AppendBool(b, i.Marked)
-	b = append(b, `,"app":`...)
-	b = registry.AppendJSONString(b, i.App)
-	b = append(b, `,"cluster":`...)
-	b = registry.AppendJSONString(b, i.Cluster)
-	b = append(b, `,"checkRT":`+noCheckRT+`,"port":`...)
-	b = strconv.AppendInt(b, int64(i.Port), 10)
-	b = append(b, `,"ip":`...)
-	b = registry.AppendJSONString(b, i.IP)
-	b = append(b, `,"weight":`...)
+type shownIP struct {
+	Healthy   bool   `json:"valid"`
+	Marked    bool   `json:"marked"`
+	App       string `json:"app"`
+	Cluster   string `json:"cluster"`
+	ProbeTime int    `json:"checkRT"`
+	Port      int32  `json:"port"`
+	IP        string `json:"ip"`
+	Weight    any    `json:"weight"` // a double or an integer
+}
+
+// describeIP returns an instance as ip4Dom shows it. If whole is set, for clients before 1.5.0, the
+// weight is an integer: it is rounded down, but a weight between 0 and 1 becomes 1.
+func describeIP(i *registry.Instance, whole bool) shownIP {
+	ip := shownIP{Healthy: i.Healthy, Marked: i.Marked, App: i.App, Cluster: i.Cluster, ProbeTime: noCheckRT, Port: i.Port, IP: i.IP}
 	switch {
 	case !whole:
-		b = javajson.AppendDouble(b, i.Weight)
+		ip.Weight = javajson.Double(i.Weight)
 	case i.Weight > 0 && i.Weight < 1:
-		b = append(b, '1')
+		ip.Weight = 1
 	default:
-		b = strconv.AppendInt(b, int64(i.Weight), 10)
+		ip.Weight = int64(i.Weight)
 	}
-	return append(b, '}')
+	return ip
 }
 
 // ip4Dom2 lists the addresses and the health of a service's instances. The service is
@@ -85,15 +78,9 @@ func (a *API) ip4Dom2(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	b := append(x.Scratch[:0], `{"ips":[`...)
-	for n, i := range view.Instances {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = registry.AppendJSONString(b, i.IP+":"+portText(i.Port)+"_"+strconv.FormatBool(i.Healthy))
-	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	answerList(x, "ips", javajson.List(view.Instances, func(i *registry.Instance) string {
+		return i.IP + ":" + portText(i.Port) + "_" + strconv.FormatBool(i.Healthy)
+	}))
 }
 
 // namespaceSeparator joins namespace and service.
@@ -111,10 +98,7 @@ func qualifiedDom(text string) registry.ServiceKey {
 
 // domCount answers with the number of services.
 func (a *API) domCount(x *httpd.Exchange) {
-	b := append(x.Scratch[:0], `{"count":`...)
-	b = strconv.AppendInt(b, a.core.ReadServices().Counts().Services, 10)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string]int64{"count": a.core.ReadServices().Counts().Services})
 }
 
 // lastListDNS is the last version of the DNS client that expects only the services of
@@ -127,38 +111,25 @@ func (a *API) allDomNames(x *httpd.Exchange) {
 	if agent.Kind == httpd.UnknownAgent { // clients of 0.9 use this header
 		agent = httpd.ParseAgent("", x.Header("Client-Version"))
 	}
-	count, b := 0, append(x.Scratch[:0], `{"doms":`...)
+	var answer struct {
+		Doms  any `json:"doms"` // a list, or lists by namespace
+		Count int `json:"count"`
+	}
+	names := func(namespace string) []string {
+		keys, _ := a.core.ReadServices().Services(namespace, "", 0, -1)
+		answer.Count += len(keys)
+		return javajson.List(keys, shown)
+	}
 	if agent.Kind == httpd.DNSAgent && !lastListDNS.Less(agent.Version) {
-		b, count = a.appendNames(b, registry.DefaultNamespace)
+		answer.Doms = names(registry.DefaultNamespace)
 	} else {
-		b = append(b, '{')
-		for i, namespace := range a.core.ReadServices().ServiceNamespaces() {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			var n int
-			b = append(registry.AppendJSONString(b, namespace), ':')
-			b, n = a.appendNames(b, namespace)
-			count += n
+		all := map[string][]string{}
+		for _, namespace := range a.core.ReadServices().ServiceNamespaces() {
+			all[namespace] = names(namespace)
 		}
-		b = append(b, '}')
+		answer.Doms = all
 	}
-	b = append(b, `,"count":`...)
-	b = strconv.AppendInt(b, int64(count), 10)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
-}
-
-func (a *API) appendNames(b []byte, namespace string) (_ []byte, count int) {
-	keys, _ := a.core.ReadServices().Services(namespace, "", 0, -1)
-	b = append(b, '[')
-	for n, key := range keys {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = registry.AppendJSONString(b, shown(key))
-	}
-	return append(b, ']'), len(keys)
+	values.Answer(x, 200, answer)
 }
 
 // getDomsByIP lists the services of all namespaces that have an instance at an address.
@@ -175,9 +146,7 @@ func (a *API) getDomsByIP(x *httpd.Exchange) {
 		host = registry.CanonicalIP(host)
 		doms = a.domsAt(host, port)
 	}
-	b := append(x.Scratch[:0], `{"doms":`...)
-	x.Scratch = append(javajson.AppendStrings(b, doms), '}')
-	x.JSON(200, x.Scratch)
+	answerList(x, "doms", doms)
 }
 
 // domsAt returns the services with an instance at an address. Port 0 matches any port.

@@ -3,7 +3,6 @@ package legacy
 import (
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -23,9 +22,7 @@ func (a *API) searchDom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	b := append(x.Scratch[:0], `{"doms":`...)
-	x.Scratch = append(javajson.AppendStrings(b, doms), '}')
-	x.JSON(200, x.Scratch)
+	answerList(x, "doms", doms)
 }
 
 func (a *API) search(namespace, expression string) ([]string, error) {

@@ -46,18 +46,16 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		a.Fail(x, err)
 		return
 	}
-	b := append(result.Begin(x.Scratch[:0]), `{"updated":`...)
-	b = javajson.AppendArray(b, touched, appendTouched)
-	a.Data(x, append(b, '}'))
+	a.Value(x, map[string][]string{"updated": javajson.List(touched, updatedName)})
 }
 
-// appendTouched appends an instance in the format that Nacos uses in this answer.
-func appendTouched(b []byte, i *registry.Instance) []byte {
+// updatedName returns an instance in the format that Nacos uses in this answer.
+func updatedName(i *registry.Instance) string {
 	kind := "persist"
 	if i.Ephemeral {
 		kind = "ephemeral"
 	}
-	return registry.AppendJSONString(b, i.IP+":"+strconv.Itoa(int(i.Port))+":unknown:"+i.Cluster+":"+kind)
+	return i.IP + ":" + strconv.Itoa(int(i.Port)) + ":unknown:" + i.Cluster + ":" + kind
 }
 
 // listedInstances returns a function that selects the instances in the parameter

@@ -1,8 +1,6 @@
 package modern
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -29,7 +27,7 @@ func (a *API) Clients(x *httpd.Exchange) {
 		ids = append(ids, string(c.ID))
 	}
 	ids = append(ids, a.Core.AddressClients()...)
-	a.Data(x, javajson.AppendStrings(result.Begin(x.Scratch[:0]), ids))
+	a.Value(x, javajson.Array(ids))
 }
 
 // Client returns the client that a request names, or an error that says that it does not
@@ -50,51 +48,52 @@ func (a *API) Client(x *httpd.Exchange) (Client, error) {
 	return Client{ID: id, Ephemeral: c.Ephemeral, Updated: c.Updated, IP: c.IP, Port: c.Port}, nil
 }
 
-// ShowClient returns a handler that shows one client. rest appends the members that differ
-// between 2.x and 3.x.
-func (a *API) ShowClient(rest func([]byte, *Client) []byte) httpd.Handler {
+// ClientJSON has the members of a client that 2.x and 3.x show alike.
+type ClientJSON struct {
+	ID        string `json:"clientId"`
+	Ephemeral bool   `json:"ephemeral"`
+	Updated   int64  `json:"lastUpdatedTime"`
+	Type      string `json:"clientType"`
+}
+
+// ShowClient returns a handler that shows one client. describe adds the members that differ between
+// 2.x and 3.x.
+func (a *API) ShowClient(describe func(ClientJSON, *Client) any) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		c, err := a.Client(x)
 		if err != nil {
 			a.Fail(x, err)
 			return
 		}
-		b := AppendText(append(result.Begin(x.Scratch[:0]), '{'), "clientId", c.ID)
-		b = strconv.AppendBool(append(b, `,"ephemeral":`...), c.Ephemeral)
-		b = strconv.AppendInt(append(b, `,"lastUpdatedTime":`...), c.Updated, 10)
-		if conn := c.Connection; conn != nil {
-			b = append(b, `,"clientType":"connection","connectType":"GRPC"`...)
-			b = AppendText(b, "appName", conn.App)
-			b = AppendText(b, "version", conn.Version)
-		} else {
-			b = append(b, `,"clientType":"ipPort"`...)
+		common := ClientJSON{ID: c.ID, Ephemeral: c.Ephemeral, Updated: c.Updated, Type: "ipPort"}
+		if c.Connection != nil {
+			common.Type = "connection"
 		}
-		a.Data(x, append(rest(b, &c), '}'))
+		a.Value(x, describe(common, &c))
 	}
 }
 
-// ListPublished returns a handler that lists the instances of a client; each appends one.
-func (a *API) ListPublished(each func([]byte, naming.Publication) []byte) httpd.Handler {
+// ListPublished returns a handler that lists the instances of a client.
+func (a *API) ListPublished(describe func(naming.Publication) any) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		c, err := a.Client(x)
 		if err != nil {
 			a.Fail(x, err)
 			return
 		}
-		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), a.Core.Publications(c.ID), each))
+		a.Value(x, javajson.List(a.Core.Publications(c.ID), describe))
 	}
 }
 
-// ListSubscribed returns a handler that lists the subscriptions of a client; each appends
-// one.
-func (a *API) ListSubscribed(each func([]byte, *registry.Subscriber) []byte) httpd.Handler {
+// ListSubscribed returns a handler that lists the subscriptions of a client.
+func (a *API) ListSubscribed(describe func(*registry.Subscriber) any) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		c, err := a.Client(x)
 		if err != nil {
 			a.Fail(x, err)
 			return
 		}
-		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), a.Core.Subscriptions(c.ID), each))
+		a.Value(x, javajson.List(a.Core.Subscriptions(c.ID), describe))
 	}
 }
 
@@ -103,7 +102,7 @@ type ParseClients func(*httpd.Exchange) (registry.ServiceKey, Address, error)
 
 // ListPublishers returns a handler that lists the clients with instances in a service whose
 // address matches.
-func (a *API) ListPublishers(parse ParseClients, each func([]byte, naming.Publication) []byte) httpd.Handler {
+func (a *API) ListPublishers(parse ParseClients, describe func(naming.Publication) any) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		key, address, err := parse(x)
 		if err != nil {
@@ -116,12 +115,12 @@ func (a *API) ListPublishers(parse ParseClients, each func([]byte, naming.Public
 				list = append(list, p)
 			}
 		}
-		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), list, each))
+		a.Value(x, javajson.List(list, describe))
 	}
 }
 
 // ListSubscribers returns a handler that lists the subscribers of a service.
-func (a *API) ListSubscribers(parse ParseClients, each func([]byte, *registry.Subscriber) []byte) httpd.Handler {
+func (a *API) ListSubscribers(parse ParseClients, describe func(*registry.Subscriber) any) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		key, address, err := parse(x)
 		if err != nil {
@@ -134,7 +133,7 @@ func (a *API) ListSubscribers(parse ParseClients, each func([]byte, *registry.Su
 				list = append(list, s)
 			}
 		}
-		a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), list, each))
+		a.Value(x, javajson.List(list, describe))
 	}
 }
 

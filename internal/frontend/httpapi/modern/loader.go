@@ -3,50 +3,46 @@ package modern
 import (
 	"context"
 	"math"
-	"strconv"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// AppendConnections appends a JSON object with all gRPC connections by their IDs.
-func (a *API) AppendConnections(b []byte) []byte {
-	b = append(b, '{')
-	for n, c := range a.Connections.Connections() {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = registry.AppendJSONString(b, string(c.ID))
-		b = appendConnection(append(b, ':'), c)
+// ConnectionJSON is a gRPC connection in the format of Nacos.
+type ConnectionJSON struct {
+	Traced    bool              `json:"traced"`
+	Connected bool              `json:"connected"`
+	Labels    registry.Metadata `json:"labels"`
+	Info      connectionInfo    `json:"metaInfo"`
+}
+
+type connectionInfo struct {
+	Type       string            `json:"connectType"`
+	ClientIP   string            `json:"clientIp"`
+	RemoteIP   string            `json:"remoteIp"`
+	RemotePort uint16            `json:"remotePort"`
+	Version    string            `json:"version"`
+	ID         registry.ClientID `json:"connectionId"`
+	Created    string            `json:"createTime"`
+	LastActive int64             `json:"lastActiveTime"`
+	App        string            `json:"appName"`
+	Tenant     string            `json:"tenant"`
+	Labels     registry.Metadata `json:"labels"`
+}
+
+// ConnectionsByID returns all gRPC connections.
+func (a *API) ConnectionsByID() map[registry.ClientID]ConnectionJSON {
+	all := map[registry.ClientID]ConnectionJSON{}
+	for _, c := range a.Connections.Connections() {
+		labels := registry.NewMetadata(c.Labels)
+		all[c.ID] = ConnectionJSON{Connected: true, Labels: labels, Info: connectionInfo{
+			Type: "GRPC", ID: c.ID, ClientIP: c.IP, RemoteIP: c.Peer.Addr().String(), RemotePort: c.Peer.Port(),
+			Created: time.UnixMilli(c.Since).UTC().Format("2006-01-02T15:04:05.000+00:00"), LastActive: c.LastActive,
+			Version: c.Version, App: c.App, Tenant: c.Tenant, Labels: labels,
+		}}
 	}
-	return append(b, '}')
-}
-
-// appendConnection appends a connection in the format of Nacos.
-func appendConnection(b []byte, c naming.Connection) []byte {
-	b = append(b, `{"traced":false,"connected":true,"labels":`...)
-	b = appendLabels(b, c.Labels)
-	b = append(b, `,"metaInfo":{"connectType":"GRPC"`...)
-	b = AppendText(b, "clientIp", c.IP)
-	b = AppendText(b, "remoteIp", c.Peer.Addr().String())
-	b = append(b, `,"remotePort":`...)
-	b = strconv.AppendInt(b, int64(c.Peer.Port()), 10)
-	b = AppendText(b, "version", c.Version)
-	b = AppendText(b, "connectionId", string(c.ID))
-	b = AppendText(b, "createTime", time.UnixMilli(c.Since).UTC().Format("2006-01-02T15:04:05.000+00:00"))
-	b = append(b, `,"lastActiveTime":`...)
-	b = strconv.AppendInt(b, c.LastActive, 10)
-	b = AppendText(b, "appName", c.App)
-	b = AppendText(b, "tenant", c.Tenant)
-	b = append(b, `,"labels":`...)
-	b = appendLabels(b, c.Labels)
-	return append(b, "}}"...)
-}
-
-func appendLabels(b []byte, labels map[string]string) []byte {
-	return registry.NewMetadata(labels).AppendJSON(b)
+	return all
 }
 
 // Balancer counts and moves the gRPC connections of the members of a cluster.

@@ -1,49 +1,55 @@
 package modern
 
 import (
+	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // raftPortOffset is the difference between the ports for HTTP and Raft in Nacos.
 const raftPortOffset = 1000
 
-// Member returns a function that appends a member as JSON. version is the release of
-// Nacos that the API answers as: consoles and clients check it before they use a feature.
-func Member(version string) func([]byte, naming.Member) []byte {
-	return func(b []byte, m naming.Member) []byte {
-		b = append(b, `{"ip":`...)
-		b = registry.AppendJSONString(b, m.Host)
-		b = append(b, `,"port":`...)
-		b = strconv.AppendInt(b, int64(m.Port), 10)
-		b = append(b, `,"state":`...)
-		b = registry.AppendJSONString(b, m.State)
-		b = append(b, `,"extendInfo":{"lastRefreshTime":`...)
-		b = strconv.AppendInt(b, m.Seen, 10)
-		b = append(b, `,"raftPort":"`...)
-		b = strconv.AppendInt(b, int64(max(m.Port-raftPortOffset, 0)), 10)
-		b = append(b, `","readyToUpgrade":true,"supportGrayModel":true,"version":`...)
-		b = registry.AppendJSONString(b, version)
-		b = append(b, `},"address":`...)
-		b = registry.AppendJSONString(b, m.Address())
-		b = append(b, `,"failAccessCnt":`...)
-		b = strconv.AppendInt(b, int64(m.Failures), 10)
-		return append(b, `,"abilities":{"remoteAbility":{"supportRemoteConnection":true,"grpcReportEnabled":true},`+
-			`"configAbility":{"supportRemoteMetrics":false},"namingAbility":{"supportJraft":true}},"grpcReportEnabled":true}`...)
+type memberJSON struct {
+	IP         string          `json:"ip"`
+	Port       int             `json:"port"`
+	State      string          `json:"state"`
+	Info       memberInfo      `json:"extendInfo"`
+	Address    string          `json:"address"`
+	Failures   int             `json:"failAccessCnt"`
+	Abilities  json.RawMessage `json:"abilities"`
+	GRPCReport bool            `json:"grpcReportEnabled"`
+}
+
+type memberInfo struct {
+	Seen           int64  `json:"lastRefreshTime"`
+	RaftPort       int    `json:"raftPort,string"`
+	ReadyToUpgrade bool   `json:"readyToUpgrade"`
+	SupportsGray   bool   `json:"supportGrayModel"`
+	Version        string `json:"version"`
+}
+
+// memberAbilities are the same for all members.
+const memberAbilities = `{"remoteAbility":{"supportRemoteConnection":true,"grpcReportEnabled":true},` +
+	`"configAbility":{"supportRemoteMetrics":false},"namingAbility":{"supportJraft":true}}`
+
+// describeMember returns a member in the format of Nacos. version is the release of Nacos that the
+// API answers as: consoles and clients check it before they use a feature.
+func describeMember(m naming.Member, version string) memberJSON {
+	return memberJSON{
+		IP: m.Host, Port: m.Port, State: m.State, Address: m.Address(), Failures: m.Failures,
+		Info:      memberInfo{Seen: m.Seen, RaftPort: max(m.Port-raftPortOffset, 0), ReadyToUpgrade: true, SupportsGray: true, Version: version},
+		Abilities: json.RawMessage(memberAbilities), GRPCReport: true,
 	}
 }
 
 // Self answers with this server.
 func (a *API) Self(version string) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		a.Data(x, Member(version)(result.Begin(x.Scratch[:0]), a.Members.Self()))
+		a.Value(x, describeMember(a.Members.Self(), version))
 	}
 }
 
@@ -69,13 +75,13 @@ var memberStates = []string{"STARTING", "UP", "SUSPICIOUS", "DOWN", "ISOLATION"}
 
 // AnswerMembers answers with the members that match.
 func (a *API) AnswerMembers(x *httpd.Exchange, version string, match func(naming.Member) bool) {
-	var list []naming.Member
+	list := []memberJSON{}
 	for _, m := range a.Members.Members() {
 		if match(m) {
-			list = append(list, m)
+			list = append(list, describeMember(m, version))
 		}
 	}
-	a.Data(x, javajson.AppendArray(result.Begin(x.Scratch[:0]), list, Member(version)))
+	a.Value(x, list)
 }
 
 // NoSuchOperation refuses operations on a cluster of Nacos that Rollcall does not have.

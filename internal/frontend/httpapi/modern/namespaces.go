@@ -30,15 +30,14 @@ const (
 // permission in a namespace get its description.
 func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		b := append(result.Begin(x.Scratch[:0]), '[')
-		b = a.appendPublic(b, s.PublicID)
+		list := []namespaceJSON{a.describePublic(s.PublicID)}
 		for _, n := range a.Core.Namespaces() {
 			if !x.Caller().Rights().InNamespace(n.ID) {
 				n.Description = nil
 			}
-			b = a.appendNamespace(append(b, ','), n, s.CustomType)
+			list = append(list, a.describeNamespace(n, s.CustomType))
 		}
-		a.Data(x, append(b, ']'))
+		a.Value(x, list)
 	}
 }
 
@@ -53,7 +52,7 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 			return
 		}
 		if id == "" || id == s.PublicID {
-			a.Data(x, a.appendPublic(result.Begin(x.Scratch[:0]), id))
+			a.Value(x, a.describePublic(id))
 			return
 		}
 		n, ok := a.Core.NamespaceByID(id)
@@ -61,31 +60,25 @@ func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 			a.Fail(x, command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id))
 			return
 		}
-		a.Data(x, a.appendNamespace(result.Begin(x.Scratch[:0]), n, s.CustomType))
+		a.Value(x, a.describeNamespace(n, s.CustomType))
 	}
 }
 
-func (a *API) appendPublic(b []byte, id string) []byte {
-	return a.appendNamespace(b, registry.Namespace{ID: id, Name: registry.DefaultNamespace, Description: new(publicDescription)}, 0)
+type namespaceJSON struct {
+	ID          string  `json:"namespace"`
+	Name        string  `json:"namespaceShowName"`
+	Description *string `json:"namespaceDesc"`
+	Quota       int     `json:"quota"`
+	Configs     int     `json:"configCount"`
+	Type        int     `json:"type"`
 }
 
-func (a *API) appendNamespace(b []byte, n registry.Namespace, kind int) []byte {
-	b = append(b, `{"namespace":`...)
-	b = registry.AppendJSONString(b, n.ID)
-	b = append(b, `,"namespaceShowName":`...)
-	b = registry.AppendJSONString(b, n.Name)
-	b = append(b, `,"namespaceDesc":`...)
-	if n.Description == nil {
-		b = append(b, "null"...)
-	} else {
-		b = registry.AppendJSONString(b, *n.Description)
-	}
-	b = append(b, `,"quota":`...)
-	b = strconv.AppendInt(b, namespaceQuota, 10)
-	b = append(b, `,"configCount":`...)
-	b = strconv.AppendInt(b, int64(a.ConfigCount.Of(n.ID)), 10)
-	b = append(b, `,"type":`...)
-	return append(strconv.AppendInt(b, int64(kind), 10), '}')
+func (a *API) describePublic(id string) namespaceJSON {
+	return a.describeNamespace(registry.Namespace{ID: id, Name: registry.DefaultNamespace, Description: new(publicDescription)}, 0)
+}
+
+func (a *API) describeNamespace(n registry.Namespace, kind int) namespaceJSON {
+	return namespaceJSON{ID: n.ID, Name: n.Name, Description: n.Description, Quota: namespaceQuota, Configs: a.ConfigCount.Of(n.ID), Type: kind}
 }
 
 // CreateNamespace creates a namespace. Without an ID the server chooses one. exists returns

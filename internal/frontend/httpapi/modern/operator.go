@@ -1,12 +1,9 @@
 package modern
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -34,25 +31,25 @@ func (a *API) SetLogLevel(name, level string) {
 }
 
 // Metrics answers with the status of the server and, with onlyStatus=false, its counts.
-// more appends the members that differ between 2.x and 3.x.
-func (a *API) Metrics(x *httpd.Exchange, more func([]byte) []byte) {
+// load is nil for 3.x, which does not show it.
+func (a *API) Metrics(x *httpd.Exchange, load *values.HostLoad) {
 	f := result.NewParams(x)
 	onlyStatus := f.Bool("onlyStatus", true)
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
 		return
 	}
-	b := append(result.Begin(x.Scratch[:0]), `{"status":`...)
-	b = registry.AppendJSONString(b, a.Core.Switches().Status())
-	if !onlyStatus {
-		b = more(a.appendCounts(b))
+	status := a.Core.Switches().Status()
+	if onlyStatus {
+		a.Value(x, map[string]string{"status": status})
+		return
 	}
-	a.Data(x, append(b, '}'))
-}
-
-func (a *API) appendCounts(b []byte) []byte {
 	counts := a.Core.ReadServices().Counts()
-	b = strconv.AppendInt(append(b, `,"serviceCount":`...), counts.Services, 10)
-	b = strconv.AppendInt(append(b, `,"instanceCount":`...), counts.Ephemeral+counts.Persistent, 10)
-	return values.AppendClientCounts(b, a.Core, a.Connections)
+	a.Value(x, struct {
+		Status    string `json:"status"`
+		Services  int64  `json:"serviceCount"`
+		Instances int64  `json:"instanceCount"`
+		*values.ClientCounts
+		*values.HostLoad
+	}{status, counts.Services, counts.Ephemeral + counts.Persistent, values.CountClients(a.Core, a.Connections), load})
 }

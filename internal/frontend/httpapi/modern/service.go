@@ -2,7 +2,6 @@ package modern
 
 import (
 	"math"
-	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
@@ -124,31 +123,35 @@ func UsedClusters(view *registry.View) []UsedCluster {
 	return used
 }
 
-// AppendSelector appends a selector as JSON.
-func AppendSelector(b []byte, s registry.Selector) []byte {
-	if s.Type != registry.SelectorLabel {
-		return append(b, `{"type":"none","contextType":"NONE"}`...)
-	}
-	b = append(b, `{"type":"label","expression":`...)
-	b = registry.AppendJSONString(b, s.Expression)
-	b = append(b, `,"labels":`...)
-	b = javajson.AppendStrings(b, s.Labels)
-	return append(b, `,"contextType":"CMDB"}`...)
+// ServiceDetails has the settings and clusters of a service. C is the type of a cluster, which
+// differs between 2.x and 3.x.
+type ServiceDetails[C any] struct {
+	Name      string            `json:"serviceName"`
+	Group     string            `json:"groupName"`
+	Clusters  map[string]C      `json:"clusterMap"`
+	Metadata  registry.Metadata `json:"metadata"`
+	Threshold javajson.Float    `json:"protectThreshold"`
+	Selector  selectorJSON      `json:"selector"`
+	Ephemeral bool              `json:"ephemeral"`
 }
 
-// AppendDetails appends the settings and clusters of a service to the JSON object at the
-// end of b, and closes it. cluster appends one cluster.
-func AppendDetails(b []byte, view *registry.View, cluster func([]byte, *registry.Cluster) []byte) []byte {
-	b = append(b, `,"clusterMap":{`...)
-	for n, c := range UsedClusters(view) {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = cluster(append(registry.AppendJSONString(b, c.Name), ':'), c.Cluster)
+type selectorJSON struct {
+	values.ShownSelector
+	Context string `json:"contextType"`
+}
+
+// DescribeService returns the details of a service. cluster converts a cluster that has instances.
+func DescribeService[C any](view *registry.View, cluster func(*registry.Cluster) C) ServiceDetails[C] {
+	details := ServiceDetails[C]{
+		Name: view.Key.Name, Group: view.Key.Group, Clusters: map[string]C{}, Metadata: view.Info.Metadata,
+		Threshold: javajson.Float(view.Info.ProtectThreshold), Ephemeral: Ephemeral(view),
+		Selector: selectorJSON{values.ShownSelector{Type: registry.SelectorNone}, "NONE"},
 	}
-	b = view.Info.Metadata.AppendJSON(append(b, `},"metadata":`...))
-	b = javajson.AppendFloat(append(b, `,"protectThreshold":`...), view.Info.ProtectThreshold)
-	b = AppendSelector(append(b, `,"selector":`...), view.Info.Selector)
-	b = strconv.AppendBool(append(b, `,"ephemeral":`...), Ephemeral(view))
-	return append(b, '}')
+	if s := view.Info.Selector; s.Type == registry.SelectorLabel {
+		details.Selector = selectorJSON{values.ShowSelector(s), "CMDB"}
+	}
+	for _, c := range UsedClusters(view) {
+		details.Clusters[c.Name] = cluster(c.Cluster)
+	}
+	return details
 }

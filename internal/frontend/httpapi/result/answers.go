@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -35,6 +37,17 @@ func (a *Answers) True(x *httpd.Exchange, err error) {
 		return
 	}
 	x.JSON(200, []byte(`{"code":0,"message":"success","data":true}`))
+}
+
+// Value answers with v as the data of the envelope. It is for rare calls; frequent ones use [Begin]
+// and [Answers.Data], which need no reflection.
+func (a *Answers) Value(x *httpd.Exchange, v any) {
+	b, err := javajson.Append(Begin(x.Scratch[:0]), v)
+	if err != nil {
+		a.Fail(x, err)
+		return
+	}
+	a.Data(x, b)
 }
 
 // Data closes the envelope that [Begin] began in x.Scratch and answers with it.

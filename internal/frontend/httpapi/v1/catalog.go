@@ -1,8 +1,6 @@
 package v1
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -28,27 +26,27 @@ func (a *API) catalogService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	key := view.Key
-	b := append(x.Scratch[:0], `{"service":{"name":`...)
-	b = registry.AppendJSONString(b, plainName(key))
-	b = append(b, `,"protectThreshold":`...)
-	b = javajson.AppendFloat(b, view.Info.ProtectThreshold)
-	b = append(b, `,"groupName":`...)
-	b = registry.AppendJSONString(b, key.Group)
-	b = append(b, `,"selector":`...)
-	b = appendSelector(b, view.Info.Selector)
-	b = append(b, `,"metadata":`...)
-	b = view.Info.Metadata.AppendJSON(b)
-	b = append(b, `},"clusters":[`...)
-	used := usedClusters(view)
-	for n, c := range view.Clusters {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = appendCatalogCluster(b, view.Grouped, c, !used[c.Name])
+	type service struct {
+		Name      string               `json:"name"`
+		Threshold javajson.Float       `json:"protectThreshold"`
+		Group     string               `json:"groupName"`
+		Selector  values.ShownSelector `json:"selector"`
+		Metadata  registry.Metadata    `json:"metadata"`
 	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	info, used := view.Info, usedClusters(view)
+	values.Answer(x, 200, struct {
+		Service  service          `json:"service"`
+		Clusters []catalogCluster `json:"clusters"`
+	}{
+		service{plainName(view.Key), javajson.Float(info.ProtectThreshold), view.Key.Group, values.ShowSelector(info.Selector), info.Metadata},
+		javajson.List(view.Clusters, func(c *registry.Cluster) catalogCluster {
+			return catalogCluster{
+				Service: view.Grouped, Name: c.Name, Checker: values.ShowChecker(c.Checker), UnusedPort: catalogPort, UnusedCheckPort: catalogPort,
+				UseInstancePort: c.UseInstancePort, Metadata: c.Metadata, SiteGroup: c.SiteGroup,
+				CheckPort: c.CheckPort, Empty: !used[c.Name], DefaultPort: c.DefaultPort,
+			}
+		}),
+	})
 }
 
 // usedClusters returns the clusters that have instances.
@@ -62,28 +60,20 @@ func usedClusters(view *registry.View) map[string]bool {
 
 // catalogPort is the value of defaultPort and defaultCheckPort in every cluster: 1.4.8
 // has these fields but never sets them. Source: Nacos api.naming.pojo.Cluster.
-const catalogPort = "80"
+const catalogPort = 80
 
-func appendCatalogCluster(b []byte, grouped string, c *registry.Cluster, empty bool) []byte {
-	b = append(b, `{"serviceName":`...)
-	b = registry.AppendJSONString(b, grouped)
-	b = append(b, `,"name":`...)
-	b = registry.AppendJSONString(b, c.Name)
-	b = append(b, `,"healthChecker":`...)
-	b = values.AppendChecker(b, c.Checker)
-	b = append(b, `,"defaultPort":`+catalogPort+`,"defaultCheckPort":`+catalogPort+`,"useIPPort4Check":`...)
-	b = strconv.AppendBool(b, c.UseInstancePort)
-	b = append(b, `,"metadata":`...)
-	b = c.Metadata.AppendJSON(b)
-	b = append(b, `,"sitegroup":`...)
-	b = registry.AppendJSONString(b, c.SiteGroup)
-	b = append(b, `,"defCkport":`...)
-	b = strconv.AppendInt(b, int64(c.CheckPort), 10)
-	b = append(b, `,"empty":`...)
-	b = strconv.AppendBool(b, empty)
-	b = append(b, `,"defIPPort":`...)
-	b = strconv.AppendInt(b, int64(c.DefaultPort), 10)
-	return append(b, '}')
+type catalogCluster struct {
+	Service         string            `json:"serviceName"`
+	Name            string            `json:"name"`
+	Checker         values.Checker    `json:"healthChecker"`
+	UnusedPort      int               `json:"defaultPort"`
+	UnusedCheckPort int               `json:"defaultCheckPort"`
+	UseInstancePort bool              `json:"useIPPort4Check"`
+	Metadata        registry.Metadata `json:"metadata"`
+	SiteGroup       string            `json:"sitegroup"`
+	CheckPort       int32             `json:"defCkport"`
+	Empty           bool              `json:"empty"`
+	DefaultPort     int32             `json:"defIPPort"`
 }
 
 // probeTimes answers GET /catalog/rt/service with the durations of health checks for

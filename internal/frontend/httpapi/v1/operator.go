@@ -1,12 +1,9 @@
 package v1
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -36,25 +33,25 @@ func (a *API) operatorRoutes() []httpd.Route {
 // counts.
 func (a *API) metrics(x *httpd.Exchange) {
 	counts, load := a.core.ReadServices().Counts(), a.host.Load()
-	services := strconv.FormatInt(counts.Services, 10)
-	instances := strconv.FormatInt(counts.Ephemeral+counts.Persistent, 10)
-	b := append(x.Scratch[:0], `{"status":`...)
-	b = registry.AppendJSONString(b, a.core.Switches().Status())
-	b = append(b, `,"serviceCount":`+services+`,"instanceCount":`+instances+
-		// There is no queue of Raft notifications, and this server is responsible for
-		// all services.
-		`,"raftNotifyTaskCount":0,"responsibleServiceCount":`+services+
-		`,"responsibleInstanceCount":`+instances+`,"cpu":`...)
-	b = javajson.AppendFloat(b, float32(load.CPU))
-	b = append(b, `,"load":`...)
-	b = javajson.AppendFloat(b, float32(load.Average))
-	b = append(b, `,"mem":`...)
-	b = javajson.AppendFloat(b, float32(load.Memory))
+	instances := counts.Ephemeral + counts.Persistent
+	var clients *values.ClientCounts
 	if !x.Params().BoolStrict("onlyStatus", true) {
-		b = values.AppendClientCounts(b, a.core, a.clients)
+		clients = values.CountClients(a.core, a.clients)
 	}
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	// There is no queue of Raft notifications, and this server is responsible for all services.
+	values.Answer(x, 200, struct {
+		Status               string `json:"status"`
+		Services             int64  `json:"serviceCount"`
+		Instances            int64  `json:"instanceCount"`
+		NotifyTasks          int    `json:"raftNotifyTaskCount"`
+		ResponsibleServices  int64  `json:"responsibleServiceCount"`
+		ResponsibleInstances int64  `json:"responsibleInstanceCount"`
+		values.HostLoad
+		*values.ClientCounts
+	}{
+		a.core.Switches().Status(), counts.Services, instances, 0, counts.Services, instances,
+		values.NewHostLoad(load.CPU, load.Average, load.Memory), clients,
+	})
 }
 
 // maxUnacked limits how many packets a detailed push state lists.
@@ -79,38 +76,27 @@ func (a *API) pushState(x *httpd.Exchange) {
 		limit = maxUnacked
 	}
 	st := a.pushes.PushState(limit)
-	b := append(x.Scratch[:0], `{"succeed":`...)
-	b = strconv.AppendInt(b, st.Succeed, 10)
-	b = append(b, `,"total":`...)
-	b = strconv.AppendInt(b, st.Total, 10)
-	b = append(b, `,"ratio":`...)
+	answer := struct {
+		Acked   int64    `json:"succeed"`
+		Total   int64    `json:"total"`
+		Ratio   any      `json:"ratio"` // the integer 0 before the first push
+		Unacked []string `json:"data,omitzero"`
+		Reset   bool     `json:"reset"`
+	}{Acked: st.Succeed, Total: st.Total, Ratio: 0, Reset: reset}
 	if st.Total > 0 {
-		b = javajson.AppendFloat(b, float32(st.Succeed)/float32(st.Total))
-	} else {
-		b = append(b, '0')
+		answer.Ratio = javajson.Float(float32(st.Succeed) / float32(st.Total))
 	}
 	if detail {
-		b = append(b, `,"data":`...)
-		b = javajson.AppendStrings(b, st.Unacked)
+		answer.Unacked = javajson.Array(st.Unacked)
 	}
 	if reset {
 		a.pushes.ResetPushState()
 	}
-	b = append(b, `,"reset":`...)
-	b = strconv.AppendBool(b, reset)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, answer)
 }
 
 // switches answers GET /operator/switches.
-func (a *API) switches(x *httpd.Exchange) {
-	b, err := javajson.Append(nil, a.core.Switches())
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	x.JSON(200, b)
-}
+func (a *API) switches(x *httpd.Exchange) { values.Answer(x, 200, a.core.Switches()) }
 
 // setSwitch answers PUT /operator/switches. As in 1.4.8, an unknown switch is not an
 // error.

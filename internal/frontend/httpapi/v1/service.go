@@ -146,34 +146,24 @@ func (a *API) service(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	key := view.Key
-	b := append(x.Scratch[:0], `{"name":`...)
-	b = registry.AppendJSONString(b, plainName(key))
-	b = append(b, `,"namespaceId":`...)
-	b = registry.AppendJSONString(b, key.Namespace)
-	b = append(b, `,"protectThreshold":`...)
-	b = javajson.AppendFloat(b, view.Info.ProtectThreshold)
-	b = append(b, `,"metadata":`...)
-	b = view.Info.Metadata.AppendJSON(b)
-	b = append(b, `,"selector":`...)
-	b = appendSelector(b, view.Info.Selector)
-	b = append(b, `,"groupName":`...)
-	b = registry.AppendJSONString(b, key.Group)
-	b = append(b, `,"clusters":[`...)
-	for n, c := range view.Clusters {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, `{"name":`...)
-		b = registry.AppendJSONString(b, c.Name)
-		b = append(b, `,"healthChecker":`...)
-		b = values.AppendChecker(b, c.Checker)
-		b = append(b, `,"metadata":`...)
-		b = c.Metadata.AppendJSON(b)
-		b = append(b, '}')
+	type cluster struct {
+		Name     string            `json:"name"`
+		Checker  values.Checker    `json:"healthChecker"`
+		Metadata registry.Metadata `json:"metadata"`
 	}
-	x.Scratch = append(b, "]}"...)
-	x.JSON(200, x.Scratch)
+	key, info := view.Key, view.Info
+	clusters := javajson.List(view.Clusters, func(c *registry.Cluster) cluster {
+		return cluster{c.Name, values.ShowChecker(c.Checker), c.Metadata}
+	})
+	values.Answer(x, 200, struct {
+		Name      string               `json:"name"`
+		Namespace string               `json:"namespaceId"`
+		Threshold javajson.Float       `json:"protectThreshold"`
+		Metadata  registry.Metadata    `json:"metadata"`
+		Selector  values.ShownSelector `json:"selector"`
+		Group     string               `json:"groupName"`
+		Clusters  []cluster            `json:"clusters"`
+	}{plainName(key), key.Namespace, javajson.Float(info.ProtectThreshold), info.Metadata, values.ShowSelector(info.Selector), key.Group, clusters})
 }
 
 // existing returns the view of a service, or the error of 1.4.8 for a service that does
@@ -208,10 +198,7 @@ func (a *API) checksum(x *httpd.Exchange) {
 		a.fail(x, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "serviceName not found: %s", shown(key)))
 		return
 	}
-	b := append(x.Scratch[:0], `{"checksum":"`...)
-	b = appendChecksum(b, view)
-	x.Scratch = append(b, `"}`...)
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string]string{"checksum": string(appendChecksum(nil, view))})
 }
 
 // selectorTypes answers GET /service/selector/types, which Nacos has since 2.x.

@@ -4,8 +4,6 @@ import (
 	"math"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -37,17 +35,4 @@ func threshold(f float64) (float32, error) {
 			"Param 'protectThreshold' is illegal, it must be a number.")
 	}
 	return float32(f), nil
-}
-
-// appendSelector appends a selector as JSON.
-func appendSelector(b []byte, s registry.Selector) []byte {
-	b = append(b, `{"type":`...)
-	b = registry.AppendJSONString(b, s.Type)
-	if s.Type == registry.SelectorLabel {
-		b = append(b, `,"expression":`...)
-		b = registry.AppendJSONString(b, s.Expression)
-		b = append(b, `,"labels":`...)
-		b = javajson.AppendStrings(b, s.Labels)
-	}
-	return append(b, '}')
 }

@@ -1,7 +1,7 @@
 package v1
 
 import (
-	"strconv"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -37,31 +37,21 @@ func (a *API) subscribers(x *httpd.Exchange) {
 		count = 0
 	}
 	from, to := page.of(count)
-	b := append(x.Scratch[:0], `{"subscribers":[`...)
-	for n, s := range list[from:to] {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = appendSubscriber(b, s)
-	}
-	b = append(b, `],"count":`...)
-	b = strconv.AppendInt(b, int64(count), 10)
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, struct {
+		Subscribers []subscriberJSON `json:"subscribers"`
+		Count       int              `json:"count"`
+	}{javajson.List(list[from:to], describeSubscriber), count})
 }
 
-func appendSubscriber(b []byte, s *registry.Subscriber) []byte {
-	b = append(b, `{"addrStr":`...)
-	b = registry.AppendJSONString(b, values.SubscriberAddress(s))
-	b = append(b, `,"agent":`...)
-	b = registry.AppendJSONString(b, s.Agent)
-	b = append(b, `,"app":`...)
-	b = registry.AppendJSONString(b, s.App)
-	b = append(b, `,"ip":`...)
-	b = registry.AppendJSONString(b, s.Addr.Addr().String())
-	b = append(b, `,"namespaceId":`...)
-	b = registry.AppendJSONString(b, s.Service.Namespace)
-	b = append(b, `,"serviceName":`...)
-	b = appendGrouped(b, s.Service)
-	return append(b, '}')
+type subscriberJSON struct {
+	Address   string `json:"addrStr"`
+	Agent     string `json:"agent"`
+	App       string `json:"app"`
+	IP        string `json:"ip"`
+	Namespace string `json:"namespaceId"`
+	Service   string `json:"serviceName"`
+}
+
+func describeSubscriber(s *registry.Subscriber) subscriberJSON {
+	return subscriberJSON{values.SubscriberAddress(s), s.Agent, s.App, s.Addr.Addr().String(), s.Service.Namespace, s.Service.Grouped()}
 }

@@ -99,11 +99,11 @@ func (a *API) clientRoutes() []httpd.Route {
 	const base = "/v2/ns/client"
 	return []httpd.Route{
 		httpd.Get(base+"/list", resourceAdmin, a.Clients),
-		httpd.Get(base, resourceAdmin, a.ShowClient(appendClient)),
-		httpd.Get(base+"/publish/list", resourceAdmin, a.ListPublished(appendPublished)),
-		httpd.Get(base+"/subscribe/list", resourceAdmin, a.ListSubscribed(appendSubscribed)),
-		httpd.Get(base+"/service/publisher/list", resourceAdmin, a.Named(a.ListPublishers(clientsOf, appendPublisher))),
-		httpd.Get(base+"/service/subscriber/list", resourceAdmin, a.Named(a.ListSubscribers(clientsOf, appendSubscriber))),
+		httpd.Get(base, resourceAdmin, a.ShowClient(describeClient)),
+		httpd.Get(base+"/publish/list", resourceAdmin, a.ListPublished(describePublished)),
+		httpd.Get(base+"/subscribe/list", resourceAdmin, a.ListSubscribed(describeSubscribed)),
+		httpd.Get(base+"/service/publisher/list", resourceAdmin, a.Named(a.ListPublishers(clientsOf, describePublisher))),
+		httpd.Get(base+"/service/subscriber/list", resourceAdmin, a.Named(a.ListSubscribers(clientsOf, describeSubscriber))),
 	}
 }
 

@@ -1,8 +1,6 @@
 package v2
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -11,40 +9,53 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// appendClient appends the members of GET /client that only 2.x has. The port is a string.
-func appendClient(b []byte, c *modern.Client) []byte {
-	b = modern.AppendText(b, "clientIp", c.IP)
-	return modern.AppendText(b, "clientPort", strconv.Itoa(int(c.Port)))
+// describeClient returns the answer of GET /client.
+func describeClient(common modern.ClientJSON, c *modern.Client) any {
+	answer := struct {
+		modern.ClientJSON
+		ConnectType string  `json:"connectType,omitempty"`
+		App         *string `json:"appName,omitempty"`
+		Version     *string `json:"version,omitempty"`
+		IP          string  `json:"clientIp"`
+		Port        int32   `json:"clientPort,string"`
+	}{ClientJSON: common, IP: c.IP, Port: c.Port}
+	if conn := c.Connection; conn != nil {
+		answer.ConnectType, answer.App, answer.Version = "GRPC", &conn.App, &conn.Version
+	}
+	return answer
 }
 
-// appendPublished appends an instance of a client, for GET /client/publish/list.
-func appendPublished(b []byte, p naming.Publication) []byte {
-	b = appendService(b, p.Service)
-	b = appendAddress(append(b, `,"registeredInstance":{`...), p.Instance)
-	return append(b, "}}"...)
+// clientService is a service in which a client has an instance or a subscription.
+type clientService struct {
+	Namespace  string          `json:"namespace"`
+	Group      string          `json:"group"`
+	Name       string          `json:"serviceName"`
+	Instance   *addressJSON    `json:"registeredInstance,omitempty"`
+	Subscriber *subscriberInfo `json:"subscriberInfo,omitempty"`
 }
 
-// appendSubscribed appends a subscription of a client, for GET /client/subscribe/list.
-func appendSubscribed(b []byte, s *registry.Subscriber) []byte {
-	b = appendService(b, s.Service)
-	b = modern.AppendText(append(b, `,"subscriberInfo":{`...), "app", s.App)
-	b = modern.AppendText(b, "agent", s.Agent)
-	b = modern.AppendText(b, "addr", values.SubscriberAddress(s))
-	return append(b, "}}"...)
+type addressJSON struct {
+	IP      string `json:"ip"`
+	Port    int32  `json:"port"`
+	Cluster string `json:"cluster"`
 }
 
-// appendService appends the beginning of an object with the names of a service.
-func appendService(b []byte, key registry.ServiceKey) []byte {
-	b = modern.AppendText(append(b, '{'), "namespace", key.Namespace)
-	b = modern.AppendText(b, "group", key.Group)
-	return modern.AppendText(b, "serviceName", key.Name)
+type subscriberInfo struct {
+	App     string `json:"app"`
+	Agent   string `json:"agent"`
+	Address string `json:"addr"`
 }
 
-// appendAddress appends the address of an instance to the object at the end of b.
-func appendAddress(b []byte, i registry.InstanceKey) []byte {
-	b = modern.AppendText(b, "ip", i.IP)
-	b = strconv.AppendInt(append(b, `,"port":`...), int64(i.Port), 10)
-	return modern.AppendText(b, "cluster", i.Cluster)
+// describePublished returns an item of GET /client/publish/list.
+func describePublished(p naming.Publication) any {
+	key, i := p.Service, p.Instance
+	return clientService{Namespace: key.Namespace, Group: key.Group, Name: key.Name, Instance: &addressJSON{i.IP, i.Port, i.Cluster}}
+}
+
+// describeSubscribed returns an item of GET /client/subscribe/list.
+func describeSubscribed(s *registry.Subscriber) any {
+	info := &subscriberInfo{s.App, s.Agent, values.SubscriberAddress(s)}
+	return clientService{Namespace: s.Service.Namespace, Group: s.Service.Group, Name: s.Service.Name, Subscriber: info}
 }
 
 // clientsOf reads the parameters of a call that lists the clients of a service.
@@ -55,16 +66,20 @@ func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	return key, address, f.Err()
 }
 
-func appendPublisher(b []byte, p naming.Publication) []byte {
-	b = appendAddress(append(b, '{'), p.Instance)
-	return append(modern.AppendText(b, "clientId", p.Client), '}')
+// describePublisher returns an item of GET /client/service/publisher/list.
+func describePublisher(p naming.Publication) any {
+	return struct {
+		addressJSON
+		Client string `json:"clientId"`
+	}{addressJSON{p.Instance.IP, p.Instance.Port, p.Instance.Cluster}, p.Client}
 }
 
-// appendSubscriber appends a client for GET /client/service/subscriber/list.
-func appendSubscriber(b []byte, s *registry.Subscriber) []byte {
+// describeSubscriber returns an item of GET /client/service/subscriber/list.
+func describeSubscriber(s *registry.Subscriber) any {
 	ip, port := modern.SubscriberAddress(s)
-	b = modern.AppendText(append(b, '{'), "clientId", naming.SubscriberClient(s))
-	b = modern.AppendText(b, "ip", ip)
-	b = strconv.AppendInt(append(b, `,"port":`...), int64(port), 10)
-	return append(b, '}')
+	return struct {
+		Client string `json:"clientId"`
+		IP     string `json:"ip"`
+		Port   int32  `json:"port"`
+	}{naming.SubscriberClient(s), ip, port}
 }

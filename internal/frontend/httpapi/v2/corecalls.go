@@ -2,14 +2,11 @@ package v2
 
 import (
 	"encoding/json"
-	"fmt"
-	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -24,35 +21,44 @@ func failLoader(x *httpd.Exchange, err error) {
 
 // selfHealth answers GET /core/cluster/node/self/health.
 func (a *API) selfHealth(x *httpd.Exchange) {
-	a.Data(x, registry.AppendJSONString(result.Begin(x.Scratch[:0]), a.Members.Self().State))
+	a.Value(x, a.Members.Self().State)
 }
 
 // connections answers GET /core/loader/current, without an envelope.
 func (a *API) connections(x *httpd.Exchange) {
-	x.Scratch = a.AppendConnections(x.Scratch[:0])
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, a.ConnectionsByID())
 }
 
-// loads answers GET /core/loader/cluster, without an envelope. Numbers within metric are
-// strings.
+type serverLoad struct {
+	Address string       `json:"address"`
+	Metric  serverMetric `json:"metric"`
+}
+
+// serverMetric has numbers as strings.
+type serverMetric struct {
+	Average        string `json:"load"`
+	SDKConnections int    `json:"sdkConCount,string"`
+	CPU            string `json:"cpu"`
+	Connections    int    `json:"conCount,string"`
+}
+
+// loads answers GET /core/loader/cluster, without an envelope.
 func (a *API) loads(x *httpd.Exchange) {
 	load := a.ClusterLoad(x.Context())
-	b := fmt.Appendf(x.Scratch[:0], `{"total":%d,"min":%d,"avg":%d,"max":%d,"memberCount":%d,"metricsCount":%d,"threshold":`,
-		load.Total, load.Min, load.Avg, load.Max, load.Members, len(load.Servers))
-	b = append(javajson.AppendDouble(b, load.Threshold()), `,"detail":[`...)
-	for n, s := range load.Servers {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		count := strconv.Itoa(s.Connections)
-		b = modern.AppendText(append(b, '{'), "address", s.Address)
-		b = javajson.AppendFloat(append(b, `,"metric":{"load":"`...), float32(s.Average))
-		b = javajson.AppendFloat(append(b, `","sdkConCount":"`+count+`","cpu":"`...), float32(s.CPU))
-		b = append(b, `","conCount":"`+count+`"}}`...)
-	}
-	b = strconv.AppendBool(append(b, `],"completed":`...), load.Completed())
-	x.Scratch = append(b, '}')
-	x.JSON(200, x.Scratch)
+	servers := javajson.List(load.Servers, func(s modern.ServerLoad) serverLoad {
+		return serverLoad{s.Address, serverMetric{javajson.Float(s.Average).String(), s.Connections, javajson.Float(s.CPU).String(), s.Connections}}
+	})
+	values.Answer(x, 200, struct {
+		Total     int             `json:"total"`
+		Min       int             `json:"min"`
+		Avg       int             `json:"avg"`
+		Max       int             `json:"max"`
+		Members   int             `json:"memberCount"`
+		Answered  int             `json:"metricsCount"`
+		Threshold javajson.Double `json:"threshold"`
+		Servers   []serverLoad    `json:"detail"`
+		Completed bool            `json:"completed"`
+	}{load.Total, load.Min, load.Avg, load.Max, load.Members, len(servers), javajson.Double(load.Threshold()), servers, load.Completed()})
 }
 
 const reloaded = "success"

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
@@ -92,8 +94,7 @@ func (a *API) statuses(x *httpd.Exchange) {
 			texts = append(texts, i.IP+":"+strconv.Itoa(int(i.Port))+"_"+strconv.FormatBool(i.Healthy))
 		}
 	}
-	x.Scratch = append(javajson.AppendStrings(append(x.Scratch[:0], `{"ips":`...), texts), '}')
-	x.JSON(200, x.Scratch)
+	values.Answer(x, 200, map[string][]string{"ips": javajson.Array(texts)})
 }
 
 // statusesKey reads the {key} of the path: namespace##group@@service, or group@@service

@@ -1,8 +1,6 @@
 package v2
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
@@ -36,18 +34,21 @@ func (a *API) service(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	b := append(result.Begin(x.Scratch[:0]), '{')
-	b = modern.AppendText(b, "namespace", key.Namespace)
-	b = modern.AppendText(b, "serviceName", key.Name)
-	b = modern.AppendText(b, "groupName", key.Group)
-	a.Data(x, modern.AppendDetails(b, view, appendCluster))
+	a.Value(x, struct {
+		Namespace string `json:"namespace"`
+		modern.ServiceDetails[clusterJSON]
+	}{key.Namespace, modern.DescribeService(view, describeCluster)})
 }
 
-func appendCluster(b []byte, c *registry.Cluster) []byte {
-	b = modern.AppendText(append(b, '{'), "clusterName", c.Name)
-	b = values.AppendChecker(append(b, `,"healthChecker":`...), c.Checker)
-	b = c.Metadata.AppendJSON(append(b, `,"metadata":`...))
-	return append(b, `,"hosts":null}`...)
+type clusterJSON struct {
+	Name     string            `json:"clusterName"`
+	Checker  values.Checker    `json:"healthChecker"`
+	Metadata registry.Metadata `json:"metadata"`
+	Hosts    any               `json:"hosts"` // always null
+}
+
+func describeCluster(c *registry.Cluster) clusterJSON {
+	return clusterJSON{Name: c.Name, Checker: values.ShowChecker(c.Checker), Metadata: c.Metadata}
 }
 
 // defaultPageSize is the size of a page of services if the request has none. Source:
@@ -73,9 +74,8 @@ func (a *API) serviceList(x *httpd.Exchange) {
 	_, count := store.Services(namespace, group, 0, 0)
 	from, to := modern.PageOf(page, size, count)
 	keys, _ := store.Services(namespace, group, from, to-from)
-	b := strconv.AppendInt(append(result.Begin(x.Scratch[:0]), `{"count":`...), int64(count), 10)
-	b = javajson.AppendArray(append(b, `,"services":`...), keys, func(b []byte, key registry.ServiceKey) []byte {
-		return registry.AppendJSONString(b, key.Name)
-	})
-	a.Data(x, append(b, '}'))
+	a.Value(x, struct {
+		Count int      `json:"count"`
+		Names []string `json:"services"`
+	}{count, javajson.List(keys, func(key registry.ServiceKey) string { return key.Name })})
 }

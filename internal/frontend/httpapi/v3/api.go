@@ -104,11 +104,11 @@ func (a *API) clientViewRoutes() []httpd.Route {
 	const base = "/v3/admin/ns/client"
 	return []httpd.Route{
 		httpd.Get(base+"/list", resourceClients, a.Clients),
-		httpd.Get(base, resourceClients, a.ShowClient(appendClient)),
-		httpd.Get(base+"/publish/list", resourceClients, a.ListPublished(appendPublished)),
-		httpd.Get(base+"/subscribe/list", resourceClients, a.ListSubscribed(appendSubscribed)),
-		httpd.Get(base+"/service/publisher/list", resourceClients, a.Named(a.ListPublishers(clientsOf, appendPublisher))),
-		httpd.Get(base+"/service/subscriber/list", resourceClients, a.Named(a.ListSubscribers(clientsOf, appendSubscriber))),
+		httpd.Get(base, resourceClients, a.ShowClient(describeClient)),
+		httpd.Get(base+"/publish/list", resourceClients, a.ListPublished(describePublished)),
+		httpd.Get(base+"/subscribe/list", resourceClients, a.ListSubscribed(describeSubscribed)),
+		httpd.Get(base+"/service/publisher/list", resourceClients, a.Named(a.ListPublishers(clientsOf, describePublisher))),
+		httpd.Get(base+"/service/subscriber/list", resourceClients, a.Named(a.ListSubscribers(clientsOf, describeSubscriber))),
 		httpd.Get(base+"/distro", resourceClients, a.responsible),
 	}
 }

@@ -54,7 +54,7 @@ func (a *API) emptyPage(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	a.Data(x, append(p.begin(result.Begin(x.Scratch[:0]), 0), "[]}"...))
+	a.Value(x, p.with([]any{}, 0))
 }
 
 // emptySearch returns a handler for a search that never finds anything. It requires param.
@@ -66,7 +66,7 @@ func (a *API) emptySearch(param string) httpd.Handler {
 			a.Fail(x, err)
 			return
 		}
-		a.Data(x, append(result.Begin(x.Scratch[:0]), "[]"...))
+		a.Value(x, []any{})
 	}
 }
 

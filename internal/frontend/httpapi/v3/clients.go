@@ -1,8 +1,6 @@
 package v3
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -11,48 +9,62 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// appendClient appends the members of GET /client that only 3.x has. For an HTTP or UDP
-// client they are empty, because its ID already contains the address (live 3.0.3).
-func appendClient(b []byte, c *modern.Client) []byte {
-	if c.Connection == nil {
-		return append(b, `,"connectType":null,"appName":null,"version":null,"clientIp":null,"clientPort":0`...)
+// describeClient returns the answer of GET /client. For an HTTP or UDP client the details are empty,
+// because its ID already contains the address (live 3.0.3).
+func describeClient(common modern.ClientJSON, c *modern.Client) any {
+	answer := struct {
+		modern.ClientJSON
+		ConnectType *string `json:"connectType"`
+		App         *string `json:"appName"`
+		Version     *string `json:"version"`
+		IP          *string `json:"clientIp"`
+		Port        int32   `json:"clientPort"`
+	}{ClientJSON: common}
+	if conn := c.Connection; conn != nil {
+		answer.ConnectType, answer.App, answer.Version, answer.IP, answer.Port = new("GRPC"), &conn.App, &conn.Version, &c.IP, c.Port
 	}
-	b = modern.AppendText(b, "clientIp", c.IP)
-	return strconv.AppendInt(append(b, `,"clientPort":`...), int64(c.Port), 10)
+	return answer
 }
 
-// appendPublished appends an instance of a client, for GET /client/publish/list.
-func appendPublished(b []byte, p naming.Publication) []byte {
-	b = appendService(b, p.Service)
-	b = appendAddress(append(b, `,"publisherInfo":{"clientId":null`...), p.Instance)
-	return append(b, `},"subscriberInfo":null}`...)
+type serviceName struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	Name      string `json:"serviceName"`
 }
 
-// appendSubscribed appends a subscription of a client, for GET /client/subscribe/list.
-func appendSubscribed(b []byte, s *registry.Subscriber) []byte {
-	b = append(appendService(b, s.Service), `,"publisherInfo":null,"subscriberInfo":{"clientId":null`...)
-	return append(appendDescription(b, s), "}}"...)
+func nameOf(key registry.ServiceKey) serviceName {
+	return serviceName{key.Namespace, key.Group, key.Name}
 }
 
-// appendService appends the beginning of an object with the names of a service.
-func appendService(b []byte, key registry.ServiceKey) []byte {
-	b = modern.AppendText(append(b, '{'), "namespaceId", key.Namespace)
-	b = modern.AppendText(b, "groupName", key.Group)
-	return modern.AppendText(b, "serviceName", key.Name)
+// clientService is a service in which a client has an instance or a subscription.
+type clientService struct {
+	serviceName
+	Publisher  *publisherInfo  `json:"publisherInfo"`
+	Subscriber *subscriberInfo `json:"subscriberInfo"`
 }
 
-// appendAddress appends the address of an instance to the object at the end of b.
-func appendAddress(b []byte, i registry.InstanceKey) []byte {
-	b = modern.AppendText(b, "ip", i.IP)
-	b = strconv.AppendInt(append(b, `,"port":`...), int64(i.Port), 10)
-	return modern.AppendText(b, "clusterName", i.Cluster)
+type publisherInfo struct {
+	Client  *string `json:"clientId"` // null in the list of one client
+	IP      string  `json:"ip"`
+	Port    int32   `json:"port"`
+	Cluster string  `json:"clusterName"`
 }
 
-// appendDescription appends a subscriber to the object at the end of b.
-func appendDescription(b []byte, s *registry.Subscriber) []byte {
-	b = modern.AppendText(b, "appName", s.App)
-	b = modern.AppendText(b, "agent", s.Agent)
-	return modern.AppendText(b, "address", values.SubscriberAddress(s))
+type subscriberInfo struct {
+	Client  *string `json:"clientId"` // null in the list of one client
+	App     string  `json:"appName"`
+	Agent   string  `json:"agent"`
+	Address string  `json:"address"`
+}
+
+// describePublished returns an item of GET /client/publish/list.
+func describePublished(p naming.Publication) any {
+	return clientService{serviceName: nameOf(p.Service), Publisher: &publisherInfo{nil, p.Instance.IP, p.Instance.Port, p.Instance.Cluster}}
+}
+
+// describeSubscribed returns an item of GET /client/subscribe/list.
+func describeSubscribed(s *registry.Subscriber) any {
+	return clientService{serviceName: nameOf(s.Service), Subscriber: &subscriberInfo{nil, s.App, s.Agent, values.SubscriberAddress(s)}}
 }
 
 // clientsOf reads the parameters of a call that lists the clients of a service.
@@ -62,15 +74,14 @@ func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	return key, address, f.Err()
 }
 
-func appendPublisher(b []byte, p naming.Publication) []byte {
-	b = modern.AppendText(append(b, '{'), "clientId", p.Client)
-	return append(appendAddress(b, p.Instance), '}')
+// describePublisher returns an item of GET /client/service/publisher/list.
+func describePublisher(p naming.Publication) any {
+	return publisherInfo{&p.Client, p.Instance.IP, p.Instance.Port, p.Instance.Cluster}
 }
 
-// appendSubscriber appends a client for GET /client/service/subscriber/list.
-func appendSubscriber(b []byte, s *registry.Subscriber) []byte {
-	b = modern.AppendText(append(b, '{'), "clientId", naming.SubscriberClient(s))
-	return append(appendDescription(b, s), '}')
+// describeSubscriber returns an item of GET /client/service/subscriber/list.
+func describeSubscriber(s *registry.Subscriber) any {
+	return subscriberInfo{new(naming.SubscriberClient(s)), s.App, s.Agent, values.SubscriberAddress(s)}
 }
 
 // responsible answers GET /client/distro, which asks for the server that handles the
@@ -83,6 +94,5 @@ func (a *API) responsible(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	b := modern.AppendText(append(result.Begin(x.Scratch[:0]), '{'), "responsibleServer", a.Members.Self().Address())
-	a.Data(x, append(b, '}'))
+	a.Value(x, map[string]string{"responsibleServer": a.Members.Self().Address()})
 }

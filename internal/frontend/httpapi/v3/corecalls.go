@@ -2,7 +2,6 @@ package v3
 
 import (
 	"encoding/json"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -26,7 +25,7 @@ func (a *API) countNamespace(x *httpd.Exchange) {
 	if a.HasNamespace(id) {
 		n = 1
 	}
-	a.Data(x, strconv.AppendInt(result.Begin(x.Scratch[:0]), int64(n), 10))
+	a.Value(x, n)
 }
 
 // namespaceExists answers GET /console/core/namespace/exist: whether the ID is taken.
@@ -38,7 +37,7 @@ func (a *API) namespaceExists(x *httpd.Exchange) {
 		return
 	}
 	taken := id == style.PublicID || id != "" && a.HasNamespace(id)
-	a.Data(x, strconv.AppendBool(result.Begin(x.Scratch[:0]), taken))
+	a.Value(x, taken)
 }
 
 // nodes answers GET /console/core/cluster/nodes.
@@ -62,29 +61,34 @@ func (a *API) lookup(x *httpd.Exchange) {
 
 // connections answers GET /admin/core/loader/current.
 func (a *API) connections(x *httpd.Exchange) {
-	a.Data(x, a.AppendConnections(result.Begin(x.Scratch[:0])))
+	a.Value(x, a.ConnectionsByID())
+}
+
+type serverLoad struct {
+	Address        string `json:"address"`
+	SDKConnections int    `json:"sdkConCount"`
+	Connections    int    `json:"conCount"`
+	Average        string `json:"load"`
+	CPU            string `json:"cpu"`
 }
 
 // loads answers GET /admin/core/loader/cluster.
 func (a *API) loads(x *httpd.Exchange) {
 	load := a.ClusterLoad(x.Context())
-	b := append(result.Begin(x.Scratch[:0]), `{"detail":[`...)
-	for n, s := range load.Servers {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = modern.AppendText(append(b, '{'), "address", s.Address)
-		b = javajson.AppendFloat(fmt.Appendf(b, `,"sdkConCount":%d,"conCount":%[1]d,"load":"`, s.Connections), float32(s.Average))
-		b = append(javajson.AppendFloat(append(b, `","cpu":"`...), float32(s.CPU)), `"}`...)
-	}
-	b = fmt.Appendf(b, `],"memberCount":%d,"metricsCount":%d,"completed":%t,"max":%d,"min":%d,"avg":%d,"threshold":"`,
-		load.Members, len(load.Servers), load.Completed(), load.Max, load.Min, load.Avg)
-	a.Data(x, fmt.Appendf(javajson.AppendDouble(b, load.Threshold()), `","total":%d}`, load.Total))
-}
-
-// answerNull answers with success and null as data.
-func (a *API) answerNull(x *httpd.Exchange) {
-	a.Data(x, append(result.Begin(x.Scratch[:0]), "null"...))
+	servers := javajson.List(load.Servers, func(s modern.ServerLoad) serverLoad {
+		return serverLoad{s.Address, s.Connections, s.Connections, javajson.Float(s.Average).String(), javajson.Float(s.CPU).String()}
+	})
+	a.Value(x, struct {
+		Servers   []serverLoad `json:"detail"`
+		Members   int          `json:"memberCount"`
+		Answered  int          `json:"metricsCount"`
+		Completed bool         `json:"completed"`
+		Max       int          `json:"max"`
+		Min       int          `json:"min"`
+		Avg       int          `json:"avg"`
+		Threshold string       `json:"threshold"`
+		Total     int          `json:"total"`
+	}{servers, load.Members, len(servers), load.Completed(), load.Max, load.Min, load.Avg, javajson.Double(load.Threshold()).String(), load.Total})
 }
 
 // shed answers POST /admin/core/loader/reloadCurrent.
@@ -96,7 +100,7 @@ func (a *API) shed(x *httpd.Exchange) {
 		return
 	}
 	a.ShedTo(count, f.Text("redirectAddress", ""))
-	a.answerNull(x)
+	a.Value(x, nil)
 }
 
 // resetClient answers POST /admin/core/loader/reloadClient.
@@ -108,19 +112,19 @@ func (a *API) resetClient(x *httpd.Exchange) {
 		return
 	}
 	a.ResetClient(x, id, f.Text("redirectAddress", ""))
-	a.answerNull(x)
+	a.Value(x, nil)
 }
 
 // balance answers POST /admin/core/loader/smartReloadCluster.
 func (a *API) balance(x *httpd.Exchange) {
 	a.Balance()
-	a.answerNull(x)
+	a.Value(x, nil)
 }
 
 // ids answers GET /admin/core/ops/ids with an empty list. Nacos lists its generators of
 // database IDs.
 func (a *API) ids(x *httpd.Exchange) {
-	a.Data(x, append(result.Begin(x.Scratch[:0]), "[]"...))
+	a.Value(x, []any{})
 }
 
 // setCoreLogLevel answers PUT /admin/core/ops/log, whose body is JSON.
@@ -139,7 +143,7 @@ func (a *API) setCoreLogLevel(x *httpd.Exchange) {
 		return
 	}
 	a.SetLogLevel(body.Name, body.Level)
-	a.answerNull(x)
+	a.Value(x, nil)
 }
 
 // mediaType formats the type of a body as Nacos does, with the encoding that it assumes.

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"cmp"
+	"encoding/json"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
@@ -136,8 +137,7 @@ func (a *API) consoleList(x *httpd.Exchange) {
 		return
 	}
 	from, to := modern.PageOf(p.number, p.size, len(list))
-	b := p.begin(result.Begin(x.Scratch[:0]), len(list))
-	a.Data(x, append(hosts.AppendAll(b, list[from:to], view.Grouped), '}'))
+	a.Value(x, p.with(json.RawMessage(hosts.AppendAll(nil, list[from:to], view.Grouped)), len(list)))
 }
 
 // inCluster returns the instances of the cluster in the request. A cluster without

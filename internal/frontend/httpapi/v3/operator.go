@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -29,20 +28,15 @@ type switches struct {
 // switches answers GET /admin/ns/ops/switches.
 func (a *API) switches(x *httpd.Exchange) {
 	s := a.Core.Switches()
-	b, err := javajson.Append(result.Begin(x.Scratch[:0]), switches{
+	a.Value(x, switches{
 		Switches: s, Go: s.PushGoVersion, Java: s.PushJavaVersion, Python: s.PushPythonVersion, C: s.PushCVersion, CSharp: s.PushCSharpVersion,
 	})
-	if err != nil {
-		a.Fail(x, err)
-		return
-	}
-	a.Data(x, b)
 }
 
 // metrics answers GET /admin/ns/ops/metrics. Unlike 2.x it does not show the load of the
 // machine.
 func (a *API) metrics(x *httpd.Exchange) {
-	a.Metrics(x, func(b []byte) []byte { return b })
+	a.Metrics(x, nil)
 }
 
 // setLogLevel answers PUT /admin/ns/ops/log.

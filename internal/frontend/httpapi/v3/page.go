@@ -28,16 +28,19 @@ func readPage(x *httpd.Exchange) (page, error) {
 	return p, f.Err()
 }
 
-// begin appends the beginning of a page of a list with total items. The array of the
-// items and a closing brace must follow. When the last page is full, the number of pages
-// is one too high, as in Nacos (live 3.0.3).
-func (p page) begin(b []byte, total int) []byte {
+type pageJSON struct {
+	Total  int `json:"totalCount"`
+	Number int `json:"pageNumber"`
+	Pages  int `json:"pagesAvailable"`
+	Items  any `json:"pageItems"`
+}
+
+// with returns the page with its items, of a list with total items. When the last page is full, the
+// number of pages is one too high, as in Nacos (live 3.0.3).
+func (p page) with(items any, total int) pageJSON {
 	pages := 0
 	if total > 0 {
 		pages = total/max(p.size, 1) + 1
 	}
-	b = strconv.AppendInt(append(b, `{"totalCount":`...), int64(total), 10)
-	b = strconv.AppendInt(append(b, `,"pageNumber":`...), int64(p.number), 10)
-	b = strconv.AppendInt(append(b, `,"pagesAvailable":`...), int64(pages), 10)
-	return append(b, `,"pageItems":`...)
+	return pageJSON{Total: total, Number: p.number, Pages: pages, Items: items}
 }

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"encoding/json"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -53,19 +54,26 @@ func (a *API) answerService(x *httpd.Exchange, view *registry.View, err error) {
 		a.Fail(x, err)
 		return
 	}
-	b := modern.AppendText(append(result.Begin(x.Scratch[:0]), '{'), "namespaceId", view.Key.Namespace)
-	b = modern.AppendText(b, "serviceName", view.Key.Name)
-	b = modern.AppendText(b, "groupName", view.Key.Group)
-	a.Data(x, modern.AppendDetails(b, view, appendCluster))
+	a.Value(x, struct {
+		Namespace string `json:"namespaceId"`
+		modern.ServiceDetails[clusterJSON]
+	}{view.Key.Namespace, modern.DescribeService(view, describeCluster)})
 }
 
-func appendCluster(b []byte, c *registry.Cluster) []byte {
-	b = modern.AppendText(append(b, '{'), "clusterName", c.Name)
-	b = values.AppendChecker(append(b, `,"healthChecker":`...), c.Checker)
-	b = strconv.AppendInt(append(b, `,"healthyCheckPort":`...), int64(c.CheckPort), 10)
-	b = strconv.AppendBool(append(b, `,"useInstancePortForCheck":`...), c.UseInstancePort)
-	b = c.Metadata.AppendJSON(append(b, `,"metadata":`...))
-	return append(b, `,"hosts":null}`...)
+// clusterJSON is a cluster. Answers have either its settings or its instances; the rest is null.
+type clusterJSON struct {
+	Name            *string            `json:"clusterName"`
+	Checker         *values.Checker    `json:"healthChecker"`
+	CheckPort       int32              `json:"healthyCheckPort"`
+	UseInstancePort bool               `json:"useInstancePortForCheck"`
+	Metadata        *registry.Metadata `json:"metadata"`
+	Hosts           json.RawMessage    `json:"hosts"`
+}
+
+func describeCluster(c *registry.Cluster) clusterJSON {
+	return clusterJSON{
+		Name: &c.Name, Checker: new(values.ShowChecker(c.Checker)), CheckPort: c.CheckPort, UseInstancePort: c.UseInstancePort, Metadata: &c.Metadata,
+	}
 }
 
 // serviceSubscribers answers GET /ns/service/subscribers with the subscribers over every
@@ -87,24 +95,24 @@ func (a *API) serviceSubscribers(x *httpd.Exchange) {
 	}
 	list := a.Core.Subscribers(x.Context(), naming.SubscriberQuery{Service: key}, aggregate)
 	from, to := modern.PageOf(p.number, p.size, len(list))
-	b := p.begin(result.Begin(x.Scratch[:0]), len(list))
-	b = javajson.AppendArray(b, list[from:to], func(b []byte, s *registry.Subscriber) []byte {
+	type subscriber struct {
+		serviceName
+		IP      string `json:"ip"`
+		Port    int32  `json:"port"`
+		Agent   string `json:"agent"`
+		App     string `json:"appName"`
+		Address string `json:"address"`
+	}
+	items := javajson.List(list[from:to], func(s *registry.Subscriber) subscriber {
 		ip, port := modern.SubscriberAddress(s)
-		b = modern.AppendText(append(b, '{'), "namespaceId", s.Service.Namespace)
-		b = modern.AppendText(b, "groupName", s.Service.Group)
-		b = modern.AppendText(b, "serviceName", s.Service.Name)
-		b = modern.AppendText(b, "ip", ip)
-		b = strconv.AppendInt(append(b, `,"port":`...), int64(port), 10)
-		b = modern.AppendText(b, "agent", s.Agent)
-		b = modern.AppendText(b, "appName", s.App)
-		return append(modern.AppendText(b, "address", ip+":"+strconv.Itoa(int(port))), '}')
+		return subscriber{nameOf(s.Service), ip, port, s.Agent, s.App, ip + ":" + strconv.Itoa(int(port))}
 	})
-	a.Data(x, append(b, '}'))
+	a.Value(x, p.with(items, len(list)))
 }
 
 // selectorTypes answers GET /ns/service/selector/types.
 func (a *API) selectorTypes(x *httpd.Exchange) {
-	a.Data(x, javajson.AppendStrings(result.Begin(x.Scratch[:0]), []string{registry.SelectorNone, registry.SelectorLabel}))
+	a.Value(x, []string{registry.SelectorNone, registry.SelectorLabel})
 }
 
 // setCluster answers PUT /ns/cluster, which sets how the instances of a cluster are
@@ -149,6 +157,6 @@ func clusterForm(x *httpd.Exchange) (registry.ServiceKey, registry.Cluster, erro
 // checkers answers GET /admin/ns/health/checkers with the kinds of probes and their
 // defaults, in the form of 2.5.1 (recorded: v1on25-health).
 func (a *API) checkers(x *httpd.Exchange) {
-	a.Data(x, append(result.Begin(x.Scratch[:0]), `{"TCP":{},"HTTP":{"path":"","headers":"","expectedResponseCode":200},`+
-		`"MYSQL":{"user":null,"pwd":null,"cmd":null},"NONE":{}}`...))
+	a.Value(x, json.RawMessage(`{"TCP":{},"HTTP":{"path":"","headers":"","expectedResponseCode":200},`+
+		`"MYSQL":{"user":null,"pwd":null,"cmd":null},"NONE":{}}`))
 }

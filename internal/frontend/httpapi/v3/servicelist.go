@@ -1,8 +1,6 @@
 package v3
 
 import (
-	"strconv"
-
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
@@ -76,12 +74,11 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	show := appendCounts
 	if q.withInstances {
-		show = appendWithInstances
+		a.Value(x, q.page.with(javajson.List(views, describeWithInstances), total))
+		return
 	}
-	b := q.page.begin(result.Begin(x.Scratch[:0]), total)
-	a.Data(x, append(javajson.AppendArray(b, views, show), '}'))
+	a.Value(x, q.page.with(javajson.List(views, describeCounts), total))
 }
 
 // services returns the services on the requested page and the number of all that match.
@@ -141,9 +138,17 @@ func (a *API) views(keys []registry.ServiceKey) []*registry.View {
 	return views
 }
 
-// appendCounts appends a service with its counts, in which disabled instances are
-// included. triggerFlag says as a string whether the protect threshold is reached.
-func appendCounts(b []byte, view *registry.View) []byte {
+// serviceCounts is a service with its counts, in which disabled instances are included.
+type serviceCounts struct {
+	Name      string `json:"name"`
+	Group     string `json:"groupName"`
+	Clusters  int    `json:"clusterCount"`
+	Instances int    `json:"ipCount"`
+	Healthy   int    `json:"healthyInstanceCount"`
+	Protected bool   `json:"triggerFlag,string"` // the protect threshold is reached
+}
+
+func describeCounts(view *registry.View) serviceCounts {
 	healthy := 0
 	for _, i := range view.Instances {
 		if i.Healthy {
@@ -151,28 +156,26 @@ func appendCounts(b []byte, view *registry.View) []byte {
 		}
 	}
 	sel := registry.Select(view, registry.Query{Policy: registry.PolicyV1, WithDisabled: true})
-	b = modern.AppendText(append(b, '{'), "name", view.Key.Name)
-	b = modern.AppendText(b, "groupName", view.Key.Group)
-	b = strconv.AppendInt(append(b, `,"clusterCount":`...), int64(len(modern.UsedClusters(view))), 10)
-	b = strconv.AppendInt(append(b, `,"ipCount":`...), int64(len(view.Instances)), 10)
-	b = strconv.AppendInt(append(b, `,"healthyInstanceCount":`...), int64(healthy), 10)
-	return append(modern.AppendText(b, "triggerFlag", strconv.FormatBool(sel.Protected)), '}')
+	return serviceCounts{view.Key.Name, view.Key.Group, len(modern.UsedClusters(view)), len(view.Instances), healthy, sel.Protected}
 }
 
-// appendWithInstances appends a service with its instances. Members that Nacos does not fill
-// in this list are null or have their defaults (recorded: v3-service-list-instances).
-func appendWithInstances(b []byte, view *registry.View) []byte {
-	b = modern.AppendText(append(b, `{"namespaceId":null`...), "serviceName", view.Key.Name)
-	b = modern.AppendText(b, "groupName", view.Key.Group)
-	b = append(b, `,"clusterMap":{`...)
-	for n, c := range modern.UsedClusters(view) {
-		if n > 0 {
-			b = append(b, ',')
-		}
-		b = registry.AppendJSONString(b, c.Name)
-		b = append(b, `:{"clusterName":null,"healthChecker":null,"healthyCheckPort":80,"useInstancePortForCheck":true,"metadata":null,"hosts":`...)
-		b = append(hosts.AppendAll(b, c.Instances, view.Grouped), '}')
+// serviceInstances is a service with its instances. Members that Nacos does not fill in this list
+// are null or have their defaults (recorded: v3-service-list-instances).
+type serviceInstances struct {
+	Namespace any                    `json:"namespaceId"`
+	Name      string                 `json:"serviceName"`
+	Group     string                 `json:"groupName"`
+	Clusters  map[string]clusterJSON `json:"clusterMap"`
+	Metadata  registry.Metadata      `json:"metadata"`
+	Threshold javajson.Float         `json:"protectThreshold"`
+	Selector  any                    `json:"selector"`
+	Ephemeral any                    `json:"ephemeral"`
+}
+
+func describeWithInstances(view *registry.View) serviceInstances {
+	s := serviceInstances{Name: view.Key.Name, Group: view.Key.Group, Clusters: map[string]clusterJSON{}, Metadata: view.Info.Metadata}
+	for _, c := range modern.UsedClusters(view) {
+		s.Clusters[c.Name] = clusterJSON{CheckPort: 80, UseInstancePort: true, Hosts: hosts.AppendAll(nil, c.Instances, view.Grouped)}
 	}
-	b = view.Info.Metadata.AppendJSON(append(b, `},"metadata":`...))
-	return append(b, `,"protectThreshold":0.0,"selector":null,"ephemeral":null}`...)
+	return s
 }

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"slices"
@@ -58,12 +59,12 @@ func TestPages(t *testing.T) {
 		total int
 		want  string
 	}{
-		{page{1, 10}, 0, `{"totalCount":0,"pageNumber":1,"pagesAvailable":0,"pageItems":`},
-		{page{2, 10}, 19, `{"totalCount":19,"pageNumber":2,"pagesAvailable":2,"pageItems":`},
-		{page{1, 10}, 20, `{"totalCount":20,"pageNumber":1,"pagesAvailable":3,"pageItems":`},
-		{page{1, 0}, 2, `{"totalCount":2,"pageNumber":1,"pagesAvailable":3,"pageItems":`},
+		{page{1, 10}, 0, `{"totalCount":0,"pageNumber":1,"pagesAvailable":0,"pageItems":null}`},
+		{page{2, 10}, 19, `{"totalCount":19,"pageNumber":2,"pagesAvailable":2,"pageItems":null}`},
+		{page{1, 10}, 20, `{"totalCount":20,"pageNumber":1,"pagesAvailable":3,"pageItems":null}`},
+		{page{1, 0}, 2, `{"totalCount":2,"pageNumber":1,"pagesAvailable":3,"pageItems":null}`},
 	} {
-		if got := string(tt.p.begin(nil, tt.total)); got != tt.want {
+		if got, _ := json.Marshal(tt.p.with(nil, tt.total)); string(got) != tt.want {
 			t.Errorf("got %s, want %s", got, tt.want)
 		}
 	}

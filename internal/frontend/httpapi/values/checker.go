@@ -3,7 +3,6 @@ package values
 import (
 	"encoding/json"
 	"errors"
-	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -55,26 +54,26 @@ func malformedChecker(err error) error {
 	return command.Refuse(command.InvalidMetadata, "healthChecker", "", "Param 'healthChecker' is illegal, %s.", reason)
 }
 
-// AppendChecker appends a health check as JSON.
-func AppendChecker(b []byte, c registry.HealthCheck) []byte {
-	b = append(b, `{"type":`...)
-	b = registry.AppendJSONString(b, string(c.Type))
+// Checker is a health check as answers show it. Only the members of its type are present.
+type Checker struct {
+	Type         registry.CheckType `json:"type"`
+	Path         *string            `json:"path,omitempty"`
+	Headers      *string            `json:"headers,omitempty"`
+	ExpectedCode *int               `json:"expectedResponseCode,omitempty"`
+	User         *string            `json:"user,omitempty"`
+	Password     *string            `json:"pwd,omitempty"`
+	Command      *string            `json:"cmd,omitempty"`
+}
+
+// ShowChecker returns a health check as answers show it.
+func ShowChecker(c registry.HealthCheck) Checker {
+	shown := Checker{Type: c.Type}
 	switch c.Type {
 	case registry.CheckHTTP:
-		b = append(b, `,"path":`...)
-		b = registry.AppendJSONString(b, c.Path)
-		b = append(b, `,"headers":`...)
-		b = registry.AppendJSONString(b, c.Headers)
-		b = append(b, `,"expectedResponseCode":`...)
-		b = strconv.AppendInt(b, int64(c.ExpectedCode), 10)
+		shown.Path, shown.Headers, shown.ExpectedCode = &c.Path, &c.Headers, &c.ExpectedCode
 	case registry.CheckMySQL:
-		b = append(b, `,"user":`...)
-		b = registry.AppendJSONString(b, c.User)
-		b = append(b, `,"pwd":`...)
-		b = registry.AppendJSONString(b, c.Password)
-		b = append(b, `,"cmd":`...)
-		b = registry.AppendJSONString(b, c.Command)
+		shown.User, shown.Password, shown.Command = &c.User, &c.Password, &c.Command
 	case registry.CheckTCP, registry.CheckNone:
 	}
-	return append(b, '}')
+	return shown
 }

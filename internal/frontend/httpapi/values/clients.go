@@ -1,30 +1,40 @@
 package values
 
 import (
-	"strconv"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 )
 
-// AppendClientCounts appends the numbers of subscriptions and clients in the metrics of
-// Nacos 2.x, as members of a JSON object, each after a comma. It visits every instance
-// and subscriber.
-func AppendClientCounts(b []byte, core *naming.Core, connected naming.Connected) []byte {
+// ClientCounts has the numbers of subscriptions and clients in the metrics of Nacos 2.x.
+type ClientCounts struct {
+	Subscriptions int64 `json:"subscribeCount"`
+	Clients       int   `json:"clientCount"`
+	Connections   int   `json:"connectionBasedClientCount"`
+	Ephemeral     int   `json:"ephemeralIpPortClientCount"`
+	Persistent    int   `json:"persistentIpPortClientCount"`
+	// Responsible equals Clients: this server is responsible for all.
+	Responsible int `json:"responsibleClientCount"`
+}
+
+// CountClients returns the current numbers. It visits every instance and subscriber.
+func CountClients(core *naming.Core, connected naming.Connected) *ClientCounts {
 	addresses, connections := core.CountAddressClients(), len(connected.Connections())
 	clients := connections + addresses.Ephemeral + addresses.Persistent
-	for _, c := range []struct {
-		name string
-		n    int64
-	}{
-		{"subscribeCount", core.ReadServices().Counts().Subscribers},
-		{"clientCount", int64(clients)},
-		{"connectionBasedClientCount", int64(connections)},
-		{"ephemeralIpPortClientCount", int64(addresses.Ephemeral)},
-		{"persistentIpPortClientCount", int64(addresses.Persistent)},
-		{"responsibleClientCount", int64(clients)}, // this server is responsible for all clients
-	} {
-		b = append(append(append(b, `,"`...), c.name...), `":`...)
-		b = strconv.AppendInt(b, c.n, 10)
+	return &ClientCounts{
+		Subscriptions: core.ReadServices().Counts().Subscribers, Clients: clients, Connections: connections,
+		Ephemeral: addresses.Ephemeral, Persistent: addresses.Persistent, Responsible: clients,
 	}
-	return b
+}
+
+// HostLoad is the load of the machine in the metrics of Nacos.
+type HostLoad struct {
+	CPU     javajson.Float `json:"cpu"`
+	Average javajson.Float `json:"load"`
+	Memory  javajson.Float `json:"mem"`
+}
+
+// NewHostLoad returns the load of the machine as answers show it.
+func NewHostLoad(cpu, average, memory float64) HostLoad {
+	return HostLoad{javajson.Float(cpu), javajson.Float(average), javajson.Float(memory)}
 }

@@ -89,7 +89,7 @@ func FuzzChecker(f *testing.F) {
 			}
 			return
 		}
-		shown := AppendChecker(nil, c)
+		shown, _ := json.Marshal(ShowChecker(c))
 		again, err := ParseChecker(string(shown))
 		if err != nil || again != c {
 			t.Fatalf("%q: shown as %s, read again as %+v (%v), want %+v", text, shown, again, err, c)

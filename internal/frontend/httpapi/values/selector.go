@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/url"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -54,4 +56,19 @@ func unescape(text string) string {
 		return plain
 	}
 	return text
+}
+
+// ShownSelector is a selector as answers show it. Only one with labels has more than its type.
+type ShownSelector struct {
+	Type       string   `json:"type"`
+	Expression *string  `json:"expression,omitempty"`
+	Labels     []string `json:"labels,omitzero"`
+}
+
+// ShowSelector returns a selector as answers show it.
+func ShowSelector(s registry.Selector) ShownSelector {
+	if s.Type != registry.SelectorLabel {
+		return ShownSelector{Type: s.Type}
+	}
+	return ShownSelector{Type: s.Type, Expression: &s.Expression, Labels: javajson.Array(s.Labels)}
 }
