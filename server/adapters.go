@@ -100,7 +100,7 @@ type dnsRegistry struct{ *naming.Core }
 
 // Services implements dnsapi.Registry.
 func (r dnsRegistry) Services(namespace string) []registry.ServiceKey {
-	keys, _ := r.ReadServices().Services(namespace, "", 0, -1)
+	keys, _ := r.Core.Services(namespace, "", 0, -1)
 	return keys
 }
 

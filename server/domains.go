@@ -31,7 +31,7 @@ type domains struct {
 func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Logger) domains {
 	events := &naming.EventRelay{}
 	d := domains{events: events, audit: audit.New(clock), store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
-	var services state.Machine = naming.NewStateMachine(d.store, clock)
+	var services state.FSM = naming.NewStateMachine(d.store, clock)
 	if clustered {
 		d.replica = naming.NewReplica(d.store, clock, logger)
 		services = d.replica
@@ -40,12 +40,12 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
 	d.table = state.Table{
-		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, Machine: accounts},
-		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), Machine: d.configState},
-		{Commands: registry.CommandNames(), NameOf: registry.CommandName, Machine: services},
+		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
+		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), FSM: d.configState},
+		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},
 	}
 	return d
 }
 
 // Members compare the registry without revisions and health.
-var _ state.ComparableMachine = (*naming.Replica)(nil)
+var _ state.ComparableFSM = (*naming.Replica)(nil)

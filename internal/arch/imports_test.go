@@ -50,7 +50,7 @@ var rows = []row{
 	{"internal/tools/admin", []string{"api", "client"}, "it asks any server, only through the protocols"},
 	{"internal/tools/transfer", []string{"api", "client", "internal/tools/admin"}, "it is a client of both servers"},
 	{"internal/tools/mirror", []string{"client", "internal/tools/admin"}, "it is a client of both registries"},
-	{"internal/tools/bench", []string{"api", "internal/tools/login"}, "it measures any server, only through the protocols"},
+	{"internal/tools/bench", []string{"api", "internal/tools/login", "internal/textvalue"}, "it measures any server, only through the protocols"},
 	{"internal/arch", nil, "it has only tests"},
 
 	{"internal/frontend/hosts", []string{"internal/command", "internal/naming", "internal/naming/registry", "api"}, "it shows instances to the front-ends that clients of 2.x call"},

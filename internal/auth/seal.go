@@ -37,12 +37,12 @@ func (g *Guard) Seal(purpose string, value any, ttl time.Duration) (string, erro
 
 // Unseal decodes a text that was sealed for the same purpose into the pointer value.
 func (g *Guard) Unseal(purpose, text string, value any) error {
-	foreign := refuse(BadToken, "this login was not started here: start it again")
+	notOurs := refuse(BadToken, "this login was not started here: start it again")
 	id, encoded, _ := strings.Cut(text, ".")
 	key, ok := g.dir.signingKey(id)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
 	if !ok || err != nil {
-		return foreign
+		return notOurs
 	}
 	box, err := key.cipher(purpose)
 	if err != nil {
@@ -50,7 +50,7 @@ func (g *Guard) Unseal(purpose, text string, value any) error {
 	}
 	content := sealed{Value: value}
 	if plain, err := box.Open(nil, nil, data, nil); err != nil || json.Unmarshal(plain, &content) != nil {
-		return foreign
+		return notOurs
 	}
 	if g.now().Unix() >= content.Expires {
 		return refuse(TokenExpired, "this login has taken too long: start it again")

@@ -47,17 +47,17 @@ func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
 func (n *Node) whileLeaderless(ctx context.Context, f func(servers []string)) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	for led := time.Now(); ; {
+	for lastLeader := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
 		if n.log.HasLeader() {
-			led = time.Now()
+			lastLeader = time.Now()
 		}
 		var servers []string
-		if time.Since(led) >= RedirectAfter {
+		if time.Since(lastLeader) >= RedirectAfter {
 			servers = n.membersWithLeader(ctx)
 		}
 		if n.log.HasLeader() {
@@ -167,9 +167,9 @@ func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 // that did not answer, because clients may still reach them. Members that refuse connections are
 // left out.
 func (n *Node) membersWithLeader(ctx context.Context) []string {
-	var led, unknown []string
+	var withLeader, unknown []string
 	var voters, silent int
-	var mu sync.Mutex // guards led, unknown and silent
+	var mu sync.Mutex // guards withLeader, unknown and silent
 	var asking sync.WaitGroup
 	for _, m := range n.log.Members() {
 		if m.Role != consensus.RoleObserver {
@@ -190,15 +190,15 @@ func (n *Node) membersWithLeader(ctx context.Context) []string {
 			switch address, ok := clientAddress(&m); {
 			case !ok || isDrained(&m):
 			case err == nil && string(text) == "true":
-				led = append(led, address)
+				withLeader = append(withLeader, address)
 			case err != nil && !errors.Is(err, syscall.ECONNREFUSED):
 				unknown = append(unknown, address)
 			}
 		})
 	}
 	asking.Wait()
-	if len(led) > 0 || voters-silent > voters/2 {
-		return led
+	if len(withLeader) > 0 || voters-silent > voters/2 {
+		return withLeader
 	}
 	return unknown
 }

@@ -34,7 +34,7 @@ type udpSubscriber struct {
 // would learn of changes only then.
 func (n *Node) handOverSubscribers(ctx context.Context) {
 	var list []udpSubscriber
-	for _, s := range n.core.ReadSubscribers().FindSubscribers(func(registry.ServiceKey) bool { return true }) {
+	for _, s := range n.core.FindSubscribers(func(registry.ServiceKey) bool { return true }) {
 		if s.Protocol == registry.ProtocolUDP && s.Refused == "" && !s.Revoked() {
 			list = append(list, udpSubscriber{s.Service, s.Addr, s.Agent, s.Clusters, s.App, s.Form})
 		}

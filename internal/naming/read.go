@@ -5,44 +5,67 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Front-ends read the state through the interfaces in this file, so that they cannot apply a
-// command without the checks of [Core]. The methods are those of [registry.Store]; none blocks.
+// Front-ends get a [Core] and not the store, so that they cannot apply a command without its checks.
+// The methods in this file read the store; none blocks.
 
-// ServiceReader lists services and returns their states.
-type ServiceReader interface {
-	View(registry.ServiceKey) *registry.View
-	Services(namespace, group string, offset, limit int) (page []registry.ServiceKey, total int)
-	UsedServices(namespace string, offset, limit int) (page []registry.ServiceKey, total int)
-	ServiceNamespaces() []string
-	Counts() registry.Counts
+// Service returns the current view of a service, or nil if it does not exist. Unlike [Core.View], it
+// also returns disabled services.
+func (c *Core) Service(key registry.ServiceKey) *registry.View { return c.store.View(key) }
+
+// Services returns a page of the services of a namespace; see [registry.Store.Services].
+func (c *Core) Services(namespace, group string, offset, limit int) (page []registry.ServiceKey, total int) {
+	return c.store.Services(namespace, group, offset, limit)
 }
 
-// InstanceReader tells why instances are listed as they are: their owners, their overrides, and
-// removals that are held back.
-type InstanceReader interface {
-	InstanceStatuses(registry.ServiceKey, command.Instant) []registry.InstanceStatus
-	Override(registry.ServiceKey, registry.InstanceKey) (registry.Override, bool)
-	HasOwner(registry.ServiceKey, registry.InstanceKey, registry.OwnerKind) bool
-	Held(registry.ServiceKey) bool
-	HeldServices() []registry.ServiceKey
+// UsedServices returns a page of the services that have instances.
+func (c *Core) UsedServices(namespace string, offset, limit int) (page []registry.ServiceKey, total int) {
+	return c.store.UsedServices(namespace, offset, limit)
 }
 
-// SubscriberReader finds the subscribers of this server.
-type SubscriberReader interface {
-	Subscribers(registry.ServiceKey) []*registry.Subscriber
-	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
-	CountSubscribers(registry.ServiceKey) int
-	FindSubscribers(match func(registry.ServiceKey) bool) []*registry.Subscriber
+// ServiceNamespaces returns the namespaces that have services.
+func (c *Core) ServiceNamespaces() []string { return c.store.ServiceNamespaces() }
+
+// Counts returns the numbers of services, instances and subscribers.
+func (c *Core) Counts() registry.Counts { return c.store.Counts() }
+
+// InstanceStatuses returns the instances of a service with their owners and overrides.
+func (c *Core) InstanceStatuses(key registry.ServiceKey, now command.Instant) []registry.InstanceStatus {
+	return c.store.InstanceStatuses(key, now)
 }
 
-// ReadServices returns the services for reading.
-func (c *Core) ReadServices() ServiceReader { return c.store }
+// Override returns what an operator has changed in an instance, and whether there is such a change.
+func (c *Core) Override(key registry.ServiceKey, instance registry.InstanceKey) (registry.Override, bool) {
+	return c.store.Override(key, instance)
+}
 
-// ReadInstances returns the instances for reading.
-func (c *Core) ReadInstances() InstanceReader { return c.store }
+// HasOwner reports whether an owner of a kind has registered an instance.
+func (c *Core) HasOwner(key registry.ServiceKey, instance registry.InstanceKey, kind registry.OwnerKind) bool {
+	return c.store.HasOwner(key, instance, kind)
+}
 
-// ReadSubscribers returns the subscribers for reading.
-func (c *Core) ReadSubscribers() SubscriberReader { return c.store }
+// IsExpiryHeld reports whether the brake delays the removal of silent instances of a service.
+func (c *Core) IsExpiryHeld(key registry.ServiceKey) bool { return c.store.Held(key) }
+
+// HeldServices returns the services for which [Core.IsExpiryHeld] is true.
+func (c *Core) HeldServices() []registry.ServiceKey { return c.store.HeldServices() }
+
+// LocalSubscribers returns the subscribers of a service on this server.
+func (c *Core) LocalSubscribers(key registry.ServiceKey) []*registry.Subscriber {
+	return c.store.Subscribers(key)
+}
+
+// Subscriber returns a subscriber on this server, or nil.
+func (c *Core) Subscriber(key registry.ServiceKey, subscriber registry.SubscriberKey) *registry.Subscriber {
+	return c.store.Subscriber(key, subscriber)
+}
+
+// CountSubscribers returns the number of subscribers of a service on this server.
+func (c *Core) CountSubscribers(key registry.ServiceKey) int { return c.store.CountSubscribers(key) }
+
+// FindSubscribers returns the subscribers on this server whose services match.
+func (c *Core) FindSubscribers(match func(registry.ServiceKey) bool) []*registry.Subscriber {
+	return c.store.FindSubscribers(match)
+}
 
 // Switches returns the current switches, which must not be changed.
 func (c *Core) Switches() *registry.Switches { return c.store.Switches() }

@@ -17,7 +17,7 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		c := newTestCluster(t, 1)
 		m := c.members[0]
 		key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
-		lapse := func(port int32) {
+		expire := func(port int32) {
 			t.Helper()
 			part := registry.RegistrationKey{Service: key, Instance: registry.InstanceKey{IP: "10.0.0.1", Port: port, Cluster: "DEFAULT"}.Identity(), Kind: registry.OwnerHTTP}
 			have, ok := m.store.Registration(part)
@@ -36,7 +36,7 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Minute)
-		lapse(1)
+		expire(1)
 
 		store, clock := registry.NewStore(registry.DefaultConfig(), noEvents{}), bubbleClock{time.Now().Add(-time.Second)}
 		restarted := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
@@ -50,7 +50,7 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		}
 		expect("after the replay", 1)
 		time.Sleep(time.Second)
-		lapse(2) // the member has applied its registration a second ago, but has had no heartbeat
+		expire(2) // the member has applied its registration a second ago, but has had no heartbeat
 		restarted.catchUp()
 		expect("after an expiry", 0)
 	})

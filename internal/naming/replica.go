@@ -46,12 +46,12 @@ const (
 	repeatEvery = time.Second
 	// repeatBatch is the maximum number of provisional changes in one proposal.
 	repeatBatch = 1024
-	// leftMemory is how long the last change of an HTTP registration that has ended is
+	// endedMemory is how long the last change of an HTTP registration that has ended is
 	// remembered. An older registration that arrives late within this time is ignored.
-	leftMemory = 60 * time.Second
+	endedMemory = 60 * time.Second
 	// staleAfter is the age at which a provisional registration of an HTTP client may be older than
 	// a deregistration that the log has forgotten.
-	staleAfter = leftMemory - 10*time.Second
+	staleAfter = endedMemory - 10*time.Second
 )
 
 // Replica applies changes of ephemeral instances on a member of a cluster: through the
@@ -73,12 +73,12 @@ type Replica struct {
 	mu      sync.Mutex         // guards the fields below; locked before the store's locks
 	self    registry.MemberRun // this run of this member; zero before Join
 	pending map[registry.RegistrationKey]*pending
-	left    map[endedRegistration]registry.Tick
+	ended   map[endedRegistration]registry.Tick  // when they last changed; see endedMemory
 	open    map[registry.ClientID]openConnection // of clients to this member
-	// duties holds commands that no caller waits for. They are proposed until they are
+	// queued holds commands that no caller waits for. They are proposed until they are
 	// committed.
-	duties []registry.Command
-	// proposing is the number of duties that have left the queue and are being proposed.
+	queued []registry.Command
+	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
 	// restored is when this member joined or last installed a snapshot, on the lease clock.
 	// Heartbeat times before that are those at which the log was read.
@@ -86,13 +86,6 @@ type Replica struct {
 	stopping bool
 	// memberLost is the wall time of the latest [registry.MemberLost] about another member.
 	memberLost int64
-}
-
-// openConnection is what the replica knows of the connection of a client.
-type openConnection struct {
-	registered bool // it has registered something
-	proposed   bool // one of its registrations was proposed, so the log may know the connection
-	moved      bool // its client was asked to move to another member
 }
 
 // pending is a provisional change of a registration. It ends when its own proposal is
@@ -124,7 +117,7 @@ type endedRegistration struct {
 func NewReplica(store *registry.Store, clock ReplicaClock, logger *slog.Logger) *Replica {
 	return &Replica{
 		store: store, clock: clock, slog: logger.With("component", "naming"), wake: make(chan struct{}, 1),
-		pending: map[registry.RegistrationKey]*pending{}, left: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
+		pending: map[registry.RegistrationKey]*pending{}, ended: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
 	}
 }
 
@@ -140,7 +133,7 @@ func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 func (r *Replica) Pending() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending) + len(r.duties) + r.proposing
+	return len(r.pending) + len(r.queued) + r.proposing
 }
 
 // Stop prepares the shutdown of this member: instances of connections that close from
@@ -294,15 +287,15 @@ func (r *Replica) applyOneProvisionally(c registry.Command, next pending) error 
 		})
 	case *registry.Deregister:
 		next.meta = c.Meta
-		part := c.RegistrationKey().Clone()
-		err := r.addPending(part, nil, next, func() error {
+		key := c.RegistrationKey().Clone()
+		err := r.addPending(key, nil, next, func() error {
 			shown := *c
 			shown.Provisional = true
 			_, err := r.store.Apply(&shown)
 			return err
 		})
-		if p := r.pending[part]; err == nil && isUnknownToLog(part, p) {
-			delete(r.pending, part)
+		if p := r.pending[key]; err == nil && isUnknownToLog(key, p) {
+			delete(r.pending, key)
 		}
 		return err
 	}
@@ -312,318 +305,70 @@ func (r *Replica) applyOneProvisionally(c registry.Command, next pending) error 
 // isUnknownToLog reports whether the log has no trace of a registration with a provisional
 // change, so that its removal need not be proposed. That can only be known of registrations of
 // connections: an HTTP client may have registered the same instance at another member.
-func isUnknownToLog(part registry.RegistrationKey, p *pending) bool {
-	return part.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.sent
+func isUnknownToLog(key registry.RegistrationKey, p *pending) bool {
+	return key.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.sent
 }
 
 // addPending records a provisional change of a registration and calls show, which makes the
 // change in the store. The caller holds mu.
-func (r *Replica) addPending(part registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
+func (r *Replica) addPending(key registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
 	next := &change
-	if p := r.pending[part]; p != nil {
+	if p := r.pending[key]; p != nil {
 		next.committed, next.sent = p.committed, p.sent || next.sent
 	} else {
 		if len(r.pending) >= maxPending {
 			return command.Refuse(command.Unavailable, "", "", "the cluster has no leader, and this member has reached the limit of provisional changes")
 		}
-		next.committed = r.shown(part)
+		next.committed = r.shown(key)
 	}
 	if err := show(); err != nil {
 		return err
 	}
 	if wanted != nil {
 		// Use the store's copy of the instance, to save memory.
-		next.wanted = registerOf(part, r.shown(part), next.meta)
+		next.wanted = registerOf(key, r.shown(key), next.meta)
 		next.wanted.Kind, next.wanted.TakeHealth, next.wanted.Changed = wanted.Kind, wanted.TakeHealth, wanted.Changed
 	}
-	r.pending[part] = next
+	r.pending[key] = next
 	return nil
 }
 
 // shown returns a registration from the store, or nil if there is none.
-func (r *Replica) shown(part registry.RegistrationKey) *registry.Registration {
-	if have, ok := r.store.Registration(part); ok {
+func (r *Replica) shown(key registry.RegistrationKey) *registry.Registration {
+	if have, ok := r.store.Registration(key); ok {
 		return &have
 	}
 	return nil
 }
 
-// notify wakes Run.
-func (r *Replica) notify() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
-
-// Run proposes provisional changes until they are committed. It returns when ctx ends.
-func (r *Replica) Run(ctx context.Context) error {
-	ticker := time.NewTicker(repeatEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-r.wake:
-		case <-ticker.C:
-			r.closeForgotten()
-		}
-		for r.log.HasLeader() && ctx.Err() == nil {
-			next := r.nextProposal()
-			if len(next.commands) == 0 {
-				break
-			}
-			limited, cancel := context.WithTimeout(ctx, repeatEvery)
-			r.finishProposal(next, r.log.ProposeAll(limited, next.commands))
-			cancel()
-		}
-	}
-}
-
-// propose queues a command for the log and does not wait for it.
-func (r *Replica) propose(c registry.Command) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.duties) < maxPending {
-		r.duties = append(r.duties, c)
-		r.notify()
-	}
-}
-
-// proposal is what the replica proposes at once: first some of its duties, then some
-// of its provisional changes.
-type proposal struct {
-	commands []registry.Command
-	duties   int
-	parts    []registry.RegistrationKey // of the provisional changes
-	changes  []*pending
-	checks   map[*pending]bool // the stale ones, for which the command changes nothing
-}
-
-// nextProposal returns the next proposal.
-func (r *Replica) nextProposal() (next proposal) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next.duties = min(len(r.duties), repeatBatch)
-	next.commands = slices.Clone(r.duties[:next.duties])
-	r.duties = slices.Delete(r.duties, 0, next.duties)
-	r.proposing = next.duties
-	now := time.Now()
-	for part, p := range r.pending {
-		if len(next.commands) >= repeatBatch {
-			r.notify()
-			break
-		}
-		if now.Sub(p.proposed) < repeatEvery {
-			continue
-		}
-		p.proposed, p.sent = now, true
-		r.markConnection(part.Client)
-		c := r.commandOf(part, p, now.Sub(p.asked).Milliseconds())
-		if r.isStale(part, p) {
-			if next.checks == nil {
-				next.checks = map[*pending]bool{}
-			}
-			next.checks[p], c = true, &registry.DetachClient{Meta: p.meta}
-		}
-		next.commands = append(next.commands, c)
-		next.parts, next.changes = append(next.parts, part), append(next.changes, p)
-	}
-	return next
-}
-
-// isStale reports whether a provisional change is an old registration of an HTTP client that no
-// longer sends heartbeats to this member. The client may have deregistered at another member, so
-// this member first catches up with the log, and drops the change if the log lacks the instance.
-// A client that lives has registered it there again with a heartbeat.
-func (r *Replica) isStale(part registry.RegistrationKey, p *pending) bool {
-	if part.Kind != registry.OwnerHTTP || p.wanted == nil || p.checked || time.Since(p.asked) < staleAfter {
-		return false
-	}
-	state, ok := r.store.LeaseState(registry.Lease{Service: part.Service, Instance: part.Instance})
-	return ok && r.clock.Age(state.Heard) > state.Timeout
-}
-
-// commandOf returns the command that proposes a provisional change.
-func (r *Replica) commandOf(part registry.RegistrationKey, p *pending, age int64) registry.Command {
-	if p.wanted == nil {
-		return &registry.Deregister{Meta: p.meta, Service: part.Service, Instance: part.Instance, Owner: r.ownerOf(part), Age: age}
-	}
-	c := *p.wanted
-	c.Age = age
-	return &c
-}
-
-// finishProposal ends the provisional changes whose proposals are committed. From then on this
-// member shows the state of the log, which differs from the change if the log has a newer one.
-// It queues the duties that were not committed again.
-func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.proposing = 0
-	for i, c := range done.commands[:done.duties] {
-		if outcomes[i].Pending {
-			r.duties = append(r.duties, c)
-		}
-	}
-	for i, part := range done.parts {
-		switch p := done.changes[i]; {
-		case outcomes[done.duties+i].Pending || r.pending[part] != p:
-		case done.checks[p] && p.committed != nil:
-			p.checked = true
-			r.proposeNow(p)
-		default:
-			delete(r.pending, part)
-			r.revert(part, p)
-		}
-	}
-}
-
-func (r *Replica) ownerOf(part registry.RegistrationKey) registry.Owner {
-	o := registry.Owner{Kind: part.Kind, Client: part.Client}
+func (r *Replica) ownerOf(key registry.RegistrationKey) registry.Owner {
+	o := registry.Owner{Kind: key.Kind, Client: key.Client}
 	if o.Kind == registry.OwnerConnection {
 		o.Run = r.self
 	}
 	return o
 }
 
-// connect records a new connection of a client to this member.
-func (r *Replica) connect(id registry.ClientID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.open[id] = openConnection{}
-	r.store.OpenClientAt(id, r.self)
-}
-
-// registers records that a connection is about to register something. It returns an
-// error if the connection is closed.
-func (r *Replica) registers(id registry.ClientID) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	c, ok := r.open[id]
-	if !ok {
-		return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
-	}
-	if !c.registered {
-		c.registered = true
-		r.open[id] = c
-	}
-	return nil
-}
-
-// disconnect removes the registrations and subscriptions of a closed connection: on
-// this member at once, and on the others through the log. A connection that the log does not
-// know leaves nothing behind, so that clients that come and go while there is no leader do not
-// fill the memory. The others are limited by what the log has.
-func (r *Replica) disconnect(c *registry.CloseClient) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	closed := r.open[c.Client]
-	delete(r.open, c.Client)
-	if r.stopping {
-		return
-	}
-	if closed.moved || r.clock.Paused() {
-		// The client has probably registered at another member, but this one has not
-		// applied that yet. closeForgotten ends the connection in the order of the log.
-		r.store.EndSubscriptions(c.Client, c.Meta)
-		return
-	}
-	if closed.registered {
-		r.removeProvisionally(c)
-	}
-	if closed.proposed {
-		r.duties = append(r.duties, c)
-		r.notify()
-	}
-	shown := *c
-	shown.Provisional = !r.log.HasLeader()
-	_, _ = r.store.Apply(&shown) // cannot fail
-}
-
-// removeProvisionally marks all registrations of a connection as provisionally removed. The
-// caller holds mu.
-func (r *Replica) removeProvisionally(c *registry.CloseClient) {
-	for service, instances := range r.store.ClientInstances(c.Client) {
-		for _, instance := range instances {
-			part := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
-			// CloseClient covers all of them, so the first proposal of single removals
-			// is delayed.
-			next := &pending{meta: c.Meta, asked: time.Now(), proposed: time.Now()}
-			p := r.pending[part]
-			if isUnknownToLog(part, p) {
-				delete(r.pending, part)
-				continue
-			}
-			if p != nil {
-				next.committed, next.sent = p.committed, p.sent
-			} else {
-				next.committed = r.shown(part)
-			}
-			r.pending[part] = next
-		}
-	}
-}
-
-// detach ends the subscriptions of a connection whose client was asked to move to
-// another member, and allows that member to take over its instances.
-func (r *Replica) detach(c *registry.DetachClient) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.store.EndSubscriptions(c.Client, c.Meta)
-	open, ok := r.open[c.Client]
-	if !ok {
-		return
-	}
-	open.moved = true
-	r.open[c.Client] = open
-	if open.proposed {
-		r.duties = append(r.duties, c)
-		r.notify()
-	}
-}
-
-// closeForgotten proposes to close connections that are open according to the log but
-// no longer exist on this member. Without a leader it does nothing, because Run calls it again
-// every second and the queue would grow.
-func (r *Replica) closeForgotten() {
-	if !r.log.HasLeader() {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.stopping {
-		return
-	}
-	for _, id := range r.store.ClientsOf(r.self) {
-		if _, ok := r.open[id]; !ok {
-			r.duties = append(r.duties, &registry.CloseClient{Client: id, Meta: registry.Meta{
-				At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect},
-			}})
-		}
-	}
-}
-
 // markHealthy marks an unhealthy instance as healthy when its client sends heartbeats
 // again. It does not make the registration newer: the client may have registered another
 // one at a member that this one has no contact with.
 func (r *Replica) markHealthy(b *registry.Beat) {
-	part := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
+	key := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	have, p := r.shown(part), r.pending[part]
+	have, p := r.shown(key), r.pending[key]
 	if have == nil || have.Instance.Healthy || p == nil && len(r.pending) >= maxPending {
 		return // with too many provisional changes, a later heartbeat tries again
 	}
-	part = part.Clone() // a heartbeat consists of request memory
-	next := keepRegistration(part, have, b.Meta)
+	key = key.Clone() // a heartbeat consists of request memory
+	next := keepRegistration(key, have, b.Meta)
 	next.committed = have
 	if p != nil && p.wanted != nil {
 		wanted := *p.wanted
 		next = &pending{committed: p.committed, wanted: &wanted, meta: p.meta, asked: p.asked, repeats: p.repeats}
 	}
 	next.wanted.Instance.Healthy, next.wanted.TakeHealth = true, true
-	r.pending[part] = next
+	r.pending[key] = next
 	shown := *next.wanted
 	shown.Provisional = true
 	_ = r.store.Register(&shown) // cannot fail: it is registered
@@ -632,13 +377,13 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 
 // keepRegistration returns a provisional change that keeps a registration as it is on this
 // member, although the log may end or change it.
-func keepRegistration(part registry.RegistrationKey, have *registry.Registration, m registry.Meta) *pending {
-	return &pending{wanted: registerOf(part, have, m), meta: m, asked: time.Now(), repeats: true}
+func keepRegistration(key registry.RegistrationKey, have *registry.Registration, m registry.Meta) *pending {
+	return &pending{wanted: registerOf(key, have, m), meta: m, asked: time.Now(), repeats: true}
 }
 
 // registerOf returns the command that recreates an existing registration.
-func registerOf(part registry.RegistrationKey, have *registry.Registration, m registry.Meta) *registry.Register {
+func registerOf(key registry.RegistrationKey, have *registry.Registration, m registry.Meta) *registry.Register {
 	return &registry.Register{
-		Meta: m, Service: part.Service, Owner: have.Owner, Instance: have.Instance, TakeHealth: true, Changed: have.Changed,
+		Meta: m, Service: key.Service, Owner: have.Owner, Instance: have.Instance, TakeHealth: true, Changed: have.Changed,
 	}
 }

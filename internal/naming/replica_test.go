@@ -195,7 +195,7 @@ func TestSnapshotKeepsLiveInstances(t *testing.T) {
 		away.link(false)
 		time.Sleep(time.Minute)
 		away.beat(http)
-		leader.lapse(http.Instance.Key(), true)
+		leader.expire(http.Instance.Key(), true)
 		leader.ProposeAll(t.Context(), []registry.Command{
 			&registry.MemberLost{Meta: leader.meta(testCause), Run: registry.MemberRun{Member: "m1", Epoch: 1}, State: registry.RunLost},
 		})
@@ -356,16 +356,16 @@ func (m *testMember) beat(r Registration) {
 	}
 }
 
-// lapse proposes what a leader does that finds an HTTP client silent.
-func (m *testMember) lapse(k registry.InstanceKey, remove bool) {
-	if c := m.lapseOf(k, remove); c != nil {
+// expire proposes what a leader does that finds an HTTP client silent.
+func (m *testMember) expire(k registry.InstanceKey, remove bool) {
+	if c := m.expiryOf(k, remove); c != nil {
 		m.ProposeAll(m.cluster.t.Context(), []registry.Command{c})
 	}
 }
 
-// lapseOf returns the command for [testMember.lapse]. It returns nil if this member does not
+// expiryOf returns the command for [testMember.expire]. It returns nil if this member does not
 // list the instance, or if the leader would learn that another member hears its client.
-func (m *testMember) lapseOf(k registry.InstanceKey, remove bool) registry.Command {
+func (m *testMember) expiryOf(k registry.InstanceKey, remove bool) registry.Command {
 	part := registry.RegistrationKey{Service: orders, Instance: k.Identity()}
 	have := m.replica.shown(part)
 	if have == nil {
@@ -389,7 +389,7 @@ func TestHeartbeatKeepsNewerRegistration(t *testing.T) {
 		old, latest := registration(k, generation(1)), registration(k, generation(2))
 		c.members[0].registerHTTP(old)
 		time.Sleep(20 * time.Second)
-		c.members[0].lapse(k, false)
+		c.members[0].expire(k, false)
 		for _, m := range c.members {
 			m.catchUp()
 		}
@@ -420,7 +420,7 @@ func TestSnapshotEndsOutdatedRegistration(t *testing.T) {
 		latest := registration(k, generation(2))
 		leader.registerHTTP(latest)
 		time.Sleep(time.Minute)
-		leader.lapse(k, true)
+		leader.expire(k, true)
 		time.Sleep(time.Minute)
 		away.beat(latest)
 		away.installFrom(leader)
@@ -439,7 +439,7 @@ func TestHeartbeatMemoryIsCopied(t *testing.T) {
 		m, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
 		m.registerHTTP(registration(k, generation(1)))
 		time.Sleep(20 * time.Second)
-		m.lapse(k, false)
+		m.expire(k, false)
 		request := []byte(orders.Name)
 		service := orders
 		service.Name = unsafe.String(&request[0], len(request))
@@ -482,7 +482,7 @@ func runReplicas(t *testing.T, seed uint64) {
 		}
 		leader.catchUp()
 		note("the leader finds the client silent after a proposal")
-		return leader.lapseOf(k, random.IntN(2) == 0)
+		return leader.expiryOf(k, random.IntN(2) == 0)
 	}
 	for range 60 {
 		time.Sleep(time.Duration(1+random.IntN(4)) * time.Second)
@@ -510,7 +510,7 @@ func runReplicas(t *testing.T, seed uint64) {
 		case 4:
 			if m.linked {
 				remove := random.IntN(2) == 0
-				m.lapse(k, remove)
+				m.expire(k, remove)
 				note("member %d leads and finds the client silent, remove: %v", n, remove)
 			}
 		case 5:
@@ -535,7 +535,7 @@ func runReplicas(t *testing.T, seed uint64) {
 		// A registration that was deregistered at another member long ago may come back.
 		// It expires like any other without heartbeats.
 		time.Sleep(time.Minute)
-		c.members[0].lapse(k, true)
+		c.members[0].expire(k, true)
 		c.settle()
 	}
 	c.expect(k, current)
@@ -704,7 +704,7 @@ func TestConnectionsWithoutLeaderLeaveNothing(t *testing.T) {
 func TestRevisionsWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		alone, other := c.members[0], c.members[1]
+		isolated, other := c.members[0], c.members[1]
 		publish := func(m *testMember, client registry.ClientID, port int32) {
 			t.Helper()
 			m.Open(client)
@@ -714,28 +714,28 @@ func TestRevisionsWithoutLeader(t *testing.T) {
 			}
 		}
 		revision := func(m *testMember) int64 { return m.store.View(orders).Revision }
-		publish(alone, "provider", 1)
-		publish(alone, "steady", 2)
+		publish(isolated, "provider", 1)
+		publish(isolated, "steady", 2)
 		other.catchUp()
-		alone.link(false)
+		isolated.link(false)
 		time.Sleep(3 * time.Second)
 		publish(other, "provider again", 1)
 		time.Sleep(17 * time.Second)
-		alone.Close(testCause, "provider") // its connection has timed out
-		if shown, next := revision(alone), revision(other); shown >= next {
+		isolated.Close(testCause, "provider") // its connection has timed out
+		if shown, next := revision(isolated), revision(other); shown >= next {
 			t.Errorf("the member that was cut off shows revision %d, the other one %d", shown, next)
 		}
 
 		time.Sleep(time.Second)
 		c.settle()
 		c.expect(key("10.0.0.1", 1, "DEFAULT"), 1)
-		if a, b := revision(alone), revision(other); a < b {
+		if a, b := revision(isolated), revision(other); a < b {
 			t.Errorf("after the partition, the revision is %d, and that of the other member %d", a, b)
 		}
-		before := revision(alone)
+		before := revision(isolated)
 		publish(other, "new", 3)
-		alone.catchUp()
-		if a, b := revision(alone), revision(other); a != b || a <= before {
+		isolated.catchUp()
+		if a, b := revision(isolated), revision(other); a != b || a <= before {
 			t.Errorf("after another change, the revisions are %d and %d, want one above %d", a, b, before)
 		}
 	})

@@ -75,11 +75,11 @@ func (r *Replica) hasClient(id registry.ClientID) bool {
 // keepIfConnected keeps a registration that another member has ended because it could not reach
 // this one, if the connection is in use. It reports whether it did. The caller holds mu.
 func (r *Replica) keepIfConnected(c *registry.Deregister) bool {
-	part := c.RegistrationKey()
-	if c.Cause.Kind != command.CauseDisconnect || !r.hasClient(part.Client) {
+	key := c.RegistrationKey()
+	if c.Cause.Kind != command.CauseDisconnect || !r.hasClient(key.Client) {
 		return false
 	}
-	r.keepOwnInstance(part, &registry.MemberLost{Meta: c.Meta, State: registry.RunLost})
+	r.keepOwnInstance(key, &registry.MemberLost{Meta: c.Meta, State: registry.RunLost})
 	return true
 }
 

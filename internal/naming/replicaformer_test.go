@@ -71,7 +71,7 @@ func TestLateRegistration(t *testing.T) {
 	latest := registration(k, generation(2))
 	for _, tt := range []struct {
 		name string
-		then func(t *testing.T, alone, other *testMember)
+		then func(t *testing.T, isolated, other *testMember)
 		want int
 	}{
 		{"deregistered elsewhere", func(t *testing.T, _, other *testMember) {
@@ -84,22 +84,22 @@ func TestLateRegistration(t *testing.T) {
 			time.Sleep(75 * time.Second)
 			other.beat(latest)
 		}, 2},
-		{"heartbeats here", func(_ *testing.T, alone, other *testMember) {
+		{"heartbeats here", func(_ *testing.T, isolated, other *testMember) {
 			time.Sleep(75 * time.Second)
-			other.lapse(k, true)
-			alone.beat(latest)
+			other.expire(k, true)
+			isolated.beat(latest)
 		}, 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTestCluster(t, 2)
-				alone, other := c.members[0], c.members[1]
+				isolated, other := c.members[0], c.members[1]
 				other.registerHTTP(registration(k, generation(1)))
 				c.settle()
-				alone.link(false)
-				alone.registerHTTP(latest)
+				isolated.link(false)
+				isolated.registerHTTP(latest)
 				time.Sleep(time.Second)
-				tt.then(t, alone, other)
+				tt.then(t, isolated, other)
 				c.settle()
 				c.expect(k, tt.want)
 			})

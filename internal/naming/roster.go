@@ -142,10 +142,10 @@ func (f *ClientFilter) coversAgent(agent string) bool {
 }
 
 // List returns a page of the matching clients and the number on all pages. Each client
-// has at most parts publications and parts subscriptions. List scans the services with HTTP
+// has at most perClient publications and as many subscriptions. List scans the services with HTTP
 // clients and all subscribers twice. It runs for one caller at a time; others wait, or return
 // when their context ends.
-func (r *Roster) List(ctx context.Context, f ClientFilter, offset, limit, parts int) (page []Client, total int, err error) {
+func (r *Roster) List(ctx context.Context, f ClientFilter, offset, limit, perClient int) (page []Client, total int, err error) {
 	if err := r.begin(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -154,7 +154,7 @@ func (r *Roster) List(ctx context.Context, f ClientFilter, offset, limit, parts 
 	found := g.run()
 	total = len(found)
 	found = found[min(offset, total):min(offset+limit, total)]
-	return r.details(found, 0, parts), total, nil
+	return r.details(found, 0, perClient), total, nil
 }
 
 // IDs returns the IDs of all matching clients, in the order of [Roster.List].
@@ -172,9 +172,9 @@ func (r *Roster) IDs(ctx context.Context, f ClientFilter) ([]string, error) {
 	return ids, nil
 }
 
-// Find returns those of the named clients that are here, each with at most parts
-// publications and parts subscriptions. It takes as long as [Roster.List].
-func (r *Roster) Find(ctx context.Context, ids []string, parts int) ([]Client, error) {
+// Find returns those of the named clients that are here, each with at most perClient
+// publications and as many subscriptions. It takes as long as [Roster.List].
+func (r *Roster) Find(ctx context.Context, ids []string, perClient int) ([]Client, error) {
 	wanted := make(map[clientKey]bool, len(ids))
 	for _, id := range ids {
 		if key, ok := parseClientKey(id); ok {
@@ -186,7 +186,7 @@ func (r *Roster) Find(ctx context.Context, ids []string, parts int) ([]Client, e
 	}
 	defer r.end()
 	g := search{roster: r, only: func(k clientKey) bool { return wanted[k] }}
-	return r.details(g.run(), 0, parts), nil
+	return r.details(g.run(), 0, perClient), nil
 }
 
 // MergeClientIDs returns the IDs that are in any of the lists, once each, in the order of

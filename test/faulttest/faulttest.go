@@ -1,6 +1,9 @@
-// Package faulttest simulates network faults for tests. A [Network] is an in-memory network,
-// which also works in testing/synctest bubbles. A [Proxy] forwards connections to a server on
-// loopback.
+// Package faulttest simulates faults between clients and a server. A [Network] is an in-memory
+// network, which also works in testing/synctest bubbles. A [Proxy] forwards connections to a server
+// on loopback.
+//
+// A fault applies to all clients of an address. For partitions among the members of a cluster, use
+// internal/transport/peer/peertest.
 //
 // Data that a fault delays is delivered when the fault ends, as with TCP. All types are safe for
 // concurrent use.

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
+
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -234,7 +236,7 @@ func (d *doctor) outside(ctx context.Context) string {
 }
 
 // onLoopback reports whether a host without a port is this machine itself.
-func onLoopback(host string) bool { return remote.IsLoopback(net.JoinHostPort(host, "0")) }
+func onLoopback(host string) bool { return textvalue.IsLoopback(net.JoinHostPort(host, "0")) }
 
 // checkToken reports a token that the server does not accept. The other checks could not
 // examine what only administrators see, and would say nothing.

@@ -65,11 +65,11 @@ longer has. It never deletes what was published in another way.`,
 		if err != nil {
 			return err
 		}
-		own, foreign := b.missing(current, r.Source)
+		own, unmanaged := b.missing(current, r.Source)
 		if len(own) > 0 && !r.Prune {
 			s.note("note: --prune would delete %s whose file is gone: %s", count(len(own), "configuration"), s.names(own))
 		}
-		s.noteForeign(foreign, dir)
+		s.noteUnmanaged(unmanaged, dir)
 		for i := range done.Outcomes {
 			if o := &done.Outcomes[i]; o.Change == opsv1.ConfigUpdated {
 				s.noteReleases(current.of(o.ConfigKey))
@@ -194,7 +194,7 @@ func (b *batch) check(current snapshot, force bool) error {
 }
 
 // missing returns the configurations that b lacks: those that source has created, and the others.
-func (b *batch) missing(current snapshot, source string) (own, foreign []*opsv1.Config) {
+func (b *batch) missing(current snapshot, source string) (own, unmanaged []*opsv1.Config) {
 	rest := maps.Clone(current)
 	for _, d := range b.drafts {
 		delete(rest, d.ConfigKey)
@@ -203,15 +203,15 @@ func (b *batch) missing(current snapshot, source string) (own, foreign []*opsv1.
 		if c.Source == source {
 			own = append(own, c)
 		} else {
-			foreign = append(foreign, c)
+			unmanaged = append(unmanaged, c)
 		}
 	}
-	return own, foreign
+	return own, unmanaged
 }
 
-func (s *session) noteForeign(foreign []*opsv1.Config, dir string) {
-	if len(foreign) > 0 {
-		s.note("note: the server also has %s that no apply of %s created, and that only `config delete` removes: %s", count(len(foreign), "configuration"), dir, s.names(foreign))
+func (s *session) noteUnmanaged(unmanaged []*opsv1.Config, dir string) {
+	if len(unmanaged) > 0 {
+		s.note("note: the server also has %s that no apply of %s created, and that only `config delete` removes: %s", count(len(unmanaged), "configuration"), dir, s.names(unmanaged))
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
@@ -19,9 +21,6 @@ const (
 	// goneAfter is how long an address must be without a listener to count as failed. Clients
 	// that move to another member are back sooner.
 	goneAfter = 10 * time.Second
-	// ownApp is the application name of Rollcall's commands, such as a mirror. They accept any
-	// content, so they test nothing.
-	ownApp = "rollcall-cli"
 )
 
 // failure is something that happened at the address of a listener during a rollout.
@@ -47,7 +46,7 @@ type host struct {
 	failure *failure
 	// absent is when it was first seen without a listener, or zero.
 	absent time.Time
-	// hasOwnApp and hasOtherApp say whether [ownApp] and any other application have listened there.
+	// hasOwnApp and hasOtherApp say whether [remote.AppName] and any other application have listened there.
 	hasOwnApp, hasOtherApp bool
 }
 
@@ -89,7 +88,7 @@ func (c *cohorts) addStatus(status *opsv1.ConfigStatus, now time.Time) {
 	for i := range status.Listeners {
 		l := &status.Listeners[i]
 		h := c.host(l.Address)
-		if l.App == ownApp {
+		if l.App == remote.AppName { // a mirror accepts any content, so it tests nothing
 			h.hasOwnApp = true
 			continue
 		}

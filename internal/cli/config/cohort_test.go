@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
@@ -74,7 +76,7 @@ func TestLostListeners(t *testing.T) {
 }
 
 func TestMirrorsTestNothing(t *testing.T) {
-	mirror := opsv1.ConfigListener{Address: "a", App: ownApp, Protocol: "grpc"}
+	mirror := opsv1.ConfigListener{Address: "a", App: remote.AppName, Protocol: "grpc"}
 	shop := opsv1.ConfigListener{Address: "b", App: "shop", Protocol: "grpc"}
 	if canTest(mirror) || !canTest(shop) {
 		t.Errorf("canTest is %v for a mirror and %v for an application", canTest(mirror), canTest(shop))

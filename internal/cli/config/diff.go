@@ -126,11 +126,11 @@ func (s *session) diffFolder(ctx context.Context, dir, source string) error {
 	for _, d := range b.drafts {
 		outcomes = append(outcomes, compare(current.of(d.ConfigKey), d))
 	}
-	own, foreign := b.missing(current, source)
+	own, unmanaged := b.missing(current, source)
 	for _, c := range own {
 		outcomes = append(outcomes, compare(c, nil))
 	}
-	s.noteForeign(foreign, dir)
+	s.noteUnmanaged(unmanaged, dir)
 	if err := b.check(current, false); err != nil {
 		for line := range strings.Lines(err.Error()) {
 			s.note("warning: %s", strings.TrimSuffix(strings.TrimSpace(line), "; "+errSyntax.Error()))

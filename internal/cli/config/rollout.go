@@ -184,7 +184,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 
 // canTest reports whether a new rollout can give its content to a listener that would use it.
 func canTest(l opsv1.ConfigListener) bool {
-	return l.Protocol == "grpc" && l.Gray == "" && l.App != ownApp
+	return l.Protocol == "grpc" && l.Gray == "" && l.App != remote.AppName
 }
 
 // findStart looks up the earlier steps of an interrupted rollout, so that failures since then count.

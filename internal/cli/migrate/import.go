@@ -99,7 +99,7 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	if f.options.Namespaces, err = f.chosenNamespaces("", nil); err != nil {
 		return err
 	}
-	f.options.OwnApp, f.options.Progress = ownApp, progress(c.Notes)
+	f.options.OwnApp, f.options.Progress = remote.AppName, progress(c.Notes)
 	report, failure := transfer.Run(ctx, from, to, f.options)
 	if failure != nil && len(report.Compared) == 0 {
 		return failure

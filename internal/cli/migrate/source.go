@@ -17,9 +17,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
-// ownApp is the application name of commands that use the SDK.
-const ownApp = "rollcall-cli"
-
 // allNamespaces is the value of --namespaces that selects all.
 const allNamespaces = "*"
 

@@ -143,7 +143,7 @@ func (c *Client) Send(ctx context.Context, server *url.URL, method, path string,
 
 // exchange sends a prepared request; see [client.do].
 func (c *Client) exchange(server *url.URL, req *http.Request, path string) (io.ReadCloser, error) {
-	req.Header.Set("User-Agent", "rollcall-cli")
+	req.Header.Set("User-Agent", AppName)
 	if c.Login != nil && c.Login.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.Login.Token)
 	}

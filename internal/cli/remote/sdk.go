@@ -14,6 +14,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 )
 
+// AppName is the application name and the User-Agent of the commands.
+const AppName = "rollcall-cli"
+
 // protocols maps the values of --via to protocols.
 var protocols = map[string]rollcall.Protocol{"": rollcall.Auto, "auto": rollcall.Auto, "grpc": rollcall.GRPC, "http": rollcall.HTTP}
 
@@ -105,7 +108,7 @@ func (c *Client) SDKOptions(via rollcall.Protocol, servers []*url.URL) []rollcal
 	options := []rollcall.Option{
 		rollcall.WithServers(entries...),
 		rollcall.WithContextPath(c.paths.contextPath()),
-		rollcall.WithProtocol(via), rollcall.WithNamespace(c.Namespace), rollcall.WithAppName("rollcall-cli"),
+		rollcall.WithProtocol(via), rollcall.WithNamespace(c.Namespace), rollcall.WithAppName(AppName),
 		rollcall.WithTimeout(c.attempt),
 	}
 	if c.grpcPort != 0 {

@@ -3,7 +3,7 @@ package serve
 import (
 	"slices"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
 // authEnabled reports whether clients must log in. Without --auth they must if an address
@@ -17,5 +17,5 @@ func authEnabled(auth string, addresses []string) bool {
 
 // allLoopback reports whether all addresses are reachable only from this machine.
 func allLoopback(addresses []string) bool {
-	return !slices.ContainsFunc(addresses, func(address string) bool { return !remote.IsLoopback(address) })
+	return !slices.ContainsFunc(addresses, func(address string) bool { return !textvalue.IsLoopback(address) })
 }

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
+
 	"github.com/rollcall-registry/rollcall/internal/cli/logs"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/server"
 )
 
@@ -44,7 +45,7 @@ func (s serveSettings) Validate() error {
 }
 
 func checkPprof(address string) error {
-	if address != "" && !remote.IsLoopback(address) {
+	if address != "" && !textvalue.IsLoopback(address) {
 		return fmt.Errorf("pprof-listen: %q is not a loopback address; write one such as 127.0.0.1:6060", address)
 	}
 	return nil

@@ -249,7 +249,7 @@ func unacknowledged(p *opsv1.ClientPushes) string {
 
 func showClient(ctx context.Context, c *remote.Client, id string, limit int) error {
 	var v opsv1.Client
-	q := remote.Query("limit", strconv.Itoa(min(limit, maxParts)))
+	q := remote.Query("limit", strconv.Itoa(min(limit, maxPerClient)))
 	if err := c.Get(ctx, "/clients/"+url.PathEscape(id), q, &v); err != nil {
 		return err
 	}
@@ -261,9 +261,9 @@ func showClient(ctx context.Context, c *remote.Client, id string, limit int) err
 	})
 }
 
-// maxParts is the maximum number of instances and of subscriptions that are requested for
+// maxPerClient is the maximum number of instances and of subscriptions that are requested for
 // one client.
-const maxParts = 10_000
+const maxPerClient = 10_000
 
 // facts prints the properties of a client, without its instances and subscriptions.
 func facts(w io.Writer, v *opsv1.Client) {

@@ -395,13 +395,13 @@ func TestGroupedNames(t *testing.T) {
 	})
 }
 
-// typeKeeper is an observer that keeps the types of requests.
-type typeKeeper struct {
+// typeRecorder is an observer that keeps the types of requests.
+type typeRecorder struct {
 	*counter
 	types []string
 }
 
-func (k *typeKeeper) Answered(requestType string, code int, took time.Duration) {
+func (k *typeRecorder) Answered(requestType string, code int, took time.Duration) {
 	k.types = append(k.types, requestType)
 	k.counter.Answered(requestType, code, took)
 }
@@ -410,7 +410,7 @@ func (k *typeKeeper) Answered(requestType string, code int, took time.Duration) 
 // memory of the request is reused.
 func TestObserverMayKeepTypes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		kept := &typeKeeper{}
+		kept := &typeRecorder{}
 		r := newRig(t, func(p *Deps) {
 			kept.counter = p.Observer.(*counter)
 			p.Observer = kept

@@ -29,7 +29,7 @@ func (a *API) serviceFuzzyModule() fuzzyModule {
 }
 
 func (a *API) matchingServices(_ context.Context, f *fuzzy) (list []auth.Resource, _ error) {
-	services, _ := a.core.ReadServices().Services(f.pattern.namespace, f.pattern.exactGroup(), 0, -1)
+	services, _ := a.core.Services(f.pattern.namespace, f.pattern.exactGroup(), 0, -1)
 	for _, key := range services {
 		if r := serviceResource(key); f.pattern.matches(r) && a.serviceExists(r) {
 			if list = append(list, r); len(list) > largeMatches {
@@ -41,7 +41,7 @@ func (a *API) matchingServices(_ context.Context, f *fuzzy) (list []auth.Resourc
 }
 
 func (a *API) serviceExists(r auth.Resource) bool {
-	view := a.core.ReadServices().View(registry.ServiceKey{Namespace: r.Namespace, Group: r.Group, Name: r.Name})
+	view := a.core.Service(registry.ServiceKey{Namespace: r.Namespace, Group: r.Group, Name: r.Name})
 	return view != nil && len(view.Instances) > 0
 }
 

@@ -69,7 +69,7 @@ type delivery struct {
 func (d *delivery) readView() {
 	core := d.client.api.core
 	if d.view == nil || d.view.Stale() {
-		d.view = core.ReadServices().View(d.sub.Service)
+		d.view = core.Service(d.sub.Service)
 	}
 	if d.view != nil {
 		d.revision = d.view.Revision

@@ -77,7 +77,7 @@ func (x *call) list() error {
 	var total int
 	if group := q.Group.Value; group != "" {
 		offset := (int64(q.PageNo) - 1) * int64(q.PageSize)
-		keys, total = x.client.api.core.ReadServices().Services(registry.NamespaceID(q.Namespace), group,
+		keys, total = x.client.api.core.Services(registry.NamespaceID(q.Namespace), group,
 			int(min(max(offset, 0), math.MaxInt32)), int(max(q.PageSize, 0)))
 	}
 	if fault := pageFault(q.PageNo, q.PageSize, total); fault != "" {

@@ -123,22 +123,22 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 		observed: &counter{answered: map[string]int{}, ended: map[string]int{}},
 	}
 	clock := bubbleClock{time.Now().Add(-time.Hour)}
-	gate := &naming.EventRelay{}
-	r.store = registry.NewStore(registry.DefaultConfig(), gate)
+	relay := &naming.EventRelay{}
+	r.store = registry.NewStore(registry.DefaultConfig(), relay)
 	log := slog.New(slog.DiscardHandler)
 	core := naming.New(naming.DefaultConfig(), r.store, commandtest.Log(naming.NewStateMachine(r.store, clock).Apply), clock, log)
 	pusher := push.New(push.DefaultConfig(), r.store, clock, noPushes{}, log)
 	r.configs, r.configLog = configstest.Start(t, configs.DefaultConfig(), configs.Options{})
-	parts := Deps{
+	deps := Deps{
 		Configs: r.configs,
 		Core:    core, Encoder: naming.NewEncoder(1 << 20), Later: pusher.Schedule, Observer: r.observed, History: r.history,
 		Ready: func() error { return r.notReady }, ReconnectTime: 45 * time.Second, Log: log,
 	}
 	for _, f := range change {
-		f(&parts)
+		f(&deps)
 	}
-	r.API = New(DefaultConfig(), parts)
-	gate.Open(pusher, r.API, r.history)
+	r.API = New(DefaultConfig(), deps)
+	relay.Open(pusher, r.API, r.history)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.Run(ctx) })

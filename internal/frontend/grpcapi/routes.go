@@ -116,7 +116,7 @@ func inCluster(a *API, _ *grpcv2.Payload) bool { return a.core.IsClustered() }
 // instanceBlocks is true for a deregistration that may delete an operator's override of the
 // instance, which is durable. Usually there are no overrides at all.
 func instanceBlocks(a *API, request *grpcv2.Payload) bool {
-	return a.core.IsClustered() || a.core.ReadServices().Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
+	return a.core.IsClustered() || a.core.Counts().Overridden > 0 && bytes.Contains(request.Body, []byte(grpcv2.Deregister))
 }
 
 // serviceTarget is the target of a request that names one service.

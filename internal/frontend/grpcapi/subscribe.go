@@ -116,7 +116,7 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if err != nil {
 		return err
 	}
-	sub := core.ReadSubscribers().Subscriber(key, wanted)
+	sub := core.Subscriber(key, wanted)
 	if sub == nil || !c.setSubscription(w, sub, x.caller) {
 		return c.closed()
 	}

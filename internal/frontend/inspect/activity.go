@@ -105,10 +105,10 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 	if visible := in.visibility(); !visible.all() {
 		return in.partialOverview(ctx, visible)
 	}
-	reader, now := in.cfg.Naming.ReadServices(), in.cfg.Naming.Now().Wall
-	counts := reader.Counts()
+	now := in.cfg.Naming.Now().Wall
+	counts := in.cfg.Naming.Counts()
 	out := opsv1.Overview{
-		Time: now, Namespaces: len(reader.ServiceNamespaces()), Services: counts.Services,
+		Time: now, Namespaces: len(in.cfg.Naming.ServiceNamespaces()), Services: counts.Services,
 		Instances: counts.Ephemeral + counts.Persistent, Healthy: counts.Healthy, Subscribers: counts.Subscribers,
 		Clients: []opsv1.ClientCount{}, Minutes: in.cfg.Activity.read(now), Warnings: in.warnings(),
 		Members: in.members(),
@@ -116,9 +116,9 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 	for _, c := range naming.CountSDKs(in.cfg.Agents()) {
 		out.Clients = append(out.Clients, opsv1.ClientCount{SDK: c.Name, Version: c.Series, Clients: c.Clients})
 	}
-	parts, missing := askOthers[opsv1.Overview](ctx, in, &question{Overview: true})
-	for i := range parts {
-		addOverview(&out, &parts[i].answer, parts[i].Server)
+	answers, missing := askOthers[opsv1.Overview](ctx, in, &question{Overview: true})
+	for i := range answers {
+		addOverview(&out, &answers[i].answer, answers[i].Server)
 	}
 	out.Unanswered = missing
 	if !in.isAdmin() { // they name users and their permissions

@@ -29,9 +29,9 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 	if err != nil {
 		return opsv1.Calls{}, err
 	}
-	parts, missing := askOthers[[]naming.Call](ctx, in, &question{Calls: true})
-	if len(parts) > 0 {
-		calls = addCalls(calls, parts)
+	answers, missing := askOthers[[]naming.Call](ctx, in, &question{Calls: true})
+	if len(answers) > 0 {
+		calls = addCalls(calls, answers)
 	}
 	calls = in.visibility().visibleCalls(calls)
 	var out opsv1.Calls
@@ -46,7 +46,7 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 
 // addCalls adds the calls that other members know. Clients of one application may be connected
 // to several members.
-func addCalls(calls []naming.Call, parts []part[[]naming.Call]) []naming.Call {
+func addCalls(calls []naming.Call, answers []memberAnswer[[]naming.Call]) []naming.Call {
 	type edge struct {
 		caller  string
 		service registry.ServiceKey
@@ -68,7 +68,7 @@ func addCalls(calls []naming.Call, parts []part[[]naming.Call]) []naming.Call {
 		}
 	}
 	add(calls)
-	for _, p := range parts {
+	for _, p := range answers {
 		add(p.answer)
 	}
 	return all
@@ -92,7 +92,7 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 	}
 	for key, clients := range callees {
 		callee := opsv1.Callee{Service: wireService(key), Clients: clients}
-		if view := in.cfg.Naming.ReadServices().View(key); view != nil {
+		if view := in.cfg.Naming.Service(key); view != nil {
 			callee.Instances, callee.Healthy = len(view.Instances), countHealthy(view.Instances)
 		}
 		out.Callees = append(out.Callees, callee)

@@ -20,7 +20,7 @@ func (in *Inspector) Clients(ctx context.Context, f naming.ClientFilter, offset,
 	if in.cfg.Ask != nil {
 		return in.clientsInCluster(ctx, f, offset, limit)
 	}
-	page, total, err := in.cfg.Roster.List(ctx, f, offset, limit, in.partsToRead())
+	page, total, err := in.cfg.Roster.List(ctx, f, offset, limit, in.itemsPerClient())
 	return opsv1.Clients{Clients: in.wireClients(page), Total: total}, err
 }
 
@@ -28,7 +28,7 @@ func (in *Inspector) Clients(ctx context.Context, f naming.ClientFilter, offset,
 // a client are searched.
 const searchedDetails = 10_000
 
-func (in *Inspector) partsToRead() int {
+func (in *Inspector) itemsPerClient() int {
 	if in.visibility().all() {
 		return listedDetails
 	}
@@ -88,9 +88,9 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 	}
 	visible := in.visibility()
 	out.Member = in.self().Server
-	parts, missing := askOthers[opsv1.Client](ctx, in, &question{Client: &clientQuestion{ID: id, Offset: offset, Limit: limit}})
-	for i := range parts {
-		p := &parts[i]
+	answers, missing := askOthers[opsv1.Client](ctx, in, &question{Client: &clientQuestion{ID: id, Offset: offset, Limit: limit}})
+	for i := range answers {
+		p := &answers[i]
 		if visible.hideDetails(&p.answer); p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
 			out, ok = p.answer, true
 			out.Member = p.Server
@@ -102,7 +102,7 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 
 // clientsByID returns those of the named clients that are here.
 func (in *Inspector) clientsByID(ctx context.Context, ids []string) ([]opsv1.Client, error) {
-	list, err := in.cfg.Roster.Find(ctx, ids, in.partsToRead())
+	list, err := in.cfg.Roster.Find(ctx, ids, in.itemsPerClient())
 	return in.wireClients(list), err
 }
 
@@ -118,8 +118,8 @@ func (in *Inspector) clientsInCluster(ctx context.Context, f naming.ClientFilter
 		return out, err
 	}
 	lists := [][]string{own}
-	parts, missing := askOthers[[]string](ctx, in, &question{ClientIDs: &f})
-	for _, p := range parts {
+	answers, missing := askOthers[[]string](ctx, in, &question{ClientIDs: &f})
+	for _, p := range answers {
 		lists = append(lists, p.answer)
 	}
 	ids := naming.MergeClientIDs(lists...)
@@ -154,8 +154,8 @@ func (in *Inspector) describeClients(ctx context.Context, ids []string, except [
 		}
 	}
 	add(own, in.self().Server)
-	parts, missing := askOthers[[]opsv1.Client](ctx, in, &question{Clients: ids}, except...)
-	for _, p := range parts {
+	answers, missing := askOthers[[]opsv1.Client](ctx, in, &question{Clients: ids}, except...)
+	for _, p := range answers {
 		add(p.answer, p.Server)
 	}
 	visible := in.visibility()

@@ -21,7 +21,7 @@ func (in *Inspector) heartbeatsOf(q *serviceQuestion) []opsv1.InstanceState {
 		wanted[key] = true
 	}
 	names, list := in.agents(), []opsv1.InstanceState{}
-	for _, st := range in.cfg.Naming.ReadInstances().InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
 		if !wanted[st.Instance.Key()] {
 			continue
 		}
@@ -47,8 +47,8 @@ func (in *Inspector) addHeartbeats(ctx context.Context, service registry.Service
 		byKey[instanceName(&i.Instance)] = i
 		q.Instances = append(q.Instances, instanceName(&i.Instance))
 	}
-	parts, missing := askOthers[[]opsv1.InstanceState](ctx, in, &question{Instances: &q})
-	for _, p := range parts {
+	answers, missing := askOthers[[]opsv1.InstanceState](ctx, in, &question{Instances: &q})
+	for _, p := range answers {
 		for k := range p.answer {
 			if i := byKey[instanceName(&p.answer[k].Instance)]; i != nil {
 				complete(i, &p.answer[k])
@@ -80,7 +80,7 @@ const maxCounted = 20_000
 func (in *Inspector) countSubscribers(keys []registry.ServiceKey) []int {
 	counts := make([]int, len(keys))
 	for i, key := range keys {
-		counts[i] = in.cfg.Naming.ReadSubscribers().CountSubscribers(key)
+		counts[i] = in.cfg.Naming.CountSubscribers(key)
 	}
 	return counts
 }
@@ -95,8 +95,8 @@ func (in *Inspector) addSubscribers(ctx context.Context, list []opsv1.ServiceSum
 	for i, s := range list {
 		keys[i] = registry.ServiceKey{Namespace: s.Namespace, Group: s.Group, Name: s.Service.Service}
 	}
-	parts, missing := askOthers[[]int](ctx, in, &question{Counts: keys})
-	for _, p := range parts {
+	answers, missing := askOthers[[]int](ctx, in, &question{Counts: keys})
+	for _, p := range answers {
 		for i, n := range p.answer[:min(len(p.answer), len(list))] {
 			list[i].Subscribers += n
 		}
@@ -121,7 +121,7 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		return
 	}
 	self := in.self()
-	parts, missing := askOthers[opsv1.Explanation](ctx, in, &question{
+	answers, missing := askOthers[opsv1.Explanation](ctx, in, &question{
 		Explain: &serviceQuestion{Service: q.Service, Instance: q.Instance, Limit: q.Limit},
 	})
 	out.Unanswered = missing
@@ -135,8 +135,8 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 	for i := range out.Candidates {
 		candidates[instanceName(&out.Candidates[i].Instance)] = &out.Candidates[i].InstanceState
 	}
-	for n := range parts {
-		p, other := &parts[n], &parts[n].answer
+	for n := range answers {
+		p, other := &answers[n], &answers[n].answer
 		m.add(p.PeerName, historyPage[opsv1.Event]{Entries: other.History}, Position{})
 		out.HistoryPartial = out.HistoryPartial || other.HistoryPartial
 		if other.Change != nil && (out.Change == nil || other.Change.Time > out.Change.Time) {
@@ -207,8 +207,8 @@ func (in *Inspector) subscribersInCluster(ctx context.Context, key registry.Serv
 		list[i].Member = self
 	}
 	total = len(list)
-	parts, missing := askOthers[opsv1.Subscribers](ctx, in, &question{Subscribers: &serviceQuestion{Service: key, Limit: limit}})
-	for _, p := range parts {
+	answers, missing := askOthers[opsv1.Subscribers](ctx, in, &question{Subscribers: &serviceQuestion{Service: key, Limit: limit}})
+	for _, p := range answers {
 		before := len(list)
 		list = addMember(list, p.answer.Subscribers, p.Server)
 		total += p.answer.Total - (len(p.answer.Subscribers) - (len(list) - before)) // without repeated ones

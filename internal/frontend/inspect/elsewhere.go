@@ -61,16 +61,16 @@ func (in *Inspector) Namesakes(key registry.ServiceKey) []opsv1.Service {
 // hasAddress reports whether any cluster of a service has the address of the question.
 func (in *Inspector) hasAddress(key registry.ServiceKey, q *Question) bool {
 	address := Question{Instance: registry.InstanceKey{IP: q.Instance.IP, Port: q.Instance.Port}}
-	view := in.cfg.Naming.ReadServices().View(key)
+	view := in.cfg.Naming.Service(key)
 	return view != nil && slices.ContainsFunc(view.Instances, address.matches)
 }
 
 // namesakes is [Inspector.Namesakes] without a bound on the result.
 func (in *Inspector) namesakes(key registry.ServiceKey) []registry.ServiceKey {
 	var found []registry.ServiceKey
-	reader, visible := in.cfg.Naming.ReadServices(), in.visibility()
-	for _, namespace := range reader.ServiceNamespaces() {
-		keys, _ := reader.Services(namespace, "", 0, maxNamesakes)
+	visible := in.visibility()
+	for _, namespace := range in.cfg.Naming.ServiceNamespaces() {
+		keys, _ := in.cfg.Naming.Services(namespace, "", 0, maxNamesakes)
 		for _, k := range keys {
 			if strings.EqualFold(k.Name, key.Name) && k != key && visible(k) {
 				found = append(found, k)

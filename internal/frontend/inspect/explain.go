@@ -62,12 +62,12 @@ func (q *Question) matches(i *registry.Instance) bool {
 // present fills in what a look-up makes of each instance now.
 func (in *Inspector) present(q *Question) opsv1.Explanation {
 	out := opsv1.Explanation{Service: wireService(q.Service), Candidates: []opsv1.Candidate{}, Override: in.awaiting(q)}
-	view := in.cfg.Naming.ReadServices().View(q.Service)
+	view := in.cfg.Naming.Service(q.Service)
 	if view == nil {
 		return out
 	}
 	out.Exists, out.Disabled = true, view.Info.Disabled
-	out.ProtectThreshold, out.Revision, out.ExpiryHeld = view.Info.ProtectThreshold, view.Revision, in.cfg.Naming.ReadInstances().Held(q.Service)
+	out.ProtectThreshold, out.Revision, out.ExpiryHeld = view.Info.ProtectThreshold, view.Revision, in.cfg.Naming.IsExpiryHeld(q.Service)
 	out.Total, out.Healthy = len(view.Instances), countHealthy(view.Instances)
 
 	var matched []*registry.Instance
@@ -100,7 +100,7 @@ func (in *Inspector) present(q *Question) opsv1.Explanation {
 
 func (in *Inspector) standings(key registry.ServiceKey) map[registry.InstanceKey]registry.InstanceStatus {
 	all := map[registry.InstanceKey]registry.InstanceStatus{}
-	for _, st := range in.cfg.Naming.ReadInstances().InstanceStatuses(key, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now()) {
 		all[st.Instance.Key()] = st
 	}
 	return all

@@ -87,12 +87,12 @@ func (o *othersFollower) run(ctx context.Context, updates chan<- found) {
 // ask asks all members once. ok is false if there is nothing new.
 func (o *othersFollower) ask(ctx context.Context) (next found, ok bool) {
 	c := o.in.changes()
-	parts, missing := askOthers[historyPage[opsv1.Event]](ctx, o.in, c.ask(&pageQuestion{Filter: o.filter, Position: o.position}))
+	answers, missing := askOthers[historyPage[opsv1.Event]](ctx, o.in, c.ask(&pageQuestion{Filter: o.filter, Position: o.position}))
 	next.seqs = maps.Clone(o.position.Seqs)
 	if next.seqs == nil {
 		next.seqs = map[string]uint64{}
 	}
-	for _, p := range parts {
+	for _, p := range answers {
 		for i := range p.answer.Entries {
 			p.answer.Entries[i].Members = []string{p.Server}
 		}

@@ -14,13 +14,13 @@ import (
 // it is empty, in all. It looks at every instance.
 func (in *Inspector) Addresses(namespace, text string, offset, limit int) opsv1.Addresses {
 	out := opsv1.Addresses{Instances: []opsv1.ClientInstance{}}
-	reader, visible := in.cfg.Naming.ReadServices(), in.visibility()
+	visible := in.visibility()
 	text = strings.ToLower(text)
 	withPort := strings.ContainsAny(text, ":[]") || !strings.Contains(text, ".")
 	for _, namespace := range in.namespacesOf(namespace) {
-		keys, _ := reader.Services(namespace, "", 0, -1)
+		keys, _ := in.cfg.Naming.Services(namespace, "", 0, -1)
 		for _, key := range keys {
-			view := reader.View(key)
+			view := in.cfg.Naming.Service(key)
 			if view == nil || !visible(key) {
 				continue
 			}
@@ -48,7 +48,7 @@ const maxValues = 100
 // CountInstances counts the instances of a service by the value of a key of their metadata. Without
 // a key, it chooses one that holds a version. ok is false when there is no such service.
 func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (out opsv1.InstanceCounts, ok bool) {
-	view := in.cfg.Naming.ReadServices().View(service)
+	view := in.cfg.Naming.Service(service)
 	if view == nil {
 		return out, false
 	}

@@ -29,7 +29,7 @@ func (in *Inspector) subscribers(ctx context.Context, key registry.ServiceKey, c
 		return nil, err
 	}
 	out := []opsv1.Subscriber{}
-	for _, s := range in.cfg.Naming.ReadSubscribers().Subscribers(key) {
+	for _, s := range in.cfg.Naming.LocalSubscribers(key) {
 		receipt := s.Receipt()
 		sub := opsv1.Subscriber{
 			Subscription: wireSubscription(s.Protocol, s.SubscriberKey), Since: s.Since.Wall, Refused: s.Refused,

@@ -19,10 +19,10 @@ func (in *Inspector) awaiting(q *Question) *opsv1.Override {
 		return nil
 	}
 	target := registry.InstanceKey{IP: q.Instance.IP, Port: q.Instance.Port, Cluster: cmp.Or(q.Instance.Cluster, registry.DefaultCluster)}
-	if view := in.cfg.Naming.ReadServices().View(q.Service); view != nil && view.Find(target) != nil {
+	if view := in.cfg.Naming.Service(q.Service); view != nil && view.Find(target) != nil {
 		return nil
 	}
-	if o, ok := in.cfg.Naming.ReadInstances().Override(q.Service, target); ok {
+	if o, ok := in.cfg.Naming.Override(q.Service, target); ok {
 		return wireOverride(&o)
 	}
 	return nil

@@ -83,14 +83,14 @@ func (in *Inspector) self() PeerName {
 }
 
 // part is the answer of one member.
-type part[A any] struct {
+type memberAnswer[A any] struct {
 	PeerName
 	answer A
 }
 
 // askOthers returns the answers of the other members, and the members that gave none. It does
 // not ask those in except again.
-func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ...opsv1.Unanswered) (parts []part[A], missing []opsv1.Unanswered) {
+func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ...opsv1.Unanswered) (answers []memberAnswer[A], missing []opsv1.Unanswered) {
 	if in.cfg.Ask == nil {
 		return nil, nil
 	}
@@ -105,7 +105,7 @@ func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ..
 		ids[i] = m.ID
 	}
 	for _, r := range in.cfg.Ask(ctx, body, ids) {
-		p := part[A]{PeerName: r.PeerName}
+		p := memberAnswer[A]{PeerName: r.PeerName}
 		err := r.Err
 		if err == nil {
 			err = json.Unmarshal(r.Answer, &p.answer)
@@ -114,9 +114,9 @@ func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ..
 			missing = append(missing, opsv1.Unanswered{ID: r.ID, Server: r.Server, Problem: err.Error()})
 			continue
 		}
-		parts = append(parts, p)
+		answers = append(answers, p)
 	}
-	return parts, missing
+	return answers, missing
 }
 
 // Answer answers a question of another member for this server alone. The other member has

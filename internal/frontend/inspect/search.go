@@ -10,7 +10,7 @@ import (
 // servicesByName returns a page of the services of one namespace, or of all.
 func (in *Inspector) servicesByName(q *ServiceQuery) (found []registry.ServiceKey, total int) {
 	for _, namespace := range in.namespacesOf(q.Namespace) {
-		keys, there := in.cfg.Naming.ReadServices().Services(namespace, q.Group, max(q.Offset-total, 0), q.Limit-len(found))
+		keys, there := in.cfg.Naming.Services(namespace, q.Group, max(q.Offset-total, 0), q.Limit-len(found))
 		found, total = append(found, keys...), total+there
 	}
 	return found, total
@@ -21,12 +21,12 @@ func (in *Inspector) namespacesOf(namespace string) []string {
 	if namespace != "" {
 		return []string{namespace}
 	}
-	return in.cfg.Naming.ReadServices().ServiceNamespaces()
+	return in.cfg.Naming.ServiceNamespaces()
 }
 
 // hasProblems reports whether an instance of a service gets no traffic.
 func (in *Inspector) hasProblems(key registry.ServiceKey) bool {
-	view := in.cfg.Naming.ReadServices().View(key)
+	view := in.cfg.Naming.Service(key)
 	return view != nil && slices.ContainsFunc(view.Instances, hasProblem)
 }
 

@@ -47,7 +47,7 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 	var found []registry.ServiceKey
 	selected := in.selector(q.Search)
 	for _, namespace := range in.namespacesOf(q.Namespace) {
-		keys, _ := in.cfg.Naming.ReadServices().Services(namespace, q.Group, 0, -1)
+		keys, _ := in.cfg.Naming.Services(namespace, q.Group, 0, -1)
 		for _, key := range keys {
 			if selected(key) && (!q.Problems || in.hasProblems(key)) {
 				found = append(found, key)
@@ -110,7 +110,7 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 func (in *Inspector) summaries(keys []registry.ServiceKey) []opsv1.ServiceSummary {
 	list := make([]opsv1.ServiceSummary, 0, len(keys))
 	for _, key := range keys {
-		if view := in.cfg.Naming.ReadServices().View(key); view != nil {
+		if view := in.cfg.Naming.Service(key); view != nil {
 			list = append(list, in.summary(key, view))
 		}
 	}
@@ -120,7 +120,7 @@ func (in *Inspector) summaries(keys []registry.ServiceKey) []opsv1.ServiceSummar
 func (in *Inspector) summary(key registry.ServiceKey, view *registry.View) opsv1.ServiceSummary {
 	s := opsv1.ServiceSummary{
 		Service: wireService(key), Instances: len(view.Instances), Healthy: countHealthy(view.Instances),
-		Subscribers: in.cfg.Naming.ReadSubscribers().CountSubscribers(key), Threshold: view.Info.ProtectThreshold, Held: in.cfg.Naming.ReadInstances().Held(key), Changed: view.Revision,
+		Subscribers: in.cfg.Naming.CountSubscribers(key), Threshold: view.Info.ProtectThreshold, Held: in.cfg.Naming.IsExpiryHeld(key), Changed: view.Revision,
 	}
 	for _, i := range view.Instances {
 		if !i.Enabled {
@@ -182,7 +182,7 @@ func (q *InstanceQuery) matches(i *registry.Instance) bool {
 // Instances returns a page of the instances of a service. ok is false when there is no
 // such service.
 func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q InstanceQuery) (out opsv1.Instances, ok bool) {
-	view := in.cfg.Naming.ReadServices().View(key)
+	view := in.cfg.Naming.Service(key)
 	if view == nil {
 		return opsv1.Instances{}, false
 	}
@@ -196,7 +196,7 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 	}
 	names := in.agents()
 	q.Search = strings.ToLower(q.Search)
-	statuses := in.cfg.Naming.ReadInstances().InstanceStatuses(key, in.cfg.Naming.Now())
+	statuses := in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now())
 	sortInstances(statuses, q.Order, q.Reverse)
 	for _, st := range statuses {
 		if !q.matches(st.Instance) {
@@ -224,7 +224,7 @@ func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.
 		wanted[target] = true
 	}
 	names, list := in.agents(), make([]opsv1.InstanceState, 0, len(targets))
-	for _, st := range in.cfg.Naming.ReadInstances().InstanceStatuses(key, in.cfg.Naming.Now()) {
+	for _, st := range in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now()) {
 		if wanted[st.Instance.Key()] {
 			state := wireStatus(&st)
 			names.fill(&state)
@@ -239,7 +239,7 @@ func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.
 func (in *Inspector) Subscribers(ctx context.Context, key registry.ServiceKey, offset, limit int) (opsv1.Subscribers, error) {
 	out := opsv1.Subscribers{Service: wireService(key)}
 	var latest *history.Record
-	if view := in.cfg.Naming.ReadServices().View(key); view != nil {
+	if view := in.cfg.Naming.Service(key); view != nil {
 		out.Revision = view.Revision
 		// Revisions are wall-clock times as far as possible.
 		latest = &history.Record{Event: registry.Event{Revision: view.Revision, At: command.Instant{Wall: view.Revision}}}

@@ -12,7 +12,7 @@ import (
 
 // Settings returns the settings of a service; ok is false when there is no such service.
 func (in *Inspector) Settings(key registry.ServiceKey) (out opsv1.ServiceSettings, ok bool) {
-	view := in.cfg.Naming.ReadServices().View(key)
+	view := in.cfg.Naming.Service(key)
 	if view == nil {
 		return out, false
 	}
@@ -50,10 +50,10 @@ func (in *Inspector) Namespaces() opsv1.Namespaces {
 		}
 		byID[n.ID] = ns
 	}
-	for _, id := range in.cfg.Naming.ReadServices().ServiceNamespaces() {
+	for _, id := range in.cfg.Naming.ServiceNamespaces() {
 		ns := byID[id]
 		ns.ID, ns.Name = id, cmp.Or(ns.Name, id)
-		_, ns.Services = in.cfg.Naming.ReadServices().Services(id, "", 0, 0)
+		_, ns.Services = in.cfg.Naming.Services(id, "", 0, 0)
 		byID[id] = ns
 	}
 	if in.cfg.ConfigCounts != nil {

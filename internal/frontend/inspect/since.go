@@ -238,7 +238,6 @@ func (s *pastOf) count(d opsv1.Difference) {
 // compareServices returns the services that were there then or are there now, sorted by
 // name. changed has those that the history names.
 func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceKey]*pastOf, selected func(registry.ServiceKey) bool) []opsv1.PastService {
-	reader := in.cfg.Naming.ReadServices()
 	list := []opsv1.PastService{}
 	add := func(s *pastOf, is bool) {
 		s.Then = max(s.Now-s.Added+s.Removed, 0)
@@ -255,7 +254,7 @@ func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceK
 		}
 	}
 	for _, namespace := range in.namespacesOf(q.Service.Namespace) {
-		keys, _ := reader.Services(namespace, q.Service.Group, 0, -1)
+		keys, _ := in.cfg.Naming.Services(namespace, q.Service.Group, 0, -1)
 		for _, key := range keys {
 			s := changed[key]
 			if s == nil {
@@ -264,7 +263,7 @@ func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceK
 				}
 				s = &pastOf{PastService: opsv1.PastService{Service: wireService(key)}, was: true}
 			}
-			if view := reader.View(key); view != nil {
+			if view := in.cfg.Naming.Service(key); view != nil {
 				s.Now = len(view.Instances)
 				delete(changed, key)
 				add(s, true)
@@ -289,7 +288,7 @@ type detailed struct {
 
 // pastService answers for one service, with its instances.
 func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *changesReader, out *opsv1.Past) error {
-	view := in.cfg.Naming.ReadServices().View(q.Service)
+	view := in.cfg.Naming.Service(q.Service)
 	traces := map[registry.InstanceKey]*detailed{}
 	s := pastOf{PastService: opsv1.PastService{Service: wireService(q.Service)}, was: view != nil}
 	_, err := changes.eachSince(ctx, q, func(c pastChange) error {

@@ -178,7 +178,7 @@ func (in *Inspector) partialOverview(ctx context.Context, visible visibility) op
 	out := opsv1.Overview{Time: in.cfg.Naming.Now().Wall, Members: in.members(), Clients: []opsv1.ClientCount{}, Minutes: []opsv1.Minute{}}
 	var list []opsv1.ServiceSummary
 	for _, namespace := range in.namespacesOf("") {
-		keys, _ := in.cfg.Naming.ReadServices().Services(namespace, "", 0, -1)
+		keys, _ := in.cfg.Naming.Services(namespace, "", 0, -1)
 		before := len(list)
 		list = append(list, in.summaries(slices.DeleteFunc(slices.Clone(keys), func(key registry.ServiceKey) bool { return !visible(key) }))...)
 		out.Namespaces += btoi(len(list) > before)

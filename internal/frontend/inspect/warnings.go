@@ -14,7 +14,7 @@ func (in *Inspector) warnings() []opsv1.Warning {
 	if in.cfg.Warnings != nil {
 		list = append(list, in.cfg.Warnings()...)
 	}
-	held := in.cfg.Naming.ReadInstances().HeldServices()
+	held := in.cfg.Naming.HeldServices()
 	for _, key := range held[:min(len(held), maxHeld)] {
 		list = append(list, opsv1.Warning{
 			Kind: opsv1.WarnExpiryHeld, Service: new(wireService(key)),

@@ -30,7 +30,7 @@ func BenchmarkPush1000(b *testing.B) {
 	}
 	view := r.store.View(serviceKey("svc"))
 	r.clock.start = r.clock.start.Add(-time.Minute) // the look-ups were long ago
-	r.sender.parts.Clock = r.clock
+	r.sender.deps.Clock = r.clock
 	batch := make([]delivery, 0, 1000)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -66,7 +66,7 @@ func benchmarkSend(b *testing.B, recorded bool) {
 		if err := history.Open(0); err != nil {
 			b.Fatal(err)
 		}
-		r.sender.parts.History = history
+		r.sender.deps.History = history
 	}
 	sub := r.subscribe("svc", endpoint(1), javaAgent, "")
 	p := &packet{bytes: make([]byte, 600)}

@@ -26,7 +26,7 @@ func problem(outcome string) string {
 // record writes the end of a push to the history, once per subscriber and revision. since is
 // the time since the change.
 func (s *Sender) record(outcome string, d delivery, since time.Duration) {
-	now := s.parts.Clock.Now()
+	now := s.deps.Clock.Now()
 	e := registry.Event{
 		Kind: registry.PushAcknowledged, At: now, Service: d.sub.Service, Revision: d.revision,
 		Subscriber: d.sub, Took: since,
@@ -41,7 +41,7 @@ func (s *Sender) record(outcome string, d delivery, since time.Duration) {
 			return
 		}
 	}
-	if s.parts.History != nil {
-		s.parts.History.Emit(&e)
+	if s.deps.History != nil {
+		s.deps.History.Emit(&e)
 	}
 }

@@ -37,7 +37,7 @@ func (d *diary) lines() []string {
 func TestPushesAreRecorded(t *testing.T) {
 	inMemory(t, func(t *testing.T, r *rig, w *wire) {
 		kept := &diary{}
-		r.sender.parts.History = kept
+		r.sender.deps.History = kept
 		sub := r.subscribe("a", endpoint(1), javaAgent, "")
 		defer r.keepPolling(sub)()
 		time.Sleep(time.Second)
@@ -77,7 +77,7 @@ func TestPushesAreRecorded(t *testing.T) {
 func TestPushOfARemovedServiceIsRecorded(t *testing.T) {
 	inMemory(t, func(t *testing.T, r *rig, w *wire) {
 		kept := &diary{}
-		r.sender.parts.History = kept
+		r.sender.deps.History = kept
 		sub := r.subscribe("a", endpoint(1), javaAgent, "")
 		defer r.keepPolling(sub)()
 		r.apply(&registry.Register{

@@ -148,7 +148,7 @@ func (e *edition) packet(sub *registry.Subscriber) *packet {
 }
 
 func (e *edition) make(sub *registry.Subscriber) *packet {
-	data := e.sender.parts.Payload(e.view, e.key, sub)
+	data := e.sender.deps.Payload(e.view, e.key, sub)
 	if data == nil {
 		return nil
 	}

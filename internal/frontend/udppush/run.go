@@ -111,7 +111,7 @@ func (s *Sender) send(d delivery) {
 		return
 	}
 	if !d.again {
-		s.parts.Observer.Sent(s.since(d.changed))
+		s.deps.Observer.Sent(s.since(d.changed))
 	}
 }
 
@@ -179,7 +179,7 @@ func (s *Sender) repeat(ctx context.Context) {
 // sendAgain queues a packet for the second time, unless its subscriber has left.
 func (s *Sender) sendAgain(u *unacked) {
 	sub := u.sub
-	if s.parts.Store.Subscriber(sub.Service, sub.SubscriberKey) != sub {
+	if s.deps.Store.Subscriber(sub.Service, sub.SubscriberKey) != sub {
 		if s.acks.drop(u.delivery) {
 			s.finished(Gone, u.delivery)
 		}
@@ -225,18 +225,18 @@ func (s *Sender) handleDatagram(datagram []byte, from netip.AddrPort) {
 	number, ok := decodeAck(datagram)
 	if !ok {
 		s.invalidAcks.Add(1)
-		s.parts.Observer.Ignored(NoAck)
+		s.deps.Observer.Ignored(NoAck)
 		return
 	}
 	from = netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
 	u := s.acks.take(from, s.hosts.alias(from), number)
 	if u == nil {
-		s.parts.Observer.Ignored(UnknownAck)
+		s.deps.Observer.Ignored(UnknownAck)
 		return
 	}
 	s.succeeded.Add(1)
-	if !s.parts.NeedPermit || u.sub.Permit() != nil {
-		u.sub.Renew(s.parts.Clock.Now())
+	if !s.deps.NeedPermit || u.sub.Permit() != nil {
+		u.sub.Renew(s.deps.Clock.Now())
 	}
 	s.finished(Acked, u.delivery)
 }
@@ -264,8 +264,8 @@ func (s *Sender) maintain(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		poll := time.Duration(s.parts.Store.Switches().DefaultPushCacheMillis) * time.Millisecond
-		s.parts.Store.ExpireSubscribers(s.parts.Clock.Now(), leasePeriods*poll)
+		poll := time.Duration(s.deps.Store.Switches().DefaultPushCacheMillis) * time.Millisecond
+		s.deps.Store.ExpireSubscribers(s.deps.Clock.Now(), leasePeriods*poll)
 		if n%refreshSweeps == 0 {
 			if err := s.hosts.refresh(); err != nil {
 				s.log.Warn("the addresses of this machine may be out of date", "err", err)

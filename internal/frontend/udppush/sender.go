@@ -93,7 +93,7 @@ type datagrams interface {
 // Create it with [New], bind it with [Sender.Listen], run it with [Sender.Run].
 type Sender struct {
 	cfg       Config
-	parts     Deps
+	deps      Deps
 	log       *slog.Logger
 	admission Admission
 	hosts     hosts
@@ -112,9 +112,9 @@ type Sender struct {
 }
 
 // New returns a sender that is not bound yet.
-func New(cfg Config, parts Deps, logger *slog.Logger) *Sender {
+func New(cfg Config, deps Deps, logger *slog.Logger) *Sender {
 	s := &Sender{
-		cfg: cfg, parts: parts, log: logger.With("component", "udppush"),
+		cfg: cfg, deps: deps, log: logger.With("component", "udppush"),
 		outbox: newOutbox(), acks: newAcks(),
 	}
 	s.admission.hosts = &s.hosts
@@ -213,9 +213,9 @@ const answerGrace = 5 * time.Millisecond
 // Push implements push.Sender. It encodes and queues packets and never waits for the
 // network.
 func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) (backlog time.Duration) {
-	now := s.parts.Clock.Now()
+	now := s.deps.Clock.Now()
 	e := edition{view: view, key: key, sender: s, wall: now.Wall, forms: map[form]*packet{}}
-	revision := s.parts.Store.Floor()
+	revision := s.deps.Store.Floor()
 	if view != nil {
 		revision = view.Revision
 	}
@@ -225,7 +225,7 @@ func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*regi
 			continue
 		}
 		if since := now.Lease - sub.LastSeen(); since < answerGrace {
-			s.parts.Later(sub, answerGrace-since, changed)
+			s.deps.Later(sub, answerGrace-since, changed)
 			continue
 		}
 		p := e.packet(sub)
@@ -241,7 +241,7 @@ func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*regi
 	}
 	replaced, queued := s.outbox.add(key, list)
 	for range replaced {
-		s.parts.Observer.PushEnded(Superseded, s.since(changed))
+		s.deps.Observer.PushEnded(Superseded, s.since(changed))
 	}
 	return time.Duration(queued) * burstPause / burstPackets
 }
@@ -251,13 +251,13 @@ func (s *Sender) since(changed command.Instant) time.Duration {
 	if changed == (command.Instant{}) {
 		return 0
 	}
-	return s.parts.Clock.Now().Lease - changed.Lease
+	return s.deps.Clock.Now().Lease - changed.Lease
 }
 
 // finished counts and records the end of a push to a subscriber.
 func (s *Sender) finished(outcome string, d delivery) {
 	since := s.since(d.changed)
-	s.parts.Observer.PushEnded(outcome, since)
+	s.deps.Observer.PushEnded(outcome, since)
 	s.record(outcome, d, since)
 }
 

@@ -51,7 +51,7 @@ func (s *Sender) Waiting(sub *registry.Subscriber) (changed command.Instant, wai
 // sent again. The counts stay.
 func (s *Sender) Reset() {
 	for range s.acks.clear() {
-		s.parts.Observer.PushEnded(Forgotten, 0)
+		s.deps.Observer.PushEnded(Forgotten, 0)
 	}
 }
 

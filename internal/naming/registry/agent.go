@@ -98,7 +98,7 @@ func (s *Store) Introduce(service ServiceKey, instance InstanceKey, name string)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if r := sh.services[service].find(instance.identity()); r != nil {
-		if h := r.ownershipOf(OwnerHTTP); h != nil && h.agent == noAgent {
+		if h := r.ownershipOfKind(OwnerHTTP); h != nil && h.agent == noAgent {
 			h.agent = n
 		}
 	}

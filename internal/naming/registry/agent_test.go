@@ -51,7 +51,7 @@ func TestAgentOfOwner(t *testing.T) {
 	names := map[string]bool{}
 	w.EachOwnership(func(h Ownership) { names[h.Owner.Kind.String()+" "+h.Agent] = true })
 	if len(names) != 2 || !names["http go"] || !names["durable "] {
-		t.Errorf("holdings show %v", names)
+		t.Errorf("ownerships show %v", names)
 	}
 }
 

@@ -82,7 +82,7 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	}
 	state.Known = true
 	state.Interval = r.inst.BeatTimes().Interval
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		return state, false
 	}
@@ -99,7 +99,7 @@ func (s *Store) markHealthy(sh *shard, b *Beat) {
 	if r == nil {
 		return
 	}
-	if h := r.ownershipOf(OwnerHTTP); h != nil && !h.healthy {
+	if h := r.ownershipOfKind(OwnerHTTP); h != nil && !h.healthy {
 		h.healthy = true
 		s.refresh(sh, r, b.Meta, "", h.owner())
 	}

@@ -219,7 +219,7 @@ func (c *CloseClient) apply(s *Store) (Result, error) {
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
 		s.eachRecord(batch, func(sh *shard, r *record) {
-			if r.holding(owner) != nil {
+			if r.ownershipOf(owner) != nil {
 				s.release(sh, r, c.Meta, owner)
 			}
 		})
@@ -247,7 +247,7 @@ func (c *MarkClientUnhealthy) apply(s *Store) (Result, error) {
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
 		s.eachRecord(batch, func(sh *shard, r *record) {
-			if h := r.holding(owner); h != nil && h.healthy {
+			if h := r.ownershipOf(owner); h != nil && h.healthy {
 				h.healthy = false
 				s.refresh(sh, r, c.Meta, "", owner)
 			}

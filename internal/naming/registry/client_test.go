@@ -98,7 +98,7 @@ func TestLateRequestOfAClosedConnection(t *testing.T) {
 }
 
 // However an instance is removed, its connection no longer holds it.
-func TestHoldingsFollowTheInstances(t *testing.T) {
+func TestOwnershipsFollowTheInstances(t *testing.T) {
 	for name, remove := range map[string]Command{
 		"deregistered":     &Deregister{Service: orders(), Owner: connection("c1"), Instance: first},
 		"left the service": &Publish{Service: orders(), Client: "c1"},

@@ -24,7 +24,7 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 	for batch := range slices.Chunk(records, closeBatch) {
 		s.eachRecord(batch, func(sh *shard, r *record) {
 			// The client may have registered elsewhere before it left here.
-			if r.holding(owner) != nil && len(r.below()) > 0 {
+			if r.ownershipOf(owner) != nil && len(r.below()) > 0 {
 				s.release(sh, r, c.Meta, owner)
 			}
 		})

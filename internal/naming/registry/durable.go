@@ -38,24 +38,24 @@ func (s *Store) changeDurable(svc *service, at command.Instant) *durableState {
 // addDurable records the registration of a persistent instance. known: the instance was
 // persistent before.
 func (s *Store) addDurable(svc *service, c *Register, known bool) {
-	part := s.changeDurable(svc, c.At)
-	if c.Kind != KindAny && part.info.Kind == KindAny && part.instances == 0 && !part.configured {
-		part.info = s.withKind(part.info, c.Kind)
+	state := s.changeDurable(svc, c.At)
+	if c.Kind != KindAny && state.info.Kind == KindAny && state.instances == 0 && !state.configured {
+		state.info = s.withKind(state.info, c.Kind)
 	}
-	if findCluster(part.clusters, c.Instance.Cluster) == nil {
-		part.clusters = withCluster(part.clusters, s.newCluster(c.Instance.Cluster))
+	if findCluster(state.clusters, c.Instance.Cluster) == nil {
+		state.clusters = withCluster(state.clusters, s.newCluster(c.Instance.Cluster))
 	}
 	if !known {
-		part.instances++
+		state.instances++
 	}
 }
 
 // releaseDurable records the removal of a persistent instance. Without any, the durable
 // part of a service ends, unless somebody configured the service.
 func (s *Store) releaseDurable(svc *service, at command.Instant) {
-	part := s.changeDurable(svc, at)
-	part.instances--
-	if part.instances == 0 && !part.configured {
+	state := s.changeDurable(svc, at)
+	state.instances--
+	if state.instances == 0 && !state.configured {
 		svc.durable = nil
 	}
 }
@@ -86,8 +86,8 @@ func (s *Store) configure(sh *shard, svc *service, key ServiceKey, info ServiceI
 		}
 		s.setInfo(sh, svc, shown, m)
 	}
-	part := s.changeDurable(svc, m.At)
-	part.info, part.configured = &info, true
+	state := s.changeDurable(svc, m.At)
+	state.info, state.configured = &info, true
 }
 
 func (s *Store) setInfo(sh *shard, svc *service, info *ServiceInfo, m Meta) {
@@ -140,8 +140,8 @@ func (s *Store) configureCluster(sh *shard, key ServiceKey, cluster *Cluster, m 
 	if svc == nil {
 		svc = s.newService(sh, key, s.blank[KindAny], m)
 	}
-	part := s.changeDurable(svc, m.At)
-	part.clusters, part.configured = withCluster(part.clusters, cluster), true
+	state := s.changeDurable(svc, m.At)
+	state.clusters, state.configured = withCluster(state.clusters, cluster), true
 	svc.clusters = withCluster(svc.clusters, cluster)
 	s.emit(sh, Event{
 		Kind: ClusterUpdated, At: m.At, Cause: m.Cause, Service: svc.key,
@@ -153,7 +153,7 @@ func (s *Store) configureCluster(sh *shard, key ServiceKey, cluster *Cluster, m 
 // persistent instances. If it has ephemeral instances, they and the service stay.
 func (s *Store) removeDurable(sh *shard, svc *service, m Meta) {
 	for _, r := range slices.Clone(svc.records) {
-		if h := r.ownershipOf(OwnerDurable); h != nil {
+		if h := r.ownershipOfKind(OwnerDurable); h != nil {
 			s.release(sh, r, m, h.owner())
 		}
 	}

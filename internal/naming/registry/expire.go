@@ -54,7 +54,7 @@ func (s *Store) Expire(at command.Instant) Due {
 		}
 		s.cleanEmptied(sh, at)
 		sh.prune(at, s.cfg.OverrideMemory)
-		due = sh.lapsedOverrides(due, at, s.cfg.OverrideMemory)
+		due = sh.expiredOverrides(due, at, s.cfg.OverrideMemory)
 		sh.mu.Unlock()
 	}
 	return due
@@ -63,7 +63,7 @@ func (s *Store) Expire(at command.Instant) Due {
 // due returns when the HTTP owner of r becomes unhealthy or is removed if it sends no
 // further beat. ok is false when neither will happen.
 func (s *Store) due(r *record) (due time.Duration, ok bool) {
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil || r.inst.Marked {
 		return 0, false
 	}
@@ -89,7 +89,7 @@ func (s *Store) scheduleCheck(sh *shard, r *record) {
 // checkLease marks the HTTP owner of r unhealthy, or removes it, if it is silent for too
 // long. Otherwise it schedules the next check.
 func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil || r.inst.Marked {
 		return
 	}
@@ -171,7 +171,7 @@ func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 func (svc *service) silent(now time.Duration) (silent, beating int, shortest time.Duration) {
 	shortest = maxBeatTime
 	for _, r := range svc.records {
-		if r.ownershipOf(OwnerHTTP) == nil || r.inst.Marked {
+		if r.ownershipOfKind(OwnerHTTP) == nil || r.inst.Marked {
 			continue
 		}
 		beating++
@@ -236,9 +236,9 @@ func (s *Store) cleanEmptied(sh *shard, at command.Instant) {
 	}
 }
 
-// lapsedOverrides appends commands that end the overrides whose instance is gone for
+// expiredOverrides appends commands that end the overrides whose instance is gone for
 // longer than memory.
-func (sh *shard) lapsedOverrides(due Due, at command.Instant, memory time.Duration) Due {
+func (sh *shard) expiredOverrides(due Due, at command.Instant, memory time.Duration) Due {
 	for svc, overs := range sh.overlays {
 		for key, o := range overs {
 			if o.goneAt == present || at.Lease-o.goneAt < memory {

@@ -125,7 +125,7 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 	}
 	beating := int32(0)
 	for _, r := range svc.records {
-		if r.ownershipOf(OwnerHTTP) != nil {
+		if r.ownershipOfKind(OwnerHTTP) != nil {
 			beating++
 		}
 	}
@@ -193,7 +193,7 @@ func checkWheel(t reporter, s *Store, sh *shard) {
 			due, waits := s.due(r)
 			if waits && svc.brake != nil {
 				due = max(due, svc.brake.until)
-				if r.ownershipOf(OwnerHTTP).healthy {
+				if r.ownershipOfKind(OwnerHTTP).healthy {
 					timeout, _ := r.inst.Lease()
 					due = min(due, time.Duration(r.lastBeat.Load())+timeout)
 				}

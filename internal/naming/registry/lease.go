@@ -26,7 +26,7 @@ func (c *ExpireLease) apply(s *Store) (Result, error) {
 	if r == nil {
 		return Result{}, nil
 	}
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	switch {
 	case h == nil || h.changed() != c.Changed:
 	case c.Remove:
@@ -94,7 +94,7 @@ func (s *Store) Overdue(at command.Instant) Overdue {
 		}
 		s.overdueServices(sh, at, &due)
 		sh.prune(at, s.cfg.OverrideMemory)
-		for _, c := range sh.lapsedOverrides(nil, at, s.cfg.OverrideMemory) {
+		for _, c := range sh.expiredOverrides(nil, at, s.cfg.OverrideMemory) {
 			due.Others = append(due.Others, &c)
 		}
 		sh.mu.Unlock()
@@ -125,7 +125,7 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 	if r == nil || r.inst.Marked {
 		return nil
 	}
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		return nil
 	}
@@ -212,7 +212,7 @@ func (s *Store) LeaseState(l Lease) (state LeaseState, ok bool) {
 	if r == nil {
 		return state, false
 	}
-	h := r.ownershipOf(OwnerHTTP)
+	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		return state, false
 	}

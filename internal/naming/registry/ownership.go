@@ -38,7 +38,7 @@ func (s *Store) EachBeating(visit func(Ownership)) {
 			return
 		}
 		for _, r := range svc.records {
-			if h := r.ownershipOf(OwnerHTTP); h != nil {
+			if h := r.ownershipOfKind(OwnerHTTP); h != nil {
 				visit(s.describe(r, h))
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestEachHolding(t *testing.T) {
+func TestEachOwnership(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("c1")
 	w.register(httpOwner, at("10.0.0.1", 80))
@@ -30,7 +30,7 @@ func TestEachHolding(t *testing.T) {
 		"orders 10.0.0.2 durable 0s", "other 10.0.0.1 http 3s",
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("holdings:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("ownerships:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 

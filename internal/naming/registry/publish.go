@@ -97,7 +97,7 @@ func (c *Publish) finish(s *Store, sh *shard, client *client, batch []Instance, 
 // shard's lock.
 func (c *Publish) release(s *Store, sh *shard, r *record, res *Result) {
 	owner := c.owner()
-	if h := r.holding(owner); h != nil {
+	if h := r.ownershipOf(owner); h != nil {
 		res.Released = append(res.Released, h.base)
 		s.release(sh, r, c.Meta, owner)
 	}

@@ -114,8 +114,8 @@ func (r *record) key() InstanceKey {
 	return InstanceKey{IP: r.address(), Port: r.inst.Port, Cluster: r.inst.Cluster}
 }
 
-// holding returns the registration of owner, nil when it has none.
-func (r *record) holding(o Owner) *ownership {
+// ownershipOf returns the registration of owner, nil when it has none.
+func (r *record) ownershipOf(o Owner) *ownership {
 	if r.top.of(o) {
 		return &r.top
 	}
@@ -128,8 +128,8 @@ func (r *record) holding(o Owner) *ownership {
 	return nil
 }
 
-// ownershipOf returns the latest registration of a kind, nil when there is none.
-func (r *record) ownershipOf(kind OwnerKind) *ownership {
+// ownershipOfKind returns the latest registration of a kind, nil when there is none.
+func (r *record) ownershipOfKind(kind OwnerKind) *ownership {
 	if r.top.kind == kind {
 		return &r.top
 	}

@@ -148,7 +148,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 	s.declareKind(svc, c.Kind)
 	i, known := svc.index(key)
 	if h.kind == OwnerDurable {
-		s.addDurable(svc, c, known && svc.records[i].ownershipOf(OwnerDurable) != nil)
+		s.addDurable(svc, c, known && svc.records[i].ownershipOfKind(OwnerDurable) != nil)
 	}
 	if known {
 		s.renew(sh, svc.records[i], key, h, c)
@@ -205,7 +205,7 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 // renew registers an instance that exists, for a known or another owner.
 func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Register) {
 	kind, known := OwnerAdded, r.top.base
-	if before := r.holding(c.Owner); before != nil {
+	if before := r.ownershipOf(c.Owner); before != nil {
 		kind, known = InstanceUpdated, before.base
 		if !c.TakeHealth {
 			h.healthy = before.healthy
@@ -317,7 +317,7 @@ func (svc *service) serial(c *Register) int32 {
 func (svc *service) durableSerial(c *Register) int32 {
 	key := c.Instance.Key().identity()
 	if r := svc.find(key); r != nil {
-		if h := r.ownershipOf(OwnerDurable); h != nil {
+		if h := r.ownershipOfKind(OwnerDurable); h != nil {
 			return h.base.Serial
 		}
 	}
@@ -326,7 +326,7 @@ func (svc *service) durableSerial(c *Register) int32 {
 		return 0
 	}
 	return svc.freeSerial(serial, func(r *record) int32 {
-		if h := r.ownershipOf(OwnerDurable); h != nil {
+		if h := r.ownershipOfKind(OwnerDurable); h != nil {
 			return h.base.Serial
 		}
 		return 0
@@ -415,7 +415,7 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 		sh.rememberDeregistered(c, r)
 	}
 	switch {
-	case r != nil && r.holding(c.Owner) != nil:
+	case r != nil && r.ownershipOf(c.Owner) != nil:
 		s.release(sh, r, c.Meta, c.Owner)
 	case svc != nil && r == nil && c.Owner.Kind == OwnerHTTP:
 		s.emitAbsent(sh, InstanceRenewed, svc.key, c.Instance.clone(), c.Meta)
@@ -437,7 +437,7 @@ func (sh *shard) rememberDeregistered(c *Deregister, r *record) {
 
 // release removes an owner, and the instance with its last owner.
 func (s *Store) release(sh *shard, r *record, m Meta, owner Owner) {
-	if h := r.holding(owner); h.client != nil {
+	if h := r.ownershipOf(owner); h.client != nil {
 		h.client.removeRecord(r, h.number)
 	}
 	r.svc.countOwner(owner.Kind, -1)

@@ -61,7 +61,7 @@ func (s *Store) Registration(p RegistrationKey) (r Registration, ok bool) {
 	if rec == nil {
 		return r, false
 	}
-	h := rec.holding(p.owner())
+	h := rec.ownershipOf(p.owner())
 	if h == nil {
 		return r, false
 	}
@@ -155,11 +155,11 @@ func (s *Store) Replicated(committed map[RegistrationKey]*Registration, left []L
 		delete(rest, svc.key)
 		held.end()
 	})
-	for key, parts := range rest { // the service is shown nowhere here
+	for key, registrations := range rest { // the service is shown nowhere here
 		svc := &service{key: key, info: s.blank[KindAny]}
 		shown = append(shown, entry{Shown: svc.shown()})
 		held.begin(svc)
-		for _, h := range parts {
+		for _, h := range registrations {
 			held.add(&h)
 		}
 		held.end()
@@ -225,15 +225,15 @@ func (snap *Snapshot) Left() []Left {
 
 // Registrations returns all registrations in the snapshot.
 func (snap *Snapshot) Registrations() map[RegistrationKey]*Registration {
-	parts := map[RegistrationKey]*Registration{}
+	registrations := map[RegistrationKey]*Registration{}
 	for _, e := range snap.entries {
 		if e.Instance != nil {
 			r := Registration{Owner: e.Instance.Owner, Instance: *e.Instance.Instance, Changed: e.Instance.Changed}
 			r.Instance.Healthy = e.Instance.Healthy
-			parts[registrationKey(e.Instance.ServiceKey, r.Instance.Key(), r.Owner)] = &r
+			registrations[registrationKey(e.Instance.ServiceKey, r.Instance.Key(), r.Owner)] = &r
 		}
 	}
-	return parts
+	return registrations
 }
 
 // shown returns the visible state of a service without its instances.
@@ -273,11 +273,11 @@ type reconciler struct {
 	meta  Meta
 	keep  func(RegistrationKey) bool // registrations that must not be changed
 
-	parts     map[RegistrationKey]bool
-	durable   map[ServiceKey]bool // services with durable data
-	shown     map[ServiceKey]bool
-	overrides map[ServiceKey]map[InstanceKey]bool
-	names     map[string]Namespace
+	registrations map[RegistrationKey]bool
+	durable       map[ServiceKey]bool // services with durable data
+	shown         map[ServiceKey]bool
+	overrides     map[ServiceKey]map[InstanceKey]bool
+	names         map[string]Namespace
 }
 
 // Reconcile changes the store to match a snapshot of a cluster. It changes only what
@@ -285,7 +285,7 @@ type reconciler struct {
 // changes. Registrations for which keep returns true are not changed.
 func (s *Store) Reconcile(snap *Snapshot, keep func(RegistrationKey) bool, m Meta) {
 	r := &reconciler{
-		store: s, meta: m, keep: keep, parts: map[RegistrationKey]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
+		store: s, meta: m, keep: keep, registrations: map[RegistrationKey]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
 		overrides: map[ServiceKey]map[InstanceKey]bool{}, names: map[string]Namespace{},
 	}
 	for i := range snap.entries {
@@ -324,7 +324,7 @@ func (r *reconciler) entry(e *entry) {
 		r.durable[e.Service.ServiceKey], r.shown[e.Service.ServiceKey] = true, true
 		r.service(e)
 	case e.Instance != nil:
-		r.part(e)
+		r.registration(e)
 	case e.Override != nil:
 		r.override(e)
 	case e.Shown != nil:
@@ -359,11 +359,11 @@ func (d *durableState) equals(e *serviceEntry) bool {
 		(len(d.clusters) == 0 || reflect.DeepEqual(d.clusters, e.Clusters))
 }
 
-// part loads a registration if it differs.
-func (r *reconciler) part(e *entry) {
+// registration loads a registration if it differs.
+func (r *reconciler) registration(e *entry) {
 	i := e.Instance
 	p := registrationKey(i.ServiceKey, i.Instance.Key(), i.Owner)
-	r.parts[p] = true
+	r.registrations[p] = true
 	if r.keep(p) {
 		return
 	}
@@ -406,7 +406,7 @@ func (r *reconciler) removeOthers(sh *shard) {
 		for _, rec := range slices.Clone(svc.records) {
 			for _, h := range append(slices.Clone(rec.below()), rec.top) {
 				owner := h.owner()
-				if p := registrationKey(svc.key, rec.key(), owner); !r.parts[p] && !r.keep(p) {
+				if p := registrationKey(svc.key, rec.key(), owner); !r.registrations[p] && !r.keep(p) {
 					r.store.release(sh, rec, r.meta, owner)
 				}
 			}

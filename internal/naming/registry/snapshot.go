@@ -90,7 +90,7 @@ func (s *Store) captureDurable(blank bool) func(io.Writer) error {
 	s.eachService(func(svc *service) {
 		held.begin(svc)
 		for _, r := range svc.records {
-			if h := r.ownershipOf(OwnerDurable); h != nil {
+			if h := r.ownershipOfKind(OwnerDurable); h != nil {
 				held.add(h)
 			}
 		}
@@ -221,9 +221,9 @@ func (s *Store) eachService(f func(*service)) {
 }
 
 func (svc *service) entry() *serviceEntry {
-	part := svc.durable
+	state := svc.durable
 	return &serviceEntry{
-		ServiceKey: svc.key, Info: part.info, Clusters: part.clusters, Revision: part.revision, Kept: part.configured,
+		ServiceKey: svc.key, Info: state.info, Clusters: state.clusters, Revision: state.revision, Kept: state.configured,
 	}
 }
 
@@ -469,7 +469,7 @@ func (s *Store) ReviveDurable(m Meta) {
 // unhealthyDurable returns the persistent instances that are unhealthy.
 func (svc *service) unhealthyDurable() (keys []InstanceKey) {
 	for _, r := range svc.records {
-		if h := r.ownershipOf(OwnerDurable); h != nil && !h.healthy {
+		if h := r.ownershipOfKind(OwnerDurable); h != nil && !h.healthy {
 			keys = append(keys, r.inst.Key())
 		}
 	}

@@ -183,7 +183,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 		for _, h := range r.below() {
 			st.Owners = append(st.Owners, s.holder(&h))
 		}
-		if r.ownershipOf(OwnerHTTP) != nil {
+		if r.ownershipOfKind(OwnerHTTP) != nil {
 			st.SinceBeat = r.silence(now.Lease)
 		}
 		if o := sh.overlay(key, r.key()); o != nil {
@@ -266,7 +266,7 @@ func (s *Store) HasOwner(key ServiceKey, instance InstanceKey, kind OwnerKind) b
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	r := sh.services[key].find(instance.identity())
-	return r != nil && r.ownershipOf(kind) != nil
+	return r != nil && r.ownershipOfKind(kind) != nil
 }
 
 // Find returns an instance, nil when it is not in the view.

@@ -11,7 +11,7 @@ import (
 // BenchmarkEmit emits events while the writer runs.
 func BenchmarkEmit(b *testing.B) {
 	b.Run("registration/memory only", func(b *testing.B) {
-		h := newTestLedger(b, DefaultConfig(""), 0)
+		h := newTestLog(b, DefaultConfig(""), 0)
 		e := registration(70_000)
 		b.ReportAllocs()
 		for b.Loop() {
@@ -28,7 +28,7 @@ func BenchmarkEmit(b *testing.B) {
 				name = bb.name + "/parallel"
 			}
 			b.Run(name, func(b *testing.B) {
-				h := newTestLedger(b, DefaultConfig(b.TempDir()), 0).run(b)
+				h := newTestLog(b, DefaultConfig(b.TempDir()), 0).run(b)
 				h.SetRecoveryFloor(1 << 60) // so that old segments are deleted
 				b.ReportAllocs()
 				if parallel {
@@ -54,7 +54,7 @@ func filled(b *testing.B, n int) Config {
 	b.Helper()
 	cfg := DefaultConfig(b.TempDir())
 	cfg.BacklogBytes = maxBacklog
-	h := newTestLedger(b, cfg, 0).run(b)
+	h := newTestLog(b, cfg, 0).run(b)
 	h.emit(n)
 	if err := h.stop(); err != nil {
 		b.Fatal(err)
@@ -65,7 +65,7 @@ func filled(b *testing.B, n int) Config {
 // BenchmarkQuery looks for one instance among 100,000 registrations.
 func BenchmarkQuery(b *testing.B) {
 	const records = 100_000
-	h := newTestLedger(b, filled(b, records), 0)
+	h := newTestLog(b, filled(b, records), 0)
 	for _, bb := range []struct {
 		name string
 		f    Filter
@@ -91,7 +91,7 @@ func BenchmarkQuery(b *testing.B) {
 // BenchmarkReplay reads 100,000 registrations.
 func BenchmarkReplay(b *testing.B) {
 	const records = 100_000
-	h := newTestLedger(b, filled(b, records), 0)
+	h := newTestLog(b, filled(b, records), 0)
 	b.ReportAllocs()
 	for b.Loop() {
 		sum, err := h.Replay(b.Context(), 0, func(*Record) error { return nil })
@@ -110,7 +110,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 	put(b, cfg.Dir, 1, content)
 	for b.Loop() {
-		newTestLedger(b, cfg, 0)
+		newTestLog(b, cfg, 0)
 	}
 }
 

@@ -32,7 +32,7 @@ const (
 // DefaultConfig keeps up to a week or 256 MiB of history in dir, whichever is less.
 //
 // The backlog holds several seconds of records at the highest registration rate of one
-// core, in case the disk stalls. docs/decisions/0004-ledger.md has the measurements behind
+// core, in case the disk stalls. docs/decisions/0004-history.md has the measurements behind
 // the sizes.
 func DefaultConfig(dir string) Config {
 	return Config{

@@ -43,7 +43,7 @@ func TestIncompleteLastLine(t *testing.T) {
 	lastLine := bytes.LastIndexByte(content[:len(content)-1], '\n') + 1
 	for cut := lastLine; cut <= len(content); cut++ {
 		put(t, cfg.Dir, 1, content[:cut])
-		h := newTestLedger(t, cfg, 0)
+		h := newTestLog(t, cfg, 0)
 		want, torn := uint64(records), 0
 		if cut < len(content)-1 { // a line that lacks only its newline is repaired
 			want--
@@ -59,7 +59,7 @@ func TestIncompleteLastLine(t *testing.T) {
 		if err := h.run(t).stop(); err != nil {
 			t.Fatal(err)
 		}
-		again := newTestLedger(t, cfg, 0).replayed(t, 0)
+		again := newTestLog(t, cfg, 0).replayed(t, 0)
 		if again.Records != want+3 || again.Damaged != 0 || again.Missing != 0 {
 			t.Fatalf("cut to %d, next start: %+v", cut, again.Replayed)
 		}
@@ -72,14 +72,14 @@ func TestIncompleteHeader(t *testing.T) {
 	for cut := range len(header) + 1 {
 		cfg, _ := written(t, 3)
 		put(t, cfg.Dir, 4, header[:cut])
-		h := newTestLedger(t, cfg, 0)
+		h := newTestLog(t, cfg, 0)
 		if r := h.replayed(t, 0); r.Records != 4 || r.Damaged != 0 || r.Missing != 0 {
 			t.Fatalf("cut to %d: %+v", cut, r.Replayed)
 		}
 		if err := h.run(t).stop(); err != nil {
 			t.Fatal(err)
 		}
-		if r := newTestLedger(t, cfg, 0).replayed(t, 0); r.Records != 6 || r.Damaged != 0 || r.Missing != 0 {
+		if r := newTestLog(t, cfg, 0).replayed(t, 0); r.Records != 6 || r.Damaged != 0 || r.Missing != 0 {
 			t.Fatalf("cut to %d, next start: %+v", cut, r.Replayed)
 		}
 	}
@@ -123,7 +123,7 @@ func TestDamage(t *testing.T) {
 					next := appendRecord(header(time.Now()), records+1, registration(1), 0)
 					put(t, cfg.Dir, records+1, next)
 				}
-				h := newTestLedger(t, cfg, 0)
+				h := newTestLog(t, cfg, 0)
 				for range 2 {
 					r := h.replayed(t, 0)
 					if r.Damaged != tt.damaged || r.Missing != uint64(tt.missing) || r.Records < uint64(records-tt.missing) {
@@ -156,7 +156,7 @@ func TestAnyByteDamaged(t *testing.T) {
 		b := bytes.Clone(content)
 		b[at] ^= 0x08
 		put(t, cfg.Dir, 1, b)
-		h := newTestLedger(t, cfg, 0)
+		h := newTestLog(t, cfg, 0)
 		r := h.replayed(t, 0)
 		counted := r.Damaged > 0 || h.logs.count("incomplete line") > 0
 		if r.Records < records-1 || r.Records < records+1 && !counted {
@@ -169,7 +169,7 @@ func TestAnyByteDamaged(t *testing.T) {
 func TestZeroedTail(t *testing.T) {
 	cfg, content := written(t, 5)
 	put(t, cfg.Dir, 1, append(content, make([]byte, 4096)...))
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	if r := h.replayed(t, 0); r.Records != 6 || r.Damaged != 0 {
 		t.Errorf("replay: %+v", r.Replayed)
 	}
@@ -213,8 +213,8 @@ func TestOpenRefuses(t *testing.T) {
 
 func TestOtherFilesAreNotChanged(t *testing.T) {
 	cfg, _ := written(t, 2)
-	foreign := []string{"history-x.ndjson", "history-00000000000000000009.ndjson.bak", "notes.txt"}
-	for _, name := range foreign {
+	unrelated := []string{"history-x.ndjson", "history-00000000000000000009.ndjson.bak", "notes.txt"}
+	for _, name := range unrelated {
 		if err := os.WriteFile(filepath.Join(cfg.Dir, name), []byte("mine"), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -222,11 +222,11 @@ func TestOtherFilesAreNotChanged(t *testing.T) {
 	if err := os.Mkdir(segmentPath(cfg.Dir, 7), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	if r := h.replayed(t, 0); r.Records != 3 || r.Damaged != 0 {
 		t.Errorf("replay: %+v", r.Replayed)
 	}
-	for _, name := range foreign {
+	for _, name := range unrelated {
 		if got, err := os.ReadFile(filepath.Join(cfg.Dir, name)); err != nil || string(got) != "mine" {
 			t.Errorf("%s was changed: %q, %v", name, got, err)
 		}
@@ -266,7 +266,7 @@ func TestSequenceNumbersGrow(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			h := newTestLedger(t, cfg, tt.floor)
+			h := newTestLog(t, cfg, tt.floor)
 			if got := h.LastSeq(); got != tt.want {
 				t.Errorf("first sequence number %d, want %d", got, tt.want)
 			}

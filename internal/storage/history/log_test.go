@@ -43,7 +43,7 @@ type testLog struct {
 	stop func() error // ends Run and returns its error
 }
 
-func newTestLedger(t testing.TB, cfg Config, floor uint64) *testLog {
+func newTestLog(t testing.TB, cfg Config, floor uint64) *testLog {
 	t.Helper()
 	h := &testLog{logs: &logs{}}
 	var err error
@@ -164,7 +164,7 @@ func TestConfigValidate(t *testing.T) {
 
 func TestRecordsSurviveAnOrderlyStop(t *testing.T) {
 	cfg := quick(t.TempDir())
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	h.emit(3)
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
@@ -173,7 +173,7 @@ func TestRecordsSurviveAnOrderlyStop(t *testing.T) {
 		t.Errorf("stats: %+v", s)
 	}
 
-	h = newTestLedger(t, cfg, 0)
+	h = newTestLog(t, cfg, 0)
 	got := kinds(h.all(t))
 	want := "1 history started (first start)\n2 registered\n3 registered\n4 registered\n5 history stopped\n" +
 		"6 history started (after an orderly stop)\n"
@@ -186,7 +186,7 @@ func TestRecordsSurviveAnOrderlyStop(t *testing.T) {
 }
 
 func TestRenewalsAreNotRecorded(t *testing.T) {
-	h := newTestLedger(t, quick(""), 0)
+	h := newTestLog(t, quick(""), 0)
 	e := registration(1)
 	e.Kind = registry.InstanceRenewed
 	h.Emit(e)
@@ -197,7 +197,7 @@ func TestRenewalsAreNotRecorded(t *testing.T) {
 
 func TestMemoryOnly(t *testing.T) {
 	cfg := quick("")
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	h.emit(1000)
 	s := h.Stats()
 	if s.MemoryBytes > cfg.MemoryBytes || s.Unwritten != 0 || s.Lost != 0 || s.DiskBytes != 0 {
@@ -221,7 +221,7 @@ func TestFlushInterval(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig(dir)
-		h := newTestLedger(t, cfg, 0).run(t)
+		h := newTestLog(t, cfg, 0).run(t)
 		synctest.Wait()
 		if s := h.Stats(); s.Written != 1 || s.Unwritten != 0 {
 			t.Errorf("the first record was not written at once: %+v", s)
@@ -335,7 +335,7 @@ func TestFullDisk(t *testing.T) {
 				cfg := quick(dir)
 				d := newDisk()
 				d.setRoom(room)
-				h := newTestLedger(t, cfg, 0)
+				h := newTestLog(t, cfg, 0)
 				h.files = d
 				h.run(t)
 				h.emit(20)
@@ -362,7 +362,7 @@ func TestFullDisk(t *testing.T) {
 				if err := h.stop(); err != nil {
 					t.Error(err)
 				}
-				h = newTestLedger(t, cfg, 0)
+				h = newTestLog(t, cfg, 0)
 				if r := h.replayed(t, 0); r.Records != 23 || r.Damaged+int(r.Missing) != 0 {
 					t.Errorf("after a restart: %+v", r.Replayed)
 				}
@@ -378,7 +378,7 @@ func TestFullDiskBeforeRotation(t *testing.T) {
 	cfg.MaxAge = time.Hour
 	synctest.Test(t, func(t *testing.T) {
 		d := newDisk()
-		h := newTestLedger(t, cfg, 0)
+		h := newTestLog(t, cfg, 0)
 		h.files = d
 		h.run(t)
 		h.emit(10)
@@ -392,7 +392,7 @@ func TestFullDiskBeforeRotation(t *testing.T) {
 		if err := h.stop(); err != nil {
 			t.Error(err)
 		}
-		h = newTestLedger(t, cfg, 0)
+		h = newTestLog(t, cfg, 0)
 		if r := h.replayed(t, 0); r.Records != 23 || r.Damaged+int(r.Missing+r.Lost) != 0 {
 			t.Errorf("after a restart: %+v", r.Replayed)
 		}
@@ -402,7 +402,7 @@ func TestFullDiskBeforeRotation(t *testing.T) {
 func TestStopOnAFullDisk(t *testing.T) {
 	d := newDisk()
 	d.setRoom(0)
-	h := newTestLedger(t, quick(t.TempDir()), 0)
+	h := newTestLog(t, quick(t.TempDir()), 0)
 	h.files = d
 	h.run(t)
 	if err := h.stop(); !errors.Is(err, syscall.ENOSPC) {
@@ -415,7 +415,7 @@ func TestStopOnAFullDisk(t *testing.T) {
 func TestBacklogOverflow(t *testing.T) {
 	cfg := quick(t.TempDir())
 	d := newDisk()
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	h.files = d
 	h.run(t)
 	h.waitFor(t, "first flush", func(s Stats) bool { return s.Written == 1 })
@@ -448,7 +448,7 @@ func TestBacklogOverflow(t *testing.T) {
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
 	}
-	r := newTestLedger(t, cfg, 0).replayed(t, 0)
+	r := newTestLog(t, cfg, 0).replayed(t, 0)
 	if r.Lost != s.Lost || r.Missing != 0 || r.LastSeq != s.LastSeq+2 { // stop and start
 		t.Errorf("replay: %+v, stats were %+v", r.Replayed, s)
 	}
@@ -470,7 +470,7 @@ func TestBacklogOverflow(t *testing.T) {
 func TestDeletedSegment(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		h := newTestLedger(t, quick(dir), 0).run(t)
+		h := newTestLog(t, quick(dir), 0).run(t)
 		h.emit(5)
 		time.Sleep(time.Second)
 		if err := os.Remove(h.newestSegment().path); err != nil {
@@ -481,7 +481,7 @@ func TestDeletedSegment(t *testing.T) {
 		if err := h.stop(); err != nil {
 			t.Fatal(err)
 		}
-		r := newTestLedger(t, quick(dir), 0).replayed(t, 6)
+		r := newTestLog(t, quick(dir), 0).replayed(t, 6)
 		if r.Records != 7 || r.Missing != 0 {
 			t.Errorf("replay: %+v", r.Replayed)
 		}
@@ -491,7 +491,7 @@ func TestDeletedSegment(t *testing.T) {
 func TestConcurrentEmitAndQuery(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	var emitters sync.WaitGroup
 	for range 4 {
 		emitters.Go(func() { h.emit(2000) })
@@ -522,7 +522,7 @@ func TestConcurrentEmitAndQuery(t *testing.T) {
 		t.Fatal(err)
 	}
 	stats := h.Stats()
-	r := newTestLedger(t, cfg, stats.RecoveryFloor).replayed(t, stats.RecoveryFloor)
+	r := newTestLog(t, cfg, stats.RecoveryFloor).replayed(t, stats.RecoveryFloor)
 	if want := stats.LastSeq - stats.RecoveryFloor + 1; r.Records != want || r.Missing+r.Lost != 0 || r.Damaged != 0 {
 		t.Errorf("replay: %+v, want %d records", r.Replayed, want)
 	}

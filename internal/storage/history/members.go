@@ -8,7 +8,7 @@ import (
 
 // members iterates over the members of a JSON object. It accepts the output of this
 // package's encoder and unknown members. A general JSON parser took three quarters of the
-// replay time; see docs/decisions/0004-ledger.md.
+// replay time; see docs/decisions/0004-history.md.
 type members struct {
 	rest string // what follows the last member
 	key  string // as it is in the text, without quotes

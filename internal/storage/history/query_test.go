@@ -85,7 +85,7 @@ func TestQuery(t *testing.T) {
 	}
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 1 << 20
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	mixed(h, 400)
 	h.waitFor(t, "flush", func(s Stats) bool { return s.Unwritten == 0 })
 	everything := h.all(t)
@@ -134,7 +134,7 @@ func (h *testLog) pages(t testing.TB, f Filter) (all []Record) {
 }
 
 func TestQueryIPv6(t *testing.T) {
-	h := newTestLedger(t, quick(""), 0)
+	h := newTestLog(t, quick(""), 0)
 	for _, ip := range []string{"2001:db8::1", "[2001:DB8:0::1]", "::ffff:a00:4", "10.0.0.4", "h.example"} {
 		e := registration(1)
 		e.Instance.IP = ip
@@ -152,7 +152,7 @@ func TestQueryIPv6(t *testing.T) {
 func TestQueryShowsGaps(t *testing.T) {
 	cfg, content := written(t, 3)
 	put(t, cfg.Dir, 1, append(content, lostPiece(4, 9).data...))
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	for _, tt := range []struct {
 		f    Filter
 		want bool
@@ -178,7 +178,7 @@ func TestQueryShowsGaps(t *testing.T) {
 func TestQueryLimits(t *testing.T) {
 	cfg := quick("")
 	cfg.MemoryBytes, cfg.BacklogBytes = 8<<20, 8<<20
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	h.emit(MaxLimit + 100)
 	for limit, want := range map[int]int{-1: DefaultLimit, 0: DefaultLimit, 1: 1, MaxLimit + 1: MaxLimit} {
 		page, err := h.Query(t.Context(), Filter{Limit: limit})
@@ -191,7 +191,7 @@ func TestQueryLimits(t *testing.T) {
 // A scan stops when it has read its budget, and the next one continues from there.
 func TestScanBudget(t *testing.T) {
 	cfg, _ := written(t, 2000)
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	for _, backwards := range []bool{true, false} {
 		var seen []uint64
 		s := scan{before: 1 << 62, since: -1 << 62, until: 1 << 62, backwards: backwards, budget: blockBytes}
@@ -229,7 +229,7 @@ func TestScanBudget(t *testing.T) {
 func TestTimesOfSegments(t *testing.T) {
 	cfg, _ := written(t, 100)
 	put(t, cfg.Dir, 101, appendRecord(header(time.Now()), 101, registration(101), 0))
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	for i, want := range []bool{true, false} {
 		end, err := h.scan(t.Context(), scan{
 			before: 1 << 62, since: time.Now().UnixMilli(), until: 1 << 62, backwards: true, budget: 1 << 62,
@@ -243,7 +243,7 @@ func TestTimesOfSegments(t *testing.T) {
 
 func TestQueryCancelled(t *testing.T) {
 	cfg, _ := written(t, 10)
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := h.Query(ctx, Filter{}); !errors.Is(err, context.Canceled) {

@@ -8,7 +8,7 @@ import (
 
 func TestReplayFrom(t *testing.T) {
 	cfg, _ := written(t, 50)
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	r := h.replayed(t, 30)
 	if r.Records != 21 || r.records[0].Seq != 31 || r.LastSeq != h.LastSeq() {
 		t.Errorf("got %+v, first %d", r.Replayed, r.records[0].Seq)
@@ -23,7 +23,7 @@ func TestReplayFrom(t *testing.T) {
 
 func TestReplayStops(t *testing.T) {
 	cfg, _ := written(t, 50)
-	h := newTestLedger(t, cfg, 0)
+	h := newTestLog(t, cfg, 0)
 	enough := errors.New("enough")
 	n := 0
 	r, err := h.Replay(t.Context(), 0, func(*Record) error {
@@ -41,7 +41,7 @@ func TestReplayStops(t *testing.T) {
 func TestReplayMissing(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	h.emit(300)
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestReplayMissing(t *testing.T) {
 	if err := os.Remove(gone.path); err != nil {
 		t.Fatal(err)
 	}
-	h = newTestLedger(t, cfg, 0)
+	h = newTestLog(t, cfg, 0)
 	want := gone.last - gone.first + 1
 	if r := h.replayed(t, 0); r.Missing != want || r.Records != 303-want {
 		t.Errorf("in the middle: %+v, want %d missing", r.Replayed, want)

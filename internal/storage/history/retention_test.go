@@ -26,7 +26,7 @@ func files(t testing.TB, dir string) (sizes []int64) {
 func TestRotation(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	h.emit(500)
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestRotation(t *testing.T) {
 	if s := h.Stats(); s.Segments != len(sizes) || s.DiskBytes != total {
 		t.Errorf("stats say %d segments and %d bytes, there are %d and %d", s.Segments, s.DiskBytes, len(sizes), total)
 	}
-	h = newTestLedger(t, cfg, 0)
+	h = newTestLog(t, cfg, 0)
 	if r := h.replayed(t, 0); r.Records != 503 || r.Missing != 0 {
 		t.Errorf("replay: %+v", r.Replayed)
 	}
@@ -61,7 +61,7 @@ func TestRotation(t *testing.T) {
 func TestHugeRecord(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 	h.emit(3)
 	huge := registration(3)
 	huge.Detail = string(make([]byte, 200<<10)) // six bytes each when encoded
@@ -70,7 +70,7 @@ func TestHugeRecord(t *testing.T) {
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
 	}
-	h = newTestLedger(t, cfg, 0)
+	h = newTestLog(t, cfg, 0)
 	r := h.replayed(t, 0)
 	if r.Records != 10 || r.Damaged != 0 || r.records[4].Event.Detail != huge.Detail {
 		t.Errorf("replay: %+v", r.Replayed)
@@ -88,7 +88,7 @@ func TestTotalSize(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
 	cfg.TotalBytes = 4 * cfg.SegmentBytes
-	h := newTestLedger(t, cfg, 0).run(t)
+	h := newTestLog(t, cfg, 0).run(t)
 
 	// Without a snapshot, no segment is deleted.
 	h.emit(500)
@@ -128,7 +128,7 @@ func TestAge(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quick(dir)
-		h := newTestLedger(t, cfg, 0).run(t)
+		h := newTestLog(t, cfg, 0).run(t)
 		const day = 24 * time.Hour
 		for range 14 {
 			h.emit(1)
@@ -157,12 +157,12 @@ func TestAgeAfterARestart(t *testing.T) {
 	if err := os.Chtimes(segmentPath(cfg.Dir, 1), long, long); err != nil {
 		t.Fatal(err)
 	}
-	h := newTestLedger(t, cfg, 3).run(t)
+	h := newTestLog(t, cfg, 3).run(t)
 	h.waitFor(t, "a new segment in its place", func(s Stats) bool { return s.Written == 1 })
 	if err := h.stop(); err != nil {
 		t.Fatal(err)
 	}
-	if got := newTestLedger(t, cfg, 3).all(t); got[0].Event.Kind != Started {
+	if got := newTestLog(t, cfg, 3).all(t); got[0].Event.Kind != Started {
 		t.Errorf("the history begins with %+v", got[0])
 	}
 }

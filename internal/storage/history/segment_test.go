@@ -61,7 +61,7 @@ func FuzzOpen(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		cfg := quick(t.TempDir())
 		put(t, cfg.Dir, 1, content)
-		h := newTestLedger(t, cfg, 0)
+		h := newTestLog(t, cfg, 0)
 		var last uint64
 		for _, r := range h.all(t) {
 			if r.Seq <= last {

@@ -396,8 +396,8 @@ func TestMissingRecord(t *testing.T) {
 // TestDamagedSnapshot checks that the server starts with a damaged snapshot: it renames the
 // file, logs the new name, and restores the instances from the history.
 func TestDamagedSnapshot(t *testing.T) {
-	home := t.TempDir()
-	sound := soundSnapshot(t, home)
+	original := t.TempDir()
+	sound := soundSnapshot(t, original)
 	for _, tt := range []struct {
 		name   string
 		damage func(file []byte) []byte
@@ -414,7 +414,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := filepath.Join(t.TempDir(), "copy")
-				if err := os.CopyFS(dir, os.DirFS(home)); err != nil {
+				if err := os.CopyFS(dir, os.DirFS(original)); err != nil {
 					t.Fatal(err)
 				}
 				damaged := tt.damage(slices.Clone(sound))

@@ -55,7 +55,7 @@ type rig struct {
 	dir   string
 	clock *handClock
 	logs  *strings.Builder // must not be read while a goroutine may log
-	stop  func() error     // stops the keeper, then the history, as a server does
+	stop  func() error     // stops the snapshotter, then the history, as a server does
 }
 
 var startTime = command.Instant{Wall: 1795996800000} // 2026-11-30T00:00:00Z
@@ -70,8 +70,8 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gate := &naming.EventRelay{}
-	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), gate), history, h.clock, nil, log)
+	relay := &naming.EventRelay{}
+	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), relay), history, h.clock, nil, log)
 	saved, err := h.Open()
 	if err != nil {
 		t.Fatal(err)
@@ -82,17 +82,17 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 	if err := saved.Restore(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	gate.Open(history)
+	relay.Open(history)
 	return h
 }
 
-// run starts the history and the keeper.
+// run starts the history and the snapshotter.
 func (h *rig) run() *rig {
 	h.t.Helper()
 	endHistory := start(h.history.Run)
-	endKeeper := start(h.Run)
+	stopSnapshotter := start(h.Run)
 	h.stop = sync.OnceValue(func() error {
-		err := endKeeper()
+		err := stopSnapshotter()
 		return errors.Join(err, endHistory())
 	})
 	h.t.Cleanup(func() { _ = h.stop() })

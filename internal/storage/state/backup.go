@@ -72,5 +72,5 @@ func (l *Log) removeOldReplaced() {
 // concurrent use.
 func (l *Log) Export(w io.Writer) error {
 	public := slices.DeleteFunc(slices.Clone(l.cfg.Domains), func(d Domain) bool { return d.Secret })
-	return public.capture(Machine.Backup)(w)
+	return public.capture(FSM.Backup)(w)
 }

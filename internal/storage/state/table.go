@@ -10,9 +10,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
-// Machine is the state machine of a domain. The contracts of its methods are those of
+// FSM is the state machine of a domain. The contracts of its methods are those of
 // [consensus.FSM].
-type Machine interface {
+type FSM interface {
 	// Apply executes one committed command.
 	Apply(data []byte, index uint64, at int64) command.Result
 	// Snapshot captures the state, and returns a function that writes it as lines of JSON.
@@ -25,8 +25,8 @@ type Machine interface {
 	Restore(r io.Reader) (install func(), err error)
 }
 
-// ComparableMachine is a [Machine] whose backups may differ between members that agree.
-type ComparableMachine interface {
+// ComparableFSM is a [FSM] whose backups may differ between members that agree.
+type ComparableFSM interface {
 	// Comparable is like Backup, without the data that may differ.
 	Comparable() func(io.Writer) error
 }
@@ -38,13 +38,13 @@ type Domain struct {
 	// Prefix begins the names of its commands, such as "auth/". It is empty for the last
 	// domain, which gets all other commands.
 	Prefix string
-	// Commands are the names of the commands that Machine can apply.
+	// Commands are the names of the commands that FSM can apply.
 	Commands []string
 	// NameOf returns the name of an encoded command. If it is nil, [command.Name] is used.
 	NameOf func(data []byte) string
 	// Secret leaves the domain out of [Log.Export].
-	Secret  bool
-	Machine Machine
+	Secret bool
+	FSM    FSM
 }
 
 // Table routes commands and snapshot sections to domains. It is the state machine of the log.
@@ -84,20 +84,20 @@ func (t Table) commands() consensus.Commands {
 
 // Apply implements [consensus.FSM]. It returns a [command.Result].
 func (t Table) Apply(data []byte, index uint64, at int64) any {
-	return t.domainOf(data).Machine.Apply(data, index, at)
+	return t.domainOf(data).FSM.Apply(data, index, at)
 }
 
 // Snapshot implements [consensus.FSM].
-func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(Machine.Snapshot), nil }
+func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(FSM.Snapshot), nil }
 
 // Backup implements [consensus.BackupFSM].
-func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(Machine.Backup), nil }
+func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(FSM.Backup), nil }
 
 // Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no section.
 func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 	current := make([]func(io.Writer) error, len(t))
 	for i, d := range t[:len(t)-1] { // the last section is never missing
-		current[i] = d.Machine.Backup()
+		current[i] = d.FSM.Backup()
 	}
 	return func(w io.Writer) error {
 		lines := bufio.NewReaderSize(backup, bufferSize)
@@ -121,10 +121,10 @@ func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 }
 
 // Comparable implements [consensus.ComparableFSM]. It uses the backup of each domain that is no
-// [ComparableMachine].
+// [ComparableFSM].
 func (t Table) Comparable() func(io.Writer) error {
-	return t.capture(func(m Machine) func(io.Writer) error {
-		if c, ok := m.(ComparableMachine); ok {
+	return t.capture(func(m FSM) func(io.Writer) error {
+		if c, ok := m.(ComparableFSM); ok {
 			return c.Comparable()
 		}
 		return m.Backup()
@@ -132,10 +132,10 @@ func (t Table) Comparable() func(io.Writer) error {
 }
 
 // capture captures the state of each domain, and returns a function that writes all sections.
-func (t Table) capture(of func(Machine) func(io.Writer) error) func(io.Writer) error {
+func (t Table) capture(of func(FSM) func(io.Writer) error) func(io.Writer) error {
 	writers := make([]func(io.Writer) error, len(t))
 	for i, d := range t {
-		writers[i] = of(d.Machine)
+		writers[i] = of(d.FSM)
 	}
 	return func(w io.Writer) error {
 		for i, write := range writers {
@@ -160,7 +160,7 @@ func (t Table) Restore(r io.Reader) (install func(), err error) {
 		if !found {
 			continue
 		}
-		install, err := d.Machine.Restore(section)
+		install, err := d.FSM.Restore(section)
 		if err != nil {
 			return nil, err
 		}

@@ -35,15 +35,15 @@ func (l *lines) Restore(r io.Reader) (func(), error) {
 
 func newTable(accounts, configs, rest string) Table {
 	return Table{
-		{Section: "accounts", Prefix: "auth/", Machine: &lines{"auth", accounts}},
-		{Section: "configs", Prefix: "config/", Machine: &lines{"configs", configs}},
-		{Machine: &lines{"naming", rest}},
+		{Section: "accounts", Prefix: "auth/", FSM: &lines{"auth", accounts}},
+		{Section: "configs", Prefix: "config/", FSM: &lines{"configs", configs}},
+		{FSM: &lines{"naming", rest}},
 	}
 }
 
 func textsOf(t Table) (texts [3]string) {
 	for i, d := range t {
-		texts[i] = d.Machine.(*lines).text
+		texts[i] = d.FSM.(*lines).text
 	}
 	return texts
 }

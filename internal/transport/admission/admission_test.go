@@ -10,7 +10,7 @@ const (
 	ofAddress = "too many connections from this address: at most 2"
 )
 
-func TestGate(t *testing.T) {
+func TestLimits(t *testing.T) {
 	g := New(2, 2)
 	here, there := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
 	from := func(ip netip.Addr) func() *Refusal { return func() *Refusal { return g.EnterFrom(ip) } }

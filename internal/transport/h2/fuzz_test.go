@@ -49,9 +49,9 @@ func (r *replay) Write(p []byte) (int, error) {
 func (r *replay) Close() error      { return nil }
 func (r *replay) CloseWrite() error { return nil }
 
-// ledger is a handler that counts the calls of Written, Ended and Closed that the transport must
+// callCounter is a handler that counts the calls of Written, Ended and Closed that the transport must
 // make.
-type ledger struct {
+type callCounter struct {
 	grpcconn.Handler
 	conn                         grpcconn.Conn
 	accepted, closed             atomic.Int64
@@ -59,26 +59,26 @@ type ledger struct {
 	receivedAfterEnd, nextAtOnce atomic.Bool
 }
 
-type ledgerStream struct {
+type countedStream struct {
 	grpcconn.Stream
-	of      *ledger
+	of      *callCounter
 	waiting atomic.Int64
 	inNext  atomic.Bool
 	over    atomic.Bool
 }
 
-func (*ledger) LargeCall() (string, int) { return "T", 1 << 20 }
+func (*callCounter) LargeCall() (string, int) { return "T", 1 << 20 }
 
-func (l *ledger) Accept(c grpcconn.Conn) grpcconn.Session {
+func (l *callCounter) Accept(c grpcconn.Conn) grpcconn.Session {
 	l.accepted.Add(1)
 	l.conn = c
 	return l
 }
 
-func (l *ledger) Closed(bool)                   { l.closed.Add(1) }
-func (l *ledger) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
+func (l *callCounter) Closed(bool)                   { l.closed.Add(1) }
+func (l *callCounter) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
 
-func (l *ledger) Answer(_ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
+func (l *callCounter) Answer(_ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
 	m.Type, m.Buf = "Echo", append(m.Buf, p.Body...)
 	l.owe(m)
 	if p.Type == "Close" {
@@ -87,20 +87,20 @@ func (l *ledger) Answer(_ context.Context, p *grpcv2.Payload, m *grpcconn.Messag
 }
 
 // owe makes the transport call Written for the message.
-func (l *ledger) owe(m *grpcconn.Message) {
+func (l *callCounter) owe(m *grpcconn.Message) {
 	l.given.Add(1)
 	m.Written = func() { l.taken.Add(1) }
 }
 
-func (l *ledger) Open(st grpcconn.Stream) grpcconn.Frames {
+func (l *callCounter) Open(st grpcconn.Stream) grpcconn.Frames {
 	l.opened.Add(1)
-	s := &ledgerStream{Stream: st, of: l}
+	s := &countedStream{Stream: st, of: l}
 	s.waiting.Store(1)
 	st.Wake()
 	return s
 }
 
-func (s *ledgerStream) Received(p *grpcv2.Payload) {
+func (s *countedStream) Received(p *grpcv2.Payload) {
 	if s.over.Load() {
 		s.of.receivedAfterEnd.Store(true)
 	}
@@ -108,7 +108,7 @@ func (s *ledgerStream) Received(p *grpcv2.Payload) {
 	s.Wake()
 }
 
-func (s *ledgerStream) Next(m *grpcconn.Message) bool {
+func (s *countedStream) Next(m *grpcconn.Message) bool {
 	if !s.inNext.CompareAndSwap(false, true) || s.over.Load() {
 		s.of.nextAtOnce.Store(true)
 	}
@@ -122,7 +122,7 @@ func (s *ledgerStream) Next(m *grpcconn.Message) bool {
 	return true
 }
 
-func (s *ledgerStream) Ended() {
+func (s *countedStream) Ended() {
 	s.over.Store(true)
 	s.of.ended.Add(1)
 }
@@ -135,7 +135,7 @@ func FuzzConnection(f *testing.F) {
 		f.Add(seed, byte(3))
 	}
 	f.Fuzz(func(t *testing.T, said []byte, piece byte) {
-		l := &ledger{}
+		l := &callCounter{}
 		s := New(DefaultConfig(), l, slog.New(slog.DiscardHandler))
 		s.times.linger = 0
 		s.writers.start(1)

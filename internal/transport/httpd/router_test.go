@@ -195,7 +195,7 @@ func TestHooks(t *testing.T) {
 	check("GET", "/livez", 200, "/livez")
 	down.Store(true)
 	check("POST", "/nacos/v1/ns/instance", 503, "/v1/ns/instance")
-	check("GET", "/nacos/v1/ns/zzz", 503, "/v1/ns/*") // the gate runs for unknown paths, too
+	check("GET", "/nacos/v1/ns/zzz", 503, "/v1/ns/*") // the check runs for unknown paths, too
 	check("GET", "/livez", 200, "/livez")
 }
 

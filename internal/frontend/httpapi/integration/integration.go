@@ -16,10 +16,10 @@ type Deps struct {
 }
 
 // API serves the calls of this package. Create it with [New].
-type API struct{ parts Deps }
+type API struct{ deps Deps }
 
 // New returns an API over p.
-func New(p Deps) *API { return &API{parts: p} }
+func New(p Deps) *API { return &API{deps: p} }
 
 // Routes returns the routes of the API, without the context path.
 func (a *API) Routes() []httpd.Route {
@@ -34,5 +34,5 @@ func (a *API) Routes() []httpd.Route {
 // serverList answers GET /serverlist, from which clients learn the addresses of the
 // servers: one a line.
 func (a *API) serverList(x *httpd.Exchange) {
-	x.Text(200, strings.Join(a.parts.Servers(), "\n")+"\n")
+	x.Text(200, strings.Join(a.deps.Servers(), "\n")+"\n")
 }

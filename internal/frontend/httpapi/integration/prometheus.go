@@ -34,7 +34,7 @@ func discoveredTarget(x *httpd.Exchange) auth.Resource {
 
 // allTargets answers GET /prometheus: every instance of every namespace.
 func (a *API) allTargets(x *httpd.Exchange) {
-	a.targets(x, a.parts.Core.ReadServices().ServiceNamespaces(), everyService)
+	a.targets(x, a.deps.Core.ServiceNamespaces(), everyService)
 }
 
 // namespaceTargets answers GET /prometheus/namespaceId/{namespace}. An unknown namespace
@@ -59,15 +59,14 @@ func everyService(registry.ServiceKey) bool { return true }
 // includes unhealthy and disabled instances, as Nacos does: Prometheus finds out itself
 // which are up.
 func (a *API) targets(x *httpd.Exchange, namespaces []string, match func(registry.ServiceKey) bool) {
-	store := a.parts.Core.ReadServices()
 	b := append(x.Scratch[:0], '[')
 	for _, ns := range namespaces {
-		keys, _ := store.Services(ns, "", 0, -1)
+		keys, _ := a.deps.Core.Services(ns, "", 0, -1)
 		for _, key := range keys {
 			if !match(key) {
 				continue
 			}
-			view := store.View(key)
+			view := a.deps.Core.Service(key)
 			if view == nil {
 				continue
 			}

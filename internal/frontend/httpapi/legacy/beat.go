@@ -80,7 +80,7 @@ func (a *API) renew(x *httpd.Exchange, key registry.ServiceKey, body *values.Bea
 		}
 		return answer, err
 	}
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	if !modeOf(view).beats {
 		return answer, nil
 	}

@@ -75,7 +75,7 @@ func (a *API) changeOwner(ctx context.Context, by command.Cause, key registry.Se
 	if beats {
 		owner = registry.OwnerDurable
 	}
-	if !a.core.ReadInstances().HasOwner(key, i.Key(), owner) {
+	if !a.core.HasOwner(key, i.Key(), owner) {
 		return nil
 	}
 	i.Ephemeral = beats

@@ -51,7 +51,7 @@ func checkName(key registry.ServiceKey) error {
 // existing returns the view of a service, or the error that absent returns for its
 // name.
 func (a *API) existing(key registry.ServiceKey, absent func(name string) error) (*registry.View, error) {
-	if view := a.core.ReadServices().View(key); view != nil {
+	if view := a.core.Service(key); view != nil {
 		return view, nil
 	}
 	return nil, absent(shown(key))

@@ -13,7 +13,7 @@ import (
 // metrics answers with counts and the load of the host. This server is responsible for
 // all services, and it has no queue of Raft notifications.
 func (a *API) metrics(x *httpd.Exchange) {
-	counts := a.core.ReadServices().Counts()
+	counts := a.core.Counts()
 	instances := counts.Ephemeral + counts.Persistent
 	values.Answer(x, 200, struct {
 		Services             int64 `json:"domCount"`

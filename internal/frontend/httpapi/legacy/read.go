@@ -98,7 +98,7 @@ func qualifiedDom(text string) registry.ServiceKey {
 
 // domCount answers with the number of services.
 func (a *API) domCount(x *httpd.Exchange) {
-	values.Answer(x, 200, map[string]int64{"count": a.core.ReadServices().Counts().Services})
+	values.Answer(x, 200, map[string]int64{"count": a.core.Counts().Services})
 }
 
 // lastListDNS is the last version of the DNS client that expects only the services of
@@ -116,7 +116,7 @@ func (a *API) allDomNames(x *httpd.Exchange) {
 		Count int `json:"count"`
 	}
 	names := func(namespace string) []string {
-		keys, _ := a.core.ReadServices().Services(namespace, "", 0, -1)
+		keys, _ := a.core.Services(namespace, "", 0, -1)
 		answer.Count += len(keys)
 		return javajson.List(keys, shown)
 	}
@@ -124,7 +124,7 @@ func (a *API) allDomNames(x *httpd.Exchange) {
 		answer.Doms = names(registry.DefaultNamespace)
 	} else {
 		all := map[string][]string{}
-		for _, namespace := range a.core.ReadServices().ServiceNamespaces() {
+		for _, namespace := range a.core.ServiceNamespaces() {
 			all[namespace] = names(namespace)
 		}
 		answer.Doms = all
@@ -152,12 +152,11 @@ func (a *API) getDomsByIP(x *httpd.Exchange) {
 // domsAt returns the services with an instance at an address. Port 0 matches any port.
 // It visits every instance of the server.
 func (a *API) domsAt(host string, port int32) []string {
-	store := a.core.ReadServices()
 	doms := []string{}
-	for _, namespace := range store.ServiceNamespaces() {
-		keys, _ := store.Services(namespace, "", 0, -1)
+	for _, namespace := range a.core.ServiceNamespaces() {
+		keys, _ := a.core.Services(namespace, "", 0, -1)
 		for _, key := range keys {
-			if hasAddress(store.View(key), host, port) {
+			if hasAddress(a.core.Service(key), host, port) {
 				doms = append(doms, namespace+namespaceSeparator+shown(key))
 			}
 		}

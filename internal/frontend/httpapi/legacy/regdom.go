@@ -34,7 +34,7 @@ func declaresDom(p *httpd.Params) bool {
 func (a *API) regDom(x *httpd.Exchange) {
 	p := x.Params()
 	key, err := domOf(p, "serviceName")
-	if err == nil && a.core.ReadServices().View(key) != nil {
+	if err == nil && a.core.Service(key) != nil {
 		err = alreadyThere(key)
 	}
 	if err == nil {

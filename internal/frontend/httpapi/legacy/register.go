@@ -22,7 +22,7 @@ func (a *API) regService(x *httpd.Exchange) {
 		return
 	}
 	by := cause(x, "regService")
-	if a.core.ReadServices().View(key) == nil && declaresDom(p) {
+	if a.core.Service(key) == nil && declaresDom(p) {
 		err = a.createDom(x.Context(), by, key, p)
 	}
 	if err == nil {
@@ -90,7 +90,7 @@ func appOf(p *httpd.Params, def string) (string, error) {
 // identifies an instance by address and port, a registration of the same address in
 // another cluster is removed.
 func (a *API) registerAt(ctx context.Context, by command.Cause, key registry.ServiceKey, i registry.Instance) error {
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	mode := modeOf(view)
 	i.Ephemeral = mode.beats
 	if mode == unchecked && view.Cluster(i.Cluster) == nil {
@@ -136,7 +136,7 @@ func (a *API) deRegService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	for _, i := range instancesAt(a.core.ReadServices().View(key), ip, port) {
+	for _, i := range instancesAt(a.core.Service(key), ip, port) {
 		if err := a.deregister(x.Context(), cause(x, "deRegService"), key, i); err != nil {
 			a.fail(x, err)
 			return

@@ -30,10 +30,10 @@ func (a *API) search(namespace, expression string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	store, doms := a.core.ReadServices(), []string{}
-	keys, _ := store.Services(namespace, "", 0, -1)
+	doms := []string{}
+	keys, _ := a.core.Services(namespace, "", 0, -1)
 	for _, key := range keys {
-		view := store.View(key)
+		view := a.core.Service(key)
 		if view == nil { // removed since
 			continue
 		}

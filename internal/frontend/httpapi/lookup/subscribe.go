@@ -79,7 +79,7 @@ func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 		SubscriberKey: key, Service: q.Key, Protocol: registry.ProtocolUDP, App: q.App, Form: form, Refused: verdict.Refused,
 	})
 	if x.User() != "" {
-		permitFor(core.ReadSubscribers().Subscriber(q.Key, key), x.Caller())
+		permitFor(core.Subscriber(q.Key, key), x.Caller())
 	}
 	switch {
 	case beyondLimit(err):

@@ -128,7 +128,7 @@ func (a *API) ListSubscribers(parse ParseClients, describe func(*registry.Subscr
 			return
 		}
 		var list []*registry.Subscriber
-		for _, s := range a.Core.ReadSubscribers().Subscribers(key) {
+		for _, s := range a.Core.LocalSubscribers(key) {
 			if address.Is(SubscriberAddress(s)) {
 				list = append(list, s)
 			}

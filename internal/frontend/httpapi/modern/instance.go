@@ -120,7 +120,7 @@ func IsRefusal(err error, code command.Code) bool {
 // Find returns an instance and its service, or the error with which 2.x and later say
 // that it does not exist.
 func (a *API) Find(key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
-	view := a.Core.ReadServices().View(key)
+	view := a.Core.Service(key)
 	if view == nil || len(view.Instances) == 0 {
 		return nil, nil, &result.Fault{
 			Status: 404, Code: result.ResourceNotFound,

@@ -44,7 +44,7 @@ func (a *API) Metrics(x *httpd.Exchange, load *values.HostLoad) {
 		a.Value(x, map[string]string{"status": status})
 		return
 	}
-	counts := a.Core.ReadServices().Counts()
+	counts := a.Core.Counts()
 	a.Value(x, struct {
 		Status    string `json:"status"`
 		Services  int64  `json:"serviceCount"`

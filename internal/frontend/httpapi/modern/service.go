@@ -92,7 +92,7 @@ func (a *API) DeleteService(x *httpd.Exchange, key registry.ServiceKey) error {
 
 // Service returns a service, or the error that says that it does not exist.
 func (a *API) Service(key registry.ServiceKey) (*registry.View, error) {
-	if view := a.Core.ReadServices().View(key); view != nil {
+	if view := a.Core.Service(key); view != nil {
 		return view, nil
 	}
 	return nil, &result.Fault{

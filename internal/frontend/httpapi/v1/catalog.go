@@ -84,7 +84,7 @@ func (a *API) probeTimes(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	if view == nil {
 		a.failAs(x, 400,
 			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "request service doesn't exist"), command.ServiceNotFound)

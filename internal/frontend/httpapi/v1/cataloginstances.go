@@ -52,7 +52,7 @@ func (a *API) catalogInstances(x *httpd.Exchange) {
 func (a *API) appendCatalogPage(b []byte, view *registry.View, cluster string, page page) []byte {
 	now := a.core.Now()
 	var rows []catalogRow
-	for _, s := range a.core.ReadInstances().InstanceStatuses(view.Key, now) {
+	for _, s := range a.core.InstanceStatuses(view.Key, now) {
 		if s.Instance.Cluster == cluster {
 			rows = appendRows(rows, s, view, now)
 		}

@@ -120,9 +120,9 @@ func pageOf[T any](list []T, p page) []T {
 // have instances.
 func (a *API) listedIn(q *catalogQuery, offset, limit int) (keys []registry.ServiceKey, total int) {
 	if q.nonEmpty {
-		return a.core.ReadServices().UsedServices(q.namespace, offset, limit)
+		return a.core.UsedServices(q.namespace, offset, limit)
 	}
-	return a.core.ReadServices().Services(q.namespace, "", offset, limit)
+	return a.core.Services(q.namespace, "", offset, limit)
 }
 
 // search returns the services whose names match the search expressions.
@@ -148,7 +148,7 @@ func (a *API) search(q *catalogQuery) ([]registry.ServiceKey, error) {
 func (a *API) views(keys []registry.ServiceKey, keep func(*registry.View) bool) []*registry.View {
 	views := make([]*registry.View, 0, len(keys))
 	for _, key := range keys {
-		if view := a.core.ReadServices().View(key); view != nil && keep(view) {
+		if view := a.core.Service(key); view != nil && keep(view) {
 			views = append(views, view)
 		}
 	}

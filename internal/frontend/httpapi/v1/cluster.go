@@ -22,7 +22,7 @@ func (a *API) setCluster(x *httpd.Exchange) {
 		return
 	}
 	var next registry.Cluster
-	if a.core.ReadServices().View(key) != nil { // SetCluster refuses it otherwise
+	if a.core.Service(key) != nil { // SetCluster refuses it otherwise
 		next, err = clusterSettings(p)
 	}
 	if err == nil {

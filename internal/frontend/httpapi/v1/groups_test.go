@@ -6,9 +6,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// TestStatusGate checks which requests each server status allows (live 1.4.8; recorded:
+// TestStatusRefusesRequests checks which requests each server status allows (live 1.4.8; recorded:
 // switch-status-readonly).
-func TestStatusGate(t *testing.T) {
+func TestStatusRefusesRequests(t *testing.T) {
 	s := newTestServer(t)
 	requests := map[string]struct{ method, target, agent string }{
 		"read":   {"GET", "/instance/list?serviceName=a", "test"},
@@ -48,7 +48,7 @@ func TestStatusGate(t *testing.T) {
 	}
 }
 
-// setSwitch sets a switch directly, because the gate may refuse requests.
+// setSwitch sets a switch directly, because the status may refuse requests.
 func (s *testServer) setSwitch(t testing.TB, entry, value string) {
 	t.Helper()
 	cause := command.Cause{Kind: command.CauseRequest, API: "test"}

@@ -45,7 +45,7 @@ func (a *API) setHealth(x *httpd.Exchange) {
 // hello answers GET /health/server, which old clients and tools use as a health check.
 func (a *API) hello(x *httpd.Exchange) {
 	text := "Hello! I am Nacos-Naming and healthy! total services: raft " +
-		strconv.FormatInt(a.core.ReadServices().Counts().Services, 10) +
+		strconv.FormatInt(a.core.Counts().Services, 10) +
 		", local port:" + strconv.Itoa(a.members.Self().Port)
 	b := append(x.Scratch[:0], `{"msg":`...)
 	b = registry.AppendJSONString(b, text)

@@ -101,7 +101,7 @@ func sentFields(p *httpd.Params, i *registry.Instance) naming.Change {
 
 // isListed reports whether an instance is registered.
 func (a *API) isListed(key registry.ServiceKey, instance registry.InstanceKey) bool {
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	return view != nil && view.Find(instance) != nil
 }
 
@@ -179,7 +179,7 @@ func (a *API) instanceStatuses(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	if view == nil {
 		a.fail(x, command.Refuse(command.ServiceNotFound, "key", key.Name, "service: %s not found.", key.Grouped()))
 		return

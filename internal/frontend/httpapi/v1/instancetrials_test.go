@@ -229,8 +229,8 @@ func TestMetadataCutOff(t *testing.T) {
 		"POST /service serviceName=b", "PUT /service serviceName=a&protectThreshold=0",
 		"PUT /cluster serviceName=a&clusterName=c&checkPort=80&useInstancePort4Check=true&healthChecker=" + escape(`{"type":"TCP"}`),
 	} {
-		parts := strings.Fields(call)
-		want(t, call, s.call(t, parts[0], parts[1], parts[2]+broken), 500, "metadata format incorrect")
+		deps := strings.Fields(call)
+		want(t, call, s.call(t, deps[0], deps[1], deps[2]+broken), 500, "metadata format incorrect")
 	}
 	want(t, "metadata afterwards", s.call(t, "GET", "/instance", instance), 200, `"metadata":{"k":"v"}`)
 }

@@ -69,7 +69,7 @@ func (a *API) responsibleServer(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	if a.core.ReadServices().View(key) == nil {
+	if a.core.Service(key) == nil {
 		a.failAs(x, 400,
 			command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service not found"), command.ServiceNotFound)
 		return

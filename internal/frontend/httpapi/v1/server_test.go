@@ -20,7 +20,7 @@ type testServer struct {
 	api   *API
 	store *registry.Store
 	core  *naming.Core
-	fake  *fakeParts
+	fake  *fakeDeps
 	http  *httpd.Server
 	url   string // set by start
 }
@@ -36,7 +36,7 @@ func newTestAPI(t testing.TB, clock naming.Clock) *testServer {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
 	core, store := httpapitest.Core(clock)
-	fake := &fakeParts{}
+	fake := &fakeDeps{}
 	alone := naming.NewStandalone(clock)
 	alone.SetAddress("127.0.0.1", 8848)
 	api := New(Deps{

@@ -57,7 +57,7 @@ func (a *API) createService(x *httpd.Exchange) {
 	}
 	var info registry.ServiceInfo
 	// As in 1.4.8, "already exists" comes before errors in the settings.
-	if info.ProtectThreshold, err = boundThreshold(p); err == nil && a.core.ReadServices().View(key) == nil {
+	if info.ProtectThreshold, err = boundThreshold(p); err == nil && a.core.Service(key) == nil {
 		err = serviceSettings(p, &info)
 	}
 	if err == nil {
@@ -94,7 +94,7 @@ func (a *API) updateService(x *httpd.Exchange) {
 		return
 	}
 	var next registry.ServiceInfo
-	if _, err = p.Required("protectThreshold"); err == nil && a.core.ReadServices().View(key) != nil { // UpdateService refuses it otherwise
+	if _, err = p.Required("protectThreshold"); err == nil && a.core.Service(key) != nil { // UpdateService refuses it otherwise
 		if next.ProtectThreshold, err = requiredThreshold(p); err == nil {
 			err = serviceSettings(p, &next)
 		}
@@ -169,7 +169,7 @@ func (a *API) service(x *httpd.Exchange) {
 // existing returns the view of a service, or the error of 1.4.8 for a service that does
 // not exist.
 func (a *API) existing(key registry.ServiceKey) (*registry.View, error) {
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	if view == nil {
 		return nil, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service %s is not found!", shown(key))
 	}
@@ -193,7 +193,7 @@ func (a *API) checksum(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	view := a.core.ReadServices().View(key)
+	view := a.core.Service(key)
 	if view == nil {
 		a.fail(x, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "serviceName not found: %s", shown(key)))
 		return

@@ -23,7 +23,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		return
 	}
 	var filter metadataFilter
-	if _, services := a.core.ReadServices().Services(namespace(p), "", 0, 0); services > 0 { // as in 1.4.8, an empty list comes before errors
+	if _, services := a.core.Services(namespace(p), "", 0, 0); services > 0 { // as in 1.4.8, an empty list comes before errors
 		if filter, err = metadataFilterOf(p); err != nil {
 			a.failAs(x, 500, err, command.InvalidSelector)
 			return
@@ -56,12 +56,12 @@ func (a *API) serviceList(x *httpd.Exchange) {
 // With the zero filter it reads only the services of the page.
 func (a *API) listed(ns, group string, filter metadataFilter, page page) (keys []registry.ServiceKey, total int) {
 	if filter.key == "" {
-		return a.core.ReadServices().Services(ns, group, page.offset, page.limit)
+		return a.core.Services(ns, group, page.offset, page.limit)
 	}
-	all, _ := a.core.ReadServices().Services(ns, group, 0, -1)
+	all, _ := a.core.Services(ns, group, 0, -1)
 	passed := all[:0]
 	for _, key := range all {
-		if view := a.core.ReadServices().View(key); view != nil && filter.passes(view) {
+		if view := a.core.Service(key); view != nil && filter.passes(view) {
 			passed = append(passed, key)
 		}
 	}
@@ -159,9 +159,9 @@ func (a *API) serviceNames(x *httpd.Exchange) {
 // It refuses a namespace that does not exist.
 func (a *API) namespaces(ns string) ([]string, error) {
 	if ns == "" {
-		return a.core.ReadServices().ServiceNamespaces(), nil
+		return a.core.ServiceNamespaces(), nil
 	}
-	if _, count := a.core.ReadServices().Services(ns, "", 0, 0); count == 0 && ns != registry.DefaultNamespace {
+	if _, count := a.core.Services(ns, "", 0, 0); count == 0 && ns != registry.DefaultNamespace {
 		if _, known := a.core.NamespaceByID(ns); !known {
 			return nil, command.Refuse(command.ServiceNotFound, "namespaceId", ns, "namespace %s has no services", ns)
 		}
@@ -172,7 +172,7 @@ func (a *API) namespaces(ns string) ([]string, error) {
 // appendNames appends a JSON array with the matching service names of a namespace. A
 // name that exists in several groups is listed once.
 func (a *API) appendNames(b []byte, ns string, find *values.Search) ([]byte, error) {
-	keys, _ := a.core.ReadServices().Services(ns, "", 0, -1)
+	keys, _ := a.core.Services(ns, "", 0, -1)
 	seen := make(map[string]struct{}, len(keys))
 	b = append(b, '[')
 	for _, key := range keys {

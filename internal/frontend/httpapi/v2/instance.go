@@ -89,7 +89,7 @@ func (a *API) statuses(x *httpd.Exchange) {
 		return
 	}
 	var texts []string
-	if view := a.Core.ReadServices().View(key); view != nil {
+	if view := a.Core.Service(key); view != nil {
 		for _, i := range view.Instances {
 			texts = append(texts, i.IP+":"+strconv.Itoa(int(i.Port))+"_"+strconv.FormatBool(i.Healthy))
 		}
@@ -181,7 +181,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view := a.Core.ReadServices().View(key)
+	view := a.Core.Service(key)
 	if view == nil {
 		a.Data(x, append(result.Begin(x.Scratch[:0]), `{"count":0}`...))
 		return

@@ -70,10 +70,9 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	store := a.Core.ReadServices()
-	_, count := store.Services(namespace, group, 0, 0)
+	_, count := a.Core.Services(namespace, group, 0, 0)
 	from, to := modern.PageOf(page, size, count)
-	keys, _ := store.Services(namespace, group, from, to-from)
+	keys, _ := a.Core.Services(namespace, group, from, to-from)
 	a.Value(x, struct {
 		Count int      `json:"count"`
 		Names []string `json:"services"`

@@ -143,7 +143,7 @@ func (a *API) consoleList(x *httpd.Exchange) {
 // inCluster returns the instances of the cluster in the request. A cluster without
 // instances does not exist for these calls.
 func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error) {
-	view := a.Core.ReadServices().View(l.key)
+	view := a.Core.Service(l.key)
 	if view == nil {
 		return nil, nil, missingService(l.key)
 	}

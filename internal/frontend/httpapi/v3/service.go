@@ -42,7 +42,7 @@ func (a *API) consoleService(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view := a.Core.ReadServices().View(key)
+	view := a.Core.Service(key)
 	if view == nil {
 		err = missingService(key)
 	}

@@ -102,9 +102,9 @@ func (a *API) services(q *serviceQuery) (views []*registry.View, total int, err 
 // without instances are left out on request, except from a list with instances.
 func (a *API) listed(q *serviceQuery, offset, limit int) (keys []registry.ServiceKey, total int) {
 	if q.nonEmpty && !q.withInstances {
-		return a.Core.ReadServices().UsedServices(q.namespace, offset, limit)
+		return a.Core.UsedServices(q.namespace, offset, limit)
 	}
-	return a.Core.ReadServices().Services(q.namespace, "", offset, limit)
+	return a.Core.Services(q.namespace, "", offset, limit)
 }
 
 // search returns the services whose names match the search expressions.
@@ -131,7 +131,7 @@ func (a *API) search(q *serviceQuery) ([]registry.ServiceKey, error) {
 func (a *API) views(keys []registry.ServiceKey) []*registry.View {
 	var views []*registry.View
 	for _, key := range keys {
-		if view := a.Core.ReadServices().View(key); view != nil {
+		if view := a.Core.Service(key); view != nil {
 			views = append(views, view)
 		}
 	}

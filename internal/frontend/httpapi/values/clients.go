@@ -22,7 +22,7 @@ func CountClients(core *naming.Core, connected naming.Connected) *ClientCounts {
 	addresses, connections := core.CountAddressClients(), len(connected.Connections())
 	clients := connections + addresses.Ephemeral + addresses.Persistent
 	return &ClientCounts{
-		Subscriptions: core.ReadServices().Counts().Subscribers, Clients: clients, Connections: connections,
+		Subscriptions: core.Counts().Subscribers, Clients: clients, Connections: connections,
 		Ephemeral: addresses.Ephemeral, Persistent: addresses.Persistent, Responsible: clients,
 	}
 }

@@ -12,9 +12,10 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"net/netip"
 	"strconv"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
@@ -88,23 +89,11 @@ func (t *Target) Loopback() bool { return t.Remote() == "" }
 // Host names other than localhost count as remote, whatever they resolve to.
 func (t *Target) Remote() string {
 	for _, address := range []string{t.HTTP, t.GRPC} {
-		if !loopback(address) {
+		if !textvalue.IsLoopback(address) {
 			return address
 		}
 	}
 	return ""
-}
-
-func loopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.Unmap().IsLoopback()
 }
 
 // Session is the connection of one client. It is not safe for concurrent use. If the
@@ -152,7 +141,7 @@ func (t *Target) Process() (int, error) {
 		return t.PID, err
 	}
 	_, port, err := net.SplitHostPort(t.HTTP)
-	if err != nil || !loopback(t.HTTP) {
+	if err != nil || !textvalue.IsLoopback(t.HTTP) {
 		return 0, err
 	}
 	n, err := strconv.ParseUint(port, 10, 16)

@@ -1,5 +1,9 @@
 // Package peertest simulates a network inside one process, for tests with several
 // members. Traffic can be held up and delayed while they communicate, and hosts can crash.
+//
+// It knows both ends of each connection, so it can cut the link between two members and keep all
+// others. Its connections buffer data like TCP. For faults between clients and one server, also a
+// real one, use test/faulttest.
 package peertest
 
 import (

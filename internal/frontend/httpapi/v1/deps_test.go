@@ -10,36 +10,36 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// fakeParts implements the parts of the API that only report values. Tests set the values.
-type fakeParts struct {
+// fakeDeps implements the dependencies of the API that only report values. Tests set the values.
+type fakeDeps struct {
 	push   PushState
 	resets int
 	ready  error
 	level  slog.LevelVar
 }
 
-func (f *fakeParts) PushState(most int) PushState {
+func (f *fakeDeps) PushState(most int) PushState {
 	st := f.push
 	st.Unacked = st.Unacked[:min(most, len(st.Unacked))]
 	return st
 }
 
-func (f *fakeParts) ResetPushState() { f.resets++ }
+func (f *fakeDeps) ResetPushState() { f.resets++ }
 
 // Connections returns two gRPC clients.
-func (f *fakeParts) Connections() []naming.Connection { return make([]naming.Connection, 2) }
+func (f *fakeDeps) Connections() []naming.Connection { return make([]naming.Connection, 2) }
 
 // Connection finds no connection.
-func (f *fakeParts) Connection(registry.ClientID) (naming.Connection, bool) {
+func (f *fakeDeps) Connection(registry.ClientID) (naming.Connection, bool) {
 	return naming.Connection{}, false
 }
 
 // ProbeTime returns what package health returns before the first probe.
-func (f *fakeParts) ProbeTime(registry.ServiceKey, string) ProbeTime {
+func (f *fakeDeps) ProbeTime(registry.ServiceKey, string) ProbeTime {
 	return ProbeTime{Best: 1<<63 - 1, Normalized: 4419}
 }
 
-func (f *fakeParts) Load() HostLoad { return HostLoad{CPU: 0.25, Average: 1.5, Memory: 0.5} }
+func (f *fakeDeps) Load() HostLoad { return HostLoad{CPU: 0.25, Average: 1.5, Memory: 0.5} }
 
 // members is the list of members. The first one is this server.
 type members []naming.Member

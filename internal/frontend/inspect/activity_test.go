@@ -10,7 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-func TestHour(t *testing.T) {
+func TestActivityByMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Activity{}
 		emit := func(kind registry.EventKind) {

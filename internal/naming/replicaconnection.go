@@ -1,0 +1,132 @@
+package naming
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// openConnection is what the replica knows of the connection of a client.
+type openConnection struct {
+	registered bool // it has registered something
+	proposed   bool // one of its registrations was proposed, so the log may know the connection
+	moved      bool // its client was asked to move to another member
+}
+
+// connect records a new connection of a client to this member.
+func (r *Replica) connect(id registry.ClientID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.open[id] = openConnection{}
+	r.store.OpenClientAt(id, r.self)
+}
+
+// registers records that a connection is about to register something. It returns an
+// error if the connection is closed.
+func (r *Replica) registers(id registry.ClientID) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c, ok := r.open[id]
+	if !ok {
+		return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
+	}
+	if !c.registered {
+		c.registered = true
+		r.open[id] = c
+	}
+	return nil
+}
+
+// disconnect removes the registrations and subscriptions of a closed connection: on
+// this member at once, and on the others through the log. A connection that the log does not
+// know leaves nothing behind, so that clients that come and go while there is no leader do not
+// fill the memory. The others are limited by what the log has.
+func (r *Replica) disconnect(c *registry.CloseClient) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	closed := r.open[c.Client]
+	delete(r.open, c.Client)
+	if r.stopping {
+		return
+	}
+	if closed.moved || r.clock.Paused() {
+		// The client has probably registered at another member, but this one has not
+		// applied that yet. closeForgotten ends the connection in the order of the log.
+		r.store.EndSubscriptions(c.Client, c.Meta)
+		return
+	}
+	if closed.registered {
+		r.removeProvisionally(c)
+	}
+	if closed.proposed {
+		r.queued = append(r.queued, c)
+		r.notify()
+	}
+	shown := *c
+	shown.Provisional = !r.log.HasLeader()
+	_, _ = r.store.Apply(&shown) // cannot fail
+}
+
+// removeProvisionally marks all registrations of a connection as provisionally removed. The
+// caller holds mu.
+func (r *Replica) removeProvisionally(c *registry.CloseClient) {
+	for service, instances := range r.store.ClientInstances(c.Client) {
+		for _, instance := range instances {
+			key := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
+			// CloseClient covers all of them, so the first proposal of single removals
+			// is delayed.
+			next := &pending{meta: c.Meta, asked: time.Now(), proposed: time.Now()}
+			p := r.pending[key]
+			if isUnknownToLog(key, p) {
+				delete(r.pending, key)
+				continue
+			}
+			if p != nil {
+				next.committed, next.sent = p.committed, p.sent
+			} else {
+				next.committed = r.shown(key)
+			}
+			r.pending[key] = next
+		}
+	}
+}
+
+// detach ends the subscriptions of a connection whose client was asked to move to
+// another member, and allows that member to take over its instances.
+func (r *Replica) detach(c *registry.DetachClient) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.store.EndSubscriptions(c.Client, c.Meta)
+	open, ok := r.open[c.Client]
+	if !ok {
+		return
+	}
+	open.moved = true
+	r.open[c.Client] = open
+	if open.proposed {
+		r.queued = append(r.queued, c)
+		r.notify()
+	}
+}
+
+// closeForgotten proposes to close connections that are open according to the log but
+// no longer exist on this member. Without a leader it does nothing, because Run calls it again
+// every second and the queue would grow.
+func (r *Replica) closeForgotten() {
+	if !r.log.HasLeader() {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopping {
+		return
+	}
+	for _, id := range r.store.ClientsOf(r.self) {
+		if _, ok := r.open[id]; !ok {
+			r.queued = append(r.queued, &registry.CloseClient{Client: id, Meta: registry.Meta{
+				At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect},
+			}})
+		}
+	}
+}

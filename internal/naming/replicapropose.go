@@ -1,0 +1,141 @@
+package naming
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// notify wakes Run.
+func (r *Replica) notify() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run proposes provisional changes until they are committed. It returns when ctx ends.
+func (r *Replica) Run(ctx context.Context) error {
+	ticker := time.NewTicker(repeatEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-r.wake:
+		case <-ticker.C:
+			r.closeForgotten()
+		}
+		for r.log.HasLeader() && ctx.Err() == nil {
+			next := r.nextProposal()
+			if len(next.commands) == 0 {
+				break
+			}
+			limited, cancel := context.WithTimeout(ctx, repeatEvery)
+			r.finishProposal(next, r.log.ProposeAll(limited, next.commands))
+			cancel()
+		}
+	}
+}
+
+// propose queues a command for the log and does not wait for it.
+func (r *Replica) propose(c registry.Command) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.queued) < maxPending {
+		r.queued = append(r.queued, c)
+		r.notify()
+	}
+}
+
+// proposal is what the replica proposes at once: first some queued commands, then some
+// of its provisional changes.
+type proposal struct {
+	commands []registry.Command
+	queued   int
+	keys     []registry.RegistrationKey // of the provisional changes
+	changes  []*pending
+	checks   map[*pending]bool // the stale ones, for which the command changes nothing
+}
+
+// nextProposal returns the next proposal.
+func (r *Replica) nextProposal() (next proposal) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next.queued = min(len(r.queued), repeatBatch)
+	next.commands = slices.Clone(r.queued[:next.queued])
+	r.queued = slices.Delete(r.queued, 0, next.queued)
+	r.proposing = next.queued
+	now := time.Now()
+	for key, p := range r.pending {
+		if len(next.commands) >= repeatBatch {
+			r.notify()
+			break
+		}
+		if now.Sub(p.proposed) < repeatEvery {
+			continue
+		}
+		p.proposed, p.sent = now, true
+		r.markConnection(key.Client)
+		c := r.commandOf(key, p, now.Sub(p.asked).Milliseconds())
+		if r.isStale(key, p) {
+			if next.checks == nil {
+				next.checks = map[*pending]bool{}
+			}
+			next.checks[p], c = true, &registry.DetachClient{Meta: p.meta}
+		}
+		next.commands = append(next.commands, c)
+		next.keys, next.changes = append(next.keys, key), append(next.changes, p)
+	}
+	return next
+}
+
+// isStale reports whether a provisional change is an old registration of an HTTP client that no
+// longer sends heartbeats to this member. The client may have deregistered at another member, so
+// this member first catches up with the log, and drops the change if the log lacks the instance.
+// A client that lives has registered it there again with a heartbeat.
+func (r *Replica) isStale(key registry.RegistrationKey, p *pending) bool {
+	if key.Kind != registry.OwnerHTTP || p.wanted == nil || p.checked || time.Since(p.asked) < staleAfter {
+		return false
+	}
+	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
+	return ok && r.clock.Age(state.Heard) > state.Timeout
+}
+
+// commandOf returns the command that proposes a provisional change.
+func (r *Replica) commandOf(key registry.RegistrationKey, p *pending, age int64) registry.Command {
+	if p.wanted == nil {
+		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key), Age: age}
+	}
+	c := *p.wanted
+	c.Age = age
+	return &c
+}
+
+// finishProposal ends the provisional changes whose proposals are committed. From then on this
+// member shows the state of the log, which differs from the change if the log has a newer one.
+// It queues the other commands again that were not committed.
+func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.proposing = 0
+	for i, c := range done.commands[:done.queued] {
+		if outcomes[i].Pending {
+			r.queued = append(r.queued, c)
+		}
+	}
+	for i, key := range done.keys {
+		switch p := done.changes[i]; {
+		case outcomes[done.queued+i].Pending || r.pending[key] != p:
+		case done.checks[p] && p.committed != nil:
+			p.checked = true
+			r.proposeNow(p)
+		default:
+			delete(r.pending, key)
+			r.revert(key, p)
+		}
+	}
+}
