@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 func TestStandaloneRefusesLogOfOtherMembers(t *testing.T) {
@@ -132,4 +133,17 @@ func TestStartLogsNothing(t *testing.T) {
 	if out.Len() > 0 {
 		t.Errorf("logged:\n%s", out.String())
 	}
+}
+
+func TestSecondHandlerPanics(t *testing.T) {
+	t.Parallel()
+	var log Log
+	handler := func(context.Context, peer.Identity, []byte) ([]byte, error) { return nil, nil }
+	log.Handle("sync", handler)
+	defer func() {
+		if recover() == nil {
+			t.Error("a second handler has replaced the first")
+		}
+	}()
+	log.Handle("sync", handler)
 }

@@ -311,8 +311,12 @@ func (l *Log) SetInfo(info json.RawMessage) {
 	}
 }
 
-// Handle registers h for calls of other members to path. It must be called before Run.
+// Handle registers h for calls of other members to path. It must be called before Run. It
+// panics if path has a handler already.
 func (l *Log) Handle(path string, h peer.Handler) {
+	if l.handlers[path] != nil {
+		panic("consensus: second handler for the call " + path)
+	}
 	if l.handlers == nil {
 		l.handlers = map[string]peer.Handler{}
 	}
