@@ -121,6 +121,15 @@ type configReader struct {
 	close func()
 }
 
+// expect reads a configuration, which must contain mark.
+func (r *configReader) expect(dataID, mark string) error {
+	answer, err := r.ask(r.query(dataID))
+	if err == nil && !bytes.Contains(answer, []byte(mark)) {
+		err = fmt.Errorf("a read of %s returned old content", dataID)
+	}
+	return err
+}
+
 func dialReader(ctx context.Context, t *target.Target, p target.Protocol) (*configReader, error) {
 	if p == target.GRPC {
 		c, err := dialConfigs(ctx, t)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/md5"
@@ -41,7 +40,7 @@ func measureConfigs(ctx context.Context, b *suite) ([]table, error) {
 	servers, t := b.beside(server), table{name: "configs", head: []string{"Configurations of 1 KiB"}}
 	for _, s := range servers {
 		t.head = append(t.head, s.target.Name)
-		if _, err := b.publishAll(ctx, s.target, "read", readKeys); err != nil {
+		if _, err := b.publishAll(ctx, s.target, "read", readKeys, smallSize); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.target.Name, err)
 		}
 	}
@@ -69,7 +68,7 @@ func measureConfigs(ctx context.Context, b *suite) ([]table, error) {
 func (b *suite) configFigures() (list []configFigure) {
 	for _, p := range protocols() {
 		list = append(list, configFigure{fmt.Sprint("CPU of a read, ", p), "%.1f µs", b.rounds, func(ctx context.Context, t *target.Target) (float64, error) {
-			return b.readCost(ctx, t, p)
+			return b.readCost(ctx, t, p, smallSize)
 		}})
 		for _, size := range []int{smallSize, largeSize} {
 			name := fmt.Sprintf("until the last of %d listeners has read %d KiB, %s", listeners, size>>10, p)
@@ -78,8 +77,16 @@ func (b *suite) configFigures() (list []configFigure) {
 			}})
 		}
 	}
-	publishes := func(ctx context.Context, t *target.Target) (float64, error) {
-		return b.publishAll(ctx, t, "key", b.instances)
+	costs := map[*target.Target]time.Duration{}
+	publishes := func(ctx context.Context, t *target.Target) (rate float64, err error) {
+		costs[t], err = cpuDuring(t, func() (err error) {
+			rate, err = b.publishAll(ctx, t, "key", b.instances, smallSize)
+			return err
+		})
+		return rate, err
+	}
+	cost := func(_ context.Context, t *target.Target) (float64, error) {
+		return float64(costs[t].Microseconds()) / float64(b.instances), nil
 	}
 	memory := func(_ context.Context, t *target.Target) (float64, error) {
 		u, err := proc.Read(t.PID)
@@ -87,6 +94,7 @@ func (b *suite) configFigures() (list []configFigure) {
 	}
 	return append(list,
 		configFigure{fmt.Sprintf("publishes, %d in flight", b.conns), "%.0f/s", 1, publishes},
+		configFigure{"CPU of a publish", "%.0f µs", 1, cost},
 		configFigure{fmt.Sprintf("memory with %s configurations", thousands(float64(b.instances))), "%.0f MiB", 1, memory})
 }
 
@@ -108,7 +116,7 @@ func inParallel(n int, f func(int) error) error {
 }
 
 // publishAll publishes count configurations over gRPC, and returns how many a second.
-func (b *suite) publishAll(ctx context.Context, t *target.Target, prefix string, count int) (float64, error) {
+func (b *suite) publishAll(ctx context.Context, t *target.Target, prefix string, count, size int) (float64, error) {
 	var next atomic.Int64
 	begun := time.Now()
 	err := inParallel(b.conns, func(int) error {
@@ -118,7 +126,7 @@ func (b *suite) publishAll(ctx context.Context, t *target.Target, prefix string,
 		}
 		defer c.Close()
 		for n := next.Add(1) - 1; n < int64(count) && err == nil; n = next.Add(1) - 1 {
-			content, _ := newContent(smallSize)
+			content, _ := newContent(size)
 			_, err = c.ask(publishRequest(fmt.Sprint(prefix, "-", n), content))
 		}
 		return err
@@ -141,8 +149,16 @@ func dialReaders(ctx context.Context, t *target.Target, p target.Protocol, n int
 	}, err
 }
 
-// readCost returns the server's processor time for a read, in microseconds.
-func (b *suite) readCost(ctx context.Context, t *target.Target, p target.Protocol) (float64, error) {
+// cpuDuring returns the processor time that a server uses while work runs.
+func cpuDuring(t *target.Target, work func() error) (time.Duration, error) {
+	before, errBefore := proc.Read(t.PID)
+	err := work()
+	after, errAfter := proc.Read(t.PID)
+	return after.CPU - before.CPU, errors.Join(err, errBefore, errAfter)
+}
+
+// readCost returns the server's processor time for a read of size bytes, in microseconds.
+func (b *suite) readCost(ctx context.Context, t *target.Target, p target.Protocol, size int) (float64, error) {
 	readers, closeAll, err := dialReaders(ctx, t, p, b.conns)
 	defer closeAll()
 	if err != nil {
@@ -153,18 +169,18 @@ func (b *suite) readCost(ctx context.Context, t *target.Target, p target.Protoco
 		requests[n] = readers[0].query(fmt.Sprint("read-", n))
 	}
 	var reads atomic.Int64
-	before, errBefore := proc.Read(t.PID)
 	end := time.Now().Add(b.length)
-	err = inParallel(len(readers), func(n int) error {
-		for time.Now().Before(end) {
-			if answer, err := readers[n].ask(requests[reads.Add(1)%readKeys]); err != nil || len(answer) < smallSize {
-				return cmp.Or(err, fmt.Errorf("the answer has %d bytes", len(answer)))
+	used, err := cpuDuring(t, func() error {
+		return inParallel(len(readers), func(n int) error {
+			for time.Now().Before(end) {
+				if answer, err := readers[n].ask(requests[reads.Add(1)%readKeys]); err != nil || len(answer) < size {
+					return cmp.Or(err, fmt.Errorf("the answer has %d bytes", len(answer)))
+				}
 			}
-		}
-		return nil
+			return nil
+		})
 	})
-	after, errAfter := proc.Read(t.PID)
-	return float64((after.CPU - before.CPU).Microseconds()) / float64(reads.Load()), errors.Join(err, errBefore, errAfter)
+	return float64(used.Microseconds()) / float64(reads.Load()), err
 }
 
 // settleTime lets a server take in a publish or the listens before a measurement.
@@ -189,11 +205,17 @@ func changeTime(ctx context.Context, t *target.Target, p target.Protocol, size i
 		return 0, err
 	}
 	content, mark := newContent(size)
-	sum, publish := fmt.Sprintf("%x", md5.Sum([]byte(old))), publishRequest(dataID, content)
+	took, err := timeChange(writer, publishRequest(dataID, content), settleTime, readers, dataID, fmt.Sprintf("%x", md5.Sum([]byte(old))), mark)
+	return float64(took.Microseconds()) / 1000, err
+}
+
+// timeChange lets the readers listen with the MD5 sum, sends publish after a pause, and returns the
+// time from then until the last one has read the content with mark.
+func timeChange(writer *configConn, publish []byte, pause time.Duration, readers []*configReader, dataID, sum, mark string) (time.Duration, error) {
 	var begun time.Time
-	err = inParallel(listeners+1, func(n int) error {
-		if n == listeners {
-			time.Sleep(settleTime)
+	err := inParallel(len(readers)+1, func(n int) error {
+		if n == len(readers) {
+			time.Sleep(pause)
 			begun = time.Now()
 			_, err := writer.ask(publish)
 			return err
@@ -201,11 +223,7 @@ func changeTime(ctx context.Context, t *target.Target, p target.Protocol, size i
 		if err := readers[n].await(dataID, sum); err != nil {
 			return err
 		}
-		answer, err := readers[n].ask(readers[n].query(dataID))
-		if err == nil && !bytes.Contains(answer, []byte(mark)) {
-			err = errors.New("a listener was told of a change and read the old content")
-		}
-		return err
+		return readers[n].expect(dataID, mark)
 	})
-	return float64(time.Since(begun).Microseconds()) / 1000, err
+	return time.Since(begun), err
 }

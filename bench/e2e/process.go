@@ -27,7 +27,7 @@ type process struct {
 }
 
 // startTimeout is how long a server may take until it is ready.
-const startTimeout = 60 * time.Second
+const startTimeout = 5 * time.Minute
 
 // startServer starts the measured binary with a data directory.
 func (b *suite) startServer(ctx context.Context, dataDir string, args ...string) (*process, error) {
