@@ -1,6 +1,7 @@
 package grpcv2
 
 import (
+	"bytes"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -10,7 +11,9 @@ import (
 // escaped reads the rest of a quoted string that began at from and has its first escape
 // at r.at.
 func (r *reader) escaped(from int) string {
-	b := append([]byte(nil), r.data[from:r.at]...)
+	// The text is shorter than its quoted form, which ends at the next quote unless that is escaped.
+	size := r.at - from + max(bytes.IndexByte(r.data[r.at:], '"'), 0)
+	b := append(make([]byte, 0, size), r.data[from:r.at]...)
 	for r.at < len(r.data) {
 		c := r.data[r.at]
 		r.at++

@@ -118,9 +118,7 @@ func (c *Catalog) Usage() Usage {
 // namespace is empty, it returns those of all namespaces. If dataID is not empty, it returns only
 // those with that data ID, in a time that grows with the number of groups instead of keys.
 func (c *Catalog) List(namespace, dataID string) []*Config {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.sortSlots()
+	defer c.lockSorted()()
 	slots := c.sorted
 	if namespace != "" {
 		slots = skip(slots, func(k Key) bool { return k.Namespace < namespace })
@@ -139,6 +137,19 @@ func (c *Catalog) List(namespace, dataID string) []*Config {
 		slots = skip(slots, func(k Key) bool { return k.Group == want.Group && k.Namespace == want.Namespace })
 	}
 	return found
+}
+
+// lockSorted locks the catalog with all slots in sorted. It holds up other readers only if it has
+// to sort.
+func (c *Catalog) lockSorted() (unlock func()) {
+	c.mu.RLock()
+	if len(c.added) == 0 && c.removed == 0 {
+		return c.mu.RUnlock
+	}
+	c.mu.RUnlock()
+	c.mu.Lock()
+	c.sortSlots()
+	return c.mu.Unlock
 }
 
 // skip drops the slots whose keys match, which must be the first ones. Its time is logarithmic in

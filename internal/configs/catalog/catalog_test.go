@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"runtime"
 	"slices"
 	"strings"
@@ -210,6 +211,20 @@ func TestListByDataID(t *testing.T) {
 			if got := c.List(namespace, dataID); !slices.Equal(got, want) {
 				t.Errorf("%q, %q: got %d configurations, want %d", namespace, dataID, len(got), len(want))
 			}
+		}
+	}
+}
+
+func BenchmarkRestore(b *testing.B) {
+	c, w := New(), &Write{At: 1.7e12, Author: Author{User: "deploy", From: netip.MustParseAddr("10.0.0.1"), API: "grpc"}}
+	for i := range 20_000 {
+		w.Changes = append(w.Changes, Change{Key: named(fmt.Sprint("application-", i)), Content: strings.Repeat("shop.orders.pool.timeout=30s\n", 7)})
+	}
+	c.Apply(encode(b, w))
+	text := snapshot(b, c)
+	for b.Loop() {
+		if _, err := New().Restore(strings.NewReader(text)); err != nil {
+			b.Fatal(err)
 		}
 	}
 }

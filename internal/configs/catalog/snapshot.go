@@ -75,10 +75,9 @@ const (
 // states give equal bytes. Capturing copies one pointer for each key, and the function may run
 // while commands are applied. Snapshot returns nil if nothing was ever stored.
 func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
-	c.mu.Lock()
-	c.sortSlots()
+	unlock := c.lockSorted()
 	lastID, configs, uploads := c.lastID, configsOf(c.sorted), maps.Clone(c.uploads)
-	c.mu.Unlock()
+	unlock()
 	if lastID == 0 {
 		return nil
 	}

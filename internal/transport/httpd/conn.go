@@ -22,6 +22,8 @@ type conn struct {
 	nc     net.Conn
 	source socket.Source
 	peer   netip.AddrPort
+	// peerText is the address of peer as text, once a request has needed it.
+	peerText string
 
 	work     context.Context // see Exchange.Context
 	serving  context.Context // ends when the server begins to stop

@@ -216,6 +216,18 @@ func (x *Exchange) StatedClient() netip.Addr {
 	return x.Client()
 }
 
+// StatedClientText returns StatedClient as text. It allocates only once for a direct connection.
+func (x *Exchange) StatedClientText() string {
+	c, addr := x.conn, x.StatedClient()
+	if addr != c.peer.Addr() {
+		return addr.String()
+	}
+	if c.peerText == "" {
+		c.peerText = addr.String()
+	}
+	return c.peerText
+}
+
 // Received returns when the request had arrived completely.
 func (x *Exchange) Received() time.Time { return x.conn.received }
 

@@ -207,3 +207,11 @@ func TestPollsLeaveFileDescriptors(t *testing.T) {
 		t.Errorf("got %q, %v and %d refusals", answer, err, refused)
 	}
 }
+
+func TestAppendTime(t *testing.T) {
+	for at := time.Unix(0, 0).In(time.FixedZone("", 8*3600)); at.Year() < 2200; at = at.Add(1234567 * time.Second) {
+		if got, want := string(AppendTime(nil, at)), at.UTC().Format(http.TimeFormat); got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+}

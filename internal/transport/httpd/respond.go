@@ -86,6 +86,12 @@ func (x *Exchange) SetHeader(name, value string) {
 	x.answer.headers = append(h, "\r\n"...)
 }
 
+// AddHeaderLines adds constant headers, each with its "\r\n". Unlike [Exchange.SetHeader] it does
+// not check them.
+func (x *Exchange) AddHeaderLines(lines string) {
+	x.answer.headers = append(x.answer.headers, lines...)
+}
+
 // Status returns the status of the answer, or 0 if the handler has not answered yet.
 func (x *Exchange) Status() int { return x.answer.status }
 

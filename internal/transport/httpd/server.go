@@ -114,8 +114,26 @@ type dateLine struct {
 func (s *Server) appendDate(dst []byte, now time.Time) []byte {
 	line, second := s.date.Load(), now.Unix()
 	if line == nil || line.second != second {
-		line = &dateLine{second, now.UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT")}
+		line = &dateLine{second, string(AppendTime(nil, now))}
 		s.date.Store(line)
 	}
 	return append(dst, line.text...)
+}
+
+// AppendTime appends t in the format of HTTP headers, several times faster than
+// [time.Time.AppendFormat].
+func AppendTime(b []byte, t time.Time) []byte {
+	t = t.UTC()
+	year, month, day := t.Date()
+	hour, minute, second := t.Clock()
+	two := func(n int, after string) { b = append(append(b, byte('0'+n/10%10), byte('0'+n%10)), after...) }
+	b = append(append(b, t.Weekday().String()[:3]...), ", "...)
+	two(day, " ")
+	b = append(append(b, month.String()[:3]...), ' ')
+	two(year/100, "")
+	two(year, " ")
+	two(hour, ":")
+	two(minute, ":")
+	two(second, " GMT")
+	return b
 }

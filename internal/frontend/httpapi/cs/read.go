@@ -3,18 +3,18 @@ package cs
 import (
 	"cmp"
 	"encoding/json"
-	"net/http"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // reader describes the caller for the choice of a gray version.
 func (c call) reader() catalog.Client {
-	client := catalog.Client{Address: c.x.StatedClient().String(), App: c.x.Header("Client-AppName"), User: c.x.User()}
+	client := catalog.Client{Address: c.x.StatedClientText(), App: c.x.Header("Client-AppName"), User: c.x.User()}
 	if !c.client { // the route of 3.x knows no tags
 		client.Tag = c.x.Header("Vipserver-Tag")
 	}
@@ -63,7 +63,7 @@ func (c call) read() error {
 	x.SetHeader("Content-MD5", string(v.MD5.Append(room[:0])))
 	x.SetHeader("Config-Type", cmp.Or(found.Type, "text"))
 	x.SetHeader("Encrypted-Data-Key", v.DataKey)
-	x.SetHeader("Last-Modified", string(time.UnixMilli(v.At).UTC().AppendFormat(room[:0], http.TimeFormat)))
+	x.SetHeader("Last-Modified", string(httpd.AppendTime(room[:0], time.UnixMilli(v.At))))
 	c.noCache()
 	if isBeta(v) {
 		x.SetHeader("isBeta", "true")
@@ -83,9 +83,7 @@ func (c call) read() error {
 func isBeta(v *catalog.Version) bool { return v.Gray != nil && v.Gray.Addresses != "" }
 
 func (c call) noCache() {
-	c.x.SetHeader("Pragma", "no-cache")
-	c.x.SetHeader("Cache-Control", "no-cache,no-store")
-	c.x.SetHeader("Expires", "Thu, 01 Jan 1970 00:00:00 GMT")
+	c.x.AddHeaderLines("Pragma: no-cache\r\nCache-Control: no-cache,no-store\r\nExpires: Thu, 01 Jan 1970 00:00:00 GMT\r\n")
 }
 
 // contentJSON returns the content as a JSON string, which all readers share.
