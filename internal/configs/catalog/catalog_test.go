@@ -228,3 +228,15 @@ func BenchmarkRestore(b *testing.B) {
 		}
 	}
 }
+
+func TestPromoteTakesTheAttributesThatTheReleaseChanged(t *testing.T) {
+	c, k, rule := New(), named("a"), &Rule{Percent: 10}
+	write(t, c, 1, Change{Key: k, Content: "1", Patch: Patch{Type: new("yaml"), Description: new("old"), Tags: new("x"), App: new("shop")}})
+	write(t, c, 2, Change{Key: k, Content: "2", Gray: rule, Patch: Patch{Type: new("json"), Tags: new("")}})
+	write(t, c, 3, Change{Key: k, Content: "1", Patch: Patch{Description: new("new")}})
+	write(t, c, 4, Change{Key: k, Content: "2", Gray: &Rule{Percent: 50}})
+	got := write(t, c, 5, Change{Key: k, Action: Promote}).Version.Attributes()
+	if want := (Attributes{Type: "json", Description: "new", App: "shop"}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -45,8 +45,8 @@ const (
 	// Rollback publishes the content and type of the earlier version ToVersion. If that is 0, it
 	// takes the newest normal version whose content differs from the current one.
 	Rollback Action = "rollback"
-	// Promote publishes the content of the gray release GrayName and ends that release. The name
-	// may be empty if there is only one.
+	// Promote publishes the content of the gray release GrayName, with the attributes that the
+	// release has changed, and ends it. The name may be empty if there is only one.
 	Promote Action = "promote"
 )
 
@@ -330,10 +330,36 @@ func (p *plan) act(c *Config, change *Change, gray string) error {
 		p.publish(c, change, v.copyAsNormal(Patch{Type: new(v.Attributes().Type)}.onto(cmp.Or(c.Current, v))))
 	case Promote:
 		v := c.Live(gray)
-		p.publish(c, change, v.copyAsNormal(cmp.Or(c.Current, v).Attributes()))
+		p.publish(c, change, v.copyAsNormal(c.promotedAttributes(v)))
 		p.end(c, change, v)
 	}
 	return nil
+}
+
+// promotedAttributes returns the attributes of the normal version, with the changes of a gray
+// release. The release began with a copy of them, which may be outdated by now.
+func (c *Config) promotedAttributes(gray *Version) Attributes {
+	next := gray.Attributes()
+	if c.Current == nil {
+		return next
+	}
+	name := gray.GrayName()
+	first := c.newest(func(v *Version) bool { return v.Op == Created && v.GrayName() == name })
+	base := c.newest(func(v *Version) bool { return first != nil && v.Number < first.Number && v.Gray == nil })
+	if base == nil || base.Op == Deleted { // it was pruned, or the release is older than the configuration
+		return c.Current.Attributes()
+	}
+	changed := func(from, to string) *string {
+		if from == to {
+			return nil
+		}
+		return &to
+	}
+	old := base.Attributes()
+	return Patch{
+		Type: changed(old.Type, next.Type), App: changed(old.App, next.App), Description: changed(old.Description, next.Description),
+		Tags: changed(old.Tags, next.Tags), Use: changed(old.Use, next.Use), Effect: changed(old.Effect, next.Effect), Schema: changed(old.Schema, next.Schema),
+	}.onto(c.Current)
 }
 
 func (c *Config) rollbackTarget(number int64) (*Version, error) {
