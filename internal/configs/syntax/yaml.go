@@ -18,6 +18,8 @@ func checkYAML(text string) *Error {
 	if strings.Contains(text, "@") { // a plain scalar must not begin with it
 		text = mavenFilter.ReplaceAllStringFunc(text, func(s string) string { return "_" + s[1:] })
 	}
+	// The parser refuses this directive, and those of applications accept it.
+	text = strings.ReplaceAll(text, "%YAML 1.2", "%YAML 1.1")
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	walk := yamlWalk{sizes: map[*yaml.Node]int{}}
 	for {
@@ -64,7 +66,23 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 	case problem == "could not find expected ':'", problem == "found unexpected end of stream":
 		mark = "context_mark" // where the key or the quotation began
 	}
+	if problem == "found character that cannot start any token" {
+		problem = "a value begins with a reserved character; put it in quotes"
+		if runeAt(text, field("parser", part, mark, "index")) == '\t' {
+			problem = "a tab indents the line; use spaces"
+		}
+	}
 	return &Error{Line: field("parser", part, mark, "line") + 1, Column: field("parser", part, mark, "column") + 1, Problem: problem}
+}
+
+// runeAt returns the character of text with an index, or 0.
+func runeAt(text string, index int) rune {
+	for _, r := range text {
+		if index--; index < 0 {
+			return r
+		}
+	}
+	return 0
 }
 
 // yamlWalk finds what the parser accepts and applications refuse.
