@@ -367,3 +367,12 @@ func FuzzDecodeApply(f *testing.F) {
 		}
 	})
 }
+
+func TestGrayAddressesMustBeAbleToMatch(t *testing.T) {
+	r := newRig(t)
+	for _, addresses := range []string{"10.0.0.0/24", "10.0.0.*", "10.0.0.1,10.0.0.7:8080", "10.0.0.1%3B10.0.0.2", "10.0.0.1+10.0.0.2", "10.0.0.256", "10.0.0.1-9", ","} {
+		r.send(400, "PUT /config/gray?dataId=a&addresses="+addresses, "1")
+	}
+	r.send(400, "POST /configs/apply", `{"changes":[{"dataId":"a","content":"1","gray":{"addresses":"10.0.0.0/24"}}]}`)
+	r.send(200, "PUT /config/gray?dataId=a&addresses=10.0.0.1,+fd00::7,orders-0.prod,", "1")
+}

@@ -28,6 +28,9 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 		r.Syntax = configs.SyntaxAccept
 	}
 	answer := opsv1.ConfigOutcomes{Outcomes: []opsv1.ConfigOutcome{}, Counts: map[string]int{}, DryRun: o.DryRun}
+	if err := checkAddresses(changes); err != nil {
+		return answer, err
+	}
 	if err := a.chooseTypes(x, changes); err != nil {
 		return answer, err
 	}
