@@ -327,7 +327,7 @@ func TestConfigPermissions(t *testing.T) {
 	pipeline.run("config apply -n other @git", exitFailed, "no permission")
 	w.write("git/G/a", "2")
 	reviewer.run("config diff @git", exitDiffers, "+2")
-	reviewer.run("config apply @git", exitFailed, "no permission")
+	reviewer.run("config apply @git", exitFailed, `no permission "w" on prod:`)
 	reviewer.with("EDITOR=false").run("config edit G/a", exitFailed, "no permission")
 	reviewer.run("config list -n other", exitOK, "that you may read")
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,7 +79,7 @@ func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*dr
 		s.note("sending %s with %s", count(len(drafts), "configuration"), formatSize(size))
 	}
 	var done opsv1.ConfigOutcomes
-	err := s.Call(ctx, http.MethodPost, "/configs/apply", nil, r, &done)
+	err := s.Call(ctx, http.MethodPost, "/configs/apply", url.Values{"namespace": {r.Namespace}}, r, &done)
 	status, problem := remote.ConfigProblem(err)
 	i := slices.IndexFunc(drafts, func(d *draft) bool { return problem.Key != nil && d.ConfigKey == *problem.Key })
 	switch v := problem.Current; {
