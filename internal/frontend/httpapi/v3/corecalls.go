@@ -171,10 +171,14 @@ func (a *API) bareState(x *httpd.Exchange) {
 // appendState appends what consoles and clients of 3.x ask about a server. The values
 // about configurations are the defaults of Nacos, because consoles always read them.
 func (a *API) appendState(b []byte) []byte {
+	mode := "standalone"
+	if len(a.Members.Members()) > 1 {
+		mode = "cluster"
+	}
 	b = append(b, `{"function_mode":null`...)
 	for _, s := range []struct{ name, value string }{
 		{"version", Version},
-		{"startup_mode", "standalone"},
+		{"startup_mode", mode},
 		{"server_port", strconv.Itoa(a.Members.Self().Port)},
 		{"auth_enabled", strconv.FormatBool(a.Auth)},
 		{"auth_system_type", "nacos"},

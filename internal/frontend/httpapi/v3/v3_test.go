@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 )
 
 func TestNotReady(t *testing.T) {
@@ -104,4 +106,20 @@ func TestTargets(t *testing.T) {
 		"/v3/admin/ns/service/list":   {Namespace: "dev"},
 		"/v3/console/ns/service/list": {Namespace: "dev"},
 	})
+}
+
+// twoMembers is a cluster in which this server appears twice.
+type twoMembers struct{ self naming.Member }
+
+func (m twoMembers) Self() naming.Member      { return m.self }
+func (m twoMembers) Members() []naming.Member { return []naming.Member{m.self, m.self} }
+
+func TestStateOfACluster(t *testing.T) {
+	s := moderntest.New(t, func(d modern.Deps) moderntest.API {
+		d.Members = twoMembers{d.Members.Self()}
+		return New(d)
+	}).Start(t)
+	if got := s.Call(t, "GET", "/v3/console/server/state", ""); !strings.Contains(got.Body, `"startup_mode":"cluster"`) {
+		t.Errorf("got %s", got.Body)
+	}
 }
