@@ -32,6 +32,16 @@ func (c *client) mayRead(caller auth.Caller, r auth.Resource) bool {
 	return last != nil && last.Name() == caller.Name() && last.May(auth.Read, r)
 }
 
+// rightsOf returns the permissions that [client.mayRead] goes by, or nil if the credentials were
+// revoked.
+func (c *client) rightsOf(caller auth.Caller) *auth.Rights {
+	rights := caller.Rights()
+	if last := c.caller.Load(); rights == nil && last != nil && last.Name() == caller.Name() {
+		return last.Rights()
+	}
+	return rights
+}
+
 // recheckAccess suspends and resumes subscriptions by the current permissions.
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
@@ -52,6 +62,12 @@ func (a *API) recheckAccess() {
 	for _, f := range a.fuzzies.all(anyPattern) {
 		suspended := !f.client.mayRead(f.caller, f.pattern.resource())
 		f.update(func(*fuzzyState) { f.suspended = suspended })
+	}
+	// A watch of configurations shows those that its caller may read.
+	for _, f := range a.configFuzzies.all(anyPattern) {
+		if rights := f.client.rightsOf(f.caller); f.rights.Swap(rights) != rights {
+			f.outdated.Store(true)
+		}
 	}
 }
 

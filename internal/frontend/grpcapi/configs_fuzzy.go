@@ -30,9 +30,12 @@ func (a *API) configFuzzyModule() fuzzyModule {
 	}
 }
 
-// matchingConfigs fails on a member that is behind, because the client would be told of removals
-// that have not happened.
+// matchingConfigs fails on a member that is behind and after a logout, because the client would be
+// told of removals that have not happened.
 func (a *API) matchingConfigs(ctx context.Context, f *fuzzy) ([]auth.Resource, error) {
+	if f.client.rightsOf(f.caller) == nil {
+		return nil, command.Refuse(command.Unavailable, "", "", "the credentials were revoked; log in again")
+	}
 	found, err := a.configs.Search(ctx, configs.Query{Namespace: f.pattern.namespace, Filter: func(c *catalog.Config) bool {
 		r := configResource(c.Key)
 		return f.pattern.matches(r) && f.client.mayRead(f.caller, r)

@@ -188,11 +188,15 @@ func (fs *fuzzies) run(ctx context.Context) {
 		case <-ticker.C:
 			for _, f := range fs.all(anyPattern) {
 				f.resume()
+				f.refresh(ctx)
 			}
 		case <-fs.signal:
 		}
-		if fs.replaced.Swap(false) && !fs.compareAll(ctx) {
-			fs.replaced.Store(true) // for the next tick
+		if fs.replaced.Swap(false) {
+			for _, f := range fs.all(anyPattern) {
+				f.outdated.Store(true)
+				f.refresh(ctx)
+			}
 		}
 		for r := range fs.take() {
 			key, exists := fs.key(r), fs.exists(r)
@@ -202,16 +206,4 @@ func (fs *fuzzies) run(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// compareAll compares what each client knows with what exists. It reports whether it could.
-func (fs *fuzzies) compareAll(ctx context.Context) bool {
-	for _, f := range fs.all(anyPattern) {
-		keys, err := f.matchingKeys(ctx)
-		if err != nil {
-			return false
-		}
-		f.update(func(s *fuzzyState) { s.replace(keys) })
-	}
-	return true
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -17,6 +18,11 @@ type fuzzy struct {
 	client  *client
 	pattern pattern
 	caller  auth.Caller
+
+	// rights are those that the caller had at the last check. outdated is set while the matches may
+	// have changed without a note.
+	rights   atomic.Pointer[auth.Rights]
+	outdated atomic.Bool
 
 	mu    sync.Mutex // taken before the client's
 	state fuzzyState
@@ -52,6 +58,19 @@ func (f *fuzzy) stop() {
 
 // resume repeats what was refused or could not be sent.
 func (f *fuzzy) resume() { f.update((*fuzzyState).resume) }
+
+// refresh compares what the client knows with what exists, if the watch is outdated.
+func (f *fuzzy) refresh(ctx context.Context) {
+	if !f.outdated.Swap(false) {
+		return
+	}
+	keys, err := f.matchingKeys(ctx)
+	if err != nil {
+		f.outdated.Store(true) // for the next tick
+		return
+	}
+	f.update(func(s *fuzzyState) { s.replace(keys) })
+}
 
 // request returns the request that carries a message.
 func (f *fuzzy) request(m fuzzyMessage) *serverRequest {
@@ -90,6 +109,7 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 			"Param 'groupKeyPattern' is illegal, the param length should not exceed %d.", maxPattern)
 	}
 	f := &fuzzy{of: watches, client: x.client, pattern: parsePattern(strings.Clone(q.Pattern)), caller: x.caller}
+	f.rights.Store(x.caller.Rights())
 	f.state.enlarge, f.state.batch = watches.enlarge, watches.batch
 	f.state.singleRemovals = x.Type == grpcv2.FuzzyWatch && x.who.isSDK("Java")
 	if !watches.add(f) {
