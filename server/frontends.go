@@ -103,10 +103,11 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	}
 	operators := s.newOperatorAPI(c)
 	prometheus := integration.New(integration.Deps{Core: c.core, Servers: c.members.Addresses})
-	nacosConfigs := cs.New(cs.Deps{Store: c.configs, Log: s.log, HasNamespace: func(id string) bool {
+	hasNamespace := func(id string) bool {
 		_, ok := c.store.NamespaceByID(id)
 		return ok
-	}})
+	}
+	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.log})
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
 	loginRoutes, authorize := logins.Routes(), account.Authorize(c.users.authorizer)
 	if !s.cfg.Auth.Enabled {

@@ -89,6 +89,13 @@ func AppendConfigNotify(b []byte, id uint64, k *ConfigKey) []byte {
 	return append(k.append(append(appendRequest(b, id, configModule), ',')), '}')
 }
 
+// AppendClientConfigMetric appends ClientConfigMetricRequest, which asks for a client's copies of
+// a configuration in memory and on disk. key is "dataId+group" or "dataId+group+tenant".
+func AppendClientConfigMetric(b []byte, id uint64, key string) []byte {
+	b = appendString(append(appendRequest(b, id, configModule), `,"metricsKeys":[{"type":"cacheData","key":`...), key)
+	return append(appendString(append(b, `},{"type":"snapshotData","key":`...), key), "}]}"...)
+}
+
 // AppendConfigFuzzySync appends ConfigFuzzyWatchSyncRequest. The message of the kind SyncFinish
 // has no contexts, and both of its counts are 0.
 func AppendConfigFuzzySync(b []byte, id uint64, s *FuzzySync) []byte {

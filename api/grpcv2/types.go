@@ -56,6 +56,8 @@ const (
 	ConfigNotify      = "ConfigChangeNotifyRequest"
 	ConfigFuzzySync   = "ConfigFuzzyWatchSyncRequest"
 	ConfigFuzzyChange = "ConfigFuzzyWatchChangeNotifyRequest"
+
+	ClientConfigMetric = "ClientConfigMetricRequest"
 )
 
 // The types of the answers to these requests. FuzzyChangeResponse answers both requests of

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -583,5 +584,53 @@ func TestForbiddenListensKeepOnlyValidNames(t *testing.T) {
 		if kept != 1 {
 			t.Errorf("%d keys are kept, want only the valid one", kept)
 		}
+	})
+}
+
+func TestConfigFuzzyWatchFollowsPermissions(t *testing.T) {
+	guarded(t, func(t *testing.T, r *rig, g *guard) {
+		g.Grant("alice", "r n:g:config/*")
+		r.set("n/g/a", "x")
+		r.set("n/h/b", "x")
+		c := r.java()
+		c.head.Headers["accessToken"] = g.token
+		c.watchConfigs("n>>*>>*")
+		expect(t, "at first", c.fuzzyNews(), "ADD_CONFIG a+g+n")
+		afterRecheck := func() (news string) {
+			for range recheckInterval/tick + 2 {
+				time.Sleep(tick)
+				news += c.fuzzyNews()
+			}
+			return news
+		}
+		g.Grant("alice", "r n:h:config/*")
+		expect(t, "new permission", afterRecheck(), "CONFIG_CHANGED b+h+n")
+
+		g.Apply(&auth.RevokeTokens{Name: "alice"})
+		r.set("n/g/c", "x")
+		r.configFuzzies.noteAll() // as after a snapshot was installed
+		expect(t, "after a logout", afterRecheck(), "")
+		c.head.Headers["accessToken"] = g.Login("alice")
+		c.get("n/g/a")
+		expect(t, "new session", afterRecheck(), "CONFIG_CHANGED c+g+n")
+	})
+}
+
+func TestClientCaches(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		asked, silent := r.java(), r.java()
+		others := []*configClient{r.configClient("Go", "10.1.1.1", ""), r.configClient("Java", "10.1.1.2", "")}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		reports := make(chan map[string]json.RawMessage)
+		go func() { reports <- r.ClientCaches(ctx, "10.1.1.1", parseKey("public/g/d")) }()
+		request := asked.one(grpcv2.ClientConfigMetric)
+		expect(t, "keys", fmt.Sprint(request.body["metricsKeys"]), "[map[key:d+g type:cacheData] map[key:d+g type:snapshotData]]")
+		asked.say("ClientConfigMetricResponse", fmt.Sprintf(`{"resultCode":200,"requestId":%q,"metrics":{"id":"report"}}`, request.body["requestId"]))
+		silent.one(grpcv2.ClientConfigMetric)
+		for _, c := range others {
+			c.none("another SDK or address")
+		}
+		expect(t, "reports", fmt.Sprintf("%s", <-reports), `map[id:"report"]`)
 	})
 }

@@ -34,7 +34,8 @@ type serverRequest struct {
 	kind    string
 	write   func(b []byte, id uint64) []byte // appends the JSON body
 	timeout time.Duration
-	done    func(outcome) // called when the request has ended; may be nil
+	read    func(body []byte) // gets the answer before done, and must not keep it; may be nil
+	done    func(outcome)     // called when the request has ended; may be nil
 }
 
 func (r *serverRequest) finished(how outcome) {
@@ -72,11 +73,14 @@ func (c *client) expectAnswer(r answerable, timeout time.Duration, now command.I
 }
 
 // answered finishes the request with this ID. Late and unknown answers are ignored.
-func (c *client) answered(id uint64, ok bool) {
+func (c *client) answered(id uint64, ok bool, body []byte) {
 	c.mu.Lock()
 	p, found := c.pending[id]
 	delete(c.pending, id)
 	c.mu.Unlock()
+	if r, is := p.request.(*serverRequest); is && r.read != nil {
+		r.read(body)
+	}
 	switch {
 	case !found:
 	case ok:

@@ -69,7 +69,7 @@ func (c *client) response(p *grpcv2.Payload) {
 	}
 	// The answer to SetupAckRequest has no ID.
 	if id, err := strconv.ParseUint(answer.RequestID, 10, 64); err == nil {
-		c.answered(id, answer.OK())
+		c.answered(id, answer.OK(), p.Body)
 	}
 }
 

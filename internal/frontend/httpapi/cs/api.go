@@ -2,25 +2,35 @@
 // admin and console routes of /v3. docs/protocol/configs.md lists them.
 //
 // Each call is written once. A dialect supplies the parameter names, the envelope and the error
-// texts of a version. Routes only require a login: handlers check the permission for each key
+// texts of a version. Most routes only require a login: handlers check the permission for each key
 // that they touch.
 package cs
 
 import (
+	"context"
+	"encoding/json"
 	"log/slog"
 
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Deps are the parts that an [API] calls. All are required.
+// Deps are the parts that an [API] calls. All but Levels are required.
 type Deps struct {
 	Store *configs.Store
 	// HasNamespace reports whether a namespace was created. Import and clone need one.
 	HasNamespace func(id string) bool
-	Log          *slog.Logger
+	// ClientCaches returns what the gRPC clients at an address report of a configuration before ctx
+	// ends.
+	ClientCaches func(ctx context.Context, address string, key catalog.Key) map[string]json.RawMessage
+	// Levels changes log levels.
+	Levels interface {
+		SetLevel(logger string, level slog.Level)
+	}
+	Log *slog.Logger
 }
 
 // API serves the routes. It is safe for concurrent use and starts no goroutine.
@@ -81,6 +91,10 @@ func (a *API) Routes() []httpd.Route {
 		r.MaxFormBytes = size + formSlack
 		return r
 	}
+	ops := func(r httpd.Route) httpd.Route {
+		r.Resource = resourceOps
+		return r
+	}
 	encoded := 3 * int(a.Store.Config().MaxContent) // each byte may be sent as %XX
 	poll := route(&v1, "POST", "/v1/cs/configs/listener", call.poll)
 	poll.Action = httpd.Read
@@ -110,6 +124,12 @@ func (a *API) Routes() []httpd.Route {
 		route(&console, "GET", "/v3/console/cs/config/listener/ip", call.listenersAtAddress),
 		route(&console, "GET", "/v3/console/cs/config/export2", call.export),
 		route(&console, "GET", "/v3/console/cs/config/searchDetail", call.search),
+		ops(route(&v1, "POST", "/v1/cs/ops/localCache", call.reload)),
+		ops(route(&v1, "PUT", "/v1/cs/ops/log", call.setLogLevel)),
+		ops(route(&v1, "GET", "/v1/cs/metrics/current", call.clientCaches)),
+		ops(route(&admin, "POST", "/v3/admin/cs/ops/localCache", call.reload)),
+		ops(route(&admin, "PUT", "/v3/admin/cs/ops/log", call.setLogLevel)),
+		ops(route(&admin, "GET", "/v3/admin/cs/metrics/ip", call.clientCaches)),
 	}
 	for root, d := range map[string]*dialect{"/v2/cs": &v2, "/v3/admin/cs": &admin, "/v3/console/cs": &console} {
 		routes = append(routes,

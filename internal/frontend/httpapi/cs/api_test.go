@@ -220,3 +220,21 @@ func BenchmarkRead(b *testing.B) {
 	b.ResetTimer()
 	httpapitest.Replay(r.server, []byte("GET /nacos/v1/cs/configs?dataId=a&group=G HTTP/1.1\r\nHost: h\r\n\r\n"), b.N)
 }
+
+func TestOperatorCalls(t *testing.T) {
+	r := newRig(t, false)
+	r.expect(200, "POST /v1/cs/ops/localCache", "", "200")
+	r.expect(200, "POST /v3/admin/cs/ops/localCache", "", `"code":0`)
+	r.expect(200, "PUT /v3/admin/cs/ops/log?logName=config-server&logLevel=WARN", "", `"code":0`)
+	r.expect(400, "PUT /v1/cs/ops/log?logName=config-server", "", "logLevel")
+	r.expect(400, "GET /v1/cs/metrics/current?dataId=a&group=g", "", "ip")
+
+	// The reports of clients have contents of any namespace.
+	user := newRig(t, true).as("ann", "rw public:*:*")
+	for _, root := range []string{"/v1/cs", "/v3/admin/cs"} {
+		user.ask(403, "POST "+root+"/ops/localCache", "")
+		user.ask(403, "PUT "+root+"/ops/log?logName=config-server&logLevel=WARN", "")
+	}
+	user.ask(403, "GET /v1/cs/metrics/current?ip=10.0.0.1", "")
+	user.ask(403, "GET /v3/admin/cs/metrics/ip?ip=10.0.0.1", "")
+}

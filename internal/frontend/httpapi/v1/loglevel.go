@@ -20,9 +20,10 @@ type OneLevel struct{ Var *slog.LevelVar }
 // SetLevel implements [LogLevels].
 func (l OneLevel) SetLevel(logger string, level slog.Level) {
 	if slices.Contains([]string{
-		// Source: Nacos naming.misc.Loggers and core.utils.Loggers.
+		// Source: Nacos naming.misc.Loggers, core.utils.Loggers and config.server.utils.LogUtil.
 		"root", "naming-push", "naming-raft", "naming-distro", "naming-event", "naming-rt", "naming-main",
 		"naming-srvlog", "naming-performance", "naming-check", "core-auth", "core", "core-raft", "core-distro", "core-cluster",
+		"config-server", "config-fatal", "config-pull", "config-dump", "config-memory", "config-client-request", "config-trace", "config-notify",
 	}, strings.ToLower(logger)) {
 		l.Var.Set(level)
 	}
