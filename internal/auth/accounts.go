@@ -253,7 +253,7 @@ func (a *Accounts) DeleteAccessKey(ctx context.Context, cause command.Cause, id 
 // CreateToken creates a machine token. Only this call returns the token itself. With a ttl of 0
 // it never expires.
 func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name string, grants []Grant, ttl time.Duration) (token string, t MachineToken, err error) {
-	name, err = UserName(name)
+	name, err = checkName("name", name)
 	if err != nil {
 		return "", MachineToken{}, err
 	}

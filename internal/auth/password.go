@@ -22,13 +22,16 @@ const (
 
 // UserName returns the stored form of a user name. Different Unicode encodings of a name have the
 // same form. Names with spaces or control characters are invalid.
-func UserName(text string) (string, error) {
+func UserName(text string) (string, error) { return checkName("username", text) }
+
+// checkName is [UserName] for any parameter with such a name.
+func checkName(field, text string) (string, error) {
 	if len(text) > maxUserName {
-		return "", invalid("username", text[:32]+"…", fmt.Sprintf("it is longer than %d bytes", maxUserName))
+		return "", invalid(field, text[:32]+"…", fmt.Sprintf("it is longer than %d bytes", maxUserName))
 	}
 	name, err := precis.UsernameCasePreserved.String(text)
 	if err != nil || name == "" || strings.HasPrefix(name, machineIdentity) {
-		return "", invalid("username", text, "use letters, digits and punctuation, without spaces")
+		return "", invalid(field, text, "use letters, digits and punctuation, without spaces")
 	}
 	return name, nil
 }

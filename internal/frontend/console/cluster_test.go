@@ -41,6 +41,12 @@ func testFleet(t *testing.T, chromium context.Context) {
 	p.click("#services a", "payment-service")
 	p.see("#instances", "10.20.4.11")
 	p.until(`!document.querySelector('#instances input, #instances td button, main .fault, a[href="#/access"]')`)
+	p.open("#/clients")
+	p.see(".filters output", "2 clients")
+	p.open("#/calls")
+	p.see("main .empty", "No client subscribes")
+	p.open("#/config")
+	p.until(`document.querySelector('main .empty') && !document.querySelector('.editor')`)
 	p.open("#/configs")
 	p.see(".filters output", "1 configuration")
 	p.click("#configs a", "payment-service.yaml")
@@ -61,7 +67,7 @@ func testFleet(t *testing.T, chromium context.Context) {
 func findEverything(p *tab) {
 	for _, tt := range []struct{ text, result, heading string }{
 		{"10.20.8.18", "inventory-service", "10.20.8.18:8080"},
-		{"api-gate", "10.20.2.12", ""},
+		{"api-gate", "10.20.2.12", "api-gateway"},
 		{"feature-fl", "feature-flags.json", "feature-flags.json"},
 	} {
 		p.script(`dispatchEvent(new KeyboardEvent('keydown', { key: '/' }))`)
@@ -69,6 +75,13 @@ func findEverything(p *tab) {
 		p.click("#found a", tt.result)
 		p.see("h1", tt.heading)
 	}
+	p.open("#/clients?search=10.20.2.12")
+	p.click("#clients a", "api-gateway")
+	p.see("main li", "gateway-routes.json")
+	p.open("#/why")
+	p.until(`document.querySelector('datalist option[value="FINANCE@@payment-service"]')`)
+	p.click("main li a", "sms-sender")
+	p.see(".answer", "sms-sender")
 	p.open("#/history?service=payment-service") // in another namespace and group than the defaults
 	p.see(".history", "10.20.4.11:8080")
 	p.open("#/services")

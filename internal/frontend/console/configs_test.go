@@ -84,7 +84,7 @@ func testEdit(t *testing.T, chromium context.Context) {
 	put(t, s, "app.yaml", original)
 	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/app.yaml", "status of 422", "status of 409", "status of 503", "net::ERR_")
 	p.edit("c: 3", "c: : 3")
-	p.see(".editor .status", "Line 3")
+	p.see(".editor .status", "line 3")
 	p.edit("c: : 3", "c: 30\nx: 0")
 
 	address := s.Addr()

@@ -66,6 +66,7 @@ func TestConsole(t *testing.T) {
 		"login, expired in a form":  testLogin,
 		"settings and namespaces":   testSettings,
 		"languages":                 testLanguages,
+		"errors":                    testErrors,
 		"accessible at every width": testAccessibility,
 		"narrow lists":              testNarrowLists,
 		"same name, other group":    testNamesakes,
@@ -444,10 +445,16 @@ func testSettings(t *testing.T, chromium context.Context) {
 	p.click("dialog footer button", "Create")
 	p.see("main table", "Development")
 	p.open("#/switches")
-	p.click("main tr:first-child button", "Edit")
+	p.click("main tr:first-child button", "Turn off")
 	p.see("dialog pre", "rollcall switches pushEnabled false")
 	p.click("dialog footer button", "Turn off")
-	p.see("main tr", "Off")
+	p.see("main tr:first-child", "Off")
+	for _, status := range [][2]string{{"READ_ONLY", "READ_ONLY"}, {"null", "–"}} {
+		p.click("main tr:last-child button", "Edit")
+		p.fill("dialog select", status[0])
+		p.confirm("Save")
+		p.see("main tr:last-child", status[1])
+	}
 	p.open("#/nothing")
 	p.see("h1", "Overview")
 }

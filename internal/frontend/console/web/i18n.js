@@ -35,10 +35,14 @@ export function keep(name, value) {
   }
 }
 
-// t returns a text in the chosen language. {name} in it is replaced by that value, and
-// {name:one|many} by "one" if the value is 1, else by "many".
+// t returns a text in the chosen language, filled with values.
 export function t(key, values = {}) {
-  const text = catalogs[language][key] ?? key
+  return fill(catalogs[language][key] ?? key, values)
+}
+
+// fill replaces {name} in a text by that value, and {name:one|many} by "one" if the value is 1, else
+// by "many".
+export function fill(text, values) {
   return text.replace(/\{(\w+)(?::([^|}]*)\|([^}]*))?\}/g, (_, name, one, many) => {
     const value = values[name]
     if (one !== undefined) return value === 1 ? one : many

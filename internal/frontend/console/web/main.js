@@ -109,7 +109,8 @@ function navigate(event) {
   shown = name
   forgetUnanswered()
   returnTo = returned && positions.get(location.href) || 0
-  page = allowed(section, namespace) ? pages[to.page](to, update) : forbidden(to)
+  const creates = to.page === 'config' && to.parts.length < 3
+  page = allowed(section, namespace) && (!creates || may('w', 'config')) ? pages[to.page](to, update) : forbidden(to)
   page.name = to.page
   live.follow(page.follow, () => page.refresh(), update)
   page.refresh()

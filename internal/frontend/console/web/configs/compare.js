@@ -54,7 +54,9 @@ export default function compare(route, update) {
   /** @type {(given: URLSearchParams) => Record<string, string>} */
   const complete = (given) => {
     const from = given.get('from') ?? (namespace === '*' ? readable[0] ?? 'public' : namespace)
-    return { from, to: readable.find((id) => id !== from) ?? from, ...Object.fromEntries(given) }
+    // A namespace that the user may not read would look empty.
+    const to = readable.find((id) => id === given.get('to')) ?? readable.find((id) => id !== from) ?? from
+    return { ...Object.fromEntries(given), from, to }
   }
   let query = complete(route.query)
   /** @type {Pair[] | undefined} */

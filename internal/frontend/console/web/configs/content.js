@@ -3,6 +3,7 @@
 /** @import { FieldEvent, Update } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
+import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { icon } from '../icons.js'
 import { link } from '../route.js'
@@ -45,7 +46,7 @@ export default function content(shown, query, update) {
       ${shown.isNew ? keyFields(edit, set) : nothing}
       ${edit.outdated && edit.dirty ? conflict(edit) : nothing}
       ${edit.latest?.dataKey ? html`<p class="banner warn">${t('config.encrypted')}</p>` : nothing}
-      ${edit.latest?.warning && !edit.dirty ? html`<p class="banner warn">${t('config.invalid')} ${edit.latest.warning}</p>` : nothing}
+      ${edit.latest?.warning && !edit.dirty ? html`<p class="banner warn">${t('config.invalid')} ${serverText(edit.latest.warning)}</p>` : nothing}
       ${fault(error)}
       <div class="workbench">
         <section class="editor">
@@ -59,7 +60,7 @@ export default function content(shown, query, update) {
           </div>
           ${edit.host}
           <p class="status" role="status">${edit.problem
-            ? html`<button class="link fault" @click=${() => edit.editor?.goTo(edit.problem?.line ?? 1)}>${edit.problem.line ? `${t('edit.line', { line: edit.problem.line })} · ` : ''}${edit.problem.message}</button>`
+            ? html`<button class="link fault" @click=${() => edit.editor?.goTo(edit.problem?.line ?? 1)}>${edit.problem.message}</button>`
             : edit.latest ? html`${bytes(edit.latest.size)} · MD5 ${edit.latest.md5}` : nothing}</p>
         </section>
         <div class="aside">${shown.isNew ? nothing : deliverySummary(shown)}${attributeFields(edit, shown.writable, set)}</div>

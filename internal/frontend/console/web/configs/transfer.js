@@ -4,6 +4,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { about, namespace as chosen, namespaceName } from '../about.js'
 import { address, get, request, upload } from '../api.js'
+import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { may } from '../rights.js'
 import { ask, fault, name, plain, say } from '../ui.js'
@@ -26,7 +27,7 @@ const counts = (answer) => Object.entries(answer.counts).map(([change, n]) => `$
 
 /** @param {Outcome} o */
 function outcome(o) {
-  const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.warning ? html`<small class="fault">${o.warning}</small>` : nothing}`
+  const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.warning ? html`<small class="fault">${serverText(o.warning)}</small>` : nothing}`
   if (!o.diff) return html`<li>${title}</li>`
   const lines = o.diff.split('\n', mostShown + 3).slice(2)
   /** @type {Record<string, string>} */
@@ -38,9 +39,9 @@ function outcome(o) {
 function preview(answer) {
   const order = Object.keys(tones)
   const list = answer.outcomes.toSorted((a, b) => order.indexOf(a.change) - order.indexOf(b.change))
-  return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${counts(answer)}</span></p>
+  return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${counts(answer) || t('import.nothing')}</span></p>
     <ul>${list.slice(0, mostShown).map(outcome)}${list.length > mostShown ? html`<li>${t('and.more', { n: list.length - mostShown })}</li>` : nothing}
-      ${answer.leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${entry.reason}</small></li>`)}</ul></section>`
+      ${answer.leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason))}</small></li>`)}</ul></section>`
 }
 
 /**
@@ -80,7 +81,7 @@ function askWithPreview({ title, action, target, policy, fields, change, done })
   }
   ask({
     title, action,
-    ready: () => !!previewed,
+    ready: () => !!previewed?.outcomes.length,
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw

@@ -56,12 +56,12 @@ export default function calls(to, update) {
     },
     stop: () => refresher.stop(),
     render: () => html`<h1 tabindex="-1">${t('calls')}</h1><p class="muted">${t('calls.why')}</p>${fault(error)}
-      ${list ? html`<div class="calls">
+      ${list && !list.total && !text && !graph ? html`<p class="empty">${t('calls.none')}</p>` : list ? html`<div class="calls">
         <section class="chooser">${search(text, t('services.search'), find)}
-          ${list.total === 0 ? html`<p class="muted">${t(text ? 'services.none' : 'calls.none')}</p>` : nothing}
+          ${!list.total ? html`<p class="muted">${t(text ? 'services.none' : 'calls.none')}</p>` : nothing}
           <ul>${(list.services ?? []).map((o) => entry(o, s, text))}</ul>
           ${list.total > rows ? html`<p class="muted">${t('and.more', { n: list.total - rows })}</p>` : nothing}</section>
-        ${graph ? neighbours(s, graph, own, all, () => { all = true; update() }) : html`<p class="empty">${list.total ? t('calls.choose') : nothing}</p>`}
+        ${graph ? neighbours(s, graph, own, all, () => { all = true; update() }) : list.total ? html`<p class="empty">${t('calls.choose')}</p>` : nothing}
       </div>${shown(s ? command('calls', s) : rollcall(['calls']))}` : nothing}`,
   }
 }

@@ -1,12 +1,15 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace } from '../about.js'
 import { get } from '../api.js'
+import { configLink } from '../configs/common.js'
+import { serverText } from '../errors.js'
 import { ago, lasting, number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { sdk } from '../instance.js'
+import { may } from '../rights.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { Rows } from '../rows.js'
-import { endpoint, fault, mark, name, plain } from '../ui.js'
+import { endpoint, fault, mark, name, place, plain } from '../ui.js'
 
 const pause = 5e3 // between updates
 const protocols = ['grpc', 'http', 'udp']
@@ -64,7 +67,7 @@ function all(to, update) {
 
 // pushes shows whether a client has acknowledged its pushes.
 function pushes(p) {
-  if (p.refused) return html`${mark('off', t('learned.never pushed to'))} <small title=${p.refused}>${p.refused}</small>`
+  if (p.refused) return html`${mark('off', t('learned.never pushed to'))} <small title=${serverText(p.refused)}>${serverText(p.refused)}</small>`
   if (p.failed) return mark('bad', t('pushes.failed', { n: p.failed }))
   if (p.unacknowledged) return mark('warn', t('pushes.waiting', { time: lasting(p.waitingFor ?? 0) }))
   return p.acknowledgedAt ? html`${mark('ok', t('learned.acknowledged'))} <small>${p.lag ? t('learned.took', { time: lasting(p.lag) }) : ''}</small>` : nothing
@@ -72,10 +75,12 @@ function pushes(p) {
 
 function one(id, update) {
   let client
+  let listeners // of configurations, at the address of the client
   let error
   const refresher = new Refresher(async () => {
     try {
       client = await get(`clients/${encodeURIComponent(id)}`)
+      listeners = await listenersAt(client)
       error = undefined
     } catch (e) {
       error = e
@@ -83,27 +88,45 @@ function one(id, update) {
     update()
   })
   const timer = setInterval(() => refresher.request(), pause)
-  const fact = (label, value) => value ? html`<div><dt>${label}</dt><dd>${value}</dd></div>` : nothing
+  const title = () => plain(client?.app || client?.address || id)
   return {
-    title: () => plain(client?.address || id),
+    title,
     refresh: () => refresher.request(),
     stop() {
       clearInterval(timer)
       refresher.stop()
     },
     render: () => html`<nav class="path" aria-label=${t('path')}><a href=${link('clients')}>${t('clients')}</a></nav>
-      <h1 tabindex="-1">${plain(client?.address || id)}</h1>
+      <div class="head"><h1 tabindex="-1">${title()}</h1>${client?.app ? html`<span class="address">${plain(client.ip || client.address || '')}</span>` : nothing}</div>
       ${fault(error)}
-      ${client ? html`<section class="card"><dl class="facts">
-        ${fact(t('sdk'), plain(client.agent || `${client.sdk ?? ''} ${client.version ?? ''}`))}
-        ${fact(t('protocol'), client.protocol)}${fact(t('client.id'), html`<code>${plain(client.id)}</code>`)}
-        ${fact(t('app'), plain(client.app ?? ''))}${fact(t('since'), client.since && when(client.since))}
-        ${fact(t('pushes'), pushes(client.pushes))}</dl></section>
-        <div class="columns">
-          <section><h2>${t('clients.registered', { n: client.registered })}</h2><ul class="card">${client.instances.map((i) => html`<li>
-            <a class="address" href=${instanceLink(i, i)}>${plain(endpoint(i))}</a> <a href=${serviceLink(i)}>${name(i.service)}</a></li>`)}</ul></section>
-          <section><h2>${t('clients.subscribed', { n: client.subscribed })}</h2><ul class="card">${client.subscriptions.map((s) => html`<li>
-            <a href=${serviceLink(s)}>${name(s.service)}</a> <small>${s.refused || s.problem || ''}</small></li>`)}</ul></section>
-        </div>` : nothing}`,
+      ${client ? details(client, listeners) : nothing}`,
   }
+}
+
+// listenersAt returns the listeners at the address of a client, or undefined if the user may not
+// read all configurations of its namespace. SDKs have a separate connection for configurations.
+async function listenersAt(c) {
+  const namespace = c.namespace || c.namespaces[0] || 'public'
+  if (!c.ip || !may('r', 'config', namespace, '*', '*')) return undefined
+  return get('configs/listeners', { namespace, address: c.ip })
+}
+
+function details(c, listeners) {
+  const fact = (label, value) => value && value !== nothing ? html`<div><dt>${label}</dt><dd>${value}</dd></div>` : nothing
+  const list = (title, items, total) => html`<section><h2>${title}</h2><ul class="card lines">${items}
+    ${total > items.length ? html`<li class="muted">${t('and.more', { n: total - items.length })}</li>` : total ? nothing : html`<li class="muted">${t('none')}</li>`}</ul></section>`
+  return html`<section class="card"><dl class="facts">
+      ${fact(t('sdk'), html`${plain(sdk(c.agent || t('unknown')))}<small>${c.protocol}</small>`)}
+      ${fact(t('address'), plain(c.address ?? ''))}${fact(t('client.member'), plain(c.member ?? ''))}
+      ${fact(t('since'), c.since && when(c.since))}${fact(t('seen'), c.sinceSeen !== undefined && ago(c.sinceSeen))}
+      ${fact(t('pushes'), pushes(c.pushes))}</dl>
+      <p class="muted">${t('client.id')} <code>${plain(c.id)}</code></p></section>
+    <div class="columns">
+      ${list(t('clients.registered', { n: c.registered }), c.instances.map((i) => html`<li><span>
+        <a class="address" href=${instanceLink(i, i)}>${plain(endpoint(i))}</a> <a href=${serviceLink(i)}>${name(i.service)}</a> ${place(i)}</span><span></span></li>`), c.registered)}
+      ${list(t('clients.subscribed', { n: c.subscribed }), c.subscriptions.map((s) => html`<li><span>
+        <a href=${serviceLink(s)}>${name(s.service)}</a> ${place(s)}</span><small>${plain(serverText(s.refused || s.problem || ''))}</small></li>`), c.subscribed)}
+    </div>
+    ${listeners?.total ? list(t('client.configs'), listeners.listeners.map((l) => html`<li><span><a href=${configLink(l)}>${name(l.dataId)}</a> ${place(l)}</span>
+      <span>${l.current ? mark('ok', t('learned.acknowledged')) : mark('warn', t('delivery.late'))}${l.version ? `v${l.version}` : nothing}</span></li>`), listeners.total) : nothing}`
 }

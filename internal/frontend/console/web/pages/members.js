@@ -51,8 +51,8 @@ function row(m, clustered, refresher) {
     },
   })
   return html`<tr><td><span class="address">${server}</span> ${m.self ? html`<span class="badge">${t('member.self')}</span>` : nothing}<br><small class="data">${plain(m.id)}</small></td>
-    <td>${mark(up ? 'ok' : 'bad', t(`member.${m.state}`))}${m.drained ? mark('off', t('member.drained')) : nothing}</td><td>${t(`member.${m.role}`)}</td><td>${m.version && m.version !== 'unknown' ? plain(m.version) : '–'}</td>
+    <td>${mark(up ? 'ok' : 'bad', t(`member.${m.state}`))}${m.drained ? mark('off', t('member.drained')) : nothing}</td><td>${t(`member.${m.role}`)}</td><td data-label=${t('version')}>${m.version && m.version !== 'unknown' ? plain(m.version) : '–'}</td>
     <td class="number" data-label=${t('clients')}>${up && m.clients !== undefined ? number(m.clients) : '–'}</td><td class="number" data-label=${t('member.lag')}>${up ? number(m.lag) : '–'}</td>
-    <td>${m.self || !m.seen ? '–' : ago(Date.now() - m.seen)}</td>
+    <td data-label=${t('member.seen')}>${m.self || !m.seen ? '–' : ago(Date.now() - m.seen)}</td>
     <td class="number">${self.admin && clustered && up && !m.drained ? html`<button @click=${drain}>${t('member.drain')}</button>` : nothing}</td></tr>`
 }

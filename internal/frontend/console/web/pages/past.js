@@ -7,7 +7,7 @@ import { number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { scope } from '../session.js'
-import { command as shown, endpoint, fault, mark, name, plain, search } from '../ui.js'
+import { command as shown, endpoint, fault, mark, name, place, plain, search } from '../ui.js'
 import { views } from './history.js'
 
 const page = 200 // rows
@@ -113,8 +113,8 @@ function services(answer) {
   return html`<table class="plain" id="past"><thead><tr><th>${t('service')}</th><th class="number">${t('past.then')}</th><th class="number">${t('past.now')}</th><th>${t('past.since')}</th></tr></thead>
     <tbody>${answer.services.map((s) => html`<tr>
       <td><a href=${link('past', [s.namespace, s.group, s.service], { at: answer.at })}>${name(s.service)}</a>
-        <small>${s.group === 'DEFAULT_GROUP' ? nothing : name(s.group)} ${s.namespace === 'public' ? nothing : name(namespaceName(s.namespace))}</small></td>
-      <td class="number">${s.difference === 'added' ? '–' : number(s.then)}</td><td class="number">${s.difference === 'removed' ? '–' : number(s.now)}</td>
+        ${place(s)}</td>
+      <td class="number" data-label=${t('past.then')}>${s.difference === 'added' ? '–' : number(s.then)}</td><td class="number" data-label=${t('past.now')}>${s.difference === 'removed' ? '–' : number(s.now)}</td>
       <td>${s.difference === 'added' || s.difference === 'removed' ? mark(signs[s.difference], t(`past.service.${s.difference}`))
         : s.difference ? html`${count('added', s.added)}${count('removed', s.removed)}${count('changed', s.changed)}` : difference()}</td></tr>`)}</tbody></table>`
 }
@@ -125,7 +125,7 @@ function instances(s, answer) {
     <table class="plain" id="past"><thead><tr><th>${t('address')}</th><th>${t('past.then')}</th><th>${t('past.now')}</th><th>${t('past.since')}</th></tr></thead>
     <tbody>${answer.instances.map((i) => html`<tr>
       <td><a class="address" href=${instanceLink(s, i)}>${plain(endpoint(i))}</a> <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster}</small></td>
-      <td>${state(i.then, i.now)}</td><td>${state(i.now, i.then)}</td>
+      <td data-label=${t('past.then')}>${state(i.then, i.now)}</td><td data-label=${t('past.now')}>${state(i.now, i.then)}</td>
       <td>${difference(i.difference)} ${i.event ? html`<small>${time(i.event.time)} · ${cause(i.event.cause)}</small>` : nothing}</td></tr>`)}</tbody></table>`
 }
 

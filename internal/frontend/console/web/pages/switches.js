@@ -11,6 +11,7 @@ const effective = [
   'clientBeatInterval', 'defaultPushCacheMillis', 'defaultCacheMillis',
   'pushJavaVersion', 'pushGoVersion', 'pushPythonVersion', 'pushCVersion', 'overriddenServerStatus',
 ]
+const statuses = ['UP', 'DOWN', 'STARTING', 'READ_ONLY', 'WRITE_ONLY', 'PAUSED']
 
 export default function switches(_, update) {
   let all
@@ -34,15 +35,24 @@ export default function switches(_, update) {
     refresh: () => refresher.request(),
     stop: () => refresher.stop(),
     render: () => html`<h1 tabindex="-1">${t('switches')}</h1><p class="muted">${t('switches.why')}</p>${fault(error)}
-      ${all ? html`<table class="plain"><thead><tr><th>${t('switch')}</th><th>${t('value')}</th><td></td></tr></thead>
+      ${all ? html`<table class="plain" id="switches"><thead><tr><th>${t('switch')}</th><th>${t('value')}</th><td></td></tr></thead>
         <tbody>${effective.map((key) => html`<tr><td>${t(`switch.${key}`)}<br><small><code>${key}</code></small></td>
-          <td>${value(all[key])}</td><td class="number"><button aria-label="${t('change')} ${key}" @click=${() => change(key, all[key], set)}>${t('change')}</button></td></tr>`)}</tbody></table>` : nothing}`,
+          <td>${value(all[key])}</td><td class="number"><button aria-label="${verb(all[key])} ${key}" @click=${() => change(key, all[key], set)}>${verb(all[key])}</button></td></tr>`)}</tbody></table>` : nothing}`,
   }
 }
 
 function value(v) {
   if (typeof v === 'boolean') return mark(v ? 'ok' : 'off', t(v ? 'on' : 'off'))
-  return plain(v || '–')
+  return plain(v === 0 ? v : v || '–')
+}
+
+function verb(v) {
+  return t(typeof v !== 'boolean' ? 'change' : v ? 'turn.off' : 'turn.on')
+}
+
+function field(key, was) {
+  if (key !== 'overriddenServerStatus') return html`<input name="value" type=${typeof was === 'number' ? 'number' : 'text'} min="0" required value=${was ?? ''}>`
+  return html`<select name="value"><option value="null">${t('switch.status.own')}</option>${statuses.map((s) => html`<option ?selected=${s === was}>${s}</option>`)}</select>`
 }
 
 function change(key, was, set) {
@@ -50,9 +60,9 @@ function change(key, was, set) {
   const wanted = (form) => flag ? String(!was) : form.get('value') ?? ''
   ask({
     title: t(`switch.${key}`),
-    action: flag ? t(was ? 'turn.off' : 'turn.on') : t('save'),
+    action: flag ? verb(was) : t('save'),
     danger: flag && was,
-    body: () => flag ? html`<p>${t(was ? 'switch.turn.off' : 'switch.turn.on', { name: key })}</p>${has(`switch.${key}.${!was}`) ? html`<p class="banner bad">${t(`switch.${key}.${!was}`)}</p>` : nothing}` : html`<label>${t('value')}<input name="value" required value=${was ?? ''}></label>`,
+    body: () => flag ? html`<p>${t(was ? 'switch.turn.off' : 'switch.turn.on', { name: key })}</p>${has(`switch.${key}.${!was}`) ? html`<p class="banner bad">${t(`switch.${key}.${!was}`)}</p>` : nothing}` : html`<label>${t('value')}${field(key, was)}</label>`,
     command: (form) => rollcall(['switches', key, wanted(form)]),
     async run(form) {
       set(await send('PUT', `switches/${key}`, {}, { value: wanted(form) }))

@@ -10,7 +10,7 @@ import { Refresher } from '../live.js'
 import { mayChange } from '../rights.js'
 import { instanceLink, link, serviceLink } from '../route.js'
 import { finding, summary, verdict } from '../summary.js'
-import { command, endpoint, fault, name, plain } from '../ui.js'
+import { command, endpoint, fault, health, name, place, plain } from '../ui.js'
 import { metadataTable } from '../widgets.js'
 import { learned } from './subscribers.js'
 
@@ -37,23 +37,37 @@ export default function why(to, update) {
     }
     update()
   })
+  let suggested = [] // services for the form, those with problems first
+  let typed = ''
+  const suggester = new Refresher(async () => {
+    suggested = (await get('services', { namespace: chosen, search: typed, sort: 'problems', limit: most }).catch(() => ({ services: [] }))).services
+    update()
+  })
+  const suggest = (text) => {
+    typed = text.trim().replace(/^.*?@@/, '')
+    suggester.request()
+  }
   const body = () => html`${fault(error)}${answer ? content(s, instance, answer) : nothing}`
   return {
     body,
     follow: service && { ...s, ip: instance.ip },
     title: () => service ? plain(instance.ip ? endpointOf(instance) : service) : t('why'),
-    refresh: () => service && refresher.request(),
+    refresh: () => (service ? refresher : suggester).request(),
     turn(next) {
       instance = addressOf(next.query)
       answer = undefined
       refresher.request()
     },
-    stop: () => refresher.stop(),
+    stop() {
+      refresher.stop()
+      suggester.stop()
+    },
     render: () => html`
       ${service ? html`<nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> / ${name(namespaceName(namespace))} / ${name(group)} / <a href=${serviceLink(s)}>${name(service)}</a></nav>` : nothing}
       <h1 tabindex="-1">${service ? name(instance.ip ? endpointOf(instance) : service) : t('why')}</h1>
       ${service ? nothing : html`<p class="muted">${t('why.what')}</p>`}
-      ${to.page === 'why' ? form(s, instance) : nothing}
+      ${to.page === 'why' ? form(s, instance, suggested, suggest) : nothing}
+      ${service ? nothing : troubled(suggested.filter((o) => o.problems))}
       ${body()}`,
   }
 }
@@ -73,7 +87,7 @@ export function parseAddress(text) {
 }
 
 // form shows the fields for the service and the address to explain.
-function form(s, instance) {
+function form(s, instance, suggested, suggest) {
   const submit = async (event) => {
     event.preventDefault()
     const data = new FormData(event.target)
@@ -86,9 +100,16 @@ function form(s, instance) {
     location.hash = link('why', parts, parseAddress(data.get('address').trim()))
   }
   return html`<form class="filters" @submit=${submit}>
-    <label>${t('service')}<input name="service" required .value=${s.service ? serviceName(s) : ''} class="long" spellcheck="false"></label>
+    <label>${t('service')}<input name="service" required .value=${s.service ? serviceName(s) : ''} class="long" spellcheck="false" autocomplete="off" list="suggested"
+      @input=${(event) => suggest(event.target.value)}></label>
+    <datalist id="suggested">${[...new Set(suggested.map(serviceName))].map((value) => html`<option value=${value}></option>`)}</datalist>
     <label>${t('address')}<input name="address" .value=${instance.ip ? endpointOf(instance) : ''} placeholder=${t('why.address')} spellcheck="false"></label>
     <button class="primary">${t('explain')}</button></form>`
+}
+
+function troubled(services) {
+  return services.length ? html`<section><h2>${t('why.troubled')}</h2><ul class="card lines">${services.map((o) => html`<li>
+    <span><a href=${link('why', [o.namespace, o.group, o.service])}>${name(o.service)}</a> ${place(o)}</span><span>${health(o)}</span></li>`)}</ul></section>` : nothing
 }
 
 function content(s, instance, e) {

@@ -1,0 +1,75 @@
+package console_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// testErrors provokes the errors that users meet, and checks that the console has them in Chinese. It
+// fails when the server words one differently.
+func testErrors(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, servertest.WithOwnHost(), func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	p := newTab(t, chromium, s.URL(), "status of 4")
+	p.login("nacos")
+	p.click("#user-menu button", "中文")
+	p.see("h1", "概览")
+	long := strings.Repeat("x", 300)
+	for _, tt := range []struct{ request, body, want string }{
+		{"PUT config?dataId=a.yaml", "a: 1", ""},
+		{"PUT config?dataId=a b", "x", "Data ID “a b”包含“ ”"},
+		{"PUT config?dataId=a&description=" + long, "x", "描述有 300 个字符，最多 128 个"},
+		{"PUT config?dataId=a&tags=a,b,c,d,e,f", "x", "有 6 个标签"},
+		{"PUT config?dataId=a", " ", "不能为空白"},
+		{"PUT config?dataId=a.yaml&ifVersion=7", "a: 2", "其他人刚刚修改了 a.yaml（当前为 v1）"},
+		{"PUT config?dataId=a.yaml", "a: : 1", "YAML 第 1 行第 4 列有语法错误：此处不能出现冒号"},
+		{"PUT config?dataId=a.yaml", "a:\n\tb: 1", "Tab"},
+		{"PUT config?dataId=a.yaml", "a: 1\na: 2", "键与第 1 行重复"},
+		{"PUT config?dataId=a.yaml", "a:\n  b: 1\n c: 2", "缩进不一致"},
+		{"PUT config?dataId=a.yaml", "a: 1\nb：2\nc: 3", "缺少英文冒号"},
+		{"PUT config?dataId=a.json", `{"a":1,}`, "多了逗号"},
+		{"PUT config?dataId=a.json", `{"a":1 "b":2}`, "缺少英文逗号"},
+		{"PUT config?dataId=a.xml", "<a><b></a>", "不匹配"},
+		{"PUT config/gray?dataId=a.yaml&percent=200", "a: 2", "百分比应为 0 到 100 的整数"},
+		{"PUT config/gray?dataId=a.yaml&label=x", "a: 2", "标签“x”不是"},
+		{"DELETE config/gray?dataId=a.yaml&gray=beta", "", "灰度发布已经结束"},
+		{"POST configs/apply", `{"changes":[{"dataId":"b","content":"x"},{"dataId":"c.json","content":"{"}]}`, "DEFAULT_GROUP/c.json：JSON 第 1 行"},
+		{"POST configs/import", "text", "不是 ZIP 文件"},
+		{"POST namespaces?id=dev", "", ""},
+		{"POST namespaces?id=dev", "", "命名空间 dev 已存在"},
+		{"POST namespaces?name=" + long, "", "名称有 300 个字符"},
+		{"POST ../../nacos/v1/ns/instance?namespaceId=dev&serviceName=a&ip=127.0.0.1&port=1&username=nacos&password=" + password, "", ""},
+		{"DELETE namespaces/dev", "", "还有 1 个服务"},
+		{"DELETE service?namespace=dev&service=a", "", "仍有实例"},
+		{"POST service?service=b", "", ""},
+		{"POST service?service=b", "", "已存在"},
+		{"POST service?service=a b", "", "只能包含以下字符"},
+		{"PATCH service?service=b&selector=x", "", "选择器应写成"},
+		{"GET clients/x", "", "已断开连接"},
+		{"PUT switches/defaultCacheMillis?value=1", "", "不能小于 1000"},
+		{"PUT switches/pushGoVersion?value=x", "", "版本号应写成"},
+		{"POST users?name=nacos&password=x", "", "nacos 已存在"},
+		{"POST users?name=a b&password=x", "", "用户名“a b”无效"},
+		{"POST users?name=a&password=" + long, "", "密码最多 72 字节"},
+		{"DELETE users/nacos", "", "唯一的管理员"},
+		{"POST permissions?role=x&action=r&resource=*", "", "角色 x 不存在"},
+		{"POST tokens?name=a b&grant=r *", "", "名称“a b”无效"},
+		{"POST tokens?name=a&grant=r *&ttl=x", "", "720h 的形式"},
+	} {
+		method, path, _ := strings.Cut(tt.request, " ")
+		got := evaluate[string](p, fmt.Sprintf(`(async () => {
+			const api = %s
+			return api.request(%q, api.address(%q), %q || undefined).then(() => '', (error) => error.message)
+		})()`, module("api.js"), method, path, tt.body))
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%.80s with %q: got %q, want %q", tt.request, tt.body, got, tt.want)
+		}
+	}
+	p.open("#/history")
+	p.see(".history", "创建管理员 nacos")
+	p.see(".history", "a.yaml v1 新增")
+}
