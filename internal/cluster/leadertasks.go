@@ -15,9 +15,9 @@ const (
 	// to other members, and for proposing the changes.
 	ExpireTimeout = 2*answerTimeout + 2*time.Second
 	// answerTimeout limits a question to a member that reports, which may be on another continent.
-	// askTimeout limits one to a member that does not, and questions that may go unanswered.
+	// shortTimeout limits one to a member that does not, and questions that may go unanswered.
 	answerTimeout = 2 * time.Second
-	askTimeout    = 600 * time.Millisecond
+	shortTimeout  = 600 * time.Millisecond
 	// maxStall is how far the lease clock may fall behind between two calls of
 	// [LeaderTasks.Expire] before this member assumes that it has been paused.
 	maxStall = time.Second
@@ -65,7 +65,7 @@ type LeaderTasks struct {
 	// reconnect is how long the instances of a lost member's connections are kept for
 	// clients that reconnect.
 	reconnect time.Duration
-	away      func([]registry.ClientID) []registry.ClientID // see New
+	away      func([]registry.ClientID) []registry.ClientID // see NewLeaderTasks
 	started   time.Time                                     // when this run of the member began
 
 	asked, renewed atomic.Int64 // see Questions
@@ -74,19 +74,19 @@ type LeaderTasks struct {
 	loaded  atomic.Pointer[time.Duration]
 	overdue overdueLeases
 
-	called   time.Time     // when Expire was last called
-	calledAt time.Duration // the same on the lease clock
-	term     uint64        // in which this member leads; 0 if it does not
-	since    time.Time     // when this member became the leader, or continued after a pause
-	gaps     gaps
-	looked   time.Time // when the runs of members were last checked
-	silent   map[registry.MemberRun]*silence
+	called      time.Time     // when Expire was last called
+	calledAt    time.Duration // the same on the lease clock
+	term        uint64        // in which this member leads; 0 if it does not
+	since       time.Time     // when this member became the leader, or continued after a pause
+	gaps        gaps
+	runsChecked time.Time // when the runs of members were last checked
+	silent      map[registry.MemberRun]*silence
 }
 
-// New returns the leader's tasks. reconnect is how long the instances of a lost member's
-// connections are kept for clients that reconnect.
-// away selects the clients that have not reconnected to this member.
-func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
+// NewLeaderTasks returns the leader's tasks. reconnect is how long the instances of a lost
+// member's connections wait for their clients. away selects the clients that have not
+// reconnected to this member.
+func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
 	return &LeaderTasks{
 		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "member"),
 		started: time.Now(), silent: map[registry.MemberRun]*silence{},
@@ -95,57 +95,57 @@ func New(store *registry.Store, clock Clock, peers Peers, reconnect time.Duratio
 
 // Expire removes or changes what has expired. On the leader it proposes the changes,
 // so that all members apply them. Other members only prepare for taking over.
-func (k *LeaderTasks) Expire(ctx context.Context) error {
-	now := k.clock.Now()
-	k.noteCall(now.Lease)
-	k.overdue.prune()
-	term := k.peers.LeaderTerm() // before the state on which the decisions rest
+func (t *LeaderTasks) Expire(ctx context.Context) error {
+	now := t.clock.Now()
+	t.noteCall(now.Lease)
+	t.overdue.prune()
+	term := t.peers.LeaderTerm() // before the state on which the decisions rest
 	if term == 0 {
-		k.term = 0
-		k.store.Prune(now)
-		k.watchRuns()
+		t.term = 0
+		t.store.Prune(now)
+		t.watchRuns()
 		return nil
 	}
-	if term != k.term {
-		k.term, k.since = term, time.Now()
-		k.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
-		k.proposeAgain()
+	if term != t.term {
+		t.term, t.since = term, time.Now()
+		t.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
+		t.proposeAgain()
 	}
-	members := k.peers.Members()
-	due := k.store.Overdue(now)
-	commands := append(due.Others, k.lostMembers(ctx, members, now)...)
-	commands = append(commands, k.expireLeases(ctx, members, due.Leases)...)
+	members := t.peers.Members()
+	due := t.store.Overdue(now)
+	commands := append(due.Others, t.lostMembers(ctx, members, now)...)
+	commands = append(commands, t.expireLeases(ctx, members, due.Leases)...)
 	if len(commands) == 0 {
 		return nil
 	}
-	err := k.peers.Propose(ctx, term, commands)
+	err := t.peers.Propose(ctx, term, commands)
 	if err != nil {
-		k.proposeAgain()
+		t.proposeAgain()
 	}
 	return err
 }
 
 // noteCall records a call of Expire. After a pause of this process, the silence of others says
 // nothing about them, so a leader begins again as if it had just been elected.
-func (k *LeaderTasks) noteCall(lease time.Duration) {
-	if k.called.IsZero() {
-		k.loaded.Store(new(lease))
-	} else if time.Since(k.called)-(lease-k.calledAt) > maxStall {
-		k.term = 0
+func (t *LeaderTasks) noteCall(lease time.Duration) {
+	if t.called.IsZero() {
+		t.loaded.Store(new(lease))
+	} else if time.Since(t.called)-(lease-t.calledAt) > maxStall {
+		t.term = 0
 	}
-	k.called, k.calledAt = time.Now(), lease
+	t.called, t.calledAt = time.Now(), lease
 }
 
 // Questions returns for how many silent instances the leader has asked the other members for
 // heartbeats, and for how many of these one had received a recent one.
-func (k *LeaderTasks) Questions() (asked, renewed int64) { return k.asked.Load(), k.renewed.Load() }
+func (t *LeaderTasks) Questions() (asked, renewed int64) { return t.asked.Load(), t.renewed.Load() }
 
 // lastSeen returns when a member last reported, but at least the time at which this
 // member became the leader: the others may have reported to the previous leader until
 // then.
-func (k *LeaderTasks) lastSeen(m Member) time.Time {
-	if m.Seen.After(k.since) {
+func (t *LeaderTasks) lastSeen(m Member) time.Time {
+	if m.Seen.After(t.since) {
 		return m.Seen
 	}
-	return k.since
+	return t.since
 }

@@ -24,8 +24,8 @@ const (
 	// hungGrace extends the leases of Java clients while a member may hang. They wait 50 s for its
 	// answer and send no other heartbeat meanwhile.
 	hungGrace = 65 * time.Second
-	// graceLasts is how long an extension continues after the member has answered again.
-	graceLasts = 10 * time.Second
+	// graceAfterAnswer is how long an extension continues after the member has answered again.
+	graceAfterAnswer = 10 * time.Second
 	// maxDelay limits the sum of all extensions of a lease, however many faults follow each other.
 	maxDelay = 75 * time.Second
 	// overdueMemory is how long a member remembers an overdue lease after the leader last
@@ -68,13 +68,13 @@ type gaps struct {
 	unanswered map[string]time.Time
 }
 
-// silence returns the part of a client's silence that the gaps do not explain. prompt is true if
+// silence returns the part of a client's silence that the gaps do not explain. failFast is true if
 // the client is known not to wait long for a member that hangs.
-func (g *gaps) silence(now, heard time.Duration, prompt bool) time.Duration {
+func (g *gaps) silence(now, heard time.Duration, failFast bool) time.Duration {
 	heard = max(heard, g.lost)
 	// Of the heartbeats that an absent member received, the leader knows those that it has asked for.
 	switch {
-	case now < g.hungUntil && !prompt:
+	case now < g.hungUntil && !failFast:
 		return now - max(heard, g.takeover) - hungGrace
 	case now < g.unreachableUntil:
 		return now - max(heard, g.takeover) - unreachableGrace
@@ -82,72 +82,72 @@ func (g *gaps) silence(now, heard time.Duration, prompt bool) time.Duration {
 	return now - heard
 }
 
-// isPrompt reports whether a client library is known to give up soon on a server that hangs.
-func isPrompt(agent string) bool { return agent != "" && naming.ParseSDK(agent).Name != "java" }
+// failsFast reports whether a client library is known to give up soon on a server that hangs.
+func failsFast(agent string) bool { return agent != "" && naming.ParseSDK(agent).Name != "java" }
 
 // expireLeases asks all members for their heartbeats, and returns the commands for the leases that
 // have expired nevertheless. Leases for which there is no time are reported again by the store.
-func (k *LeaderTasks) expireLeases(ctx context.Context, members []Member, leases []registry.Lease) []registry.Command {
+func (t *LeaderTasks) expireLeases(ctx context.Context, members []Member, leases []registry.Lease) []registry.Command {
 	others := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Self })
-	prompt := make([]bool, len(leases))
+	failFast := make([]bool, len(leases))
 	asked := 0
-	for began := time.Now(); asked < len(leases) && time.Since(began) < askTimeout; {
+	for began := time.Now(); asked < len(leases) && time.Since(began) < shortTimeout; {
 		end := min(asked+maxQuestion, len(leases))
-		others = k.collect(ctx, members, others, leases[asked:end], prompt[asked:end])
+		others = t.collect(ctx, members, others, leases[asked:end], failFast[asked:end])
 		asked = end
 	}
-	now := k.clock.Now()
+	now := t.clock.Now()
 	var commands []registry.Command
 	for i, l := range leases[:asked] {
-		state, ok := k.store.LeaseState(l)
+		state, ok := t.store.LeaseState(l)
 		if !ok || now.Lease-state.Heard <= state.Timeout {
-			k.overdue.set(l, 0)
-			k.renewed.Add(1)
+			t.overdue.set(l, 0)
+			t.renewed.Add(1)
 			continue
 		}
-		silence := k.gaps.silence(now.Lease, state.Heard, prompt[i] || isPrompt(state.Agent))
-		silence = max(silence, state.Timeout+k.overdue.extend(l)-maxDelay)
-		if c := k.store.Expiry(l, now, min(silence, now.Lease-state.Heard)); c != nil {
+		silence := t.gaps.silence(now.Lease, state.Heard, failFast[i] || failsFast(state.Agent))
+		silence = max(silence, state.Timeout+t.overdue.extend(l)-maxDelay)
+		if c := t.store.Expiry(l, now, min(silence, now.Lease-state.Heard)); c != nil {
 			commands = append(commands, c)
 		}
 	}
-	k.asked.Add(int64(asked))
+	t.asked.Add(int64(asked))
 	return commands
 }
 
-// collect asks some members for their heartbeats and stores them. It sets prompt for the leases
-// whose client library one of them knows to be so, and returns the members that answered.
-func (k *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases []registry.Lease, prompt []bool) (answered []Member) {
-	before := k.clock.Now().Lease
-	q := question{Leases: make([]askedLease, len(leases)), Details: true, Libraries: before < k.gaps.hungUntil}
+// collect asks some members for their heartbeats and stores them. It sets failFast for the
+// leases for which one of them reports [failsFast], and returns the members that answered.
+func (t *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases []registry.Lease, failFast []bool) (answered []Member) {
+	before := t.clock.Now().Lease
+	q := question{Leases: make([]askedLease, len(leases)), Details: true, Libraries: before < t.gaps.hungUntil}
 	for i, l := range leases {
-		q.Leases[i] = askedLease{Lease: l, Overdue: k.overdue.get(l).Milliseconds()}
+		q.Leases[i] = askedLease{Lease: l, Overdue: t.overdue.get(l).Milliseconds()}
 	}
 	var mu sync.Mutex // guards the results and k.gaps
 	var asking sync.WaitGroup
 	for _, m := range ask {
 		asking.Go(func() {
-			a, err := k.ask(ctx, members, m, q)
-			now := k.clock.Now().Lease
+			a, err := t.ask(ctx, members, m, q)
+			now := t.clock.Now().Lease
 			mu.Lock()
 			defer mu.Unlock()
-			k.noteAnswer(m, err)
+			t.noteAnswer(m, err)
 			if err != nil {
-				k.noteAbsence(m, absenceOf(m, err), now)
+				t.noteAbsence(m, absenceOf(m, err), now)
 				return
 			}
 			answered = append(answered, m)
 			if a.Running != nil {
-				k.gaps.lost = max(k.gaps.lost, k.clock.Ago(time.Duration(*a.Running)*time.Millisecond))
+				t.gaps.lost = max(t.gaps.lost, t.clock.Ago(time.Duration(*a.Running)*time.Millisecond))
 			}
 			for i, age := range a.Ages[:min(len(a.Ages), len(leases))] {
 				if age >= 0 {
-					k.store.Heard(leases[i], k.clock.Ago(time.Duration(age)*time.Millisecond))
+					t.store.Heard(leases[i], t.clock.Ago(time.Duration(age)*time.Millisecond))
 				}
 			}
-			for _, i := range a.Prompt {
-				if i >= 0 && i < len(prompt) {
-					prompt[i] = true
+			for _, i := range a.FailFast {
+				if i >= 0 && i < len(failFast) {
+					failFast[i] = true
 				}
 			}
 		})
@@ -157,34 +157,34 @@ func (k *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases
 }
 
 // noteAbsence records the gap that a member leaves.
-func (k *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
+func (t *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
 	switch why {
 	case stopped:
-		k.gaps.lost = max(k.gaps.lost, now-time.Since(k.lastSeen(m)))
+		t.gaps.lost = max(t.gaps.lost, now-time.Since(t.lastSeen(m)))
 	case hung:
-		k.gaps.hungUntil, k.gaps.unreachableUntil = now+graceLasts, now+graceLasts
+		t.gaps.hungUntil, t.gaps.unreachableUntil = now+graceAfterAnswer, now+graceAfterAnswer
 	case unreachable:
-		k.gaps.unreachableUntil = now + graceLasts
+		t.gaps.unreachableUntil = now + graceAfterAnswer
 	}
 }
 
 // noteAnswer logs when a member that reports stops answering, and when it answers again.
-func (k *LeaderTasks) noteAnswer(m Member, err error) {
+func (t *LeaderTasks) noteAnswer(m Member, err error) {
 	id := m.Run.Member
-	since, failed := k.gaps.unanswered[id]
+	since, failed := t.gaps.unanswered[id]
 	switch {
 	case err == nil:
 		if failed && since.IsZero() {
-			k.log.Info("a member answers questions about heartbeats again", "member", id)
+			t.log.Info("a member answers questions about heartbeats again", "member", id)
 		}
-		delete(k.gaps.unanswered, id)
+		delete(t.gaps.unanswered, id)
 	case time.Since(m.Seen) >= awayAfter: // the log has reported it as silent
 	case !failed:
-		k.gaps.unanswered[id] = time.Now()
+		t.gaps.unanswered[id] = time.Now()
 	case !since.IsZero() && time.Since(since) > unansweredLog:
-		k.log.Warn("a member reports, but the leader cannot ask it for heartbeats, so silent instances expire later; check the network to its cluster port",
+		t.log.Warn("a member reports, but the leader cannot ask it for heartbeats, so silent instances expire later; check the network to its cluster port",
 			"member", id, "delay", unreachableGrace, "err", err)
-		k.gaps.unanswered[id] = time.Time{}
+		t.gaps.unanswered[id] = time.Time{}
 	}
 }
 

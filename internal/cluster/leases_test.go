@@ -62,7 +62,7 @@ func newTrio(t *testing.T) *trio {
 	c := &trio{t: t, clock: bubbleClock{time.Now()}}
 	for n := range 3 {
 		m := &trioMember{trio: c, number: n, store: registry.NewStore(registry.DefaultConfig(), noSink{})}
-		m.tasks = New(m.store, c.clock, m, 45*time.Second, awayExcept(""), slog.New(slog.NewTextHandler(&c.logged, nil)))
+		m.tasks = NewLeaderTasks(m.store, c.clock, m, 45*time.Second, awayExcept(""), slog.New(slog.NewTextHandler(&c.logged, nil)))
 		c.members = append(c.members, m)
 	}
 	c.run(2*time.Minute, nil)
@@ -114,10 +114,10 @@ func (m *trioMember) Call(ctx context.Context, id, path string, body []byte) ([]
 		body, _ = json.Marshal(q)
 	case working, impaired:
 	}
-	if path != CallHeard {
+	if path != callHeard {
 		return nil, errors.New("no such call")
 	}
-	return to.tasks.Answer(ctx, body)
+	return to.tasks.answerHeard(ctx, body)
 }
 
 func (c *trio) Propose(_ context.Context, _ uint64, commands []registry.Command) error {

@@ -32,46 +32,46 @@ type silence struct {
 }
 
 // proposeAgain forgets which states of silent members were proposed.
-func (k *LeaderTasks) proposeAgain() {
-	for _, s := range k.silent {
+func (t *LeaderTasks) proposeAgain() {
+	for _, s := range t.silent {
 		s.state = 0
 	}
 }
 
 // watchRuns updates the silent runs on a member that is not the leader. It knows the reports of
 // others from the leader's answer to its own.
-func (k *LeaderTasks) watchRuns() {
-	if time.Since(k.looked) < runsEvery {
+func (t *LeaderTasks) watchRuns() {
+	if time.Since(t.runsChecked) < runsEvery {
 		return
 	}
-	k.looked = time.Now()
-	members := k.peers.Members()
+	t.runsChecked = time.Now()
+	members := t.peers.Members()
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Self }); i >= 0 && time.Since(members[i].Seen) < 2*runsEvery {
-		k.updateSilent(members, func(m Member) time.Time { return m.Seen })
+		t.updateSilent(members, func(m Member) time.Time { return m.Seen })
 	}
 }
 
 // updateSilent adds the runs that have fallen silent, and removes those that report again or have
 // no connections left. lastSeen returns from when the silence of a member counts.
-func (k *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.Time) {
-	runs := k.store.MemberRuns()
-	maps.DeleteFunc(k.silent, func(run registry.MemberRun, _ *silence) bool { return !slices.Contains(runs, run) })
+func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.Time) {
+	runs := t.store.MemberRuns()
+	maps.DeleteFunc(t.silent, func(run registry.MemberRun, _ *silence) bool { return !slices.Contains(runs, run) })
 	for _, run := range runs {
 		since := time.Now() // the member has restarted, was removed, or is impaired
 		if m, runs := memberOf(members, run); runs && (!m.Impaired || time.Since(m.Seen) >= awayAfter) {
 			if m.Self || time.Since(m.Seen) < awayAfter {
-				delete(k.silent, run)
+				delete(t.silent, run)
 				continue
 			}
 			if seen := lastSeen(m); !seen.IsZero() {
 				since = seen
 			}
-			if s := k.silent[run]; s != nil && !m.Impaired && m.Seen.Sub(s.since) > awayAfter {
-				delete(k.silent, run) // it has reported in between
+			if s := t.silent[run]; s != nil && !m.Impaired && m.Seen.Sub(s.since) > awayAfter {
+				delete(t.silent, run) // it has reported in between
 			}
 		}
-		if k.silent[run] == nil {
-			k.silent[run] = &silence{since: since}
+		if t.silent[run] == nil {
+			t.silent[run] = &silence{since: since}
 		}
 	}
 }
@@ -86,20 +86,20 @@ func memberOf(members []Member, run registry.MemberRun) (m Member, ok bool) {
 
 // lostMembers returns the commands that change the instances of connections of members
 // that are silent or have restarted.
-func (k *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) []registry.Command {
-	if time.Since(k.looked) < runsEvery {
+func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) []registry.Command {
+	if time.Since(t.runsChecked) < runsEvery {
 		return nil
 	}
-	k.looked = time.Now()
-	k.updateSilent(members, k.lastSeen)
-	if time.Since(k.since) < awayAfter {
+	t.runsChecked = time.Now()
+	t.updateSilent(members, t.lastSeen)
+	if time.Since(t.since) < awayAfter {
 		return nil // members need time to find the new leader and to propose their provisional changes
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*shortTimeout)
 	defer cancel()
 	var commands []registry.Command
-	for run, s := range k.silent {
-		state := k.stateOf(ctx, members, run, s)
+	for run, s := range t.silent {
+		state := t.stateOf(ctx, members, run, s)
 		// RunLost is proposed repeatedly until the connections are removed.
 		if state == 0 || state == s.state && state != registry.RunLost {
 			continue
@@ -109,7 +109,7 @@ func (k *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 			Kind: command.CauseDisconnect, Detail: "the member of the cluster that had the connection does not answer",
 		}}}
 		if state == registry.RunSilent {
-			lost.Present = k.present(ctx, members, run)
+			lost.Present = t.reconnectedClients(ctx, members, run)
 		}
 		commands = append(commands, lost)
 	}
@@ -117,12 +117,12 @@ func (k *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 }
 
 // stateOf returns the state of the connections of a silent run; 0 if it is too early to say.
-func (k *LeaderTasks) stateOf(ctx context.Context, members []Member, run registry.MemberRun, s *silence) registry.RunState {
+func (t *LeaderTasks) stateOf(ctx context.Context, members []Member, run registry.MemberRun, s *silence) registry.RunState {
 	m, runs := memberOf(members, run)
-	switch silent := k.looked.Sub(s.since); {
-	case silent >= k.reconnect:
+	switch silent := t.runsChecked.Sub(s.since); {
+	case silent >= t.reconnect:
 		return registry.RunLost
-	case silent >= unreachableAfter, silent >= stoppedAfter && (!runs || s.state == registry.RunSilent || k.hasStopped(ctx, m)):
+	case silent >= unreachableAfter, silent >= stoppedAfter && (!runs || s.state == registry.RunSilent || t.hasStopped(ctx, m)):
 		return registry.RunSilent
 	case silent >= awayAfter || !runs:
 		return registry.RunAway
@@ -131,9 +131,9 @@ func (k *LeaderTasks) stateOf(ctx context.Context, members []Member, run registr
 }
 
 // hasStopped reports whether the process of a silent member has ended.
-func (k *LeaderTasks) hasStopped(ctx context.Context, m Member) bool {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
+func (t *LeaderTasks) hasStopped(ctx context.Context, m Member) bool {
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout/2)
 	defer cancel()
-	_, err := k.peers.Call(ctx, m.Run.Member, CallHeard, []byte("{}"))
+	_, err := t.peers.Call(ctx, m.Run.Member, callHeard, []byte("{}"))
 	return err != nil && absenceOf(m, err) == stopped
 }

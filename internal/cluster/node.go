@@ -82,15 +82,15 @@ type Node struct {
 // the log runs.
 func NewNode(d Deps, logger *slog.Logger) *Node {
 	n := &Node{
-		Membership: d.Membership, Tasks: New(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
+		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
 		probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
-	n.Handle(CallHeard, n.Tasks.Answer)
-	n.Handle(CallAway, n.Tasks.AnswerAway)
-	n.Handle(CallTime, d.Link.Time.AnswerTime)
-	n.Handle(CallSync, d.Link.Time.AnswerSync)
+	n.Handle(callHeard, n.Tasks.answerHeard)
+	n.Handle(callAway, n.Tasks.answerAway)
+	n.Handle(callTime, d.Link.Time.answerClusterTime)
+	n.Handle(callSyncClock, d.Link.Time.answerSyncClock)
 	n.Handle(callCatchUp, n.answerCatchUp)
 	n.Handle(callDrain, n.answerDrain)
 	n.Handle(callHasLeader, n.answerHasLeader)

@@ -13,10 +13,10 @@ import (
 
 // The paths of the calls about time. Both return milliseconds since the Unix epoch.
 const (
-	// CallTime asks a member for the time of the cluster.
-	CallTime = "time"
-	// CallSync makes a member adopt the leader's time, and returns the clock of its machine.
-	CallSync = "sync"
+	// callTime asks a member for the time of the cluster.
+	callTime = "time"
+	// callSyncClock makes a member adopt the leader's time, and returns the clock of its machine.
+	callSyncClock = "sync"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 	// leader or a failed attempt, which they notice after syncRetry.
 	syncEvery = 10 * time.Second
 	syncRetry = time.Second
-	// timeTimeout limits [CallTime]. A slow answer would tell little about the time.
+	// timeTimeout limits [callTime]. A slow answer would tell little about the time.
 	timeTimeout = 200 * time.Millisecond
 	// firstTimeout replaces timeTimeout until the first answer, which is better than none.
 	firstTimeout = 2 * time.Second
@@ -37,7 +37,7 @@ const (
 	// meanwhile, so it is less than firstSync.
 	founderWait = 2 * time.Second
 	// machineSlack is the difference up to which the time of the cluster counts as equal to the
-	// clock of a machine. It exceeds askTimeout, the error of the comparison.
+	// clock of a machine. It exceeds shortTimeout, the error of the comparison.
 	machineSlack = time.Second
 	// maxSetBack is how far the leader sets the time back at once: 1 % of syncEvery.
 	maxSetBack = 100 * time.Millisecond
@@ -104,7 +104,7 @@ func (s *TimeSync) Start(ctx context.Context) {
 		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
 			s.Clock.SetWall(s.Clock.Now().Wall + median.Milliseconds())
 		}
-		s.passRevisions()
+		s.advancePastRevisions()
 	}
 }
 
@@ -135,12 +135,12 @@ func (s *TimeSync) Run(ctx context.Context) error {
 		if now := s.Peers.Leader(); now != leader {
 			leader, synced = now, time.Time{}
 			if s.Peers.IsLeader() {
-				s.passRevisions()
+				s.advancePastRevisions()
 			}
 		}
 		if time.Since(synced) >= syncEvery && s.Follow(ctx) {
 			synced = time.Now()
-			s.followMachines(ctx)
+			s.followMajority(ctx)
 		}
 		offset := s.Clock.Offset()
 		far := offset.Abs() >= warnOffset
@@ -156,9 +156,9 @@ func (s *TimeSync) Run(ctx context.Context) error {
 	}
 }
 
-// passRevisions moves the time of a new leader past the latest change of a service. A member that
+// advancePastRevisions moves the time of a new leader past the latest change of a service. A member that
 // leads soon after its start has only its machine's time, which may be behind.
-func (s *TimeSync) passRevisions() {
+func (s *TimeSync) advancePastRevisions() {
 	if latest := s.HighestRevision(); latest > s.Clock.Now().Wall {
 		s.Clock.SetWall(latest)
 	}
@@ -198,7 +198,7 @@ func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
 // adopt sets the clock to the time of another member, and reports whether that one answered.
 func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
 	begun, number := time.Now(), s.asked.Add(1)
-	wall, err := s.ask(ctx, id, CallTime, timeout)
+	wall, err := s.ask(ctx, id, callTime, timeout)
 	if err != nil {
 		return false
 	}
@@ -216,9 +216,9 @@ func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) 
 	return true
 }
 
-// followMachines corrects the time of the cluster, if this member is the leader and the clocks of
+// followMajority corrects the time of the cluster, if this member is the leader and the clocks of
 // most machines are ahead of it or behind it.
-func (s *TimeSync) followMachines(ctx context.Context) {
+func (s *TimeSync) followMajority(ctx context.Context) {
 	if !s.Peers.IsLeader() {
 		return
 	}
@@ -255,7 +255,7 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 			continue
 		}
 		asking.Go(func() {
-			if wall, err := s.ask(ctx, m.Run.Member, CallSync, askTimeout); err == nil {
+			if wall, err := s.ask(ctx, m.Run.Member, callSyncClock, shortTimeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				ahead = append(ahead, s.until(wall))
@@ -282,16 +282,16 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 	return strconv.ParseInt(string(text), 10, 64)
 }
 
-// AnswerTime handles [CallTime].
-func (s *TimeSync) AnswerTime(context.Context, []byte) ([]byte, error) {
+// answerClusterTime handles [callTime].
+func (s *TimeSync) answerClusterTime(context.Context, []byte) ([]byte, error) {
 	if !s.started.Load() || !s.synced.Load() {
 		return nil, errors.New("this member has not set its clock yet")
 	}
 	return strconv.AppendInt(nil, s.Clock.Now().Wall, 10), nil
 }
 
-// AnswerSync handles [CallSync].
-func (s *TimeSync) AnswerSync(ctx context.Context, _ []byte) ([]byte, error) {
+// answerSyncClock handles [callSyncClock].
+func (s *TimeSync) answerSyncClock(ctx context.Context, _ []byte) ([]byte, error) {
 	s.Follow(ctx)
 	return strconv.AppendInt(nil, s.Clock.Now().Wall-s.Clock.Offset().Milliseconds(), 10), nil
 }

@@ -36,9 +36,9 @@ type formID struct {
 // pendingForm is a form that one caller is building. Others wait for done; bytes is nil
 // then if building failed.
 type pendingForm struct {
-	done  sync.WaitGroup
-	again bool // it was asked for before
-	bytes []byte
+	done     sync.WaitGroup
+	repeated bool // it was requested before
+	bytes    []byte
 }
 
 // largeForm refers to the bytes of a form without keeping them in memory.
@@ -53,15 +53,15 @@ func (f largeForm) bytes() []byte {
 	if first == nil {
 		return nil
 	}
-	return unsafe.Slice(first, f.size) // first is that of so many, see share
+	return unsafe.Slice(first, f.size) // share made first from a slice of this size
 }
 
 // wireForm is one encoding of one view.
 type wireForm struct {
-	view  *registry.View
-	key   string
-	bytes []byte
-	asked atomic.Bool // since the hand last passed
+	view      *registry.View
+	key       string
+	bytes     []byte
+	requested atomic.Bool // since the hand last passed
 }
 
 // DefaultEncoderBudget is enough for the lists of about 1,200 services with ten instances
@@ -75,9 +75,9 @@ const formsPerView = 16
 // formOverhead is the memory that a cached form uses in addition to its bytes.
 const formOverhead = 160
 
-// shareBytes is the size, in bytes, from which a form is kept at its first request, and
+// largeBytes is the size, in bytes, from which a form is kept at its first request, and
 // shared when it is too large for the cache. Smaller forms are quickly built again.
-const shareBytes = 64 << 10
+const largeBytes = 64 << 10
 
 // NewEncoder returns an encoder that keeps at most budget bytes.
 func NewEncoder(budget int) *Encoder {
@@ -94,15 +94,15 @@ func (e *Encoder) Encode(view *registry.View, key string, build func([]byte) []b
 	}
 	id := formID{view, key}
 	for {
-		bytes, m, mine := e.claim(id)
+		bytes, p, mustBuild := e.claim(id)
 		switch {
 		case bytes != nil:
 			return bytes
-		case mine:
-			return e.build(id, m, build)
+		case mustBuild:
+			return e.build(id, p, build)
 		}
-		if m.done.Wait(); m.bytes != nil {
-			return m.bytes
+		if p.done.Wait(); p.bytes != nil {
+			return p.bytes
 		}
 	}
 }
@@ -112,19 +112,19 @@ func keptForm(view *registry.View, key string) []byte {
 	if !ok {
 		return nil
 	}
-	if !f.asked.Load() {
-		f.asked.Store(true)
+	if !f.requested.Load() {
+		f.requested.Store(true)
 	}
 	return f.bytes
 }
 
-// claim returns the bytes of a form, or the pending form. mine reports that the caller
-// must build it.
-func (e *Encoder) claim(id formID) (bytes []byte, m *pendingForm, mine bool) {
+// claim returns the bytes of a form, or the pending form. mustBuild is true if no other
+// caller is building it.
+func (e *Encoder) claim(id formID) (bytes []byte, p *pendingForm, mustBuild bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if m = e.pending[id]; m != nil {
-		return nil, m, false
+	if p = e.pending[id]; p != nil {
+		return nil, p, false
 	}
 	if bytes = keptForm(id.view, id.key); bytes != nil {
 		return bytes, nil, false
@@ -134,41 +134,41 @@ func (e *Encoder) claim(id formID) (bytes []byte, m *pendingForm, mine bool) {
 			return bytes, nil, false
 		}
 	}
-	m = &pendingForm{again: id.view.Encodings.Again(id.key)}
-	m.done.Add(1)
-	e.pending[id] = m
-	return nil, m, true
+	p = &pendingForm{repeated: id.view.Encodings.Again(id.key)}
+	p.done.Add(1)
+	e.pending[id] = p
+	return nil, p, true
 }
 
-func (e *Encoder) build(id formID, m *pendingForm, build func([]byte) []byte) []byte {
-	defer e.finish(id, m)
-	room, _ := e.scratch.Get().(*[]byte)
-	if room == nil {
-		room = new([]byte)
+func (e *Encoder) build(id formID, p *pendingForm, build func([]byte) []byte) []byte {
+	defer e.finish(id, p)
+	buf, _ := e.scratch.Get().(*[]byte)
+	if buf == nil {
+		buf = new([]byte)
 	}
-	form := build((*room)[:0])
+	form := build((*buf)[:0])
 	switch {
-	case len(form) < shareBytes:
-		*room = form
-		form = bytes.Clone(form) // no longer than it needs to be
-		e.scratch.Put(room)
+	case len(form) < largeBytes:
+		*buf = form
+		form = bytes.Clone(form) // without spare capacity
+		e.scratch.Put(buf)
 	case cap(form)-len(form) > len(form)/8: // its memory is too large for the pool
 		form = bytes.Clone(form)
 	}
-	m.bytes = form
+	p.bytes = form
 	return form
 }
 
 // finish publishes a built form. It also runs after a panic, so that waiting callers go
 // on.
-func (e *Encoder) finish(id formID, m *pendingForm) {
+func (e *Encoder) finish(id formID, p *pendingForm) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.pending, id)
-	if m.bytes != nil && (m.again || len(m.bytes) >= shareBytes) {
-		e.keep(&wireForm{view: id.view, key: id.key, bytes: m.bytes})
+	if p.bytes != nil && (p.repeated || len(p.bytes) >= largeBytes) {
+		e.keep(&wireForm{view: id.view, key: id.key, bytes: p.bytes})
 	}
-	m.done.Done()
+	p.done.Done()
 }
 
 func (f *wireForm) size() int { return len(f.bytes) + len(f.key) + formOverhead }
@@ -177,7 +177,7 @@ func (f *wireForm) size() int { return len(f.bytes) + len(f.key) + formOverhead 
 // forms of outdated views are evicted although there is room. The caller holds e.mu.
 func (e *Encoder) keep(f *wireForm) {
 	if f.size() > e.budget/2 || f.view.Encodings.Len() >= formsPerView {
-		if len(f.bytes) >= shareBytes {
+		if len(f.bytes) >= largeBytes {
 			e.share(formID{f.view, f.key}, f.bytes)
 		}
 		return
@@ -215,7 +215,7 @@ func (e *Encoder) advanceHand(full bool) {
 	f := e.kept[0]
 	e.kept[0] = nil
 	e.kept = e.kept[1:]
-	if !f.view.Stale() && (!full || f.asked.Swap(false)) {
+	if !f.view.Stale() && (!full || f.requested.Swap(false)) {
 		e.kept = append(e.kept, f)
 		return
 	}

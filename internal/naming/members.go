@@ -41,23 +41,23 @@ type Standalone struct {
 // NewStandalone returns a list with one member that has no address yet; see
 // [Standalone.SetAddress].
 func NewStandalone(clock Clock) *Standalone {
-	a := &Standalone{clock: clock}
-	a.address.Store(&Member{})
-	return a
+	s := &Standalone{clock: clock}
+	s.address.Store(&Member{})
+	return s
 }
 
 // SetAddress sets the address for clients, which may be known only when the listener is
 // open.
-func (a *Standalone) SetAddress(host string, port int) {
-	a.address.Store(&Member{Host: host, Port: port})
+func (s *Standalone) SetAddress(host string, port int) {
+	s.address.Store(&Member{Host: host, Port: port})
 }
 
 // Self returns this server. Its state is always UP.
-func (a *Standalone) Self() Member {
-	m := *a.address.Load()
-	m.State, m.Seen = MemberUp, a.clock.Now().Wall
+func (s *Standalone) Self() Member {
+	m := *s.address.Load()
+	m.State, m.Seen = MemberUp, s.clock.Now().Wall
 	return m
 }
 
 // Members returns this server.
-func (a *Standalone) Members() []Member { return []Member{a.Self()} }
+func (s *Standalone) Members() []Member { return []Member{s.Self()} }

@@ -29,7 +29,7 @@ func (q *SubscriberQuery) matches(key registry.ServiceKey) bool {
 // once, as in Nacos: gRPC clients of one version and application at one address, and the
 // subscriptions of one client to several clusters.
 func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate bool) []*registry.Subscriber {
-	d := distinct{seen: map[subscriberRow]bool{}}
+	d := subscriberSet{seen: map[subscriberRow]bool{}}
 	d.add(c.ownSubscribers(&q))
 	if !aggregate || c.askMembers == nil {
 		return d.list
@@ -39,14 +39,14 @@ func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate boo
 		panic("naming: strings must encode: " + err.Error())
 	}
 	for _, answer := range c.askMembers(ctx, question) {
-		var lines []subscriberLine
-		if err := json.Unmarshal(answer, &lines); err != nil {
+		var remote []remoteSubscriber
+		if err := json.Unmarshal(answer, &remote); err != nil {
 			c.slog.Warn("a member sent subscribers that cannot be read", "err", err)
 			continue
 		}
-		list := make([]*registry.Subscriber, len(lines))
-		for i := range lines {
-			list[i] = lines[i].subscriber()
+		list := make([]*registry.Subscriber, len(remote))
+		for i := range remote {
+			list[i] = remote[i].subscriber()
 		}
 		d.add(list)
 	}
@@ -61,8 +61,8 @@ func (c *Core) ownSubscribers(q *SubscriberQuery) []*registry.Subscriber {
 	return c.store.Subscribers(q.Service)
 }
 
-// maxSubscriberLines limits the answer to another member to some 6 MB.
-const maxSubscriberLines = 30_000
+// maxRemoteSubscribers limits the answer to another member to some 6 MB.
+const maxRemoteSubscribers = 30_000
 
 // AnswerSubscribers answers a question of another member with the subscribers of this one.
 func (c *Core) AnswerSubscribers(question []byte) ([]byte, error) {
@@ -71,19 +71,19 @@ func (c *Core) AnswerSubscribers(question []byte) ([]byte, error) {
 		return nil, fmt.Errorf("the question cannot be read: %w", err)
 	}
 	list := c.ownSubscribers(&q)
-	if len(list) > maxSubscriberLines {
-		c.slog.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxSubscriberLines)
-		list = list[:maxSubscriberLines]
+	if len(list) > maxRemoteSubscribers {
+		c.slog.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
+		list = list[:maxRemoteSubscribers]
 	}
-	lines := make([]subscriberLine, len(list))
+	remote := make([]remoteSubscriber, len(list))
 	for i, s := range list {
-		lines[i] = subscriberLine{s.Service, s.Protocol, s.Addr, s.Client, s.Agent, s.App, s.Clusters}
+		remote[i] = remoteSubscriber{s.Service, s.Protocol, s.Addr, s.Client, s.Agent, s.App, s.Clusters}
 	}
-	return json.Marshal(lines)
+	return json.Marshal(remote)
 }
 
-// subscriberLine is a subscriber in the answer to another member.
-type subscriberLine struct {
+// remoteSubscriber is a subscriber in the answer to another member.
+type remoteSubscriber struct {
 	Service  registry.ServiceKey `json:"service"`
 	Protocol registry.Protocol   `json:"protocol"`
 	Addr     netip.AddrPort      `json:"addr"`
@@ -93,7 +93,7 @@ type subscriberLine struct {
 	Clusters string              `json:"clusters,omitempty"`
 }
 
-func (l *subscriberLine) subscriber() *registry.Subscriber {
+func (l *remoteSubscriber) subscriber() *registry.Subscriber {
 	return &registry.Subscriber{
 		SubscriberKey: registry.SubscriberKey{Client: l.Client, Addr: l.Addr, Agent: l.Agent, Clusters: l.Clusters},
 		Service:       l.Service, Protocol: l.Protocol, App: l.App,
@@ -108,8 +108,8 @@ type subscriberRow struct {
 	member     int // counts the members; 0 for UDP clients, which may ask several
 }
 
-// distinct collects the subscribers that lists show differently.
-type distinct struct {
+// subscriberSet collects the subscribers that lists show differently.
+type subscriberSet struct {
 	list    []*registry.Subscriber
 	seen    map[subscriberRow]bool
 	members int
@@ -117,7 +117,7 @@ type distinct struct {
 
 // add adds the subscribers of one member. The gRPC clients of different members are
 // different clients, even if they look alike.
-func (d *distinct) add(list []*registry.Subscriber) {
+func (d *subscriberSet) add(list []*registry.Subscriber) {
 	d.members++
 	d.list = slices.Grow(d.list, len(list))
 	for _, s := range list {

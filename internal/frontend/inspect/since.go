@@ -159,7 +159,7 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 		}
 		s := services[e.Service]
 		if s == nil {
-			key := e.Service.Clone() // of a record, whose texts are one allocation
+			key := e.Service.Clone() // or it would keep all texts of the record in memory
 			s = &pastOf{PastService: opsv1.PastService{Service: wireService(key)}}
 			services[key] = s
 		}
@@ -277,8 +277,8 @@ func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceK
 	return list
 }
 
-// detailed is the trace of an instance of one service, with its states and their causes.
-type detailed struct {
+// instanceTrace is the trace of an instance of one service, with its states and their causes.
+type instanceTrace struct {
 	trace
 	then *registry.Instance // with all fields; nil when the history does not have them
 	now  *registry.Instance // nil when it is not there
@@ -289,7 +289,7 @@ type detailed struct {
 // pastService answers for one service, with its instances.
 func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *changesReader, out *opsv1.Past) error {
 	view := in.cfg.Naming.Service(q.Service)
-	traces := map[registry.InstanceKey]*detailed{}
+	traces := map[registry.InstanceKey]*instanceTrace{}
 	s := pastOf{PastService: opsv1.PastService{Service: wireService(q.Service)}, was: view != nil}
 	_, err := changes.eachSince(ctx, q, func(c pastChange) error {
 		e := &c.record.Event
@@ -309,7 +309,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 			if len(traces) == maxInstanceTraces {
 				return tooMany(maxInstanceTraces)
 			}
-			t = &detailed{}
+			t = &instanceTrace{}
 			traces[key] = t
 		}
 		t.follow(e, first)
@@ -327,7 +327,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 		for _, i := range view.Instances {
 			t := traces[canonicalKey(i)]
 			if t == nil {
-				t = &detailed{trace: trace{was: true, wasHealthy: i.Healthy}}
+				t = &instanceTrace{trace: trace{was: true, wasHealthy: i.Healthy}}
 				traces[canonicalKey(i)] = t
 			}
 			t.now = i
@@ -339,23 +339,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	if err := changes.findEarlierStates(ctx, q, traces); err != nil {
 		return err
 	}
-	instances := []opsv1.PastInstance{}
-	for _, t := range traces {
-		i, ok := t.wire()
-		if !ok {
-			continue
-		}
-		s.count(i.Difference)
-		if t.was {
-			s.Then++
-		}
-		if !q.Different || i.Difference != opsv1.Same {
-			instances = append(instances, i)
-		}
-	}
-	slices.SortFunc(instances, func(a, b opsv1.PastInstance) int {
-		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
-	})
+	instances := s.listInstances(traces, q.Different)
 	switch {
 	case view == nil && !s.was:
 		return nil
@@ -371,9 +355,32 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	return nil
 }
 
+// listInstances counts the traced instances and returns them, sorted. With onlyDifferent, it leaves
+// out those that are unchanged.
+func (s *pastOf) listInstances(traces map[registry.InstanceKey]*instanceTrace, onlyDifferent bool) []opsv1.PastInstance {
+	instances := []opsv1.PastInstance{}
+	for _, t := range traces {
+		i, ok := t.wire()
+		if !ok {
+			continue
+		}
+		s.count(i.Difference)
+		if t.was {
+			s.Then++
+		}
+		if !onlyDifferent || i.Difference != opsv1.Same {
+			instances = append(instances, i)
+		}
+	}
+	slices.SortFunc(instances, func(a, b opsv1.PastInstance) int {
+		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
+	})
+	return instances
+}
+
 // findEarlierStates finds the states of instances at the time that later changes have replaced,
 // in the records before it. Some stay unknown if the history does not reach back so far.
-func (r *changesReader) findEarlierStates(ctx context.Context, q *PastQuery, traces map[registry.InstanceKey]*detailed) error {
+func (r *changesReader) findEarlierStates(ctx context.Context, q *PastQuery, traces map[registry.InstanceKey]*instanceTrace) error {
 	missing := 0
 	for _, t := range traces {
 		if t.was && t.then == nil {
@@ -406,7 +413,7 @@ func (r *changesReader) findEarlierStates(ctx context.Context, q *PastQuery, tra
 }
 
 // wire returns the instance then and now. ok is false if it was there only in between.
-func (t *detailed) wire() (out opsv1.PastInstance, ok bool) {
+func (t *instanceTrace) wire() (out opsv1.PastInstance, ok bool) {
 	var shown *registry.Instance
 	if t.now != nil {
 		shown = t.now

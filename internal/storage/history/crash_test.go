@@ -50,7 +50,7 @@ func TestIncompleteLastLine(t *testing.T) {
 			torn = min(1, cut-lastLine)
 		}
 		r := h.replayed(t, 0)
-		if r.Records != want+1 || r.LastSeq != want+crashLeap+1 || r.Missing+r.Lost != 0 || r.Damaged != 0 {
+		if r.Records != want+1 || r.LastSeq != want+crashSeqGap+1 || r.Missing+r.Lost != 0 || r.Damaged != 0 {
 			t.Fatalf("cut to %d of %d: %+v, want %d records", cut, len(content), r.Replayed, want)
 		}
 		if n := h.logs.count("incomplete line"); n != torn {
@@ -245,12 +245,12 @@ func TestSequenceNumbersGrow(t *testing.T) {
 		how     string
 	}{
 		{"first start", 0, false, 0, 1, endedNever},
-		{"crash", 5, false, 0, 5 + crashLeap + 1, endedByACrash},
-		{"crash with a snapshot", 5, false, 3, 5 + crashLeap + 1, endedByACrash},
-		{"crash that lost what a snapshot knows", 5, false, 8, 8 + crashLeap + 1, endedByACrash},
-		{"history deleted, snapshot kept", 0, false, 8, 8 + crashLeap + 1, endedByACrash},
-		{"orderly stop", 5, true, 6, 7, endedInOrder},
-		{"orderly stop, then an older history put back", 5, true, 9, 9 + crashLeap + 1, endedByACrash},
+		{"crash", 5, false, 0, 5 + crashSeqGap + 1, endedByCrash},
+		{"crash with a snapshot", 5, false, 3, 5 + crashSeqGap + 1, endedByCrash},
+		{"crash that lost what a snapshot knows", 5, false, 8, 8 + crashSeqGap + 1, endedByCrash},
+		{"history deleted, snapshot kept", 0, false, 8, 8 + crashSeqGap + 1, endedByCrash},
+		{"orderly stop", 5, true, 6, 7, endedCleanly},
+		{"orderly stop, then an older history put back", 5, true, 9, 9 + crashSeqGap + 1, endedByCrash},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

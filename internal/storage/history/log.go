@@ -10,10 +10,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// crashLeap is added to the sequence numbers after a crash. Numbers of lost records are
+// crashSeqGap is added to the sequence numbers after a crash. Numbers of lost records are
 // then not reused, because clients or a snapshot may refer to them. It exceeds the number
 // of records in the largest backlog, since each line has at least 32 bytes.
-const crashLeap = maxBacklog / 32
+const crashSeqGap = maxBacklog / 32
 
 // querySlots is the number of queries that may read segments at the same time; others wait.
 // It limits the memory and CPU time of queries.

@@ -26,9 +26,9 @@ func (l *Log) Open(floor uint64) error {
 	switch {
 	case last == 0:
 		ending.how = endedNever
-	case ending.how != endedInOrder || ending.seq < floor:
-		ending.how = endedByACrash
-		last += crashLeap
+	case ending.how != endedCleanly || ending.seq < floor:
+		ending.how = endedByCrash
+		last += crashSeqGap
 	}
 	l.next, l.onDisk = last+1, last
 	l.mu.Unlock()
@@ -39,7 +39,7 @@ func (l *Log) Open(floor uint64) error {
 // ending describes the end of the newest segment.
 type ending struct {
 	seq uint64
-	how string // endedInOrder, or empty
+	how string // endedCleanly, or empty
 }
 
 func (l *Log) openSegments() (ending, error) {
@@ -97,7 +97,7 @@ func (l *Log) repairEnd(s *segment) (ending, error) {
 		}
 		end = ending{seq: h.seq}
 		if string(h.kind) == string(Stopped) {
-			end.how = endedInOrder
+			end.how = endedCleanly
 		}
 	}
 	var complete int64

@@ -34,9 +34,9 @@ const (
 
 // The details of [Started].
 const (
-	endedNever    = "first start"
-	endedInOrder  = "after an orderly stop"
-	endedByACrash = "after a crash"
+	endedNever   = "first start"
+	endedCleanly = "after an orderly stop"
+	endedByCrash = "after a crash"
 )
 
 // The member names of records on disk. They are part of the file format: the meaning of a

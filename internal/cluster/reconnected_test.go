@@ -41,10 +41,10 @@ func (p crashedPeer) Propose(_ context.Context, _ uint64, commands []registry.Co
 }
 
 func (p crashedPeer) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
-	if id != "other" || path != CallAway {
+	if id != "other" || path != callAway {
 		return nil, syscall.ECONNREFUSED
 	}
-	return p.other.AnswerAway(ctx, body)
+	return p.other.answerAway(ctx, body)
 }
 
 // awayExcept returns what [New] needs for a member with one client.
@@ -73,8 +73,8 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 			}
 		}
 		log := slog.New(slog.DiscardHandler)
-		other := New(store, clock, nil, 0, awayExcept("there"), log)
-		k := New(store, clock, crashedPeer{store, time.Now(), other}, 45*time.Second, awayExcept("here"), log)
+		other := NewLeaderTasks(store, clock, nil, 0, awayExcept("there"), log)
+		k := NewLeaderTasks(store, clock, crashedPeer{store, time.Now(), other}, 45*time.Second, awayExcept("here"), log)
 
 		healthy := func() (ports []int32) {
 			if view := store.View(key); view != nil {
@@ -107,11 +107,11 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 }
 
 func TestAnswerAwayRefuses(t *testing.T) {
-	k := New(nil, nil, nil, 0, awayExcept("c"), slog.New(slog.DiscardHandler))
-	if answer, err := k.AnswerAway(t.Context(), []byte("{")); err == nil {
+	k := NewLeaderTasks(nil, nil, nil, 0, awayExcept("c"), slog.New(slog.DiscardHandler))
+	if answer, err := k.answerAway(t.Context(), []byte("{")); err == nil {
 		t.Errorf("got %s, want an error", answer)
 	}
-	answer, err := k.AnswerAway(t.Context(), []byte(`["b","a"]`))
+	answer, err := k.answerAway(t.Context(), []byte(`["b","a"]`))
 	var away []registry.ClientID
 	if err == nil {
 		err = json.Unmarshal(answer, &away)

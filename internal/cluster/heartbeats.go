@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// CallHeard is the path of the call that asks a member which heartbeats it has
-// received. Its handler is [LeaderTasks.Answer].
-const CallHeard = "heard"
+// callHeard is the path of the call that asks a member which heartbeats it has
+// received. Its handler is [LeaderTasks.answerHeard].
+const callHeard = "heard"
 
 // maxQuestion is the maximum number of instances in one question.
 const maxQuestion = 20_000
@@ -25,7 +25,7 @@ type question struct {
 	// Details asks for a [heartbeats] object. Members of the first release neither set nor read it,
 	// and exchange only the array of ages.
 	Details bool `json:"details,omitempty"`
-	// Libraries asks for [heartbeats].Prompt.
+	// Libraries asks for [heartbeats].FailFast.
 	Libraries bool `json:"libraries,omitempty"`
 }
 
@@ -40,16 +40,16 @@ type heartbeats struct {
 	Ages []int64 `json:"ages"`
 	// Running is the time since the member's start. It has forgotten earlier heartbeats.
 	Running *int64 `json:"running"`
-	// Prompt has the indexes of the leases for whose client libraries [isPrompt] is true.
-	Prompt []int `json:"prompt,omitempty"`
+	// FailFast has the indexes of the leases for whose client libraries [failsFast] is true.
+	FailFast []int `json:"prompt,omitempty"`
 }
 
 // ask sends a question to m. If m does not answer soon, ask also sends it through the other
 // members and takes the first answer. The error is that of the direct call.
-func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q question) (heartbeats, error) {
+func (t *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q question) (heartbeats, error) {
 	timeout := answerTimeout
-	if time.Since(k.lastSeen(m)) >= awayAfter {
-		timeout = askTimeout // it is asked at all because it may have just returned
+	if time.Since(t.lastSeen(m)) >= awayAfter {
+		timeout = shortTimeout // it is asked at all because it may have just returned
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -63,7 +63,7 @@ func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q que
 	send := func(to string, q question) {
 		open++
 		go func() {
-			a, err := k.put(ctx, to, q)
+			a, err := t.call(ctx, to, q)
 			results <- result{a, q.To == "", err}
 		}()
 	}
@@ -101,9 +101,9 @@ func (k *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q que
 	return heartbeats{}, failure
 }
 
-// put sends a question to a member and decodes its answer.
-func (k *LeaderTasks) put(ctx context.Context, to string, q question) (a heartbeats, err error) {
-	text, err := k.forward(ctx, to, q)
+// call sends a question to a member and decodes its answer.
+func (t *LeaderTasks) call(ctx context.Context, to string, q question) (a heartbeats, err error) {
+	text, err := t.forward(ctx, to, q)
 	if err != nil {
 		return a, err
 	}
@@ -116,40 +116,40 @@ func (k *LeaderTasks) put(ctx context.Context, to string, q question) (a heartbe
 }
 
 // forward sends a question to a member and returns its answer.
-func (k *LeaderTasks) forward(ctx context.Context, to string, q question) ([]byte, error) {
+func (t *LeaderTasks) forward(ctx context.Context, to string, q question) ([]byte, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	return k.peers.Call(ctx, to, CallHeard, body)
+	return t.peers.Call(ctx, to, callHeard, body)
 }
 
-// Answer handles [CallHeard]: it returns the ages of the heartbeats that this member
+// answerHeard handles [callHeard]: it returns the ages of the heartbeats that this member
 // has received.
-func (k *LeaderTasks) Answer(ctx context.Context, body []byte) ([]byte, error) {
+func (t *LeaderTasks) answerHeard(ctx context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, err
 	}
 	if to := q.To; to != "" {
 		q.To = ""
-		return k.forward(ctx, to, q)
+		return t.forward(ctx, to, q)
 	}
-	loaded := k.loaded.Load()
-	a := heartbeats{Ages: make([]int64, len(q.Leases)), Running: new(time.Since(k.started).Milliseconds())}
+	loaded := t.loaded.Load()
+	a := heartbeats{Ages: make([]int64, len(q.Leases)), Running: new(time.Since(t.started).Milliseconds())}
 	for i, l := range q.Leases {
 		a.Ages[i] = -1
-		state, ok := k.store.LeaseState(l.Lease)
+		state, ok := t.store.LeaseState(l.Lease)
 		if !ok {
 			continue
 		}
-		k.overdue.set(l.Lease, time.Duration(l.Overdue)*time.Millisecond)
+		t.overdue.set(l.Lease, time.Duration(l.Overdue)*time.Millisecond)
 		// Without details, the time at which the log was read stands in for Running.
 		if !q.Details || loaded != nil && state.Heard > *loaded {
-			a.Ages[i] = k.clock.Age(state.Heard).Milliseconds()
+			a.Ages[i] = t.clock.Age(state.Heard).Milliseconds()
 		}
-		if q.Libraries && isPrompt(state.Agent) {
-			a.Prompt = append(a.Prompt, i)
+		if q.Libraries && failsFast(state.Agent) {
+			a.FailFast = append(a.FailFast, i)
 		}
 	}
 	if !q.Details {
