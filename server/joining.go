@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
-	"github.com/rollcall-registry/rollcall/internal/frontend/monitoring"
+	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 

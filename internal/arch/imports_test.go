@@ -72,7 +72,7 @@ var rows = []row{
 	{"internal/transport/admission", nil, "it does not depend on the protocol of a connection"},
 	{"internal/transport/portmux", nil, "it distinguishes protocols by their first bytes and does not parse them"},
 	{"internal/frontend/udppush", []string{"internal/command", "internal/naming", "internal/naming/registry", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
-	{"internal/frontend/monitoring", []string{"internal", "api"}, "it reads the numbers of all components, and only the server imports it"},
+	{"internal/monitoring", []string{"internal", "api"}, "it reads the numbers of all components, and only the server imports it"},
 	{"internal/frontend/console", []string{"internal/transport/httpd"}, "it serves pages, which call the operator API"},
 }
 

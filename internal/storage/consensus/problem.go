@@ -45,7 +45,7 @@ type Problem struct {
 // Problem returns the most serious problem of this member of a cluster. It may be called before
 // the log is ready. The lack of a leader is not a problem of a member, see [Log.Leader].
 func (l *Log) Problem() Problem {
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		return c.problem()
 	}
 	return Problem{}

@@ -26,7 +26,7 @@ func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		defer leave()
 		return l.proposeToCluster(ctx, c, cmd)
 	}
@@ -127,7 +127,7 @@ func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []
 		return failAll(len(commands), err)
 	}
 	defer leave()
-	c := l.clusterPart()
+	c := l.runningCluster()
 	if c == nil {
 		return failAll(len(commands), errors.New("this server is not a member of a cluster"))
 	}
@@ -167,6 +167,6 @@ func (l *Log) Sync(ctx context.Context) error {
 		return err
 	}
 	defer leave()
-	c := l.clusterPart()
+	c := l.runningCluster()
 	return c.explainNoLeader(c.own.sync(ctx))
 }

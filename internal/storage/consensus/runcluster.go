@@ -186,7 +186,7 @@ func (c *cluster) handOver() {
 
 // HandOver transfers the leadership to another member, if this one is the leader.
 func (l *Log) HandOver() {
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		c.handOver()
 	}
 }
@@ -217,7 +217,7 @@ type MemberStatus struct {
 // Members returns the members of the cluster, sorted by ID; none on a standalone
 // server.
 func (l *Log) Members() []MemberStatus {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	if c == nil {
 		return nil
 	}
@@ -249,7 +249,8 @@ func (l *Log) Members() []MemberStatus {
 	return list
 }
 
-func (l *Log) clusterPart() *cluster {
+// runningCluster returns nil on a standalone server, and before the member has started.
+func (l *Log) runningCluster() *cluster {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.cluster
@@ -258,7 +259,7 @@ func (l *Log) clusterPart() *cluster {
 // Leader returns the ID of the leader, or an empty string if this member has no
 // contact with one or cannot store or apply its entries, see [Log.Problem].
 func (l *Log) Leader() string {
-	if c := l.clusterPart(); c != nil && c.stalled() == nil {
+	if c := l.runningCluster(); c != nil && c.stalled() == nil {
 		return c.contact()
 	}
 	return ""
@@ -267,7 +268,7 @@ func (l *Log) Leader() string {
 // Epoch returns the number of starts of this member of a cluster. It is known when the
 // log is ready.
 func (l *Log) Epoch() uint64 {
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		return c.identity().Epoch
 	}
 	return 0
@@ -275,21 +276,21 @@ func (l *Log) Epoch() uint64 {
 
 // IsLeader reports whether this member is the leader of a cluster.
 func (l *Log) IsLeader() bool {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	return c != nil && c.leads() && c.stalled() == nil
 }
 
 // IsOpen reports whether this member has called [Log.OpenCluster], in this or an
 // earlier run.
 func (l *Log) IsOpen() bool {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	return c != nil && c.isOpen()
 }
 
 // OpenCluster allows other servers to join. The first member calls it when the log
 // holds all data that the others need. On other members it has no effect.
 func (l *Log) OpenCluster() error {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	if c == nil {
 		return nil
 	}
@@ -302,7 +303,7 @@ func (c *cluster) isOpen() bool { return c.self.Load().Open }
 // SetInfo sets the data, as JSON, that this member publishes to all others.
 func (l *Log) SetInfo(info json.RawMessage) {
 	l.info.Store(&info)
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		c.info.Store(&info)
 		select {
 		case c.changed <- struct{}{}:
@@ -325,7 +326,7 @@ func (l *Log) Handle(path string, h peer.Handler) {
 
 // Call sends a request to another member. See [peer.Node.Call] for the errors.
 func (l *Log) Call(ctx context.Context, member, path string, body []byte) ([]byte, error) {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	if c == nil {
 		return nil, errors.New("this server is not a member of a cluster")
 	}
@@ -339,7 +340,7 @@ func (l *Log) Call(ctx context.Context, member, path string, body []byte) ([]byt
 // RemoveMember permanently removes a member from the cluster. It returns [ErrUnsafe]
 // if the remaining members would have no majority.
 func (l *Log) RemoveMember(ctx context.Context, id string) error {
-	c := l.clusterPart()
+	c := l.runningCluster()
 	if c == nil {
 		return errors.New("this server is not a member of a cluster")
 	}

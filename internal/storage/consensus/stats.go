@@ -52,7 +52,7 @@ func (l *Log) Stats() Stats {
 		Writes:    n.logs.writes.Load(),
 		WriteTime: time.Duration(n.logs.writeTime.Load()),
 	}
-	if c := l.clusterPart(); c != nil {
+	if c := l.runningCluster(); c != nil {
 		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
 		s.DigestMismatches = c.digests.mismatches.Load()
 		s.Refused, s.Interrupted = c.peers.FailedHandshakes()

@@ -27,7 +27,7 @@ type watcher struct {
 	logged     map[string]ProblemKind // the problem of each member that was logged last
 	silent     map[string]bool        // members that do not answer, while this one is the leader
 	failed     bool                   // the disk does not accept writes
-	led        time.Time              // when this member last had a leader
+	lastLeader time.Time              // when this member last had a leader
 	leaderless bool                   // it is logged that there is no leader
 
 	writes, spent int64     // of the disk at the last check
@@ -40,7 +40,7 @@ type watcher struct {
 
 // watch logs such changes until ctx ends.
 func (c *cluster) watch(ctx context.Context) {
-	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, led: time.Now(), fast: time.Now()}
+	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, lastLeader: time.Now(), fast: time.Now()}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
 	for {
@@ -100,7 +100,7 @@ func (w *watcher) checkSpeed() {
 
 func (w *watcher) checkLeader() {
 	leader, known := w.contact(), w.leadership().id
-	if leader == "" && known != "" && time.Since(w.led) >= leaderlessLog {
+	if leader == "" && known != "" && time.Since(w.lastLeader) >= leaderlessLog {
 		text := "its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink
 		w.problems.note(&w.problems.link, Problem{ProblemLink, text})
 	}
@@ -109,8 +109,8 @@ func (w *watcher) checkLeader() {
 		if w.leaderless {
 			w.log.Info("there is a leader again", "member", leader)
 		}
-		w.led, w.leaderless = time.Now(), false
-	case w.leaderless || time.Since(w.led) < leaderlessLog:
+		w.lastLeader, w.leaderless = time.Now(), false
+	case w.leaderless || time.Since(w.lastLeader) < leaderlessLog:
 	case known != "":
 		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes of other members; check the network between the two",
 			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)
