@@ -137,7 +137,7 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 			problems = append(problems, Problem{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !admin.InService(&c.instance) {
-			problems = append(problems, Problem{p.service.String(), i.Addr(), m.sides[0].Name, "an override keeps its copy in service; take it out of service here, too"})
+			problems = append(problems, Problem{p.service.String(), i.Addr(), m.sides[0].Name, "it is out of service only in " + m.sides[1].Name + "; take it out of service here, too"})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		}
 		echoes[a] = e

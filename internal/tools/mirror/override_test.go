@@ -69,7 +69,7 @@ func TestOverrides(t *testing.T) {
 		"a later change in the old one":     {script: `old+ old:5 2s old- new+ 5s old:7 5s ={"weight":7}`},
 		"a later change in the new one":     {script: `old+ old:5 2s old- new+ 5s new:7 1m ={"weight":7}`},
 		"one from before the start":         {script: `old:5 new+ new:7 1m ={"weight":7}`},
-		"a drain that an override hides":    {script: `old:1 new+ 5s new:0 9s ={"weight":0}`, problem: "keeps its copy in service"},
+		"a drain that an override hides":    {script: `old:1 new+ 5s new:0 9s ={"weight":0}`, problem: "out of service only in new"},
 		"disabled before it arrives":        {script: `old+ 20s old:off 2s ={"disabled":true} new+ 2s old- 1m ={"disabled":true}`},
 		"enabled again":                     {script: `old+ old:off 2s old: 2s ={}`},
 		"its copy waits for it":             {script: `old+ old:0 2s old- 50s ={"weight":0} new+ 1m ={"weight":0}`},

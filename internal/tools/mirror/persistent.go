@@ -31,6 +31,7 @@ type write struct {
 	remove   bool
 	// override is set if registering had no effect, because values of an operator take precedence.
 	override bool
+	repeats  int // earlier writes of this change
 	at       time.Time
 	err      error
 }
@@ -220,6 +221,9 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 		default:
 			w.err = catalog.Register(ctx, service, w.instance)
 		}
+		if r.written != nil {
+			w.repeats = r.written.repeats + 1
+		}
 		w.at, r.written, wait = time.Now(), w, movePeriod
 	}
 	if wait > 0 {
@@ -228,8 +232,8 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 	switch w := r.written; {
 	case w != nil && w.err != nil:
 		return w.err.Error(), w.side
-	case w != nil && w.override && wait > 0 && now.Sub(r.changed) > 3*settleTime:
-		return "the registry accepts the values of the other one, but does not list them", w.side
+	case w != nil && w.repeats >= 2 && wait > 0:
+		return "the registry accepts the change of this persistent instance, but does not list it", w.side
 	default:
 		return "", 0
 	}

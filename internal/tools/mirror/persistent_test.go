@@ -18,6 +18,7 @@ type memoryCatalog struct {
 	Catalog
 	instance, override *rollcall.Instance
 	refusal            error
+	drops              bool // it accepts registrations, but does not store them
 }
 
 func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall.Instance, error) {
@@ -32,7 +33,7 @@ func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall
 }
 
 func (c *memoryCatalog) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
-	if c.refusal == nil {
+	if c.refusal == nil && !c.drops {
 		c.instance = &i
 	}
 	return c.refusal
@@ -80,6 +81,7 @@ func TestPersistentInstance(t *testing.T) {
 		"a registry restarts empty":     {script: imported + "new! =original,-", problem: "disappeared while"},
 		"and gets its data back":        {script: imported + "old! =-,copy old+ =original,copy"},
 		"removed while no mirror ran":   {script: imported + "old- restart =-,copy", problem: "disappeared while"},
+		"the registry drops the copy":   {script: "old-drops new+ =-,original", problem: "does not list"},
 		"the registry refuses the copy": {script: "new-refuses old+ =original,-", problem: "too long"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,6 +124,8 @@ func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
 		c.instance, f.sides[side].failed = nil, time.Now()
 	case "-refuses":
 		c.refusal = errors.New("the metadata is too long")
+	case "-drops":
+		c.drops = true
 	case "one-way":
 		f.sides[0].receives = false
 	case "restart":
