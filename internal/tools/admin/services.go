@@ -244,6 +244,16 @@ func (s *Server) Deregister(ctx context.Context, name sdk.Service, i sdk.Instanc
 	return s.changeInstance(ctx, http.MethodDelete, name, i)
 }
 
+// Beat sends a heartbeat for an ephemeral instance. If the server does not have the instance, it
+// registers it as enabled.
+func (s *Server) Beat(ctx context.Context, name sdk.Service, i sdk.Instance) error {
+	grouped := name.Group + "@@" + name.Name
+	beat := map[string]any{"serviceName": grouped, "ip": i.IP, "port": i.Port, "cluster": i.Cluster, "weight": i.Weight, "metadata": i.Metadata}
+	r := formRequest(http.MethodPut, "/nacos/v1/ns/instance/beat", values("beat", asJSON(beat)))
+	r.Query = with(nameOf(name), "serviceName", grouped)
+	return s.call(ctx, r, nil)
+}
+
 func (s *Server) changeInstance(ctx context.Context, method string, name sdk.Service, i sdk.Instance) error {
 	path, err := s.namingPath(ctx, "/instance", "/instance")
 	if err != nil {

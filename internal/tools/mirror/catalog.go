@@ -20,6 +20,7 @@ type Catalog interface {
 	Register(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Update(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Deregister(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	Beat(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	// Only Rollcall has the following calls.
 	Override(ctx context.Context, s rollcall.Service, i rollcall.Instance, o admin.Override) error
 	EndOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
@@ -34,8 +35,7 @@ const (
 	// hiddenPeriod is how often a service with disabled instances is read. No push says that they
 	// have changed or left.
 	hiddenPeriod = 5 * time.Second
-	// movePeriod is how often a service is read while one of its instances moves, if a registry is
-	// used over HTTP. Its pushes are late or missing.
+	// movePeriod is how often the mirror acts on an instance that moves.
 	movePeriod = 250 * time.Millisecond
 )
 
@@ -138,9 +138,7 @@ func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause
 		p.catalog = lists
 	}
 	switch {
-	case late && time.Now().Before(p.movesUntil):
-		return movePeriod
-	case late:
+	case late: // pushes over HTTP are late or missing
 		return time.Second
 	case hidden:
 		return hiddenPeriod

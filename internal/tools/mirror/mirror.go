@@ -94,6 +94,7 @@ type Mirror struct {
 	sides    [2]*side                 // from, to
 	queue    *queue[rollcall.Service] // services to compare
 	reads    *queue[rollcall.Service] // services to read from the catalogs
+	beats    *queue[rollcall.Service] // services with instances that move over HTTP
 	log      *slog.Logger
 	problems problems
 
@@ -132,7 +133,7 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 	log := logger.With("component", "mirror")
 	return &Mirror{
 		cfg: cfg, started: time.Now(), sides: [2]*side{newSide(from, cfg.BothWays), newSide(to, true)},
-		queue: newQueue[rollcall.Service](), reads: newQueue[rollcall.Service](),
+		queue: newQueue[rollcall.Service](), reads: newQueue[rollcall.Service](), beats: newQueue[rollcall.Service](),
 		log: log, problems: problems{log: log}, pairs: make(map[rollcall.Service]*pair),
 	}
 }
@@ -143,6 +144,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	defer m.queue.close()
 	defer m.reads.close()
+	defer m.beats.close()
 	defer group.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -162,6 +164,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 	}
 	for range catalogWorkers {
 		group.Go(func() { m.reads.work(ctx, m.readCatalogs) })
+		group.Go(func() { m.beats.work(ctx, m.beatMoving) })
 	}
 	group.Go(func() { m.reportRefusals(ctx) })
 	if m.hasCatalogs() {

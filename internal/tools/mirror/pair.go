@@ -64,6 +64,11 @@ func (m *Mirror) compare(ctx context.Context, service rollcall.Service) {
 		return // the watch that is not ready yet will add the service again
 	}
 	m.reconcile(ctx, p, originals)
+	for a, i := range originals[0] {
+		if moved := originals[1][a]; moved != nil && moved.Healthy != i.Healthy {
+			m.beats.add(service)
+		}
+	}
 }
 
 // reconcile adds, changes and removes copies and duplicates, given the originals that each side
@@ -141,6 +146,7 @@ func (p *pair) originals(m *Mirror) (lists [2]listing, known bool) {
 	if p.shared > before && (m.sides[0].overHTTP.Load() || m.sides[1].overHTTP.Load()) {
 		p.movesUntil = time.Now().Add(m.cfg.MoveTime)
 		m.reads.add(p.service)
+		m.beats.add(p.service)
 	}
 	return lists, true
 }

@@ -27,6 +27,7 @@ func newFixture(t *testing.T, grace time.Duration, options ...rollcall.InstanceO
 		Config{BothWays: true, MoveTime: time.Second, Grace: grace}, slog.New(slog.DiscardHandler))
 	t.Cleanup(m.queue.close)
 	t.Cleanup(m.reads.close)
+	t.Cleanup(m.beats.close)
 	for _, s := range m.sides {
 		s.connected = time.Now().Add(-time.Hour)
 	}
