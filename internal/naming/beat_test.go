@@ -128,3 +128,20 @@ func TestServicesWithInstancesAreNotDeleted(t *testing.T) {
 	r.must(r.DeleteService(t.Context(), testCause, dev))
 	r.must(deleteNamespace())
 }
+
+// After a takeover by address, a client's first request is a heartbeat for the mirror's copy.
+func TestBeatReplacesACopy(t *testing.T) {
+	r := newRig(t)
+	k := key("10.0.0.1", 80, "DEFAULT")
+	copied := registration(k, described(`{"rollcall.mirrored-from":"old"}`))
+	r.Open("mirror")
+	r.publish(Slot{Service: orders, Client: "mirror", Instances: []registry.Instance{copied.Instance}})
+	if r.lightBeat(k).Known {
+		t.Error("the client was not asked to register")
+	}
+	copied.Agent = "Nacos-Java-Client:v1.4.8"
+	r.register(copied)
+	if r.instance(orders, k).IsCopy() || !r.lightBeat(k).Known {
+		t.Errorf("the client's registration is %+v", r.instance(orders, k))
+	}
+}

@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -58,6 +59,10 @@ func (r *Registration) owner() registry.Owner {
 // Register registers an instance, or replaces what its owner registered before. It
 // creates the service and the cluster when they do not exist.
 func (c *Core) Register(ctx context.Context, cause command.Cause, r Registration) error {
+	// A Java client of 1.x that subscribes to its own service registers again with the listed metadata.
+	if strings.HasPrefix(r.Agent, "Nacos-Java-Client") && r.Instance.IsCopy() {
+		r.Instance.Unmark()
+	}
 	if err := c.checkRegistration(&r); err != nil {
 		return err
 	}

@@ -84,6 +84,8 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	state.Interval = r.inst.BeatTimes().Interval
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
+		// A copy of the mirror ends with its original, so the client must register.
+		state.Known = !r.inst.Ephemeral || !r.seen().base.IsCopy()
 		return state, false
 	}
 	r.lastBeat.Store(int64(b.At.Lease))

@@ -69,6 +69,9 @@ func (i *Instance) IsCopy() bool {
 	return copied
 }
 
+// Unmark removes the metadata entry that makes the instance a copy.
+func (i *Instance) Unmark() { i.Metadata = i.Metadata.Without(mirroredFrom) }
+
 // OwnID returns the ID that the client chose; empty when it is computed.
 func (i *Instance) OwnID() string {
 	if i.Rare == nil {
