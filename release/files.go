@@ -63,9 +63,9 @@ func (r *release) commonFiles(found modules) ([]file, error) {
 // deployment that the manual refers to.
 func documents(source fs.FS) ([]string, error) {
 	names := []string{"LICENSE", "CHANGELOG.md", "README.md", "README.zh-CN.md", "SECURITY.md", "CONTRIBUTING.md", "api/opsv1/openapi.json"}
-	for _, folder := range []string{"docs", "deploy/grafana", "deploy/kubernetes", "deploy/prometheus"} {
+	for _, folder := range []string{"docs", "deploy/grafana", "deploy/helm", "deploy/kubernetes", "deploy/prometheus"} {
 		err := fs.WalkDir(source, folder, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && slices.Contains([]string{".md", ".png", ".yaml", ".json"}, path.Ext(name)) {
+			if err == nil && slices.Contains([]string{".md", ".png", ".yaml", ".json", ".tpl", ".txt"}, path.Ext(name)) {
 				names = append(names, name)
 			}
 			return err

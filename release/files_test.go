@@ -41,7 +41,7 @@ func TestManualIsComplete(t *testing.T) {
 		for _, match := range link.FindAllSubmatch(text, -1) {
 			target := path.Join(path.Dir(name), string(match[1]))
 			included := slices.ContainsFunc(names, func(n string) bool { return n == target || strings.HasPrefix(n, target+"/") })
-			if strings.HasPrefix(target, "docs/") && !included {
+			if (strings.HasPrefix(target, "docs/") || strings.HasPrefix(target, "deploy/")) && !included {
 				t.Errorf("%s links to %s, which a release does not contain", name, target)
 			}
 		}
