@@ -203,12 +203,9 @@ func (s *session) readArchive(ctx context.Context, file string) (*batch, error) 
 		b.leftOut = append(b.leftOut, opsv1.LeftOut{Name: skipped.Name, Reason: skipped.Reason, Harmless: skipped.Harmless})
 	}
 	for _, c := range found.Configs {
-		if !configs.IsType(c.Type) {
-			c.Type = configs.TypeByEnding("." + c.Type) // yml is yaml, and other words are text
-		}
 		s.add(b, &draft{file: fileName(file) + ":" + c.Group + "/" + c.DataID, ConfigChange: opsv1.ConfigChange{
 			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, DataKey: c.DataKey,
-			Type: &c.Type, App: given(c.App), Description: given(c.Description),
+			Type: given(c.Type), App: given(c.App), Description: given(c.Description),
 		}})
 	}
 	return b, s.finishReading(b, file)

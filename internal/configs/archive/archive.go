@@ -39,7 +39,8 @@ func (f Format) metadataName() string {
 // Config is one configuration in an archive.
 type Config struct {
 	Group, DataID, Content string
-	// Type comes from the metadata, or else from the ending of DataID.
+	// Type comes from the metadata, or else from the ending of DataID. It is empty if neither
+	// tells, so that an import keeps the stored type.
 	Type, App, Description string
 	// DataKey is the encryptedDataKey of the content. The metadata of Nacos has no place for it, so
 	// it is in the comment of the entry, which Nacos ignores.

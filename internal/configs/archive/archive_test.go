@@ -68,7 +68,7 @@ func TestExportsOfNacos(t *testing.T) {
 				c.AppName = ""
 				fallthrough
 			case strings.HasSuffix(name, "-meta.zip"):
-				c.Type, c.Desc = configs.TypeByEnding(c.DataID), ""
+				c.Type, c.Desc = strings.TrimPrefix(configs.TypeByEnding(c.DataID), "text"), ""
 			}
 			want = append(want, Config{c.Group, c.DataID, c.Content, c.Type, c.AppName, c.Desc, ""})
 		}
@@ -87,7 +87,7 @@ func TestArchiveMadeByHand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", "", ""}, {"G", "wide", "a", "text", "", "", ""}}; !slices.Equal(got.Configs, want) {
+	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", "", ""}, {"G", "wide", "a", "", "", "", ""}}; !slices.Equal(got.Configs, want) {
 		t.Errorf("got %q, want %q", got.Configs, want)
 	}
 	if len(got.Skipped) != 7 {

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
 
@@ -113,6 +114,9 @@ func decodeCurrent(text string, entries int) ([]Config, error) {
 		c := Config{Group: text("group"), DataID: text("dataId"), Type: text("type"), App: text("appName"), Description: text("desc")}
 		if c.Group == "" || c.DataID == "" || c.Type == "" {
 			return fail("the item in line %d needs dataId, group and type", item.Line)
+		}
+		if !configs.IsType(c.Type) {
+			c.Type = configs.TypeByEnding("." + c.Type) // yml is yaml, and other words are text
 		}
 		if size > maxMetadata {
 			return fail("its aliases expand to more than %d bytes", maxMetadata)

@@ -112,7 +112,10 @@ func Read(data []byte, limits Limits) (*Archive, error) {
 			return nil, err
 		}
 		for i := range found {
-			found[i].App, found[i].Type = apps[oldKey(found[i])], configs.TypeByEnding(found[i].DataID)
+			found[i].App = apps[oldKey(found[i])]
+			if typ := configs.TypeByEnding(found[i].DataID); typ != "text" {
+				found[i].Type = typ
+			}
 		}
 	}
 	for _, c := range found {

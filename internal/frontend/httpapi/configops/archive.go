@@ -6,7 +6,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -37,9 +36,6 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 			changes[i] = c.Change(namespace)
 			if changes[i].KeepExisting = policy == "skip"; policy == "abort" {
 				changes[i].IfVersion = new(int64(0))
-			}
-			if t := changes[i].Patch.Type; t != nil && *t != "yml" && !configs.IsType(*t) {
-				changes[i].Patch.Type = new("text") // as in Nacos
 			}
 		}
 		var leftOut []opsv1.LeftOut

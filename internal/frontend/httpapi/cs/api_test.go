@@ -238,3 +238,13 @@ func TestOperatorCalls(t *testing.T) {
 	user.ask(403, "GET /v1/cs/metrics/current?ip=10.0.0.1", "")
 	user.ask(403, "GET /v3/admin/cs/metrics/ip?ip=10.0.0.1", "")
 }
+
+func TestImportChangesOnlyTypesThatItKnows(t *testing.T) {
+	r := newRig(t, false)
+	const overwrite = "POST /v1/cs/configs?import=true&policy=OVERWRITE"
+	r.upload(200, overwrite, pack("G/app", "a: 1", ".metadata.yml", "metadata:\n- {group: G, dataId: app, type: yml}"))
+	r.upload(200, overwrite, pack("G/app", "a: 2", "G/new", "x"))
+	for name, want := range map[string]string{"app": "yaml", "new": "text"} {
+		r.expect(200, "GET /v1/cs/configs?show=all&group=G&dataId="+name, "", `"type":"`+want+`"`)
+	}
+}
