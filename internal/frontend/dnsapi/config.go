@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/miekg/dns"
 )
@@ -43,6 +45,11 @@ func (c Config) Validate() error {
 	}
 	if slices.Contains(c.Namespaces, "") {
 		errs = append(errs, errors.New("dns.namespaces: one is empty; write public"))
+	}
+	for _, namespace := range c.Namespaces {
+		if strings.ContainsFunc(namespace, func(r rune) bool { return unicode.IsSpace(r) || r == ';' || r == '；' }) {
+			errs = append(errs, fmt.Errorf("dns.namespaces: %q is not the ID of a namespace; separate several with commas", namespace))
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -380,6 +380,13 @@ func TestConfig(t *testing.T) {
 			t.Errorf("got %v, want it to name %s", err, want)
 		}
 	}
+	for _, list := range []string{"public prod", "public;prod", "public；prod"} {
+		bad = DefaultConfig()
+		bad.Namespaces = []string{list}
+		if err := bad.Validate(); err == nil || !strings.Contains(err.Error(), "commas") {
+			t.Errorf("%q: got %v, want advice", list, err)
+		}
+	}
 	if err := DefaultConfig().Validate(); err != nil {
 		t.Error(err)
 	}

@@ -126,22 +126,32 @@ func (x *index) find(name labels) (key registry.ServiceKey, found, parent bool) 
 	if key, found = x.service(namespace, name); found {
 		return key, true, false
 	}
-	switch {
-	case len(name) > 1 && strings.HasPrefix(name[0], "_") && isProtocol(name[1]):
-		// _ANYTHING._tcp.SERVICE, or else _SERVICE._tcp.
-		if key, found = x.service(namespace, name[2:]); !found {
-			service := name[0][1:]
-			key, found = x.service(namespace, append(labels{service}, name[2:]...))
-			found = found && len(key.Name) == len(service)
-		}
-		if found {
-			return key, true, false
-		}
-	case len(name) > 0 && isProtocol(name[0]):
-		_, parent = x.service(namespace, name[1:])
-		parent = parent || x.isParent(namespace, name[1:])
+	at := slices.IndexFunc(name, isProtocol)
+	if at < 0 {
+		return key, false, x.isParent(namespace, name)
 	}
-	return key, false, parent || x.isParent(namespace, name)
+	before, after := name[:at], name[at+1:]
+	if key, found = x.withProtocol(namespace, before, after); found {
+		return key, true, false
+	}
+	if at == 0 {
+		_, parent = x.service(namespace, after)
+	}
+	return key, false, parent || x.isParent(namespace, slices.Concat(before, after)) || x.isParent(namespace, name)
+}
+
+// withProtocol returns the service of a name in the form of RFC 2782, given the labels before and
+// after the protocol: _ANYTHING._tcp.SERVICE, or else _SERVICE._tcp. The caller holds mu.
+func (x *index) withProtocol(namespace string, before, after labels) (key registry.ServiceKey, found bool) {
+	service, marked := strings.CutPrefix(before.String(), "_")
+	if !marked {
+		return key, false
+	}
+	if key, found = x.service(namespace, after); found && len(before) == 1 {
+		return key, true
+	}
+	key, found = x.service(namespace, append(labels{service}, after...))
+	return key, found && len(key.Name) == len(service)
 }
 
 // cutNamespace removes the labels that name a namespace with DNS names.
