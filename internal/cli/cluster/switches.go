@@ -59,7 +59,7 @@ The words list and set may be left out.`,
 		Long: `Set a switch. Boolean switches accept true, false, on and off. The change takes effect at
 once; Rollcall keeps it across restarts.`,
 		Example: `  rollcall switches set pushEnabled off`,
-		Args:    program.Args(2, 2),
+		Args:    program.ArgCount(2, 2),
 	}))
 }
 

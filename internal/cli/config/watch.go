@@ -71,6 +71,7 @@ type watched struct {
 }
 
 func (w *watcher) run(ctx context.Context) error {
+	refused := false
 	for {
 		err := w.follow(ctx)
 		switch {
@@ -80,7 +81,10 @@ func (w *watcher) run(ctx context.Context) error {
 			return err
 		case w.connected:
 			w.note("%s lost the connection, trying again: %v", table.Now(), err)
+		case isFinal(err) && !refused:
+			w.note("%s refused, trying again: %v", table.Now(), err)
 		}
+		refused = isFinal(err)
 		// The next attempt starts with another server, since this one may answer without a leader.
 		w.connected, w.Servers = false, append(slices.Clone(w.Servers[1:]), w.Server())
 		if err := sleep(ctx, maxPause); err != nil {

@@ -2,6 +2,7 @@ package program
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,15 +11,28 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cmdline"
 )
 
-// Args checks the number of arguments of a command.
+// Args checks the number of arguments of a command, and that the required ones are not empty. An
+// empty one usually comes from an unset shell variable, and a server may take it for "all".
 func Args(least, most int) cobra.PositionalArgs {
+	return cobra.MatchAll(ArgCount(least, most), func(cmd *cobra.Command, args []string) error {
+		if at := slices.Index(args[:least], ""); at >= 0 {
+			return fmt.Errorf("%s: argument %d is empty; write `%s`", Name(cmd), at+1, usage(cmd))
+		}
+		return nil
+	})
+}
+
+// ArgCount is like [Args], but accepts empty arguments.
+func ArgCount(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
-			return fmt.Errorf("%s: %d arguments given; write `%s`", Name(cmd), len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+			return fmt.Errorf("%s: %d arguments given; write `%s`", Name(cmd), len(args), usage(cmd))
 		}
 		return nil
 	}
 }
+
+func usage(cmd *cobra.Command) string { return strings.TrimSuffix(cmd.UseLine(), " [flags]") }
 
 // Name returns the words that run a command, without the name of the program: "users add".
 func Name(cmd *cobra.Command) string {

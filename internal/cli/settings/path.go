@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode/utf8"
 )
 
 // FindPath returns the file or directory that a setting names. A path that exists is returned
@@ -27,6 +28,13 @@ func FindPath(path, dir string, getenv func(string) string) (string, error) {
 	}
 	if beside := filepath.Join(dir, path); dir != "" && exists(beside) {
 		return beside, nil
+	}
+	// A new data directory would otherwise be created under such a name.
+	switch first, _ := utf8.DecodeRuneInString(path); first {
+	case '$', '%':
+		return "", errors.New("begins with a variable, which is not replaced here; write the full path, or ~ for the home directory")
+	case '“', '”', '„', '‘', '’':
+		return "", errors.New("begins with a typographic quotation mark; remove the marks, or use plain ones")
 	}
 	return path, nil
 }

@@ -76,6 +76,9 @@ func TestAdviceForFiles(t *testing.T) {
 	for yaml, want := range map[string]string{
 		"data-dir: ~/rollcall":              "HOME is not set",
 		"data-dir: ~bob/rollcall":           "write the full path",
+		"data-dir: $HOME/rollcall":          "begins with a variable",
+		"data-dir: '%APPDATA%/rollcall'":    "begins with a variable",
+		"data-dir: “/var/lib/rollcall”":     "typographic quotation mark",
 		"auth: on\n# \xc3\xdc\xc2\xeb\n":    "line 2 has characters in another encoding, such as GBK",
 		"# x\nauth=on\n":                    "line 2 has the form key=value",
 		"server:\n  port: 8848\n":           "it belongs to Nacos: put the port into listen",
