@@ -220,7 +220,12 @@ func (a *API) giveRole(x *httpd.Exchange) (any, error) {
 	return opsv1.Done{}, a.accounts.AddRole(x.Context(), cause(x, "add role"), param(x, "role"), param(x, "user"))
 }
 
+// takeRole answers DELETE /rollcall/v1/roles. Without the parameter user, it deletes the role with
+// its permissions. An empty one is more likely an unset variable of a script.
 func (a *API) takeRole(x *httpd.Exchange) (any, error) {
+	if _, sent := x.Params().Get("user"); sent && param(x, "user") == "" {
+		return nil, &auth.Error{Reason: auth.Invalid, Field: "user", Text: "user is empty; to delete the role with its permissions, leave the parameter out"}
+	}
 	return opsv1.Done{}, a.accounts.DropRole(x.Context(), cause(x, "delete role"), param(x, "role"), param(x, "user"))
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -26,8 +27,6 @@ const (
 	maxBody = configs.MaxWriteSize
 	// maxContents limits the contents or differences in one answer.
 	maxContents = 16 << 20
-	// maxFollowers limits the readers of the event stream.
-	maxFollowers = 256
 )
 
 // API serves /rollcall/v1/config and /rollcall/v1/configs.
@@ -37,14 +36,14 @@ type API struct {
 
 	bodies    *semaphore.Weighted // bytes of the request bodies in memory
 	scanning  *semaphore.Weighted // searches in contents and comparisons, which use a processor
-	following *semaphore.Weighted // readers of the event stream
+	following streams.Quota       // readers of the event stream
 }
 
 // New returns the API.
 func New(store *configs.Store, logger *slog.Logger) *API {
 	return &API{
 		store: store, log: logger.With("component", "ops"),
-		bodies: semaphore.NewWeighted(2 * maxBody), scanning: semaphore.NewWeighted(2), following: semaphore.NewWeighted(maxFollowers),
+		bodies: semaphore.NewWeighted(2 * maxBody), scanning: semaphore.NewWeighted(2),
 	}
 }
 

@@ -138,6 +138,12 @@ func TestRefusals(t *testing.T) {
 		{400, "PUT /config?dataId=a", "\xff\xfeh\x00", "UTF-16"},
 		{400, "PUT /config?dataId=a&type=ini", secret, "not a type"},
 		{400, "PUT /config?dataId=a&dryRun=yes", secret, "neither true nor false"},
+		{400, "PUT /config?dataId=a&dryRun", secret, "dryRun has no value"},
+		{400, "PUT /config?dataId=a&dry_run=true", secret, "write dryRun"},
+		{400, "PUT /config?dataId=a&ifVersion=", secret, "ifVersion has no value"},
+		{400, "DELETE /config?dataId=a&if-version=3", "", "write ifVersion"},
+		{400, "POST /configs/import?dryrun=true", "", "write dryRun"},
+		{400, "POST /configs/apply?dry-run=true", `{"changes":[{"dataId":"a","content":"1"}]}`, "body"},
 		{400, "PUT /config?dataId=a&percent=10", secret, "/config/gray"},
 		{400, "PUT /config/gray?dataId=a", secret, "exactly one"},
 		{400, "PUT /config/gray?dataId=a&tag=t&percent=5", secret, "exactly one"},
@@ -355,6 +361,27 @@ func TestEvents(t *testing.T) {
 	r.send(200, "PUT /config?namespace=dev&dataId=a&message=why", "secret")
 	if got := next(); !strings.HasPrefix(got, "event: change\ndata: {\"namespace\":\"dev\"") || !strings.Contains(got, `"message":"why"`) || strings.Contains(got, "secret") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestOneUserCannotTakeAllEventStreams(t *testing.T) {
+	r := newRig(t)
+	follow := func(r rig) int {
+		request, _ := http.NewRequestWithContext(t.Context(), "GET", r.url+"/configs/events", nil)
+		request.Header.Set("Authorization", "Bearer "+r.token)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = response.Body.Close() })
+		return response.StatusCode
+	}
+	taken := 0
+	for taken < 256 && follow(r) == 200 {
+		taken++
+	}
+	if status := follow(r.as("bob", "r *:*:*")); status != 200 || taken < 100 {
+		t.Errorf("status %d after %d streams of another user", status, taken)
 	}
 }
 

@@ -22,8 +22,8 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	for name := range x.Params().All() {
-		if name == "dryRun" || name == "prune" {
-			return nil, refuse(400, "%s belongs in the JSON body of this call", name)
+		if isSpellingOf(name, "dryRun") || name == "prune" {
+			return nil, refuse(400, "%.64s belongs in the JSON body of this call", name)
 		}
 	}
 	return a.withBody(x, "the request", maxBody, func(body string) (any, error) {

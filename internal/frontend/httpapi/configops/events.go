@@ -59,10 +59,11 @@ func (q *queue) take() (writes [][]catalog.Event, missed bool) {
 func (a *API) events(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
 	namespace, group, dataID := p.scope(), p.text("group"), p.text("dataId")
-	if !a.following.TryAcquire(1) {
-		return nil, refuse(503, "too many readers of the event stream; at most %d are possible", maxFollowers)
+	leave, err := a.following.Join(x.Caller())
+	if err != nil {
+		return nil, refuse(503, "%v", err)
 	}
-	defer a.following.Release(1)
+	defer leave()
 	q := &queue{ready: make(chan struct{}, 1)}
 	defer a.store.Subscribe(configs.Subscriber{Changed: q.add, Reset: func() { q.add(nil) }})()
 

@@ -86,6 +86,25 @@ func (p *params) number(name string, most int64) int64 {
 
 func (p *params) version(name string) int64 { return p.number(name, 1<<53) }
 
+// checkSafeguards refuses a dryRun or ifVersion that is empty or misspelled. Ignoring it would make
+// the change that it was meant to prevent.
+func (p *params) checkSafeguards() {
+	for name := range p.All() {
+		for _, safeguard := range []string{"dryRun", "ifVersion"} {
+			if name == safeguard && p.text(name) == "" {
+				p.fail("%s has no value", name)
+			} else if name != safeguard && isSpellingOf(name, safeguard) {
+				p.fail("%.64q is not a parameter; write %s", name, safeguard)
+			}
+		}
+	}
+}
+
+// isSpellingOf reports whether text is name, apart from case, hyphens and underscores.
+func isSpellingOf(text, name string) bool {
+	return strings.EqualFold(strings.ReplaceAll(strings.ReplaceAll(text, "-", ""), "_", ""), name)
+}
+
 func (p *params) ifVersion() *int64 {
 	if p.text("ifVersion") == "" {
 		return nil

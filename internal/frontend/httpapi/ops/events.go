@@ -41,7 +41,7 @@ func (a *API) events(x *httpd.Exchange) {
 		refuse(x, 400, err.Error())
 		return
 	}
-	leave, err := a.following.join(x.Caller())
+	leave, err := a.following.Join(x.Caller())
 	if err != nil {
 		refuse(x, 503, err.Error())
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -53,7 +54,7 @@ type API struct {
 	// disk space for a copy of the backup.
 	restoring chan struct{}
 	// following counts the readers of the event stream.
-	following followers
+	following streams.Quota
 }
 
 // New returns the API.

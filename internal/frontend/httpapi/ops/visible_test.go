@@ -119,6 +119,20 @@ func TestEventsShowWhatTheUserMayRead(t *testing.T) {
 	}
 }
 
+func TestEmptyUserDoesNotDeleteTheRole(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	r.must("POST", "/rollcall/v1/roles?role=kept&user=nacos&"+r.admin)
+	for _, user := range []string{"", "+"} {
+		if status, body := r.do("DELETE", "/rollcall/v1/roles?role=kept&user="+user+"&"+r.admin, nil); status != 400 {
+			t.Errorf("user=%s: got %d %s, want 400", user, status, body)
+		}
+	}
+	if users := r.must("GET", "/rollcall/v1/users?"+r.admin); !strings.Contains(users, "kept") {
+		t.Errorf("the role is gone: %s", users)
+	}
+}
+
 func TestOneUserCannotTakeAllEventStreams(t *testing.T) {
 	t.Parallel()
 	r := newGuardedRig(t)
