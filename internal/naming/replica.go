@@ -83,7 +83,9 @@ type Replica struct {
 	// restored is when this member joined or last installed a snapshot, on the lease clock.
 	// Heartbeat times before that are those at which the log was read.
 	restored time.Duration
-	stopping bool
+	// keepUntil is when closeForgotten may close connections again; see registerAgainTime.
+	keepUntil time.Time
+	stopping  bool
 	// memberLost is the wall time of the latest [registry.MemberLost] about another member.
 	memberLost int64
 }

@@ -254,6 +254,26 @@ func TestPausedMemberKeepsClientsThatMoved(t *testing.T) {
 	})
 }
 
+// TestPausedMemberWaitsForClientsThatMove: a Java client closes its old connection at once, but
+// registers over the new one up to three seconds later.
+func TestPausedMemberWaitsForClientsThatMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		paused := c.members[0]
+		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
+		paused.connectWith(t, "before", instance)
+		paused.replica.clock = pausedClock{bubbleClock{c.start}}
+		paused.Close(testCause, "before")
+		paused.replica.clock = bubbleClock{c.start}
+		time.Sleep(3 * time.Second)
+		paused.work()
+		c.members[1].catchUp()
+		c.expect(instance.Key(), 1)
+		c.settle()
+		c.expect(instance.Key(), 0)
+	})
+}
+
 // TestLonelyMemberKeepsClientsThatMoved: a member without a leader asks its clients to go to
 // another one. It cannot see that they have registered there, so it must keep their instances.
 func TestLonelyMemberKeepsClientsThatMoved(t *testing.T) {

@@ -7,6 +7,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
+// registerAgainTime is how long the instances of a connection stay if it ended during a pause of
+// this member. Java SDKs close the old connection when they have a new one, but register over that
+// one up to 3 s later.
+const registerAgainTime = 5 * time.Second
+
 // openConnection is what the replica knows of the connection of a client.
 type openConnection struct {
 	registered bool // it has registered something
@@ -50,7 +55,11 @@ func (r *Replica) disconnect(c *registry.CloseClient) {
 	if r.stopping {
 		return
 	}
-	if closed.moved || r.clock.Paused() {
+	paused := r.clock.Paused()
+	if paused {
+		r.keepUntil = time.Now().Add(registerAgainTime)
+	}
+	if closed.moved || paused {
 		// The client has probably registered at another member, but this one has not
 		// applied that yet. closeForgotten ends the connection in the order of the log.
 		r.store.EndSubscriptions(c.Client, c.Meta)
@@ -119,7 +128,7 @@ func (r *Replica) closeForgotten() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.stopping {
+	if r.stopping || time.Now().Before(r.keepUntil) {
 		return
 	}
 	for _, id := range r.store.ClientsOf(r.self) {
