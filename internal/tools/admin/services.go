@@ -81,6 +81,16 @@ func (s *Server) Counts(ctx context.Context, namespace string) (map[sdk.Service]
 	return counts, err
 }
 
+// Unlisted returns how many instances a service has beyond the listed ones that [Server.Service]
+// has returned. Only r-nacos has such instances: it counts disabled ones, but does not list them.
+func (s *Server) Unlisted(ctx context.Context, name sdk.Service, listed int) (int, error) {
+	if d, err := s.dialect(ctx); d != rnacos {
+		return 0, err
+	}
+	counts, err := s.Counts(ctx, name.Namespace)
+	return max(counts[name]-listed, 0), err
+}
+
 // namingPath returns the path of a call of the naming API.
 func (s *Server) namingPath(ctx context.Context, v1, v3 string) (string, error) {
 	d, err := s.dialect(ctx)

@@ -44,6 +44,9 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 	if theirs == nil { // Nacos removes empty services at any time
 		return err
 	}
+	if err := r.leaveOutUnlisted(ctx, name, len(theirs.Instances), instances); err != nil {
+		return err
+	}
 	r.count(KindService, 1)
 	r.count(KindCluster, len(theirs.Clusters))
 	ours, err := r.to.Service(ctx, name)
@@ -83,6 +86,19 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		}
 	}
 	return r.subscribers(ctx, name)
+}
+
+// leaveOutUnlisted reports instances that the source counts but does not list. It counts them again,
+// because instances may have left since they were counted.
+func (r *run) leaveOutUnlisted(ctx context.Context, name rollcall.Service, listed, counted int) error {
+	if listed >= counted {
+		return nil
+	}
+	n, err := r.from.Unlisted(ctx, name, listed)
+	if n > 0 {
+		r.leaveOut(KindInstance, name.String(), fmt.Sprintf("r-nacos does not list disabled instances, and this service has %d; enable them, or register them in Rollcall", n))
+	}
+	return err
 }
 
 // mendSettings is like mend, but keeps settings of the target that are not the defaults. No server
