@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
@@ -213,8 +214,8 @@ func (e *entry) member() string {
 	return strings.Join(members, "")
 }
 
-// aboutColumns limits the width of the ABOUT column. Events about subscribers end with the
-// client's own name, which can be long.
+// aboutColumns limits the width of the ABOUT column. Longer details, such as the reason of a
+// refusal, go into the last column.
 const aboutColumns = 64
 
 // words returns the kind, the service, the subject and the cause of an entry.
@@ -253,8 +254,8 @@ func (e *entry) words() (kind string, service opsv1.Service, about, why string) 
 		address, agent, _ := strings.Cut(rest, " ")
 		about = protocol + " " + address
 		why += ", " + agent
-	case v.Instance == nil && v.Detail != "":
-		about = table.Cut(v.Detail, aboutColumns)
+	case v.Instance == nil && v.Detail != "" && utf8.RuneCountInString(v.Detail) <= aboutColumns:
+		about = v.Detail
 	case v.Detail != "":
 		why += ", " + v.Detail
 	}
