@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -197,6 +198,9 @@ func (a *Accounts) AddRole(ctx context.Context, cause command.Cause, role, user 
 	}
 	if err := checkText("role", role, maxRole); err != nil {
 		return err
+	}
+	if strings.TrimSpace(role) == "" {
+		return invalid("role", role, "it is blank")
 	}
 	return a.propose(ctx, cause, &AddRole{Role: role, User: name})
 }

@@ -188,3 +188,14 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 		t.Error("a token that only the restore had removed is not back")
 	}
 }
+
+func TestBlankRoleIsRefused(t *testing.T) {
+	dir := NewDirectory()
+	if err := dir.Apply(&CreateUser{Name: "alice", Hash: "x"}); err != nil {
+		t.Fatal(err)
+	}
+	err := NewAccounts(dir, directLog{dir}, time.Now).AddRole(t.Context(), command.Cause{}, " ", "alice")
+	if err == nil || !strings.Contains(err.Error(), "blank") {
+		t.Errorf("got %v, want an error about a blank role", err)
+	}
+}
