@@ -28,6 +28,7 @@ func testErrors(t *testing.T, chromium context.Context) {
 		{"PUT config?dataId=a.yaml&ifVersion=7", "a: 2", "其他人刚刚修改了 a.yaml（当前为 v1）"},
 		{"PUT config?dataId=a.yaml", "a: : 1", "YAML 第 1 行第 4 列有语法错误：此处不能出现冒号"},
 		{"PUT config?dataId=a.yaml", "a:\n\tb: 1", "Tab"},
+		{"PUT config?dataId=a.yaml", "a: `b`", "保留字符"},
 		{"PUT config?dataId=a.yaml", "a: 1\na: 2", "键与第 1 行重复"},
 		{"PUT config?dataId=a.yaml", "a:\n  b: 1\n c: 2", "缩进不一致"},
 		{"PUT config?dataId=a.yaml", "a: 1\nb：2\nc: 3", "缺少英文冒号"},

@@ -261,16 +261,26 @@ func testPast(t *testing.T, chromium context.Context) {
 	p.see(".answer", "is not in")
 }
 
+// keepSilentClients lets clients stay connected that answer no request of the server.
+func keepSilentClients(c *server.Config) { c.GRPC.ProbeAfter = time.Hour }
+
+// subscribeAs connects a client of an application and subscribes to a service.
+func subscribeAs(t *testing.T, s *servertest.Server, app, service string) *grpctest.Client {
+	t.Helper()
+	c := grpctest.Dial(t, s.Addr())
+	stream := c.Open(t)
+	stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"module":"naming","AppName":"`+app+`"},"abilityTable":{}}`)
+	stream.Expect(t, grpcv2.SetupAck)
+	c.Call(t, "SubscribeServiceRequest", `{"namespace":"public","serviceName":"`+service+`","groupName":"DEFAULT_GROUP","subscribe":true}`)
+	return c
+}
+
 // testCalls shows a service with two applications that subscribe to it.
 func testCalls(t *testing.T, chromium context.Context) {
-	s := servertest.New(t, func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour }) // these clients do not answer
+	s := servertest.New(t, keepSilentClients)
 	register(t, s, "stock", "10.0.0.1:80")
 	for _, app := range []string{"shop", "returns"} {
-		c := grpctest.Dial(t, s.Addr())
-		stream := c.Open(t)
-		stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"module":"naming","AppName":"`+app+`"},"abilityTable":{}}`)
-		stream.Expect(t, grpcv2.SetupAck)
-		c.Call(t, "SubscribeServiceRequest", `{"namespace":"public","serviceName":"stock","groupName":"DEFAULT_GROUP","subscribe":true}`)
+		c := subscribeAs(t, s, app, "stock")
 		if app == "returns" {
 			c.Call(t, "InstanceRequest", `{"namespace":"public","serviceName":"returns","groupName":"DEFAULT_GROUP","type":"registerInstance","instance":{"ip":"127.0.0.1","port":81,"ephemeral":true}}`)
 		}
@@ -479,9 +489,10 @@ func testAccessibility(t *testing.T, chromium context.Context) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := servertest.New(t)
+	s := servertest.New(t, keepSilentClients)
 	register(t, s, "orders", "10.0.0.1:80", "healthy=false", "metadata=zone=a")
 	register(t, s, "orders", "10.0.0.2:80", "enabled=false")
+	subscribeAs(t, s, "shop", "orders")
 	put(t, s, "orders.yaml", ordersYAML)
 	p := newTab(t, chromium, s.URL())
 	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))

@@ -18,7 +18,8 @@ const en = [
 const zhSyntax = [
   [/^invalid (?<type>\w+) at line (?<line>\d+), column (?<column>\d+): (?<rest>.*)/s, '{type} 第 {line} 行第 {column} 列有语法错误：{rest}'],
   [/^mapping values are not allowed/, '此处不能出现冒号，请检查缩进，或给值加上引号'],
-  [/^found character that cannot start any token|^found a tab character/, '此处不能使用该字符，缩进请用空格而不是 Tab'],
+  [/^a tab indents the line|^found a tab character/, '缩进请用空格，而不是 Tab'],
+  [/^a value begins with a reserved character/, '值以保留字符开头，请加上引号'],
   [/^duplicate key; it is also in line (?<line>\d+)/, '键与第 {line} 行重复'],
   [/^did not find expected (?:key|'-' indicator)/, '缩进不一致，或此处缺少键'],
   [/^could not find expected ':'/, '缺少英文冒号和其后的空格'],
