@@ -95,7 +95,7 @@ bench: ## run the benchmarks (BENCH, COUNT) and compare them with BASELINE
 bench-baseline: bench ## run the benchmarks and make their allocations the BASELINE
 	sed -E 's/[ \t]+[0-9.e+-]+ (ns\/op|MB\/s)//g' bin/bench.txt | grep -E '^(goos|goarch|pkg|Benchmark.* (B|allocs)\/)' > $(BASELINE)
 
-bench-e2e: build ## measure bin/rollcall from outside (takes 25 minutes); docs/performance.md has the figures
+bench-e2e: build ## measure bin/rollcall from outside (takes over half an hour); docs/performance.md has the figures
 	cd bench && $(GO) run ./e2e -server ../$(BIN) | tee ../bin/bench-e2e.txt
 
 compat: ## drive the built binary with the official client SDKs (SDK=go-v1,java-1.4)
