@@ -288,6 +288,7 @@ func (s *Store) Reconcile(snap *Snapshot, keep func(RegistrationKey) bool, m Met
 		store: s, meta: m, keep: keep, registrations: map[RegistrationKey]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
 		overrides: map[ServiceKey]map[InstanceKey]bool{}, names: map[string]Namespace{},
 	}
+	s.reattachClients(snap)
 	for i := range snap.entries {
 		r.entry(&snap.entries[i])
 	}
@@ -298,6 +299,24 @@ func (s *Store) Reconcile(snap *Snapshot, keep func(RegistrationKey) bool, m Met
 		r.removeOthers(&s.shards[i])
 	}
 	s.restoreRevisions(snap)
+}
+
+// reattachClients ends the detachment of the connections that are not detached in a snapshot. They
+// have registered again in a part of the log that this member has missed.
+func (s *Store) reattachClients(snap *Snapshot) {
+	away := map[ClientID]bool{}
+	for i := range snap.entries {
+		if e := snap.entries[i].Away; e != nil {
+			away[e.Client] = true
+		}
+	}
+	s.clients.mu.RLock()
+	defer s.clients.mu.RUnlock()
+	for id, c := range s.clients.byID {
+		if !away[id] {
+			c.recalled.Store(false)
+		}
+	}
 }
 
 // restoreRevisions sets the durable revisions to those in a snapshot. Loading its instances has
