@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -45,6 +46,8 @@ type host struct {
 	clock    *health.Clock
 	hostLoad *metrics.HostLoad
 	observer monitoring.Observer
+	// problemSources are added with [components.reportProblems].
+	problemSources []problem.Source
 }
 
 // storage has what is kept in the data directory.

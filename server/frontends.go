@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -144,6 +145,7 @@ func newInspector(c *components) *inspect.Inspector {
 		return c.grpc.Waiting(sub)
 	}
 	warner := monitoring.Warner{Dir: c.dir, Log: c.log, Configs: c.configs, Node: c.node, Certs: c.certs, Authorizer: c.users.required}
+	warner.Sources = func() []problem.Source { return c.problemSources }
 	cfg := inspect.Config{
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
 		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, Warnings: warner.Warnings,

@@ -29,6 +29,7 @@ var rows = []row{
 	{"test", []string{"server", "servertest", "client", "api", "internal"}, "tests may import everything"},
 
 	{"internal/command", nil, "it has only what the commands of all domains share"},
+	{"internal/problem", nil, "every component may report problems with it"},
 	{"internal/naming/registry", []string{"internal/command"}, "the core depends on nothing that does I/O"},
 	{"internal/naming", []string{"internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
@@ -165,6 +166,9 @@ func rowOf(name string) *row {
 }
 
 func (r *row) allows(imported string) bool {
+	if imported == "internal/problem" && inTree(r.tree, "internal") {
+		return true // every component may report problems
+	}
 	return inTree(imported, r.tree) || slices.ContainsFunc(r.may, func(tree string) bool { return inTree(imported, tree) })
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
@@ -26,11 +27,25 @@ type Warner struct {
 	Node       *cluster.Node    // nil on a standalone server
 	Certs      *certs.Files     // nil without TLS
 	Authorizer *auth.Authorizer // nil if clients need not log in
+	// Sources returns the other components that report problems; may be nil.
+	Sources func() []problem.Source
 }
 
 // Warnings returns the current problems.
 func (w Warner) Warnings() []opsv1.Warning {
-	return slices.Concat(w.storageWarnings(), w.memberWarnings(), w.configWarnings(), w.certificateWarnings(), w.loginWarnings())
+	return slices.Concat(w.storageWarnings(), w.memberWarnings(), w.configWarnings(), w.certificateWarnings(), w.loginWarnings(), w.reportedWarnings())
+}
+
+func (w Warner) reportedWarnings() (list []opsv1.Warning) {
+	if w.Sources == nil {
+		return nil
+	}
+	for _, source := range w.Sources() {
+		for _, p := range source() {
+			list = append(list, opsv1.Warning{Kind: p.Kind, Text: p.Summary.EN})
+		}
+	}
+	return list
 }
 
 func (w Warner) storageWarnings() []opsv1.Warning {
