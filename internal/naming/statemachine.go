@@ -36,6 +36,9 @@ func (m *StateMachine) Snapshot() func(io.Writer) error { return m.store.Durable
 // Backup is Snapshot, because the log of a standalone server has only durable changes.
 func (m *StateMachine) Backup() func(io.Writer) error { return m.Snapshot() }
 
+// Comparable is like Backup, without revisions and health, which change without an operator.
+func (m *StateMachine) Comparable() func(io.Writer) error { return m.store.Comparable() }
+
 // Restore reads a snapshot and returns a function that replaces the durable state by it.
 // Ephemeral instances stay.
 func (m *StateMachine) Restore(r io.Reader) (install func(), err error) {

@@ -27,27 +27,52 @@ type BackupInfo struct {
 	Term  uint64    `json:"term"`
 	ID    string    `json:"id"`   // the member that made it
 	Time  time.Time `json:"time"` // when it was made
+	// Cluster is the [Log.ClusterID] of that member; empty in backups of earlier versions.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // Backup writes the current state to w, with checksums and an end mark, so that
 // [Log.Restore] detects a truncated or changed copy. It needs no disk space and no
 // leader, and proposals continue meanwhile. The captured state stays in memory until w
 // has accepted all of it.
-func (l *Log) Backup(w io.Writer) (BackupInfo, error) {
+func (l *Log) Backup(w io.Writer) (BackupInfo, error) { return l.ObservedBackup(w, func() {}) }
+
+// ObservedBackup is like [Log.Backup]. It calls observe when it captures the state, as
+// [Log.BetweenCommands] does.
+func (l *Log) ObservedBackup(w io.Writer, observe func()) (BackupInfo, error) {
 	_, leave, err := l.enter()
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer leave()
-	write, info, err := l.fsm.captureBackup()
+	write, info, err := l.fsm.captureBackup(observe)
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("capture the state: %w", err)
 	}
-	info.ID, info.Time = l.cfg.ID, time.Now().UTC()
+	info.ID = l.cfg.ID
+	info.Cluster = l.ClusterID()
+	info.Time = time.Now().UTC()
 	if err := datadir.WriteStream(w, backupKind, info, write); err != nil {
 		return BackupInfo{}, fmt.Errorf("write backup: %w", err)
 	}
 	return info, nil
+}
+
+// BetweenCommands calls f while no command is applied, so that f sees a consistent state. f must
+// return quickly, and must not call the log.
+func (l *Log) BetweenCommands(f func()) {
+	l.fsm.mu.Lock()
+	defer l.fsm.mu.Unlock()
+	f()
+}
+
+// ClusterID returns the ID of the cluster, which is that of its first member. A standalone server
+// returns its own ID, and keeps that as the cluster's ID if it becomes the first member of one.
+func (l *Log) ClusterID() string {
+	if c := l.runningCluster(); c != nil {
+		return c.identity().Cluster
+	}
+	return l.cfg.ID
 }
 
 // Restore replaces the current state with that of a backup, durably. It first copies r

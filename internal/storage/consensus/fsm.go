@@ -237,15 +237,16 @@ type BackupFSM interface {
 	Complete(r io.Reader) (write func(io.Writer) error)
 }
 
-// captureBackup is like capture, for a backup.
-func (m *raftFSM) captureBackup() (write func(io.Writer) error, at BackupInfo, err error) {
-	fsm, ok := m.fsm.(BackupFSM)
-	if !ok {
-		return m.capture()
+// captureBackup is like capture, for a backup. It calls observe in the same state.
+func (m *raftFSM) captureBackup(observe func()) (write func(io.Writer) error, at BackupInfo, err error) {
+	capture := m.fsm.Snapshot
+	if fsm, ok := m.fsm.(BackupFSM); ok {
+		capture = fsm.Backup
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	write, err = fsm.Backup()
+	observe()
+	write, err = capture()
 	return write, m.position(), err
 }
 

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"io"
 	"os"
@@ -65,6 +67,41 @@ func (l *Log) removeOldReplaced() {
 			l.logger.Warn("a backup from before an earlier restore cannot be removed", "err", err)
 		}
 	}
+}
+
+// Digest returns a hash of the durable state, without the domains that are bookkeeping. It is the
+// same on all members, and after a restart. Its cost grows with the number of records, but not with
+// the size of configurations.
+func (l *Log) Digest() (string, error) {
+	var write func(io.Writer) error
+	l.BetweenCommands(func() { write = l.cfg.Domains.withoutBookkeeping().Comparable() })
+	return digestOf(write)
+}
+
+// BackupWithDigest writes a backup, and returns the [Log.Digest] of the state in it. observe is called
+// at the moment at which that state is captured, and must return quickly.
+func (l *Log) BackupWithDigest(w io.Writer, observe func()) (digest string, err error) {
+	var write func(io.Writer) error
+	_, err = l.ObservedBackup(w, func() {
+		write = l.cfg.Domains.withoutBookkeeping().Comparable()
+		observe()
+	})
+	if err != nil {
+		return "", err
+	}
+	return digestOf(write)
+}
+
+func (t Table) withoutBookkeeping() Table {
+	return slices.DeleteFunc(slices.Clone(t), func(d Domain) bool { return d.Bookkeeping })
+}
+
+func digestOf(write func(io.Writer) error) (string, error) {
+	hash := sha256.New()
+	if err := write(hash); err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
 // Export writes the durable state of the domains that are not secret, one JSON object on each

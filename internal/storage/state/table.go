@@ -31,6 +31,15 @@ type ComparableFSM interface {
 	Comparable() func(io.Writer) error
 }
 
+// AdaptingFSM is a [FSM] that must not be restored exactly as it was saved, for example because it
+// refers to version IDs, which a restored server uses again.
+type AdaptingFSM interface {
+	// AdaptBackup returns a function that writes the section that a restore installs. section is the
+	// domain's part of the backup, or nil if the backup has none; only the returned function may read
+	// it. AdaptBackup is called once for each restore, on one server, so it may use randomness.
+	AdaptBackup(section io.Reader) func(io.Writer) error
+}
+
 // Domain is one row of a [Table].
 type Domain struct {
 	// Section names the domain in snapshots. It is empty for the last domain.
@@ -44,7 +53,9 @@ type Domain struct {
 	NameOf func(data []byte) string
 	// Secret leaves the domain out of [Log.Export].
 	Secret bool
-	FSM    FSM
+	// Bookkeeping leaves the domain out of [Log.Digest], so that its changes cause no new backup.
+	Bookkeeping bool
+	FSM         FSM
 }
 
 // Table routes commands and snapshot sections to domains. It is the state machine of the log.
@@ -93,7 +104,8 @@ func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(FSM.
 // Backup implements [consensus.BackupFSM].
 func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(FSM.Backup), nil }
 
-// Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no section.
+// Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no
+// section, and lets each [AdaptingFSM] rewrite its section.
 func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 	current := make([]func(io.Writer) error, len(t))
 	for i, d := range t[:len(t)-1] { // the last section is never missing
@@ -102,22 +114,41 @@ func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 	return func(w io.Writer) error {
 		lines := bufio.NewReaderSize(backup, bufferSize)
 		for i, d := range t {
-			write := current[i]
-			if section, found := readSection(lines, d.Section); found {
-				write = func(w io.Writer) error {
-					_, err := io.Copy(w, section)
-					return err
-				}
-			}
-			if write == nil {
-				continue
-			}
-			if err := writeSection(w, d.Section, write); err != nil {
+			if err := d.completeSection(w, lines, current[i]); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
+}
+
+// completeSection writes the section that a restore installs for d. current writes the state that
+// stays if the backup has no such section; it may be nil.
+func (d Domain) completeSection(w io.Writer, backup *bufio.Reader, current func(io.Writer) error) error {
+	section, found := readSection(backup, d.Section)
+	adapting, adapts := d.FSM.(AdaptingFSM)
+	write := current
+	switch {
+	case adapts && found:
+		write = adapting.AdaptBackup(section)
+	case adapts:
+		write = adapting.AdaptBackup(nil)
+	case found:
+		write = func(w io.Writer) error {
+			_, err := io.Copy(w, section)
+			return err
+		}
+	}
+	if write != nil {
+		if err := writeSection(w, d.Section, write); err != nil {
+			return err
+		}
+	}
+	if !found {
+		return nil
+	}
+	_, err := io.Copy(io.Discard, section) // AdaptBackup need not read all of it
+	return err
 }
 
 // Comparable implements [consensus.ComparableFSM]. It uses the backup of each domain that is no
