@@ -123,8 +123,8 @@ func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, pa
 	if err != nil {
 		return "", err
 	}
-	if _, taken := a.user(name); taken {
-		return "", exists("user", name) // avoids the cost of a hash
+	if err := a.checkNameFree(name); err != nil {
+		return "", err
 	}
 	hash, err := HashPassword(password)
 	if err != nil {
@@ -136,7 +136,7 @@ func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, pa
 // ImportUser adds a user with the bcrypt hash of a password, as Nacos stores it.
 func (a *Accounts) ImportUser(ctx context.Context, cause command.Cause, name, hash string) error {
 	name, err := UserName(name)
-	if err = cmp.Or(err, checkHash(hash)); err != nil {
+	if err = cmp.Or(err, checkHash(hash), a.checkNameFree(name)); err != nil {
 		return err
 	}
 	return a.propose(ctx, cause, &CreateUser{Name: name, Hash: hash, Generation: a.firstGeneration()})
@@ -157,37 +157,35 @@ func (a *Accounts) SetPassword(ctx context.Context, cause command.Cause, name, p
 	return WeakPassword(name, password), a.revoking(ctx, cause, &SetPassword{Name: name, Hash: hash})
 }
 
-// known returns the stored form of a user name, or an error if there is no such user.
+// known returns the stored form of a user name, or an error if there is no such user. The
+// name of an external user may differ in case.
 func (a *Accounts) known(text string) (string, error) {
 	name, err := UserName(text)
 	if err != nil {
 		return "", err
 	}
-	if _, ok := a.user(name); !ok {
+	user, ok := a.namesake(name)
+	if !ok || user.Name != name && user.Source == "" {
 		return "", notFound("user", name)
 	}
-	return name, nil
+	return user.Name, nil
 }
 
-// DeleteUser removes a user.
-func (a *Accounts) DeleteUser(ctx context.Context, cause command.Cause, name string) error {
-	name, err := a.known(name)
-	if err != nil {
-		return err
-	}
-	if c := (&RemoveUser{Name: name}); a.allKnow(c) {
-		return a.revoking(ctx, cause, c)
-	}
-	return a.revoking(ctx, cause, &DeleteUser{Name: name})
+// DeleteUser removes a user, under all names of its account.
+func (a *Accounts) DeleteUser(ctx context.Context, cause command.Cause, user string) error {
+	return a.forEachName(user, func(name string) error {
+		if c := (&RemoveUser{Name: name}); a.allKnow(c) {
+			return a.revoking(ctx, cause, c)
+		}
+		return a.revoking(ctx, cause, &DeleteUser{Name: name})
+	})
 }
 
-// RevokeTokens ends the sessions of a user.
-func (a *Accounts) RevokeTokens(ctx context.Context, cause command.Cause, name string) error {
-	name, err := a.known(name)
-	if err != nil {
-		return err
-	}
-	return a.revoking(ctx, cause, &RevokeTokens{Name: name})
+// RevokeTokens ends the sessions of a user, under all names of its account.
+func (a *Accounts) RevokeTokens(ctx context.Context, cause command.Cause, user string) error {
+	return a.forEachName(user, func(name string) error {
+		return a.revoking(ctx, cause, &RevokeTokens{Name: name})
+	})
 }
 
 // AddRole gives a user a role.

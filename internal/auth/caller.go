@@ -96,7 +96,8 @@ func (c Caller) Name() string { return c.id.Name }
 // May reports whether the caller may access a resource now. It does not block or allocate. It is
 // false once the credential is revoked: by a new password, a logout, or the removal of the user,
 // token, key or certificate. The expiry of a session does not revoke it, because clients log in
-// again without renewing their subscriptions.
+// again without renewing their subscriptions. But it is false while an external user has no valid
+// session at all.
 func (c Caller) May(action Action, r Resource) bool { return c.Rights().Allow(action, r) }
 
 // Rights returns the current permissions of the caller. Use it instead of [Caller.May] to check
@@ -119,7 +120,7 @@ func (c Caller) Check(action Action, r Resource) *Error {
 	case c.by == nil:
 		return refuse(NoCredentials, "the request has no credentials")
 	case c.Rights() == nil:
-		return refuse(BadToken, "the credentials of user %q were revoked", c.id.Name)
+		return refuse(BadToken, "the credentials of user %q were revoked, or its sessions have ended", c.id.Name)
 	}
 	return c.by.guard.forbid(c.id, r, action)
 }

@@ -28,6 +28,7 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/revoke", Type: &Revoke{}},
 	{Name: "auth/sync-user", Type: &SyncUser{}},
 	{Name: "auth/define-role", Type: &DefineRole{}},
+	{Name: "auth/extend-sessions", Type: &ExtendSessions{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

@@ -28,7 +28,7 @@ func Describe(c Command) string {
 		return fmt.Sprintf("user %q of %s has the roles %q", c.Name, c.Source, c.Roles)
 	case *DefineRole:
 		return Describe((*AddPermission)(c))
-	case *Revoke:
+	case *Revoke, *ExtendSessions:
 		return ""
 	case *AddRole:
 		return fmt.Sprintf("role %q given to user %q", c.Role, c.User)

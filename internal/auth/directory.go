@@ -28,6 +28,9 @@ type User struct {
 	// is empty for a local user.
 	Source  string `json:"source,omitempty"`
 	Subject string `json:"subject,omitempty"`
+	// SessionsEnd is when the last session of an external user ends, in Unix milliseconds. It is 0
+	// if that is unknown, and for a local user.
+	SessionsEnd int64 `json:"sessionsEnd,omitempty"`
 }
 
 // Permission allows the users with a role an action on a resource.
@@ -125,15 +128,16 @@ func (d *Directory) rightsOf(user string) *Rights {
 	return d.rights[user]
 }
 
-// currentRights returns the rights of an identity, or nil if its credential has been revoked.
-func (d *Directory) currentRights(id Identity) *Rights {
+// currentRights returns the rights of an identity, or nil if its credential has been revoked. It
+// also returns the SessionsEnd of the user.
+func (d *Directory) currentRights(id Identity) (rights *Rights, sessionsEnd int64) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	var valid bool
 	switch id.method {
 	case byToken:
 		if m := d.tokenHashes[string(id.machine.Hash)]; m != nil {
-			return m.rights
+			return m.rights, 0
 		}
 	case byAccessKey:
 		valid = d.accessKeys[id.credential].User == id.Name
@@ -142,15 +146,18 @@ func (d *Directory) currentRights(id Identity) *Rights {
 	case byPassword, bySession, byNacosToken:
 		user := d.users[id.Name]
 		valid = user != nil && user.Generation == id.generation
+		if valid {
+			sessionsEnd = user.SessionsEnd
+		}
 	}
 	if !valid {
-		return nil
+		return nil, 0
 	}
-	rights := d.rights[id.Name]
+	rights = d.rights[id.Name]
 	if id.method == byNacosToken && rights.admin {
-		return allData // many installations of Nacos have a key that is public
+		return allData, sessionsEnd // many installations of Nacos have a key that is public
 	}
-	return rights
+	return rights, sessionsEnd
 }
 
 // recompute updates the rights of users after a change. The caller holds mu.

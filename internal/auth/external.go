@@ -28,8 +28,11 @@ type Person struct {
 	// Subject identifies the account at the provider. Names need not be unique there, and can be reused.
 	Subject string
 	Name    string
+	Aliases []string // other names with which the account can log in
 	Groups  []string // only for messages
 	Roles   []string // see [RoleMap.Roles]
+	// NoGroups explains why Groups is empty, if the provider's answer shows a likely cause.
+	NoGroups string
 }
 
 // RoleMap assigns roles to the groups of a provider. Its entries have the form GROUP=ROLE; a group
@@ -224,6 +227,8 @@ func (d *Directory) CheckPerson(p Person) error {
 	switch {
 	case len(p.Roles) > 0:
 		return nil
+	case p.NoGroups != "":
+		return refuse(Forbidden, "user %q is in no group: %s", p.Name, p.NoGroups)
 	case len(p.Groups) == 0:
 		return refuse(Forbidden, "user %q is in no group, and needs one that the setting %s.roles lists", p.Name, p.Source)
 	}
@@ -243,30 +248,47 @@ const syncTimeout = 10 * time.Second
 // something has changed, so that known users can log in while the cluster has no leader. A known user
 // who has lost all roles is refused, and its sessions end. The error is an [Error].
 func (g *Guard) Admit(ctx context.Context, cause command.Cause, p Person) (Admission, error) {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	// This comes first, so that it also happens if the new name cannot be used.
+	renamed, err := g.syncKnownNames(ctx, cause, p)
+	if err != nil {
+		return Admission{}, err
+	}
 	user, stored, err := g.dir.userFor(p)
 	if err != nil {
 		return Admission{}, err
 	}
-	if !slices.Equal(g.dir.rolesOf(user.Name), p.Roles) {
-		c := &SyncUser{Name: user.Name, Source: p.Source, Subject: p.Subject, Roles: p.Roles, Generation: g.accounts.firstGeneration()}
-		if !g.accounts.allKnow(c) {
-			return Admission{}, refuse(Unavailable, "logins through %s work when all members of the cluster are upgraded; `rollcall members` shows their versions", p.Source)
+	// A renamed account stays in the list of users, even without roles.
+	if renamed && !stored || !slices.Equal(g.dir.rolesOf(user.Name), p.Roles) {
+		if err := g.storeRoles(ctx, cause, p, user.Name); err != nil {
+			return Admission{}, err
 		}
-		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
-		defer cancel()
-		cause.Actor = user.Name
-		if err := g.accounts.propose(ctx, cause, c); err != nil {
-			if refusal, ok := errors.AsType[*Error](err); ok {
-				return Admission{}, refusal
-			}
-			return Admission{}, refuse(Unavailable, "the roles of user %q cannot be stored now: %v", user.Name, err)
-		}
-		stored = false
-	}
-	if !stored {
 		user, _ = g.dir.user(user.Name)
 	}
 	return Admission{user.Name, user.Generation}, g.dir.CheckPerson(p)
+}
+
+// storeRoles adds or updates the user with one of a person's names.
+func (g *Guard) storeRoles(ctx context.Context, cause command.Cause, p Person, name string) error {
+	c := &SyncUser{Name: name, Source: p.Source, Subject: p.Subject, Roles: p.Roles, Generation: g.accounts.firstGeneration()}
+	return g.storeExternal(ctx, cause, p, name, c)
+}
+
+// storeExternal makes a change that the login of a person causes. The error is an [Error].
+func (g *Guard) storeExternal(ctx context.Context, cause command.Cause, p Person, name string, c Command) error {
+	if !g.accounts.allKnow(c) {
+		return refuse(Unavailable, "logins through %s work when all members of the cluster are upgraded; `rollcall members` shows their versions", p.Source)
+	}
+	cause.Actor = name
+	err := g.accounts.revoking(ctx, cause, c)
+	if err == nil {
+		return nil
+	}
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal
+	}
+	return refuse(Unavailable, "the roles of user %q cannot be stored now: %v", name, err)
 }
 
 // admitted returns the user of an admission, unless its sessions have been ended since.

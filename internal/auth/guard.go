@@ -93,6 +93,8 @@ type Guard struct {
 	accounts *Accounts        // stores external users; see [New]
 	remote   *remotePasswords // nil if all passwords are local
 
+	sessionEnds sessionEnds
+
 	nacos  *nacosTokens
 	tokens *cache[session]
 	// These are sets of the results of [Guard.fingerprint]: for passwords, and for the addresses
@@ -167,6 +169,7 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		return Identity{Name: key.User, method: byAccessKey, credential: key.ID}, err
 	case c.User != "":
 		user, err := g.checkPassword(c, false)
+		g.sessionEnds.extend(user, g.now().Add(g.cfg.TokenTTL))
 		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, err
 	case c.Certificate != nil:
 		subject := c.Certificate.Subject.String()
@@ -178,12 +181,17 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 	return Identity{}, refuse(NoCredentials, `the request has no credentials: log in with a user and password, or send a token as "Authorization: Bearer TOKEN"`)
 }
 
-// rightsOf returns the current rights of an identity, or nil if its credential has been revoked.
+// rightsOf returns the current rights of an identity, or nil if its credential has been revoked or
+// is suspended.
 func (g *Guard) rightsOf(id Identity) *Rights {
 	if id.method == byToken && id.machine.expired(g.now()) {
 		return nil
 	}
-	return g.dir.currentRights(id)
+	rights, sessionsEnd := g.dir.currentRights(id)
+	if g.sessionsEnded(id.Name, sessionsEnd) {
+		return nil
+	}
+	return rights
 }
 
 // Allow returns nil if an identity may access a resource.
@@ -225,9 +233,11 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 	if !g.now().Before(s.expires) {
 		return Identity{}, refuse(TokenExpired, "the token has expired: log in again")
 	}
-	if user, ok := g.dir.user(s.user); !ok || user.Generation != s.generation {
+	user, ok := g.dir.user(s.user)
+	if !ok || user.Generation != s.generation {
 		return Identity{}, refuse(BadToken, "the token was revoked: log in again")
 	}
+	g.sessionEnds.extend(user, s.expires)
 	id := Identity{Name: s.user, method: bySession, generation: s.generation}
 	if s.key == "" {
 		id.method = byNacosToken

@@ -43,7 +43,9 @@ func (g *Guard) Login(c Credentials) (Login, error) {
 // loginAs issues a session token for a verified user.
 func (g *Guard) loginAs(user User) (Login, error) {
 	g.logged.Add(1)
-	token, err := g.issue(user, g.now())
+	now := g.now()
+	token, err := g.issue(user, now)
+	g.sessionEnds.extend(user, now.Add(g.cfg.TokenTTL))
 	return Login{User: user.Name, Token: token, TTL: g.cfg.TokenTTL, Admin: g.dir.IsAdmin(user.Name)}, err
 }
 

@@ -85,7 +85,7 @@ func (g *Guard) checkRemotePassword(name string, c Credentials, login bool) (Use
 		return User{}, err
 	}
 	g.becomeFamiliar(a, place)
-	return User{Name: admission.User, Generation: admission.Generation}, nil
+	return User{Name: admission.User, Generation: admission.Generation, Source: SourceLDAP}, nil
 }
 
 // claimRenewal returns true for one caller in each period.

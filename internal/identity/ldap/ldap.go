@@ -278,13 +278,19 @@ func (d *Directory) describe(conn *goldap.Conn, entry *goldap.Entry, login strin
 		return auth.Person{}, fmt.Errorf("search for groups below %q: %w", base, err)
 	}
 	person := auth.Person{Source: auth.SourceLDAP, Subject: subject(entry), Name: name}
+	for _, alias := range names {
+		if alias != name {
+			person.Aliases = append(person.Aliases, alias)
+		}
+	}
 	var groups []*goldap.DN
 	for _, group := range found.Entries {
 		dn, err := goldap.ParseDN(group.DN)
 		if err != nil || len(dn.RDNs) == 0 {
 			return auth.Person{}, fmt.Errorf("the group %q has no valid DN", group.DN)
 		}
-		groups, person.Groups = append(groups, dn), append(person.Groups, dn.RDNs[0].Attributes[0].Value)
+		groups = append(groups, dn)
+		person.Groups = append(person.Groups, dn.RDNs[0].Attributes[0].Value)
 	}
 	person.Roles = auth.RoleMap(d.cfg.Roles).Roles(func(group string) bool {
 		if dn, err := goldap.ParseDN(group); err == nil { // never by name: anybody may name a group like this DN

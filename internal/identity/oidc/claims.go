@@ -3,6 +3,7 @@ package oidc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -44,9 +45,19 @@ func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string)
 	case s.cfg.UserClaim == "email" && (verified == false || verified == "false"):
 		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider has not verified the address %q", name)
 	}
+	var noGroups string
+	if all.get(s.cfg.GroupsClaim) == nil {
+		// The groups are unknown, not empty, so the person's sessions must not end.
+		if all.get("_claim_names."+s.cfg.GroupsClaim) != nil {
+			return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent a link in place of the claim %q, as Entra ID does for a person in more than 200 groups; "+
+				"send only the groups that are assigned to the application, or use app roles with oidc.groups-claim: roles", s.cfg.GroupsClaim)
+		}
+		noGroups = fmt.Sprintf("the claim %q is missing from the ID token and the UserInfo; check oidc.groups-claim, oidc.scopes and the provider's mappers. These claims came: %s",
+			s.cfg.GroupsClaim, slices.Sorted(maps.Keys(all)))
+	}
 	groups := all.texts(s.cfg.GroupsClaim)
 	return auth.Person{
-		Source: auth.SourceOIDC, Subject: id.Issuer + " " + id.Subject, Name: name, Groups: groups,
+		Source: auth.SourceOIDC, Subject: id.Issuer + " " + id.Subject, Name: name, Groups: groups, NoGroups: noGroups,
 		Roles: auth.RoleMap(s.cfg.Roles).Roles(func(group string) bool { return slices.Contains(groups, group) }),
 	}, nil
 }
@@ -68,6 +79,8 @@ func (s *session) verify(ctx context.Context, token *oauth2.Token, nonce string)
 		return nil, nil, errors.New("its nonce is that of another login")
 	case party != "" && party != s.cfg.ClientID:
 		return nil, nil, errors.New("it was issued to another client")
+	case party == "" && slices.ContainsFunc(id.Audience, func(audience string) bool { return audience != s.cfg.ClientID }):
+		return nil, nil, fmt.Errorf("it has the audiences %q, and no claim azp that names this client", id.Audience)
 	case id.Subject == "":
 		return nil, nil, errors.New("it has no subject")
 	}

@@ -23,7 +23,7 @@ type Config struct {
 	RedirectURL      string        `config:"oidc.redirect-url" value:"url" help:"Redirect URL that is registered at the provider: the address at which browsers reach Rollcall, followed by /rollcall/v1/oidc/callback."`
 	Scopes           []string      `config:"oidc.scopes" value:"scope" help:"Scope to request besides openid. Some providers send groups only with the scope groups."`
 	UserClaim        string        `config:"oidc.user-claim" value:"name" help:"Claim with the name of a user."`
-	GroupsClaim      string        `config:"oidc.groups-claim" value:"name" help:"Claim with the groups of a user. Dots lead into objects, as in realm_access.roles."`
+	GroupsClaim      string        `config:"oidc.groups-claim" value:"name" help:"Claim with the groups of a user, in the ID token or the UserInfo. Dots lead into objects, as in realm_access.roles."`
 	Roles            []string      `config:"oidc.roles" value:"group=role" split:";" help:"Role for the members of a group. Users without a role cannot log in. Semicolons separate entries, not commas."`
 	Timeout          time.Duration `config:"oidc.timeout" help:"How long a login waits for one answer of the provider."`
 }

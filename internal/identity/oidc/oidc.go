@@ -153,7 +153,8 @@ func (p *Provider) open(ctx context.Context) (_ context.Context, s *session, err
 	}}, nil
 }
 
-// Check reads the description and the keys of the provider, and tries the secret of the client.
+// Check reads the description and the keys of the provider, and tries the secret and the scopes of
+// the client.
 func (p *Provider) Check(ctx context.Context) error {
 	if _, err := p.discover(ctx); err != nil {
 		return err
@@ -178,6 +179,25 @@ func (p *Provider) Check(ctx context.Context) error {
 	_, err = s.oauth.Exchange(ctx, "check-of-the-client", oauth2.VerifierOption(oauth2.GenerateVerifier()))
 	if err = explain(err); errors.Is(err, &auth.Error{Reason: auth.Unavailable}) {
 		return err
+	}
+	return p.checkScopes(ctx, s)
+}
+
+// checkScopes begins a login, and returns an error if the provider refuses its scopes. The list of
+// scopes that a provider publishes does not say which of them a client may request.
+func (p *Provider) checkScopes(ctx context.Context, s *session) error {
+	page := s.oauth.AuthCodeURL("check-of-the-scopes", oauth2.S256ChallengeOption(oauth2.GenerateVerifier()))
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, page, http.NoBody)
+	if err != nil {
+		return unavailable(err)
+	}
+	resp, err := p.client.Transport.RoundTrip(req) // follows no redirect
+	if err != nil {
+		return unavailable(fmt.Errorf("open its login page: %w", err))
+	}
+	defer resp.Body.Close()
+	if next, err := resp.Location(); err == nil && next.Query().Get("error") == invalidScope {
+		return Refused(invalidScope, next.Query().Get("error_description"))
 	}
 	return nil
 }
@@ -280,7 +300,14 @@ func explain(err error) error {
 	return Refused(refusal.ErrorCode, refusal.ErrorDescription)
 }
 
+// invalidScope is the error code for a scope that the provider does not know or allow (RFC 6749).
+const invalidScope = "invalid_scope"
+
 // Refused returns the error for an error code of the provider.
 func Refused(code, description string) error {
-	return auth.Refusal(auth.BadCredentials, "the OpenID provider refused the login: %s (%s)", cmp.Or(description, "no details"), code)
+	var advice string
+	if code == invalidScope {
+		advice = "; remove the scope from oidc.scopes, or give it to the client at the provider"
+	}
+	return auth.Refusal(auth.BadCredentials, "the OpenID provider refused the login: %s (%s)%s", cmp.Or(description, "no details"), code, advice)
 }

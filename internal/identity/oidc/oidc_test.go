@@ -47,6 +47,12 @@ func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
 			f.held <- struct{}{}
 			<-f.release
 			w.WriteHeader(http.StatusBadGateway)
+		case r.URL.Path == "/login":
+			next := "/form"
+			if strings.Contains(r.FormValue("scope"), "groups") {
+				next = r.FormValue("redirect_uri") + "?error=invalid_scope&error_description=Invalid+scopes"
+			}
+			http.Redirect(w, r, next, http.StatusFound)
 		case code == "huge":
 			answer = map[string]any{"access_token": strings.Repeat("x", 2*maxAnswer)}
 		case code == "broken":
@@ -65,6 +71,7 @@ func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
 			base := "http://" + r.Host
 			answer = map[string]any{
 				"issuer": base, "token_endpoint": base + "/token", "jwks_uri": base + "/keys", "userinfo_endpoint": base + "/userinfo",
+				"authorization_endpoint":                base + "/login",
 				"id_token_signing_alg_values_supported": []string{"ES256", "HS256", "none"},
 			}
 			if f.held != nil {
@@ -142,6 +149,9 @@ func TestIDTokens(t *testing.T) {
 		"issued by a different":         {"iss": "http://127.0.0.1/other"},
 		`expected audience "rollcall"`:  {"aud": "other"},
 		"issued to another client":      {"aud": []string{"rollcall", "other"}, "azp": "other"},
+		"no claim azp":                  {"aud": []string{"rollcall", "other"}},
+		"ice [dev]":                     {"aud": []string{"rollcall", "other"}, "azp": "rollcall"},
+		"more than 200 groups":          {"groups": nil, "_claim_names": map[string]any{"groups": "src1"}},
 		"nonce is that of another":      {"nonce": "m"},
 		"its nonce":                     {"nonce": nil},
 		"token is expired":              {"exp": time.Now().Add(-time.Minute).Unix()},
@@ -165,6 +175,34 @@ func TestIDTokens(t *testing.T) {
 	expect(t, open(t, cfg), signed(nested), "a@example.com [dev]")
 	nested["email_verified"] = false
 	expect(t, open(t, cfg), signed(nested), "has not verified")
+}
+
+func TestMissingGroupsClaimIsNamed(t *testing.T) {
+	t.Parallel()
+	f, cfg := newFaultyProvider(t)
+	cfg.GroupsClaim = "realm_access.roles"
+	person, err := open(t, cfg).Exchange(t.Context(), host(0), f.token(t, jwt.SigningMethodES256, f.key, nil), "n", "verifier")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(auth.NewDirectory().CheckPerson(person))
+	for _, want := range []string{`"realm_access.roles" is missing`, "groups iss nonce preferred_username"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}
+
+func TestCheckTriesTheScopes(t *testing.T) {
+	t.Parallel()
+	_, cfg := newFaultyProvider(t)
+	if err := open(t, cfg).Check(t.Context()); err != nil {
+		t.Errorf("with known scopes: %v", err)
+	}
+	cfg.Scopes = []string{"groups"}
+	if err := open(t, cfg).Check(t.Context()); !strings.Contains(fmt.Sprint(err), "remove the scope from oidc.scopes") {
+		t.Errorf("with an unknown scope: got %v", err)
+	}
 }
 
 func TestProviderFaults(t *testing.T) {
