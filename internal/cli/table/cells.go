@@ -22,11 +22,11 @@ func Row(w io.Writer, cells ...string) {
 	fmt.Fprintln(w, strings.Join(shown, "\t"))
 }
 
-// Printable replaces control characters. Some texts come from clients, and a terminal could
-// interpret them as commands.
+// Printable replaces control characters, including those that change the direction of text. Some
+// texts come from clients, and a terminal could interpret them as commands.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 			return unicode.ReplacementChar
 		}
 		return r
