@@ -28,6 +28,8 @@ type Config struct {
 	Listen []string `config:"listen" value:"host:port" help:"Address for clients, with HTTP/1.1 and gRPC on one port. With port 0 the server chooses a free port and prints it in the ready line."`
 	// GRPCListen is host:port, "off", or empty for the default.
 	GRPCListen string `config:"grpc-listen" value:"host:port|off" help:"Additional address that serves only gRPC, because Nacos SDKs of 2.x and 3.x connect to the configured port plus 1000. Every --listen address serves gRPC as well." unset:"the first --listen address, its port plus 1000"`
+	// StatusListen is host:port, or empty for no such port.
+	StatusListen string `config:"status-listen" value:"host:port" help:"Additional address that serves only /livez, /readyz and /metrics, always in clear text. Use it with tls.client-ca if probes have no client certificate." unset:"no such port"`
 	// Advertise is host:port, or empty for the default.
 	Advertise  string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir    string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
@@ -127,6 +129,9 @@ func (c Config) Validate() error {
 		if !isAddress(c.GRPCListen) {
 			errs = append(errs, fmt.Errorf("grpc-listen: %q is neither host:port nor %s; ports are numbers from 0 to %d", c.GRPCListen, grpcOff, maxPort))
 		}
+	}
+	if c.StatusListen != "" && !isAddress(c.StatusListen) {
+		errs = append(errs, fmt.Errorf("status-listen: %q is not a valid host:port; ports are numbers from 0 to %d", c.StatusListen, maxPort))
 	}
 	if c.Advertise != "" {
 		if host, port, _ := net.SplitHostPort(c.Advertise); !isAddress(c.Advertise) || host == "" || port == "0" {

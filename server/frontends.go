@@ -125,13 +125,17 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	return httpd.New(s.cfg.HTTP, router, s.log)
 }
 
-func (s *Server) newOperatorAPI(c *components) *ops.API {
-	var members ops.Members = cluster.Standalone{Membership: c.members, Version: s.version, Auth: s.cfg.Auth.Enabled, Clients: c.grpc.Count}
+// operatorMembers returns the members as the operator API shows them.
+func (s *Server) operatorMembers(c *components) ops.Members {
 	if c.node != nil {
-		members = c.node
+		return c.node
 	}
+	return cluster.Standalone{Membership: c.members, Version: s.version, Auth: s.cfg.Auth.Enabled, Clients: c.grpc.Count}
+}
+
+func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
-		Inspector: newInspector(c), Naming: c.core, Configs: c.configs, Durable: backups{c.log}, Members: members,
+		Inspector: newInspector(c), Naming: c.core, Configs: c.configs, Durable: backups{c.log}, Members: s.operatorMembers(c),
 		KeepRevoked: c.users.service.KeepRevoked, Ready: s.readiness, Metrics: c.observer.Metrics.Write, Log: s.log,
 	})
 }

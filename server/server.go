@@ -73,6 +73,8 @@ type Addrs struct {
 	DNS net.Addr
 	// UDP is the address that sends pushes and receives acknowledgements.
 	UDP netip.AddrPort
+	// Status is the extra port for probes and metrics, or nil.
+	Status net.Addr
 }
 
 // New returns a server. The error reports all faults of cfg. New does no I/O.
@@ -151,6 +153,10 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, group.stop())
 	}()
+	statusAddr, err := s.startStatusPort(ctx, group, c)
+	if err != nil {
+		return err
+	}
 	stopJoinStatus := s.startJoinStatus(ctx, c)
 	defer stopJoinStatus()
 	if err := s.load(ctx, group, c); err != nil || ctx.Err() != nil {
@@ -171,7 +177,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	stopJoinStatus()
-	if err := s.serve(ctx, group, c); err != nil {
+	if err := s.serve(ctx, group, c, statusAddr); err != nil {
 		return err
 	}
 	return group.wait(ctx)
@@ -204,7 +210,7 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components) erro
 }
 
 // serve opens the listeners and starts all tasks that need the complete state.
-func (s *Server) serve(ctx context.Context, group *taskGroup, c *components) error {
+func (s *Server) serve(ctx context.Context, group *taskGroup, c *components, statusAddr net.Addr) error {
 	var addrs Addrs
 	var clients []task
 	if s.simulation == nil {
@@ -218,6 +224,7 @@ func (s *Server) serve(ctx context.Context, group *taskGroup, c *components) err
 	for _, t := range s.tasks(c, clients) {
 		group.start(t)
 	}
+	addrs.Status = statusAddr
 	s.addrs.Store(&addrs)
 	c.members.SetAddress(s.cfg.advertised(addrs.HTTP))
 	s.components.Store(c)
@@ -240,6 +247,10 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	add(c.pushes != nil, "history of pushes", c.pushes.Run)
 	add(always, "disk watch", func(ctx context.Context) error {
 		c.dir.WatchSpace(ctx, datadir.SpaceInterval, datadir.SpaceFloor, func(datadir.Space, bool) {})
+		return nil
+	})
+	add(c.users.required != nil, "sessions of company accounts", func(ctx context.Context) error {
+		c.users.guard.ShareSessions(ctx)
 		return nil
 	})
 	add(c.certs != nil, "certificate", c.certs.Run)

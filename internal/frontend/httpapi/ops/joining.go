@@ -19,15 +19,28 @@ var errJoining = errors.New("the server is not ready while it loads its data or 
 // its cluster. All other requests get status 503, as from a starting Nacos server, so that SDKs try
 // another member.
 func NewJoiningServer(cfg httpd.Config, writeMetrics func(io.Writer) (contentType string, err error), log *slog.Logger) (*httpd.Server, error) {
-	api := New(Config{Ready: func() error { return errJoining }, Metrics: writeMetrics, Log: log})
+	api := Config{Ready: func() error { return errJoining }, Metrics: writeMetrics, Log: log}
 	refuse := func(x *httpd.Exchange) {
 		x.SetHeader("Retry-After", "1")
 		x.Text(503, errJoining.Error())
 	}
+	return newStatusServer(cfg, api, refuse)
+}
+
+// NewStatusServer returns an HTTP server that has only the probes and the metrics; see
+// [API.StatusRoutes].
+func NewStatusServer(cfg httpd.Config, api Config) (*httpd.Server, error) {
+	return newStatusServer(cfg, api, func(x *httpd.Exchange) {
+		x.Text(404, "this is the port of status-listen, which serves only /livez, /readyz and /metrics")
+	})
+}
+
+// newStatusServer returns a server that passes all requests but probes and metrics to refuse.
+func newStatusServer(cfg httpd.Config, api Config, refuse func(*httpd.Exchange)) (*httpd.Server, error) {
 	cfg.DrainTimeout = min(cfg.DrainTimeout, joiningDrain)
-	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, []httpd.Group{{NoRoute: refuse, WrongMethod: refuse}}, api.StatusRoutes())
+	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, []httpd.Group{{NoRoute: refuse, WrongMethod: refuse}}, New(api).StatusRoutes())
 	if err != nil {
 		return nil, err
 	}
-	return httpd.New(cfg, router, log)
+	return httpd.New(cfg, router, api.Log)
 }
