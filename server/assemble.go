@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
@@ -41,9 +42,10 @@ type components struct {
 	workers
 }
 
-// host has the clock and the measurements of this process.
+// host has the clock, the budget of requests and the measurements of this process.
 type host struct {
 	clock    *health.Clock
+	budget   *budget.Budget
 	hostLoad *metrics.HostLoad
 	observer monitoring.Observer
 	// problemSources are added with [components.reportProblems].
@@ -108,6 +110,9 @@ const (
 func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	cfg, c := s.cfg, &components{}
 	c.clock, c.hostLoad = health.NewClock(cfg.Health, s.log), metrics.NewHostLoad()
+	c.budget = budget.New(budget.Limits{
+		Bodies: cfg.HTTP.MaxBodyMemory, Messages: cfg.GRPCConn.MaxMessageMemory, Answers: cfg.HTTP.MaxAnswerMemory, Work: cfg.workMemory(),
+	})
 	c.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
 
 	// The state of the domains, and the log that changes it.
@@ -135,6 +140,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	c.rate, c.encoder, c.feed = admission.NewRate(cfg.ClientRate), naming.NewEncoder(cfg.CacheBytes), &inspect.Feed{}
 	c.grpc = s.newGRPC(c)
 	c.conns = h2.New(cfg.GRPCConn, c.grpc, s.log)
+	c.conns.UseBudget(c.budget)
 
 	// The workers. In a cluster only the leader decides what has expired, and each persistent
 	// instance is probed by one member.
@@ -161,6 +167,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	if c.http, err = s.newHTTP(c, apis); err != nil {
 		return nil, err
 	}
+	c.http.UseBudget(c.budget)
 	c.metricSources().Register(c.observer.Metrics)
 	return c, nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
@@ -38,6 +40,8 @@ type Config struct {
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
 	ClientRate int `config:"limits.requests-per-client" help:"Maximum number of requests per second from one client address, with bursts of up to one second's worth; 0 means no limit. Further requests get status 429, over gRPC code 503. Health checks, metrics and logins are not limited." reload:"true"`
+	// WorkMemory may be 0 for the default.
+	WorkMemory int64 `config:"limits.work-memory" unit:"bytes" help:"Maximum memory for decoding, checking, comparing and encoding large requests, all together. Further requests wait for up to 20 s, and then get status 503. A request that needs more runs alone."`
 
 	Cluster  ClusterConfig `help:"Connections to the other members of a cluster."`
 	Auth     AuthConfig    `help:"Access control and logins."`
@@ -68,6 +72,7 @@ func DefaultConfig() Config {
 		Listen:     []string{"127.0.0.1:8848"},
 		DataDir:    "rollcall-data",
 		CacheBytes: naming.DefaultEncoderBudget,
+		WorkMemory: budget.DefaultWork,
 		Auth:       defaultAuthConfig(),
 		TLS:        defaultTLSConfig(),
 		UDP:        udppush.DefaultConfig(),
@@ -147,6 +152,9 @@ func (c Config) Validate() error {
 	if c.CacheBytes < 0 {
 		errs = append(errs, fmt.Errorf("cache: %d is negative", c.CacheBytes))
 	}
+	if c.workMemory() < 1<<20 {
+		errs = append(errs, fmt.Errorf("limits.work-memory: %d: give 1MiB or more", c.WorkMemory))
+	}
 	if c.ClientRate < 0 || c.ClientRate > maxClientRate {
 		errs = append(errs, fmt.Errorf("limits.requests-per-client: %d is not between 0 and %d", c.ClientRate, maxClientRate))
 	}
@@ -154,6 +162,8 @@ func (c Config) Validate() error {
 		c.Cluster.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
 		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Recovery.Validate())...)
 }
+
+func (c Config) workMemory() int64 { return cmp.Or(c.WorkMemory, budget.DefaultWork) }
 
 // maxClientRate is far above the capacity of one server.
 const maxClientRate = 100_000_000

@@ -253,6 +253,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 		c.users.guard.ShareSessions(ctx)
 		return nil
 	})
+	add(s.simulation == nil, "memory watch", c.budget.Run)
 	add(c.certs != nil, "certificate", c.certs.Run)
 	add(always, "history", c.history.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances

@@ -30,6 +30,7 @@ var rows = []row{
 
 	{"internal/command", nil, "it has only what the commands of all domains share"},
 	{"internal/problem", nil, "every component may report problems with it"},
+	{"internal/budget", []string{"internal/command"}, "it counts memory without knowing what it is for"},
 	{"internal/naming/registry", []string{"internal/command"}, "the core depends on nothing that does I/O"},
 	{"internal/naming", []string{"internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
@@ -168,6 +169,9 @@ func rowOf(name string) *row {
 func (r *row) allows(imported string) bool {
 	if imported == "internal/problem" && inTree(r.tree, "internal") {
 		return true // every component may report problems
+	}
+	if imported == "internal/budget" && inTree(r.tree, "internal") {
+		return r.tree != "internal/naming/registry" && r.tree != "internal/configs/catalog" // a pure core never waits
 	}
 	return inTree(imported, r.tree) || slices.ContainsFunc(r.may, func(tree string) bool { return inTree(imported, tree) })
 }

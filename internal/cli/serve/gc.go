@@ -2,10 +2,11 @@ package serve
 
 import (
 	"context"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
 )
 
 // The garbage collector runs when the heap has grown by a percentage of the live heap. A
@@ -82,7 +83,7 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 	adapt()
 	var allocated uint64
 	var released, last time.Time
-	collected := collection()
+	collected := budget.NextCollection()
 	for {
 		select {
 		case <-ctx.Done():
@@ -92,7 +93,7 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 			headroom = nextHeadroom(headroom, now.Sub(last))
 			last = now
 			adapt()
-			collected = collection()
+			collected = budget.NextCollection()
 		case now := <-ticker.C:
 			heap.read()
 			if heap.allocated()-allocated < gcBusy && heap.spare() > gcSpare && now.Sub(released) >= gcRest {
@@ -103,15 +104,6 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 			allocated = heap.allocated()
 		}
 	}
-}
-
-// collection returns a channel that is closed after the next collection.
-func collection() <-chan struct{} {
-	done := make(chan struct{})
-	// Objects with pointers do not share a memory block with others, so the cleanup runs
-	// for this object alone.
-	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
-	return done
 }
 
 // heapFigures holds metrics of the runtime.

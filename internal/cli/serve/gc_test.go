@@ -7,6 +7,8 @@ import (
 	"runtime/metrics"
 	"sync"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
 )
 
 func TestGCPercent(t *testing.T) {
@@ -48,7 +50,7 @@ func TestHeadroomGrowsWhileCollectionsAreFrequent(t *testing.T) {
 }
 
 func TestCollectionIsSeen(t *testing.T) {
-	collected := collection()
+	collected := budget.NextCollection()
 	runtime.GC()
 	<-collected
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
@@ -231,7 +232,7 @@ func (c *conn) answer(st *stream) {
 		c.fail(st, *fault)
 		return
 	}
-	if c.session.Blocks(p) {
+	if len(st.request) > memoryKept || c.session.Blocks(p) { // a large message may have to wait for memory
 		c.answerInGoroutine(st)
 		return
 	}
@@ -250,6 +251,12 @@ func (c *conn) answer(st *stream) {
 // respond sends the answer to a call. The caller holds c.mu.
 func (c *conn) respond(st *stream, m *message) {
 	c.restoreAllowance()
+	if err := c.server.budget.TakeAnswer(m.Buf, m.Tail); err != nil {
+		c.discard(m)
+		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
+		return
+	}
+	m.counted = true
 	c.give(st, m)
 	if st.closed {
 		return
@@ -296,13 +303,25 @@ func (s *Server) callContext(deadline time.Time) (context.Context, context.Cance
 	return context.WithDeadline(s.work, deadline)
 }
 
+// BeginLargeWork implements [budget.Sender]. The context of a call ends with its stream anyway.
+func (c *conn) BeginLargeWork() (client string) { return c.peer.Addr().String() }
+
 // answerNow answers a call in its goroutine.
 func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
+	st.call = c.server.budget.NewRequest(ctx, c)
+	defer st.call.End()
 	m := c.server.message()
 	var p grpcv2.Payload
-	if err := p.Unmarshal(request); err == nil { // cannot fail: answer has unmarshaled the same bytes
-		c.session.Answer(ctx, &p, &m.Message)
+	_ = p.Unmarshal(request) // cannot fail: answer has unmarshaled the same bytes
+	if err := budget.Reserve(&st.call, c.server.decodeMemory(p.Type, len(request))); err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.background--
+		c.discard(m)
+		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
+		return
 	}
+	c.session.Answer(&st.call, &p, &m.Message)
 	m.encode()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -313,4 +332,19 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 		return
 	}
 	c.respond(st, m)
+}
+
+// largeCallFactor is the memory that handling the large call of the handler may need, as a multiple
+// of its length. That call consists of one long text.
+const largeCallFactor = 6
+
+// decodeMemory returns the memory to reserve for a request with size bytes.
+func (s *Server) decodeMemory(requestType string, size int) int64 {
+	if size <= memoryKept {
+		return 0
+	}
+	if largeType, _ := s.handler.LargeCall(); requestType == largeType {
+		return largeCallFactor * int64(size)
+	}
+	return budget.DecodeFactor * int64(size)
 }

@@ -155,8 +155,8 @@ func FuzzConnection(f *testing.F) {
 		if l.receivedAfterEnd.Load() || l.nextAtOnce.Load() {
 			t.Error("Next was called after Ended, or concurrently")
 		}
-		if s.large.Load() != 0 || len(s.blocked) != 0 || len(s.conns) != 0 {
-			t.Errorf("%d bytes, %d calls and %d connections are counted at the end", s.large.Load(), len(s.blocked), len(s.conns))
+		if s.messageBytes() != 0 || len(s.blocked) != 0 || len(s.conns) != 0 {
+			t.Errorf("%d bytes, %d calls and %d connections are counted at the end", s.messageBytes(), len(s.blocked), len(s.conns))
 		}
 		checkSaid(t, r.heard)
 	})
@@ -237,7 +237,7 @@ func FuzzMessages(f *testing.F) {
 			st := &stream{conn: c}
 			defer func() {
 				st.release()
-				if c.reserved != 0 || c.server.large.Load() != 0 {
+				if c.reserved != 0 || c.server.messageBytes() != 0 {
 					t.Errorf("%d bytes are counted at the end", c.reserved)
 				}
 			}()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
@@ -98,7 +99,7 @@ func (st *stream) reserve(room int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	more := int64(room - st.reserved)
-	if st.closed || !c.server.reserve(more) {
+	if st.closed || c.server.budget.Take(budget.Messages, more) != nil {
 		return false
 	}
 	if c.reserved == 0 {
@@ -116,18 +117,9 @@ func (st *stream) unreserve() {
 	}
 	c := st.conn
 	c.reserved -= st.reserved
-	c.server.large.Add(-int64(st.reserved))
+	c.server.budget.Release(budget.Messages, int64(st.reserved))
 	st.reserved = 0
 	c.loading = c.server.now()
-}
-
-// reserve reserves n more bytes for large messages, if they are available.
-func (s *Server) reserve(n int64) bool {
-	if s.large.Add(n) <= s.cfg.MaxMessageMemory {
-		return true
-	}
-	s.large.Add(-n)
-	return false
 }
 
 // body returns memory for a message that arrives in pieces.

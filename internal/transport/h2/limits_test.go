@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
@@ -275,7 +276,7 @@ func TestMessageMemory(t *testing.T) {
 	first.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
 	send(first, 1, whole[:len(whole)-1], false)
 	first.Fence()
-	if got := s.large.Load(); got < 512<<10 || got > 1<<20 {
+	if got := s.messageBytes(); got < 512<<10 || got > 1<<20 {
 		t.Errorf("%d bytes are counted", got)
 	}
 	second.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
@@ -292,7 +293,7 @@ func TestMessageMemory(t *testing.T) {
 	if got := second.Wait(3).Status; got != "0" {
 		t.Errorf("when there is room again: status %s", got)
 	}
-	if got := s.large.Load(); got != 0 {
+	if got := s.messageBytes(); got != 0 {
 		t.Errorf("%d bytes are counted at the end", got)
 	}
 	for what, over := range map[string]func(*grpcconntest.Raw){
@@ -303,7 +304,7 @@ func TestMessageMemory(t *testing.T) {
 		r.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
 		send(r, 1, whole[:300<<10], false)
 		over(r)
-		wait(t, what, func() bool { return s.large.Load() == 0 })
+		wait(t, what, func() bool { return s.messageBytes() == 0 })
 	}
 }
 
@@ -544,8 +545,11 @@ func TestMessageTakesTooLong(t *testing.T) {
 		if b.closedAfter(50 * time.Second) {
 			t.Error("closed too early")
 		}
-		if !b.closedAfter(15*time.Second) || b.large.Load() != 0 {
-			t.Errorf("not closed, or %d bytes are counted", b.large.Load())
+		if !b.closedAfter(15*time.Second) || b.messageBytes() != 0 {
+			t.Errorf("not closed, or %d bytes are counted", b.messageBytes())
 		}
 	})
 }
+
+// messageBytes returns the memory of the large messages that are being received.
+func (s *Server) messageBytes() int64 { return s.budget.Usage()[budget.Messages].Used }

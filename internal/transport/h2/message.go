@@ -23,8 +23,9 @@ const (
 // been copied into a chunk.
 type message struct {
 	grpcconn.Message
-	head []byte // everything before Tail; part of Buf
-	sent int    // bytes of head and Tail that were sent
+	head    []byte // everything before Tail; part of Buf
+	sent    int    // bytes of head and Tail that were sent
+	counted bool   // Buf and Tail count as answers in the budget
 }
 
 // message returns an empty message.
@@ -37,6 +38,9 @@ func (s *Server) message() *message {
 
 // recycle returns a message to the pool. Nothing may use it afterwards.
 func (s *Server) recycle(m *message) {
+	if m.counted {
+		s.budget.ReleaseAnswer(m.Buf, m.Tail)
+	}
 	if cap(m.Buf) <= memoryKept {
 		*m = message{Message: grpcconn.Message{Buf: m.Buf[:grpcconn.Headroom]}}
 		s.messages.Put(m)

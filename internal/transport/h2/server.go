@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
@@ -25,10 +26,10 @@ type Server struct {
 	writers   writers
 	monitor   socket.Monitor
 	workers   workers
+	budget    *budget.Budget
 
 	begun time.Time
 	clock atomic.Int64    // see now
-	large atomic.Int64    // memory of large messages that are being received, in bytes
 	work  context.Context // of calls; it ends with the server
 	stop  context.CancelFunc
 	// blocked holds a token for each call that runs in a goroutine.
@@ -61,12 +62,17 @@ func New(cfg Config, handler grpcconn.Handler, logger *slog.Logger) *Server {
 		conns:      map[*conn]struct{}{},
 		answerHead: appendAnswerHead(nil, 200), okStatus: appendStatus(nil, grpcconn.Status{}),
 	}
+	s.budget = budget.New(budget.Limits{Messages: cfg.MaxMessageMemory, Answers: cfg.MaxMessageMemory, Work: budget.DefaultWork})
 	s.work, s.stop = context.WithCancel(context.Background())
 	s.readers.New = func() any { return newReader() }
 	s.tick()
 	s.health.serving = true
 	return s
 }
+
+// UseBudget makes the server count its calls in a budget that it shares with other transports.
+// Call it before the first connection.
+func (s *Server) UseBudget(b *budget.Budget) { s.budget = b }
 
 // SetServing sets what the health service (grpc.health.v1) answers. The initial state is
 // serving.

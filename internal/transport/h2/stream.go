@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
@@ -35,6 +36,8 @@ type stream struct {
 	ignoresData bool   // further data of the client is dropped
 	unacked     int    // DATA received since the last WINDOW_UPDATE
 	content     int64  // DATA that content-length still announces; -1 if there is no content-length
+
+	call budget.Request // the context of a call that runs in a goroutine
 
 	// Guarded by conn.mu.
 	reserved    int     // memory reserved for large messages

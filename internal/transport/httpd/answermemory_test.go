@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
 )
 
 // requestWithoutReading sends GET /ok over a pipe. The server blocks while it writes the
@@ -57,8 +59,10 @@ func TestLargeAnswersShareMemory(t *testing.T) {
 		private <- false
 		readers = append(readers, requestWithoutReading(t, s, ""))
 	}
-	waitFor(t, "ten answers", func() bool { return s.answers.holders(shared) == 10 })
-	if used := s.answers.inUse(); used != int64(cap(shared)) {
+	for _, client := range readers[1:] { // the answer has begun when its first bytes arrive
+		expect(t, client, "HTTP/1.1 200 ")
+	}
+	if used := s.inUse(budget.Answers); used != int64(cap(shared)) {
 		t.Errorf("ten answers that share 2 MiB count as %d bytes", used)
 	}
 	private <- true
@@ -72,7 +76,7 @@ func TestLargeAnswersShareMemory(t *testing.T) {
 	if resp, body := read(t, readers[0]); resp.StatusCode != 200 || string(body) != want {
 		t.Errorf("the shared answer: %d, %d bytes", resp.StatusCode, len(body))
 	}
-	waitFor(t, "the release of all memory", func() bool { return s.answers.inUse() == 0 && s.answers.holders(shared) == 0 })
+	waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
 	private <- true
 	if resp, body := read(t, requestWithoutReading(t, s, "")); resp.StatusCode != 200 || len(body) != 2<<20 {
 		t.Errorf("after the release: got %d with %d bytes, want 200", resp.StatusCode, len(body))
@@ -97,18 +101,8 @@ func TestLargeAnswersCompressed(t *testing.T) {
 		if small := len(body) < 1<<20; small != (tt.encoding != "") {
 			t.Errorf("limit %d: got a body of %d bytes", tt.most, len(body))
 		}
-		waitFor(t, "the release of all memory", func() bool { return s.answers.inUse() == 0 })
+		waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
 	}
 }
 
-func (m *answerMemory) inUse() int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used
-}
-
-func (m *answerMemory) holders(part []byte) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.parts[&part[0]].answers
-}
+func (s *Server) inUse(kind budget.Kind) int64 { return s.budget.Usage()[kind].Used }

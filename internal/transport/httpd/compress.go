@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/klauspost/compress/gzip"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
 )
 
 // compressor is a gzip writer and the memory it writes to.
@@ -22,19 +24,22 @@ func (x *Exchange) compress() {
 	}
 	x.SetHeader("Vary", "Accept-Encoding")
 	s := x.conn.server
-	work := 2 * int64(a.size()) // a growing buffer may have twice the capacity that it needs
-	if !s.answers.reserve(work) {
+	work := 2*int64(a.size()) + compressorBytes // a growing buffer may have twice the capacity that it needs
+	if s.budget.Take(budget.Answers, work) != nil {
 		return
 	}
-	defer s.answers.free(work)
+	defer s.budget.Release(budget.Answers, work)
 	z := s.compressors.Get().(*compressor)
 	defer s.compressors.Put(z)
 	parts := a.parts()
 	if small := z.compress(parts[:]); small != nil && len(small) < a.size() {
-		s.answers.replace(parts, small)
+		s.budget.ReplaceAnswer(parts[:], small)
 		a.body, a.more, a.encoding = small, [2][]byte{}, "gzip"
 	}
 }
+
+// compressorBytes is the memory of a gzip writer.
+const compressorBytes = 1 << 20
 
 // keepCompressed is the largest buffer that a compressor keeps for the next answer, in
 // bytes.

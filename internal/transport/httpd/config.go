@@ -26,7 +26,7 @@ type Config struct {
 	// written at once (1 MiB or more); what several of them share counts once. An
 	// answer beyond it becomes a 503. An answer that is written as it is made does
 	// not count: it takes 64 KiB.
-	MaxAnswerMemory int64 `config:"http.max-answer-memory" unit:"bytes" help:"Maximum memory for all large answers that are written at the same time."`
+	MaxAnswerMemory int64 `config:"http.max-answer-memory" unit:"bytes" help:"Maximum memory for all large answers that are written at the same time, over HTTP and gRPC."`
 
 	// HeaderTimeout is how long a request head may take from its first byte, and
 	// a PROXY header or TLS handshake before it. It is answered 408.

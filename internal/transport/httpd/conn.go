@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
@@ -25,7 +26,10 @@ type conn struct {
 	// peerText is the address of peer as text, once a request has needed it.
 	peerText string
 
-	work     context.Context // see Exchange.Context
+	request    budget.Request // see Exchange.Context
+	cancelWork func()         // cancels request, and so closes the connection
+	stopWatch  func()         // not nil while a goroutine watches for the end of the connection
+
 	serving  context.Context // ends when the server begins to stop
 	draining <-chan struct{} // serving.Done()
 	polls    bool            // the connection counts in server.pollers; see Exchange.Hold
@@ -39,7 +43,7 @@ type conn struct {
 	received time.Time // request complete
 	waited   bool      // a read had to wait since started
 	unread   bool      // the last request's body was not read completely
-	reserved int64     // bytes of server.largeBody that this connection uses
+	reserved int64     // bytes of budget.Bodies that this connection uses
 
 	// limit is the deadline of the next read that waits. armed and armedWrite are the
 	// read and write deadlines that the socket has now.
@@ -131,7 +135,7 @@ func (c *conn) await() bool {
 // release returns the connection's memory to the pools.
 func (c *conn) release() {
 	c.ReleaseBuffer()
-	c.releaseBody()
+	c.releaseRequest()
 	if c.x != nil {
 		c.x.out = shrink(c.x.out)
 		c.x.conn = nil
@@ -216,7 +220,7 @@ func (c *conn) Read(p []byte) (int, error) {
 // open.
 func (c *conn) serveRequest() (keepAlive bool) {
 	defer c.x.reset()
-	defer c.releaseBody()
+	defer c.releaseRequest()
 	c.waited = false
 	if f := c.readRequest(); f != nil {
 		return c.refuseRequest(f)
@@ -249,7 +253,9 @@ func (c *conn) dispatch() {
 			c.x.Caused(500, "internal error; the server's log has the details under id "+id)
 		}
 	}()
-	c.server.router.serve(c.x)
+	if c.x.reserveForBody() {
+		c.server.router.serve(c.x)
+	}
 }
 
 // logPanic logs a recovered panic and returns the id of the log line. where is

@@ -48,6 +48,7 @@ type Exchange struct {
 	caller       auth.Caller
 
 	answer answer
+	texts  longTexts
 	out    []byte // rendered answers not yet written
 	writer socket.Writer
 }
@@ -82,6 +83,7 @@ func (x *Exchange) reset() {
 	x.paramsParsed = false
 	x.client, x.caller = netip.Addr{}, auth.Caller{}
 	x.answer.reset()
+	x.texts = longTexts{}
 	x.body = shrink(x.body)
 	x.Scratch = shrink(x.Scratch)
 }
@@ -231,9 +233,10 @@ func (x *Exchange) StatedClientText() string {
 // Received returns when the request had arrived completely.
 func (x *Exchange) Received() time.Time { return x.conn.received }
 
-// Context returns a context that is canceled at shutdown, when the time to finish
-// running requests is over. A client that disconnects does not cancel it.
-func (x *Exchange) Context() context.Context { return x.conn.work }
+// Context returns the context of the request, which [budget.Reserve] and [budget.Compute] need. It is
+// canceled at shutdown, when the time to finish running requests is over. A client that disconnects
+// cancels it only after one of these two calls has asked for much.
+func (x *Exchange) Context() context.Context { return &x.conn.request }
 
 // Draining returns a channel that is closed when the server begins to stop. A handler
 // that waits for an event must answer then.

@@ -92,8 +92,10 @@ func (c *conn) readParts() *requestFault {
 	}
 	// The fields are copied from the body, so its size is enough for them.
 	size := len(x.body) + bytes.MinRead
-	if size > keepBytes && !c.reserveBody(c.reserved+int64(size)) {
-		return refused(503, "the server is receiving too many large request bodies; try again")
+	if size > keepBytes {
+		if f := c.reserveBody(c.reserved + int64(size)); f != nil {
+			return f
+		}
 	}
 	x.paramsParsed = true
 	x.params.parse(bytesOf(x.query))

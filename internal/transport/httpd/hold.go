@@ -2,7 +2,9 @@ package httpd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
@@ -32,7 +34,7 @@ func (x *Exchange) Hold(wait func(ctx context.Context)) error {
 		cancel()
 	}
 	x.body, x.Scratch, x.out, x.params = nil, nil, nil, Params{}
-	c.releaseBody()
+	c.releaseRequest()
 	if c.reader == nil { // otherwise the next request has arrived, and reading would not find the end
 		defer c.watch(cancel)()
 	}
@@ -64,7 +66,7 @@ func (c *conn) watch(gone func()) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if c.source.Await() != nil {
+		if err := c.source.Await(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) { // stop sets the deadline
 			gone()
 		}
 	}()

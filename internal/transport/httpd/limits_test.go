@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
@@ -49,7 +50,8 @@ func serveOne(t *testing.T, s *Server, change ...func(*conn)) (c *conn, client n
 		t.Fatal(err)
 	}
 	c = newConn(s, nc, socket.AddrPort(nc.RemoteAddr()), nil)
-	c.work, c.draining = context.Background(), nil
+	c.request = s.budget.NewRequest(context.Background(), c)
+	c.cancelWork = func() { _ = nc.Close() }
 	for _, f := range change {
 		f(c)
 	}
@@ -138,7 +140,7 @@ func TestLargeBodiesShareMemory(t *testing.T) {
 	expect(t, second, "HTTP/1.1 503 ")
 	close(hold)
 	expect(t, first, "HTTP/1.1 200 ")
-	waitFor(t, "the release of all memory", func() bool { return s.largeBody.Load() == 0 })
+	waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Bodies) == 0 })
 }
 
 // waitFor polls until condition holds.

@@ -219,32 +219,14 @@ func (c *conn) readFixed(length int) *requestFault {
 // memory for large bodies.
 func (c *conn) growBody(b []byte, most int) ([]byte, *requestFault) {
 	size := min(max(2*cap(b), startBytes), most)
-	if size > keepBytes && !c.reserveBody(int64(size)) {
-		return b, refused(503, "the server is receiving too many large request bodies; try again")
+	if size > keepBytes {
+		if f := c.reserveBody(int64(size)); f != nil {
+			return b, f
+		}
 	}
 	grown := make([]byte, len(b), size)
 	copy(grown, b)
 	return grown, nil
-}
-
-// reserveBody changes this connection's part of the memory for large bodies to size
-// bytes. It returns false if that would exceed the limit. A form with a document may exceed
-// it while it is the only large body.
-func (c *conn) reserveBody(size int64) bool {
-	more := size - c.reserved
-	if used := c.server.largeBody.Add(more); used > c.server.cfg.MaxBodyMemory && (used > size || c.x.route.MaxFormBytes == 0) {
-		c.server.largeBody.Add(-more)
-		return false
-	}
-	c.reserved = size
-	return true
-}
-
-func (c *conn) releaseBody() {
-	if c.reserved > 0 {
-		c.server.largeBody.Add(-c.reserved)
-		c.reserved = 0
-	}
 }
 
 // readChunked reads a chunked body and skips its trailer.

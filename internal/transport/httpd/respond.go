@@ -42,7 +42,14 @@ func (x *Exchange) textType() string {
 
 // JSON answers a JSON body. The body must not change until the answer is written: pass
 // x.Scratch, or cached bytes that never change.
-func (x *Exchange) JSON(status int, body []byte) { x.answer.set(status, typeJSON, body) }
+// With status 200 it may contain the placeholders of [Exchange.LongText].
+func (x *Exchange) JSON(status int, body []byte) {
+	if status == 200 && len(x.texts.list) > 0 {
+		x.streamJSON(body)
+		return
+	}
+	x.answer.set(status, typeJSON, body)
+}
 
 // JSONParts answers JSON in three consecutive parts, which must not change as with
 // JSON. They are not copied if they are large, so that answers can share them.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 
@@ -28,8 +29,7 @@ type Server struct {
 	noFiles   atomic.Uint64      // polls that were refused because of it
 	date      atomic.Pointer[dateLine]
 	panics    atomic.Uint64 // number of recovered panics, for their ids
-	largeBody atomic.Int64  // memory of request bodies over keepBytes, in bytes
-	answers   answerMemory
+	budget    *budget.Budget
 	monitor   socket.Monitor
 
 	// Memory that a connection uses only while it handles a request.
@@ -51,7 +51,7 @@ func New(cfg Config, router *Router, log *slog.Logger) (*Server, error) {
 	s := &Server{cfg: cfg, router: router, log: log.With("component", "httpapi"), maxFiles: socket.MaxDescriptors()}
 	s.admission = admission.New(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.pollers = admission.New(pollersFactor*cfg.MaxConns, pollersFactor*cfg.MaxConnsPerIP)
-	s.answers.init(cfg.MaxAnswerMemory)
+	s.budget = budget.New(budget.Limits{Bodies: cfg.MaxBodyMemory, Answers: cfg.MaxAnswerMemory, Work: budget.DefaultWork})
 	s.exchanges.New = func() any { return newExchange() }
 	s.readers.New = func() any { return bufio.NewReaderSize(nil, readerBytes) }
 	s.largeReaders.New = func() any { return bufio.NewReaderSize(nil, cfg.MaxHeaderBytes+readerBytes) }
@@ -87,8 +87,8 @@ func (s *Server) workContext(ctx context.Context) (work context.Context, finish 
 // When ctx is canceled, an idle connection is closed and a running request has
 // Config.DrainTimeout to finish.
 func (s *Server) ServeConn(ctx context.Context, nc net.Conn, prefix []byte) {
-	work, finish := s.workContext(ctx)
-	defer finish()
+	work, cancel := s.workContext(ctx)
+	defer cancel()
 	peer := socket.AddrPort(nc.RemoteAddr())
 	if r := s.admission.Admit(peer.Addr()); r != nil {
 		s.refuse(nc, prefix, r)
@@ -98,7 +98,8 @@ func (s *Server) ServeConn(ctx context.Context, nc net.Conn, prefix []byte) {
 	defer c.leave()
 	defer func() { _ = nc.Close() }()
 
-	c.work, c.serving, c.draining = work, ctx, ctx.Done()
+	c.request, c.cancelWork = s.budget.NewRequest(work, c), cancel
+	c.serving, c.draining = ctx, ctx.Done()
 	defer context.AfterFunc(ctx, c.drain)()
 	defer context.AfterFunc(work, func() { _ = nc.Close() })()
 	c.serve()

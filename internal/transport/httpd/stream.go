@@ -72,7 +72,9 @@ func (s *answerStream) Flush() error {
 }
 
 // flush writes the buffered data, with the headers before the first part.
-func (s *answerStream) flush() error {
+func (s *answerStream) flush() error { return s.x.conn.request.Send(s.send) }
+
+func (s *answerStream) send() error {
 	c, a := s.x.conn, &s.x.answer
 	c.now = time.Now()
 	if !a.begun {

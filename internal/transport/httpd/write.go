@@ -14,8 +14,10 @@ func (c *conn) finish() (keepAlive bool) {
 		x.answer.status = 200
 	}
 	if !x.answer.begun {
-		c.holdAnswer()
+		c.takeAnswer()
+		x.compress()
 	}
+	x.dropRequest()
 	c.now = time.Now()
 	c.observe(x.route, c.now.Sub(c.received))
 	if x.answer.begun {

@@ -1,0 +1,97 @@
+package budget
+
+import (
+	"context"
+	"math"
+	"runtime"
+	"runtime/metrics"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// Shares of the memory limit of the process, in percent.
+const (
+	// storedShare is what the stored data may take.
+	storedShare = 70
+	// usableShare is what stored data and requests may take together. The garbage collector needs
+	// the rest.
+	usableShare = 90
+)
+
+// fullRecheck is how often a full server collects garbage to notice that data was removed.
+const fullRecheck = 10 * time.Second
+
+// CheckGrowth returns an error while the stored data takes so much of the memory limit of the
+// process that the server must not store more. Callers still accept what replaces or removes data.
+// The error has the code Unavailable. CheckGrowth takes no lock.
+func (b *Budget) CheckGrowth() error {
+	if err := b.full.Load(); err != nil {
+		return new(*err) // callers may change it
+	}
+	return nil
+}
+
+// Stored returns the memory that the stored data and the connections take, in bytes. It is 0 before
+// the first garbage collection.
+func (b *Budget) Stored() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.stored
+}
+
+// Run measures the memory of the process after each garbage collection. It returns nil when ctx ends.
+func (b *Budget) Run(ctx context.Context) error {
+	samples := []metrics.Sample{
+		{Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
+	}
+	for {
+		collected := NextCollection()
+		metrics.Read(samples)
+		limit := int64(samples[0].Value.Uint64())
+		live := int64(samples[1].Value.Uint64() + samples[2].Value.Uint64())
+		b.measured(limit, live)
+		var recheck <-chan time.Time
+		if b.full.Load() != nil {
+			recheck = time.After(fullRecheck)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-collected:
+		case <-recheck:
+			runtime.GC()
+		}
+	}
+}
+
+// measured takes the memory limit of the process and the memory that is in use, in bytes.
+func (b *Budget) measured(limit, live int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	// Requests reserve more than they use, so live minus their memory is too low as an estimate.
+	// The earlier estimate stays until live shows that data was removed.
+	b.stored = max(live-b.peak, min(b.stored, live))
+	b.peak = b.total
+	b.room = math.MaxInt64
+	var full *command.Error
+	if limit != math.MaxInt64 {
+		// Some room always remains, so that operators can list and delete data.
+		b.room = max(limit/100*usableShare-b.stored, limit/20)
+		if b.stored > limit/100*storedShare {
+			full = unavailable("the server stores nothing new, because its data takes %s of its memory limit of %s; remove data, or give it more memory",
+				mebibytes(b.stored), mebibytes(limit))
+		}
+	}
+	b.full.Store(full)
+	b.admit()
+}
+
+// NextCollection returns a channel that is closed after the next garbage collection.
+func NextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	// Objects with pointers do not share a memory block with others, so the cleanup runs
+	// for this object alone.
+	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
+	return done
+}

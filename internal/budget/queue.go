@@ -1,0 +1,157 @@
+package budget
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+const (
+	// maxWait is how long a request waits for its turn.
+	maxWait = 20 * time.Second
+	// maxWaiters limits the requests that wait for one kind of memory, and maxClientWaiters those
+	// of one client.
+	maxWaiters       = 2048
+	maxClientWaiters = 512
+)
+
+// waiter is a request that waits for memory.
+type waiter struct {
+	client    string
+	own, more int64 // the bytes that it has, and those that it waits for
+	round     uint64
+	admitted  chan struct{} // closed when it has them
+}
+
+// queue has the waiters in the order in which they are admitted. It serves clients in rounds: a
+// client has at most one waiter in each round.
+type queue struct {
+	waiters []*waiter
+	round   uint64 // of the waiter that was admitted last
+}
+
+// push adds a waiter, or returns false if it may not wait.
+func (q *queue) push(w *waiter) bool {
+	if w.own > 0 {
+		// A request that has memory and needs more comes first. A second one must give up its
+		// memory, or the two could wait for each other.
+		if len(q.waiters) > 0 && q.waiters[0].own > 0 {
+			return false
+		}
+		w.round = q.round
+		q.waiters = slices.Insert(q.waiters, 0, w)
+		return true
+	}
+	w.round = q.round + 1
+	ofClient := 0
+	for _, other := range q.waiters {
+		if other.client == w.client {
+			w.round = other.round + 1
+			ofClient++
+		}
+	}
+	if len(q.waiters) >= maxWaiters || ofClient >= maxClientWaiters {
+		return false
+	}
+	place := slices.IndexFunc(q.waiters, func(other *waiter) bool { return other.round > w.round })
+	if place < 0 {
+		place = len(q.waiters)
+	}
+	q.waiters = slices.Insert(q.waiters, place, w)
+	return true
+}
+
+// remove takes a waiter out, or returns false if it was admitted.
+func (q *queue) remove(w *waiter) bool {
+	place := slices.Index(q.waiters, w)
+	if place >= 0 {
+		q.waiters = slices.Delete(q.waiters, place, place+1)
+	}
+	return place >= 0
+}
+
+// acquire gives more bytes of [Work] or [Computation] to a request that has own bytes. It waits for
+// the turn of the client.
+func (b *Budget) acquire(ctx context.Context, kind Kind, client string, own, more int64) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	w := &waiter{client: client, own: own, more: more, admitted: make(chan struct{})}
+	if err := b.enqueue(kind, w); err != nil {
+		return err
+	}
+	timeout := time.NewTimer(maxWait)
+	defer timeout.Stop()
+	select {
+	case <-w.admitted:
+		return nil
+	case <-ctx.Done():
+	case <-timeout.C:
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.pools[kind].queue.remove(w) {
+		return nil
+	}
+	b.admit() // those behind it may fit
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return b.refuse(kind, more)
+}
+
+// enqueue admits a waiter at once, or puts it in the queue, or refuses it.
+func (b *Budget) enqueue(kind Kind, w *waiter) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if w.own+w.more > b.room || !b.pools[kind].queue.push(w) {
+		return b.refuse(kind, w.own+w.more)
+	}
+	b.admit()
+	return nil
+}
+
+// admit gives memory to the first waiters, as far as it is free. The caller holds b.mu.
+func (b *Budget) admit() {
+	for _, kind := range [...]Kind{Computation, Work} { // running requests first
+		p := &b.pools[kind]
+		for len(p.queue.waiters) > 0 {
+			w := p.queue.waiters[0]
+			// One computation always runs, because the requests that use up the room may wait for it.
+			mustRun := kind == Computation && p.users == 0
+			if !mustRun && (p.users >= p.maxUsers || !b.fits(kind, w.own, w.more)) {
+				break
+			}
+			p.queue.waiters = slices.Delete(p.queue.waiters, 0, 1)
+			p.queue.round = w.round
+			if w.own == 0 {
+				p.users++
+			}
+			b.add(kind, w.more)
+			close(w.admitted)
+		}
+	}
+}
+
+// leave returns all bytes that acquire gave to a request.
+func (b *Budget) leave(kind Kind, size int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.pools[kind].users--
+	b.add(kind, -size)
+	b.admit()
+}
+
+// moveToAnswers counts a request's size bytes of Work as Answers, of which it has own bytes already.
+func (b *Budget) moveToAnswers(own, size int64) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p := &b.pools[Answers]; p.used+size > p.limit && p.used != own {
+		return b.refuse(Answers, size)
+	}
+	b.pools[Work].users--
+	b.add(Work, -size)
+	b.add(Answers, size)
+	b.admit()
+	return nil
+}
