@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -28,6 +29,12 @@ func readMark(dir string) (begun, marked bool, err error) {
 	}
 	begun, err = exists(filepath.Join(dir, oldMarkName))
 	return begun, false, err
+}
+
+// markedID returns the ID of the member that has written the mark; empty if it cannot be read.
+func markedID(dir string) string {
+	text, _ := os.ReadFile(markOf(dir)) // empty after an error
+	return strings.TrimSpace(string(text))
 }
 
 // mark writes the mark after the first start, with the member's ID as its content for

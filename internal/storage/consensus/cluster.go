@@ -48,6 +48,7 @@ type cluster struct {
 	book    addressBook
 	peers   *peer.Node
 	address string
+	started time.Time
 	own     *proposer
 	raft    atomic.Pointer[raft.Raft] // nil until the library has started
 	info    atomic.Pointer[json.RawMessage]
@@ -72,6 +73,13 @@ type cluster struct {
 	sentTo leadership
 	// placed is set when a leader has accepted a report of this run.
 	placed atomic.Bool
+	// serving is set when the log is ready.
+	serving atomic.Bool
+	// outgoingSnapshots holds the size of the snapshot that this leader is sending, by member ID, and
+	// incomingSnapshot that of the one that this member is receiving, or 0.
+	outgoingSnapshots sync.Map
+	incomingSnapshot  atomic.Int64
+	accepted          acceptedConns
 
 	// changing holds a value while the leader changes the membership, which takes as long
 	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
@@ -101,6 +109,11 @@ type memberReport struct {
 	applied uint64
 	problem Problem
 	digest  digest
+
+	// These are set only on the leader. goal is the index that the leader had applied when the report
+	// arrived, and onTime counts the reports in a row that had reached the goal of the report before.
+	goal   uint64
+	onTime int
 }
 
 // The names of the calls between members.
@@ -119,7 +132,7 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, err
 	}
 	c := &cluster{
-		cfg: cfg, log: log, fsm: fsm, disk: disk, heard: map[string]memberReport{},
+		cfg: cfg, log: log, fsm: fsm, disk: disk, started: time.Now(), heard: map[string]memberReport{},
 		fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1),
 		changing: make(chan struct{}, 1), deciding: make(chan struct{}, 1),
 	}
@@ -141,6 +154,7 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, errors.Join(err, c.peers.Close())
 	}
 	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
+	fsm.used.known = cfg.Cluster.Commands
 	c.digests.captured = make(chan capturedState, 1)
 	fsm.own, fsm.fatal, fsm.digest = c.own, c.stopFor, c.captureDigest
 	c.peers.Handle(callReport, c.handleReport)
@@ -308,12 +322,16 @@ func (c *cluster) handlePropose(ctx context.Context, _ peer.Identity, body []byt
 // since the batch was made. It does not wait for the commit: the sender sees the
 // result in its own state machine, or sends the batch again.
 func (c *cluster) accept(data []byte, age time.Duration) error {
-	if _, _, err := readBatch(data); err != nil {
+	head, _, err := readBatch(data)
+	if err != nil {
 		return err
 	}
 	r := c.raft.Load()
 	if r == nil || r.State() != raft.Leader {
 		return errNotLeader
+	}
+	if head.seq <= c.fsm.members.lastOf(head.member, head.epoch) {
+		return nil // its sender is late and repeats it; another copy in the log would delay it further
 	}
 	at := c.fsm.clock.now() - age.Milliseconds()
 	r.ApplyLog(raft.Log{Data: data, Extensions: extensionsOf(kindBatch, at)}, raftTimeout)

@@ -15,6 +15,19 @@ type Commands struct {
 	NameOf func(cmd []byte) string
 }
 
+// unknownTo returns the names that a member does not know.
+func (c Commands) unknownTo(m Member) (names []string) {
+	if len(m.Commands) == 0 || slices.Equal(c.Names, m.Commands) {
+		return nil
+	}
+	for _, name := range c.Names {
+		if !slices.Contains(m.Commands, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // UnknownCommandError is returned for a command that another member cannot apply. The command has
 // not been proposed.
 type UnknownCommandError struct {

@@ -128,6 +128,8 @@ type Log struct {
 	ready chan struct{} // closed when the state is complete, see Ready
 	slots chan struct{} // holds one token for each proposal in flight
 
+	inspected atomic.Bool // Run has checked the files
+
 	handlers map[string]peer.Handler // set before Run
 	info     atomic.Pointer[json.RawMessage]
 
@@ -183,6 +185,11 @@ func (l *Log) Run(ctx context.Context) error {
 		return ErrClosed
 	}
 	defer l.close()
+	logging, stopLogging := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { l.logSlowStart(logging) })
+	defer background.Wait()
+	defer stopLogging()
 	if l.cfg.Cluster != nil {
 		return l.runCluster(ctx)
 	}
@@ -193,6 +200,7 @@ func (l *Log) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l.inspected.Store(true)
 	n, err := openNode(l.cfg, found, l.fsm, l.disk, l.log, nil)
 	if err != nil {
 		return err

@@ -180,12 +180,10 @@ func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
 	for _, f := range founders {
 		servers = append(servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.ID)})
 	}
-	if err := c.belong(founders[0].ID); err != nil {
+	// With ErrCantBootstrap, another founder was faster and has already sent its log.
+	if err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
-	if errors.Is(err, raft.ErrCantBootstrap) {
-		return nil // another founder was faster and has already sent its log
-	}
-	return err
+	// This comes last, because a server that belongs to a cluster and has no log waits for a leader.
+	return c.belong(founders[0].ID)
 }

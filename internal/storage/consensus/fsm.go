@@ -17,7 +17,9 @@ type raftFSM struct {
 	applied atomic.Uint64  // index of the last entry that the FSM has applied
 	snaps   *snapshotStore // the source of the snapshots for Restore; set before the library starts
 	logs    *logStore      // set before the library starts
+	commits *commitFile    // nil on a standalone server; set before the library starts
 	members members
+	used    usedCommands
 	clock   logClock
 	own     *proposer // nil on a standalone server; set before the library starts
 	fatal   func(Problem)
@@ -29,6 +31,11 @@ type raftFSM struct {
 
 	busy  atomic.Bool // the library waits for Apply or Restore
 	ahead atomic.Bool // replayed is not 0
+
+	// These show the progress of a start.
+	replaying atomic.Bool  // [node.replay] runs
+	loadSize  atomic.Int64 // bytes of the snapshot that Restore reads; 0 if it does not run
+	loaded    atomic.Int64 // bytes that it has read
 
 	moving sync.Mutex // held while applied and term change; never while fsm is called
 	term   uint64     // of the entry at applied
@@ -82,10 +89,14 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 	if m.stopped != nil {
 		return nil
 	}
+	if m.commits != nil {
+		m.commits.store(entry.Index)
+	}
 	entry = m.repaired(entry)
 	var answer any
 	var err error
 	if len(entry.Extensions) == 0 {
+		m.used.note(entry.Data)
 		answer = m.fsm.Apply(entry.Data, entry.Index, 0)
 		err = mustStop(answer)
 	} else {
@@ -140,6 +151,7 @@ func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 			return nil, err
 		}
 		m.members.set(member)
+		m.used.limitTo(member)
 		m.clock.advance(millis)
 		return nil, nil
 	case kindBatch:
@@ -162,6 +174,7 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 	}
 	results := make([]any, len(commands))
 	for i, command := range commands {
+		m.used.note(command)
 		results[i] = m.fsm.Apply(command, entry.Index, millis)
 		if err := mustStop(results[i]); err != nil {
 			return nil, err
@@ -195,7 +208,7 @@ func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if m.keep != nil {
 		m.members.retain(m.keep)
 	}
-	head, err := m.members.head(m.clock.known())
+	head, err := m.members.head(m.clock.known(), m.used.list())
 	if err != nil {
 		return nil, err
 	}
@@ -256,14 +269,19 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	defer m.busy.Store(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	err := m.restore(r)
+	// The library restores only the newest snapshot and does not pass its index.
+	info := m.snaps.last.Load()
+	if info != nil {
+		m.loaded.Store(0)
+		m.loadSize.Store(info.size)
+		defer m.loadSize.Store(0)
+	}
+	err := m.restore(countingReader{r, &m.loaded})
 	m.restoreErr = err
 	if err != nil {
 		return err
 	}
 	m.setReplayed(0)
-	// The library restores only the newest snapshot and does not pass its index.
-	info := m.snaps.last.Load()
 	if info == nil {
 		return nil
 	}
@@ -284,6 +302,7 @@ func (m *raftFSM) restore(r io.Reader) error {
 		return err
 	}
 	m.members.replace(head)
+	m.used.replace(head)
 	m.clock.advance(head.Time)
 	install()
 	if m.own != nil {

@@ -50,6 +50,7 @@ var routine = [...]string{
 	"appendEntries rejected, sending older logs",
 	"failed to get previous log",
 	"no known peers, aborting election",
+	"not part of stable configuration, aborting election",
 	"heartbeat timeout reached, starting election",
 	"Election timeout reached, restarting election",
 	"peer has newer term, stopping replication",

@@ -19,6 +19,7 @@ type diskHealth struct {
 	since   [2]atomic.Pointer[time.Time] // start of the current write of each kind; nil if there is none
 	writes  atomic.Int64                 // completed writes of entries
 	spent   atomic.Int64                 // their duration in nanoseconds
+	damage  damage
 	stopped chan struct{}
 	once    sync.Once
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
@@ -61,6 +62,9 @@ func nextStart(dir string) (identity, error) {
 	id, _, err := readIdentity(dir)
 	if err != nil {
 		return id, err
+	}
+	if strings.HasPrefix(id.Banned, tooOld) {
+		id.Banned = "" // the refusal was meant for an earlier version
 	}
 	if id.Banned != "" {
 		return id, errors.New(id.Banned)

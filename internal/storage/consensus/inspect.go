@@ -47,7 +47,12 @@ type logFindings struct {
 
 // inspect verifies the newest snapshot and every entry of the log. It returns an error
 // if acknowledged data may be missing or damaged.
-func inspect(dir string) (f findings, err error) {
+func inspect(dir string) (findings, error) {
+	found, err := inspectFiles(dir)
+	return found, WithRoleAdvice(err, dir)
+}
+
+func inspectFiles(dir string) (f findings, err error) {
 	if f.begun, f.marked, err = readMark(dir); err != nil {
 		return f, err
 	}
@@ -83,8 +88,20 @@ func inspect(dir string) (f findings, err error) {
 	if err := f.complete(); err != nil {
 		return f, damaged(dir, err)
 	}
-	f.journalErr = checkJournal(dir)
+	f.log.committed = max(f.log.committed, readCommitFile(dir))
+	f.journalErr = cmp.Or(checkJournal(dir), f.checkEnd(dir))
 	return f, nil
+}
+
+// checkEnd returns an error if the log ends before an entry that this member has applied. Damage in
+// the last write to the journal looks like an interrupted write otherwise.
+func (f findings) checkEnd(dir string) error {
+	last := max(f.log.last, f.newest.index)
+	if f.log.committed <= last {
+		return nil
+	}
+	cause := fmt.Errorf("it ends at entry %d, but entry %d was applied", last, f.log.committed)
+	return WithRoleAdvice(damaged(filepath.Join(dir, journalName), cause), dir)
 }
 
 // checkJournal returns an error if the journal of a member is missing or truncated. A server creates
@@ -140,9 +157,9 @@ func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 		logger.Warn("a snapshot is damaged; no data is lost, because the previous snapshot and the log contain it", "moved_to", aside)
 	}
 	// An interrupted first start leaves a term but no list of members, and the library
-	// would never elect a leader. A member of a cluster keeps the file, because it may
-	// contain a vote.
-	if f.log.exists && f.empty() && cfg.Cluster == nil {
+	// would never elect a leader. A member of a cluster keeps the file if it may contain
+	// a vote; the first election has term 2.
+	if f.log.exists && f.empty() && (cfg.Cluster == nil || f.log.term == 1) {
 		path := filepath.Join(cfg.Dir, logName)
 		return datadir.Explain("remove", path, os.Remove(path))
 	}
@@ -250,11 +267,14 @@ func (f *logFindings) addJournal(path string, snapshot uint64) error {
 // lost returns the error for a log directory that is missing although the server has
 // used it.
 func lost(dir string) error {
-	return fmt.Errorf("%s is missing, and all persistent data with it: put the directory back, or move %s away, start with an empty one and restore a backup",
-		dir, filepath.Dir(dir))
+	remedy := "start with an empty one and restore a backup"
+	if checkStandalone(dir) != nil {
+		remedy = "and start this member of a cluster with --join and the address of another member"
+	}
+	return fmt.Errorf("%s is missing, and all persistent data with it: put the directory back, or move %s away, %s", dir, filepath.Dir(dir), remedy)
 }
 
 // damaged returns the error for a damaged file or directory.
 func damaged(path string, cause error) error {
-	return fmt.Errorf("%s is damaged: %w: restore the data directory from a backup", path, cause)
+	return &datadir.DamageError{Path: path, Err: cause}
 }

@@ -192,10 +192,14 @@ func (s *logStore) GetLog(index uint64, entry *raft.Log) error {
 	if recent := s.recent.Load(); recent != nil && recent.get(index, entry) {
 		return nil
 	}
-	if err := s.file.read(index, entry); err != nil {
-		return err // unwrapped: the library compares raft.ErrLogNotFound with ==
+	err := s.file.read(index, entry)
+	if err == nil {
+		err = unseal(index, entry)
 	}
-	return unseal(index, entry)
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		s.disk.damage.noteEntry(s.path, index, err)
+	}
+	return err // unwrapped: the library compares raft.ErrLogNotFound with ==
 }
 
 // StoreLog implements [raft.LogStore].
@@ -299,10 +303,19 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 			return datadir.Explain("compact", s.path, err)
 		}
 	}
-	remove := func() error { return s.file.remove(first, last) }
 	if first <= start && last < end {
-		remove = func() error { return s.file.trim(last) }
+		return s.deleteOld(last)
 	}
+	return s.deleteUpTo(last, func() error { return s.file.remove(first, last) })
+}
+
+// deleteOld deletes the entries up to last, which a snapshot must contain.
+func (s *logStore) deleteOld(last uint64) error {
+	return s.deleteUpTo(last, func() error { return s.file.trim(last) })
+}
+
+// deleteUpTo calls remove, which deletes entries up to last from the log file, once they are there.
+func (s *logStore) deleteUpTo(last uint64, remove func() error) error {
 	if s.tail != nil {
 		return datadir.Explain("compact", s.path, s.tail.deleteFromFile(last, remove))
 	}

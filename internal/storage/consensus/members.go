@@ -154,6 +154,8 @@ type membersHead struct {
 	Members []Member             `json:"members"`
 	Last    map[string]lastBatch `json:"last"`
 	Time    int64                `json:"time"` // of the last batch
+	// Used lists the [usedCommands]. It is nil if they are not known.
+	Used []string `json:"used"`
 }
 
 // maxMembersHead is the maximum size of an encoded membersHead, in bytes.
@@ -161,8 +163,8 @@ const maxMembersHead = 16 << 20
 
 // head encodes the table for the start of a snapshot. It returns nil if the table is
 // empty.
-func (m *members) head(time int64) ([]byte, error) {
-	h := membersHead{Members: m.list(), Time: time}
+func (m *members) head(time int64, used []string) ([]byte, error) {
+	h := membersHead{Members: m.list(), Time: time, Used: used}
 	m.mu.RLock()
 	h.Last = maps.Clone(m.last)
 	m.mu.RUnlock()

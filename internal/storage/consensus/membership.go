@@ -16,9 +16,10 @@ const (
 	// maxVoters is the maximum number of voters. More voters would make each change
 	// slower and the cluster no safer. Further members serve clients as observers.
 	maxVoters = 5
-	// closeBehind is how many entries a member may be behind the leader and still
-	// become a voter.
-	closeBehind = 1000
+	// reportsOnTime is in how many reports in a row a member must have kept up before it becomes a
+	// voter. It keeps up if it has applied all that the leader had at its previous report. The measure
+	// is time, because a number of entries may stand for a few bytes or for gigabytes.
+	reportsOnTime = 2
 	// tendEvery is how often the leader looks for members that can become voters.
 	tendEvery = 500 * time.Millisecond
 )
@@ -128,7 +129,7 @@ func (c *cluster) promote() error {
 			continue
 		}
 		h, ok := c.reachable(string(s.ID))
-		if !ok || h.applied == 0 || h.applied+closeBehind < c.fsm.applied.Load() {
+		if !ok || h.onTime < reportsOnTime || h.problem.Kind == ProblemCopying {
 			continue
 		}
 		c.log.Info("a member has caught up and becomes a voter", "member", string(s.ID))

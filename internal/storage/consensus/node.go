@@ -60,6 +60,11 @@ type node struct {
 	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
 	stagger float64
 
+	// commits stores which entries are committed; nil on a standalone server.
+	commits *commitFile
+	// listed is set if the list of members in the log had this server at the start.
+	listed bool
+
 	committed uint64       // index up to which the log on the disk is known to be committed
 	mark      func() error // records the first start, so that a later loss of the log is detected
 }
@@ -78,7 +83,11 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 	if n.snaps, err = openSnapshots(cfg.Dir, hlog); err != nil {
 		return nil, err
 	}
+	n.snaps.damage = &disk.damage
 	fsm.snaps = n.snaps
+	if last := n.snaps.last.Load(); last != nil && last.size >= largeSnapshot {
+		logger.Info("loading the snapshot", "bytes", last.size)
+	}
 	var applied *atomic.Uint64
 	if connect != nil {
 		applied = &fsm.applied
@@ -99,13 +108,13 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 	if connect == nil {
 		err = n.startStandalone(cfg, fsm, hlog)
 	} else {
-		err = n.start(cfg, fsm, hlog, connect(hlog))
+		err = n.startMember(cfg, fsm, hlog, connect(hlog))
 	}
 	if err != nil {
-		return nil, errors.Join(err, n.logs.close())
+		return nil, errors.Join(err, n.closeFiles())
 	}
 	n.mark = func() error { return found.mark(cfg, logger) }
-	if connect == nil || !found.empty() {
+	if n.listed {
 		err = n.mark()
 	}
 	if err != nil {
@@ -121,6 +130,15 @@ func (n *node) startStandalone(cfg Config, fsm *raftFSM, hlog hclog.Logger) erro
 	if err := n.bootstrap(cfg, raftConfig(cfg, hlog), transport); err != nil {
 		return err
 	}
+	return n.start(cfg, fsm, hlog, transport)
+}
+
+// startMember starts the library for a member of a cluster.
+func (n *node) startMember(cfg Config, fsm *raftFSM, hlog hclog.Logger, transport raft.Transport) (err error) {
+	if n.commits, err = openCommitFile(cfg.Dir); err != nil {
+		return err
+	}
+	fsm.commits = n.commits
 	return n.start(cfg, fsm, hlog, transport)
 }
 
@@ -179,14 +197,13 @@ func (n *node) join(cfg Config) error {
 		return err
 	}
 	var voters []raft.ServerID
-	member := false
 	for _, s := range future.Configuration().Servers {
-		member = member || s.ID == raft.ServerID(cfg.ID)
+		n.listed = n.listed || s.ID == raft.ServerID(cfg.ID)
 		if s.Suffrage == raft.Voter {
 			voters = append(voters, s.ID)
 		}
 	}
-	if !member && len(voters) > 0 {
+	if !n.listed && len(voters) > 0 && !isOwnMemberLog(cfg) {
 		return fmt.Errorf("%s belongs to the member %v, not to %s: the data directory's %s was lost or exchanged",
 			cfg.Dir, voters, cfg.ID, "format.json")
 	}
@@ -197,11 +214,25 @@ func (n *node) join(cfg Config) error {
 	return nil
 }
 
+// isOwnMemberLog reports whether a log whose list of members lacks this server is nevertheless its
+// own. A new member receives the entry that adds it last, and may be stopped before. A removed member
+// learns the reason from the others.
+func isOwnMemberLog(cfg Config) bool {
+	self, _, err := readIdentity(cfg.Dir)
+	if err != nil || cfg.Cluster == nil || self.Cluster == "" {
+		return false
+	}
+	begun, _, err := readMark(cfg.Dir)
+	return err == nil && (!begun || markedID(cfg.Dir) == cfg.ID)
+}
+
 // replay applies the entries after the newest snapshot up to last, which must be
 // committed. The library would apply them only when there is a leader. So without
 // replay, a server with a full disk or without a majority could not serve the data
 // that it has.
 func (n *node) replay(fsm *raftFSM, last uint64) error {
+	fsm.replaying.Store(true)
+	defer fsm.replaying.Store(false)
 	for index := n.raft.AppliedIndex() + 1; index <= last; index++ {
 		var entry raft.Log
 		if err := n.logs.GetLog(index, &entry); err != nil {
@@ -272,13 +303,32 @@ func (n *node) close() error {
 	}
 	n.disk.stop() // last: see logStore.persist
 	done := make(chan error, 1)
-	go func() { done <- errors.Join(future.Error(), n.logs.close()) }() // ends with the library and the disk
+	go func() { done <- errors.Join(future.Error(), n.closeFiles()) }() // ends with the library and the disk
 	select {
 	case err := <-done:
 		return err
 	case <-time.After(shutdownTime):
 		return fmt.Errorf("the disk of %s did not answer for %v; closing without waiting for it", filepath.Dir(n.logs.path), shutdownTime)
 	}
+}
+
+// closeFiles closes the files of the log. The library must not run.
+func (n *node) closeFiles() error {
+	err := n.logs.close()
+	if n.commits != nil {
+		err = errors.Join(err, n.commits.close())
+	}
+	return err
+}
+
+// snapshot takes a snapshot, and begins to count the bytes for the next one.
+func (n *node) snapshot() error {
+	bytes := n.logs.bytes.Load()
+	if err := n.raft.Snapshot().Error(); err != nil {
+		return err
+	}
+	n.logs.bytes.Add(-min(bytes, n.logs.bytes.Load()))
+	return nil
 }
 
 // compact takes a snapshot each time one is due, until ctx ends.
@@ -294,11 +344,7 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 		if !n.snapshotDue(every) || n.fsm.ahead.Load() {
 			continue
 		}
-		bytes := n.logs.bytes.Load()
-		switch err := n.raft.Snapshot().Error(); {
-		case err == nil:
-			n.logs.bytes.Add(-bytes)
-		case !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil:
+		if err := n.snapshot(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && ctx.Err() == nil {
 			logger.Debug("no snapshot", "err", err) // the library has logged it
 		}
 	}

@@ -20,6 +20,9 @@ const (
 	ProblemDisk ProblemKind = "disk"
 	// ProblemApply means that the member does not apply committed entries.
 	ProblemApply ProblemKind = "apply"
+	// ProblemCopying means that the member lacks data and is getting it from the leader: it is new,
+	// has restarted, or has fallen behind.
+	ProblemCopying ProblemKind = "copying"
 	// ProblemLog means that the member has committed entries that the leader lacks. It stops.
 	ProblemLog ProblemKind = "log"
 	// ProblemDigest means that the member's durable state differs from that of others.
@@ -59,15 +62,17 @@ func (c *cluster) problem() Problem {
 	if err := c.disk.get(); err != nil {
 		return Problem{ProblemDisk, err.Error()}
 	}
-	if err := c.stalled(); err != nil {
+	if err := c.stalled(); err != nil && !c.problems.advancing.Load() {
 		return Problem{ProblemApply, err.Error()}
 	}
-	var link Problem
+	var link, copying Problem
 	if c.contact() == "" {
 		link = c.problems.lasting(&c.problems.link)
+	} else if !c.serving.Load() && time.Since(c.started) >= reportEvery || c.problems.behind.Load() {
+		copying = c.copyingProblem()
 	}
 	_, differs := c.digests.get()
-	return cmp.Or(c.joinProblem(), differs, link, c.problems.lasting(&c.problems.visitor))
+	return cmp.Or(c.joinProblem(), differs, link, copying, c.problems.lasting(&c.problems.visitor))
 }
 
 // problemOf returns the problem of any member. What a member reports about itself comes first, unless
@@ -77,7 +82,7 @@ func (c *cluster) problemOf(m Member) Problem {
 		return c.problem()
 	}
 	heard, recent := c.reachable(m.ID)
-	if heard.epoch < m.Epoch {
+	if heard.epoch < m.Epoch || !recent && heard.problem.Kind == ProblemCopying {
 		heard.problem = Problem{}
 	}
 	noticed := cmp.Or(c.noticed(m.ID), c.problems.noticedByLeader(m.ID))
@@ -97,8 +102,11 @@ const (
 
 // problems holds the failures from which a member derives problems. It is safe for concurrent use.
 type problems struct {
-	fatal  atomic.Pointer[Problem] // for which the member stops
-	behind atomic.Bool             // see [watcher.checkProgress]
+	fatal atomic.Pointer[Problem] // for which the member stops
+	// [watcher.checkProgress] sets these.
+	late      atomic.Bool // the member lacks an entry that was committed at the previous check
+	behind    atomic.Bool // it has lacked one for maxDelayedChecks
+	advancing atomic.Bool // it has applied or received data within maxDelayedChecks
 
 	mu       sync.Mutex // guards the fields below
 	refusal  failures   // of this member's calls to others

@@ -58,13 +58,37 @@ func (w *watcher) checkProgress() {
 	if !w.fsm.busy.Load() {
 		applied = max(applied, r.AppliedIndex()) // the FSM does not see all entries
 	}
-	if leader := w.contact(); leader != "" {
-		heard, _ := w.reachable(leader)
-		w.progress = append(w.progress, max(r.CommitIndex(), heard.applied))
+	if w.contact() != "" {
+		w.progress = append(w.progress, w.knownCommitted())
 	}
 	w.progress = slices.DeleteFunc(w.progress, func(index uint64) bool { return index <= applied })
 	w.progress = w.progress[max(0, len(w.progress)-maxDelayedChecks-1):]
+	w.problems.late.Store(len(w.progress) > 1)
 	w.problems.behind.Store(len(w.progress) > maxDelayedChecks)
+
+	now := copyPosition{applied: w.fsm.applied.Load(), loaded: w.fsm.loaded.Load()}
+	if !w.fsm.snaps.failing.Load() {
+		now.received, _ = w.fsm.snaps.written()
+	}
+	w.standing++
+	if now != w.position || len(w.progress) == 0 {
+		w.position = now
+		w.standing = 0
+	}
+	w.problems.advancing.Store(w.standing < maxDelayedChecks)
+}
+
+// copyPosition changes whenever a member makes progress with the data that it lacks.
+type copyPosition struct {
+	applied          uint64
+	received, loaded int64 // bytes of a snapshot
+}
+
+// IsLate reports whether this member may lack committed changes, because it has no contact with a
+// leader or takes more than about a second to apply them. [Log.Sync] gives certainty.
+func (l *Log) IsLate() bool {
+	c := l.runningCluster()
+	return c != nil && (l.Leader() == "" || c.problems.late.Load())
 }
 
 // contradiction is the text of [ProblemLog].

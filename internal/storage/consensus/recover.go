@@ -50,6 +50,9 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	}
 	m.logs = logs
 	err = errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
+	if err == nil {
+		err = removeCommitFile(cfg.Dir) // it may name entries of a lost journal
+	}
 	if err != nil || !member || !self.FoundedEmpty || len(m.members.list()) > 1 {
 		return err
 	}

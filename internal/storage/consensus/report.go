@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -56,6 +57,8 @@ type reportAnswer struct {
 	Contradicts bool `json:"contradicts,omitempty"`
 	// Noticed holds the problems that the leader has noticed in connecting to members, by ID.
 	Noticed map[string]Problem `json:"noticed,omitempty"`
+	// Snapshot is the size in bytes of the snapshot that the leader is sending to the member, or 0.
+	Snapshot int64 `json:"snapshot,omitempty"`
 }
 
 // heardAgo is the encoding of a [memberReport] for other members.
@@ -97,7 +100,8 @@ func (c *cluster) keepReporting(ctx context.Context) {
 		err := c.reportOnce(limited)
 		cancel()
 		pause := reportEvery
-		if err != nil || !c.enrolled() {
+		// Quick reports after the start let a new member vote sooner.
+		if err != nil || !c.enrolled() || time.Since(c.started) < reportEvery {
 			pause = joinEvery
 		}
 		select {
@@ -214,6 +218,10 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	if err := json.Unmarshal(text, &answer); err != nil {
 		return answer, err
 	}
+	if strings.HasPrefix(answer.Refused, tooOld) { // a later version may use the directory
+		c.stop(errors.New(answer.Refused))
+		return answer, errors.New(answer.Refused)
+	}
 	if answer.Refused != "" {
 		c.ban(answer.Refused)
 		return answer, errors.New(answer.Refused)
@@ -225,6 +233,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	c.placed.Store(true)
 	c.problems.setNoticed(answer.Noticed)
 	c.hearAll(answer.Heard)
+	c.incomingSnapshot.Store(answer.Snapshot)
 	c.fsm.clock.advance(answer.Time)
 	return answer, nil
 }
@@ -283,6 +292,13 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 		answer.Refused = err.Error()
 		return answer, nil
 	}
+	if !slices.Equal(known.Commands, r.Commands) {
+		if err := c.fsm.used.admits(r.Member); err != nil {
+			c.log.Warn("a server is refused, because its version is too old", "member", r.ID, "address", r.Address, "err", err)
+			answer.Refused = err.Error()
+			return answer, nil
+		}
+	}
 	if len(r.Info) == 0 {
 		r.Info = known.Info // of its last run, until the member publishes it again
 	}
@@ -294,6 +310,9 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	c.hear(r)
 	c.fsm.clock.advance(r.Time)
 	answer.Heard, answer.Noticed, answer.Time = c.hearings(), c.noticedAll(), c.fsm.clock.known()
+	if size, sending := c.outgoingSnapshots.Load(r.ID); sending {
+		answer.Snapshot, _ = size.(int64)
+	}
 	if ok && known.Epoch == r.Epoch && known.Address == r.Address && string(known.Info) == string(r.Info) && slices.Equal(known.Commands, r.Commands) {
 		return answer, nil
 	}
@@ -330,10 +349,14 @@ func (c *cluster) hear(r report) {
 	c.hearing.Lock()
 	defer c.hearing.Unlock()
 	now, last := time.Now(), c.heard[r.ID]
-	if last.since.IsZero() || last.epoch != r.Epoch || now.Sub(last.at) > silentAfter {
-		last.since = now
+	next := memberReport{at: now, since: now, epoch: r.Epoch, applied: r.Applied, problem: r.Problem, digest: r.Digest, goal: c.fsm.applied.Load()}
+	if !last.since.IsZero() && last.epoch == r.Epoch && now.Sub(last.at) <= silentAfter {
+		next.since = last.since
+		if r.Applied > 0 && r.Applied >= last.goal {
+			next.onTime = last.onTime + 1
+		}
 	}
-	c.heard[r.ID] = memberReport{at: now, since: last.since, epoch: r.Epoch, applied: r.Applied, problem: r.Problem, digest: r.Digest}
+	c.heard[r.ID] = next
 }
 
 // reachable returns the latest report of a member and whether it is recent.

@@ -25,6 +25,7 @@ func (l *Log) runCluster(ctx context.Context) (err error) {
 	if err = cmp.Or(err, found.journalErr); err != nil {
 		return err
 	}
+	l.inspected.Store(true)
 	c, err := openCluster(ctx, l.cfg, l.fsm, l.disk, l.log)
 	if err != nil {
 		return err
@@ -76,6 +77,12 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	background.Go(func() { c.watch(work) })
 	background.Go(func() { c.compareDigests(work) })
 	background.Go(func() { n.compact(work, l.cfg.SnapshotEvery, l.log) })
+	background.Go(func() { c.repairDamage(work, n) })
+	background.Go(func() {
+		for !l.cfg.Simulated && sleep(work, time.Second) {
+			n.commits.sync()
+		}
+	})
 	if err := l.complete(ctx, c); err != nil {
 		return err
 	}
@@ -86,6 +93,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	if !l.advance(starting, serving, n) {
 		return nil
 	}
+	c.serving.Store(true)
 	close(l.ready)
 	select {
 	case <-ctx.Done():
@@ -108,6 +116,11 @@ func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
 			return err
 		}
 		return n.campaign() // this server is the only member
+	case !n.sole && !belongs && l.cfg.Cluster.Expect > 1: // a founder that was stopped before it stored its cluster
+		if err := c.found(ctx); err != nil {
+			return err
+		}
+		fallthrough
 	case !n.sole:
 		return n.replay(l.fsm, min(n.committed, n.raft.LastIndex()))
 	case !belongs: // the data of a standalone server
@@ -138,15 +151,25 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 			l.log.Error("this server cannot join its cluster", "err", refused.Text)
 		}
 		switch {
-		case leaderless && l.fsm.applied.Load() > 0:
+		case leaderless && l.fsm.applied.Load() > 0 && c.hasJoined():
 			l.log.Error("there is no leader; serving the data on this member's disk", "after", leaderlessStart)
 			return nil
 		case leaderless && !warned:
 			warned = true
-			l.log.Error("no member of the cluster answers; this server has no data and keeps waiting", "join", l.cfg.Cluster.Join)
+			l.log.Error("no member of the cluster answers; this server has not copied its data yet and keeps waiting", "join", l.cfg.Cluster.Join)
 		}
 	}
 	return nil
+}
+
+// hasJoined reports whether this server has copied all data of the cluster, in this or an earlier run.
+func (c *cluster) hasJoined() bool {
+	if _, recorded := c.fsm.members.get(c.cfg.ID); recorded {
+		return true
+	}
+	servers, _ := c.configuration() // none after an error
+	_, votes := serverOf(voters(servers), c.cfg.ID)
+	return votes
 }
 
 // watchLeader logs each new leader and notifies the proposer.
@@ -212,6 +235,9 @@ type MemberStatus struct {
 	Applied uint64 // index of the last entry that it had applied at that time
 	// Problem is what the member has reported, or what others have noticed about it.
 	Problem Problem
+	// UnknownCommands are the commands of the queried member that this one does not know. They are
+	// refused.
+	UnknownCommands []string
 }
 
 // Members returns the members of the cluster, sorted by ID; none on a standalone
@@ -244,6 +270,7 @@ func (l *Log) Members() []MemberStatus {
 		}
 		c.hearing.Unlock()
 		s.Problem = c.problemOf(m)
+		s.UnknownCommands = c.cfg.Cluster.Commands.unknownTo(m)
 		list = append(list, s)
 	}
 	return list

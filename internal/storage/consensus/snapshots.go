@@ -1,7 +1,10 @@
 package consensus
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,6 +34,11 @@ type snapshotStore struct {
 	dir    string // the directory of the snapshots
 	last   atomic.Pointer[snapshotInfo]
 	active atomic.Int32 // number of snapshots being written
+	// writing is the latest snapshot that is being written; nil once all its bytes have arrived.
+	writing atomic.Pointer[sinkGuard]
+	// failing is set if the latest snapshot could not be written.
+	failing atomic.Bool
+	damage  *damage // records snapshots that cannot be read; may be nil
 }
 
 // snapshotInfo describes the newest snapshot.
@@ -92,6 +100,30 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return list[:min(len(list), 1)], err
 }
 
+// Open implements [raft.SnapshotStore]. The library's store verifies the checksum.
+func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, state, err := s.FileSnapshotStore.Open(id)
+	if err == nil || s.damage == nil {
+		return meta, state, err
+	}
+	// An error in opening a file is no damage, unless the file is missing from an existing snapshot.
+	dir := filepath.Join(s.dir, id)
+	pathErr, isPathErr := errors.AsType[*fs.PathError](err)
+	unopened := isPathErr && pathErr.Op == "open" && !errors.Is(err, fs.ErrNotExist)
+	if there, _ := exists(dir); there && !unopened {
+		s.damage.noteSnapshot(dir, err)
+	}
+	return nil, nil, err
+}
+
+// written returns the size so far of the snapshot that is being written. ok is false if there is none.
+func (s *snapshotStore) written() (bytes int64, ok bool) {
+	if sink := s.writing.Load(); sink != nil {
+		return sink.size.Load(), true
+	}
+	return 0, false
+}
+
 // older returns the index of the snapshot before the newest; 0 if there is none.
 func (s *snapshotStore) older() (uint64, error) {
 	list, err := s.FileSnapshotStore.List()
@@ -126,7 +158,9 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, datadir.Explain("create a snapshot in", s.dir, err)
 	}
 	s.active.Add(1)
-	return &sinkGuard{SnapshotSink: sink, store: s, index: index, term: term}, nil
+	guard := &sinkGuard{SnapshotSink: sink, store: s, index: index, term: term}
+	s.writing.Store(guard)
+	return guard, nil
 }
 
 // checkRoom returns an error if a snapshot would fill the disk. The log needs the
@@ -151,28 +185,33 @@ type sinkGuard struct {
 	raft.SnapshotSink
 	store       *snapshotStore
 	index, term uint64
-	size        int64
+	size        atomic.Int64
 	done        bool
 }
 
 // Write implements [io.Writer].
 func (g *sinkGuard) Write(p []byte) (int, error) {
 	n, err := g.SnapshotSink.Write(p)
-	g.size += int64(n)
+	g.size.Add(int64(n))
+	if err != nil {
+		g.store.failing.Store(true)
+	}
 	return n, err
 }
 
 // Close implements [raft.SnapshotSink]: the snapshot is complete and durable.
 func (g *sinkGuard) Close() error {
+	g.store.writing.CompareAndSwap(g, nil)
 	err := g.SnapshotSink.Close()
 	if err == nil {
 		err = datadir.SyncDir(filepath.Join(g.store.dir, g.ID()))
 	}
 	g.end()
+	g.store.failing.Store(err != nil)
 	if err != nil {
 		return datadir.Explain("write a snapshot in", g.store.dir, err)
 	}
-	g.store.finished(&snapshotInfo{index: g.index, term: g.term, time: time.Now(), size: g.size})
+	g.store.finished(&snapshotInfo{index: g.index, term: g.term, time: time.Now(), size: g.size.Load()})
 	return nil
 }
 
@@ -189,6 +228,7 @@ func (g *sinkGuard) end() {
 		return
 	}
 	g.done = true
+	g.store.writing.CompareAndSwap(g, nil)
 	g.store.active.Add(-1)
 	_ = os.RemoveAll(filepath.Join(g.store.dir, g.ID()+unfinished)) // the next start tries again
 }

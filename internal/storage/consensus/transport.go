@@ -19,8 +19,11 @@ const (
 	// raftTimeout is the timeout for one message of the library. A snapshot may take
 	// this long for each 256 KiB.
 	raftTimeout = 5 * time.Second
-	// maxMessage is the maximum size of the entries in one message, in bytes.
-	maxMessage = 1 << 20
+	// The entries in one message have at most smallMessage bytes, or maxMessage if the message before
+	// took less than quickMessage. A single entry may be larger; it needs a link of 1 Mbit/s.
+	smallMessage = 256 << 10
+	maxMessage   = 1 << 20
+	quickMessage = raftTimeout / 10
 	// raftConns is the maximum number of idle connections for the library's messages
 	// to each member.
 	raftConns = 3
@@ -70,51 +73,59 @@ func (c *cluster) committedIn(term uint64) uint64 {
 	return index
 }
 
-// AppendEntries implements [raft.Transport]. The library limits only the number of entries in a
-// message, so on a slow link, large ones would never arrive within raftTimeout. They are sent in
-// several messages.
-func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	for {
-		n := leading(args.Entries, maxMessage)
-		if n == len(args.Entries) {
-			return t.appendPart(id, target, args, resp)
-		}
-		part, rest := *args, *args
-		part.Entries, rest.Entries = args.Entries[:n], args.Entries[n:]
-		rest.PrevLogEntry, rest.PrevLogTerm = part.Entries[n-1].Index, part.Entries[n-1].Term
-		if err := t.appendPart(id, target, &part, resp); err != nil || !resp.Success {
-			return err
-		}
-		args, *resp = &rest, raft.AppendEntriesResponse{}
-	}
-}
-
-// appendPart sends one message. The library continues to send heartbeats
-// while its disk hangs, so the member would remain the leader without storing
-// anything. appendPart therefore fails while the disk or the state machine hangs, and another member
-// becomes the leader.
+// AppendEntries implements [raft.Transport]. It differs from the library's in three ways.
 //
-// After errors, the library pauses for up to 10 s, and a member that returns would get no
-// entries for so long. So appendPart itself tries again until the member answers.
-func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	args = withVerifiedCommit(args)
-	for {
+// The library limits only the number of entries in a message, so on a slow link, large ones would
+// never arrive within raftTimeout. They are sent in several messages.
+//
+// The library continues to send heartbeats while its disk hangs, so the member would remain the
+// leader without storing anything. AppendEntries therefore fails while the disk or the state machine
+// hangs, and another member becomes the leader.
+//
+// After errors, the library pauses for up to 10 s, and a member that returns would get no entries for
+// so long. So AppendEntries itself tries again until the member answers.
+func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
+	for size := smallMessage; ; *resp = (raft.AppendEntriesResponse{}) {
 		if err := cmp.Or(t.disk.hung(), t.cluster.stuck()); err != nil {
 			return err
 		}
-		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		part, rest := splitMessage(args, size)
+		part = withVerifiedCommit(part)
+		sent := time.Now()
+		err := t.NetworkTransport.AppendEntries(id, target, part, resp)
+		size = smallMessage
 		if err == nil && resp.Success {
-			t.notices.acknowledged(id, args)
+			t.notices.acknowledged(id, part)
+			if rest == nil {
+				return nil
+			}
+			if time.Since(sent) < quickMessage {
+				size = maxMessage
+			}
+			args = rest
+			continue
 		}
-		heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
 		// If the member cannot store the entries, the library would go back to older ones and then to
 		// a snapshot, again and again.
-		unstored := err == nil && !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term
+		unstored := err == nil && !resp.NoRetryBackoff && resp.Term <= args.Term
 		if err == nil && !unstored || heartbeat || !t.pause(id, args.Term) {
 			return err
 		}
-		*resp = raft.AppendEntriesResponse{}
 	}
+}
+
+// splitMessage returns a message with the first entries of m, which have at most size bytes, and a
+// message with the others; nil if there are none.
+func splitMessage(m *raft.AppendEntriesRequest, size int) (part, rest *raft.AppendEntriesRequest) {
+	n := leading(m.Entries, size)
+	if n == len(m.Entries) {
+		return m, nil
+	}
+	part, rest = new(*m), new(*m)
+	part.Entries, rest.Entries = m.Entries[:n], m.Entries[n:]
+	rest.PrevLogEntry, rest.PrevLogTerm = m.Entries[n-1].Index, m.Entries[n-1].Term
+	return part, rest
 }
 
 // withVerifiedCommit returns a message that says only of entries up to its last one that they
@@ -152,12 +163,14 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 }
 
 // InstallSnapshot implements [raft.Transport]. It waits until the member answers, for the
-// same reason as appendPart.
+// same reason as AppendEntries.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term}
 	for {
 		err := t.NetworkTransport.AppendEntries(id, target, heartbeat, &raft.AppendEntriesResponse{})
 		if err == nil {
+			t.cluster.outgoingSnapshots.Store(string(id), args.Size)
+			defer t.cluster.outgoingSnapshots.Delete(string(id))
 			return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 		}
 		if !t.pause(id, args.Term) {
@@ -209,7 +222,11 @@ type raftLayer struct {
 func (l *raftLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	return l.cluster.dial(ctx, string(id))
+	conn, err := l.cluster.dial(ctx, string(id))
+	if err != nil {
+		return nil, err
+	}
+	return &dialedConn{Conn: conn}, nil
 }
 
 // dial opens a connection to a member for the library's messages.
@@ -230,8 +247,11 @@ func (c *cluster) dial(ctx context.Context, id string) (net.Conn, error) {
 func (l *raftLayer) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
 		if from, ok := conn.(*peer.Conn); !ok || l.cluster.isMeant(from) {
-			return conn, err
+			return l.cluster.accepted.add(conn), nil
 		}
 		_ = conn.Close() // the other member tries again
 	}

@@ -24,6 +24,10 @@ const (
 type watcher struct {
 	*cluster
 	progress   progress
+	position   copyPosition           // at the last check
+	standing   int                    // checks in a row at which data was missing and position has not changed
+	received   int64                  // bytes of the snapshot that is being written
+	receivedAt time.Time              // when that number last changed
 	logged     map[string]ProblemKind // the problem of each member that was logged last
 	silent     map[string]bool        // members that do not answer, while this one is the leader
 	failed     bool                   // the disk does not accept writes
@@ -40,7 +44,7 @@ type watcher struct {
 
 // watch logs such changes until ctx ends.
 func (c *cluster) watch(ctx context.Context) {
-	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, lastLeader: time.Now(), fast: time.Now()}
+	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, lastLeader: time.Now(), fast: time.Now(), receivedAt: time.Now()}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
 	for {
@@ -54,6 +58,7 @@ func (c *cluster) watch(ctx context.Context) {
 		w.checkLeader()
 		w.checkMembers()
 		w.checkProgress()
+		w.checkTransfer()
 		w.checkProblems()
 		w.checkRoutes()
 		w.checkReports()
@@ -149,6 +154,8 @@ func (w *watcher) checkProblems() {
 		}
 		switch was := w.logged[m.ID]; p.Kind {
 		case was:
+		case ProblemCopying:
+			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "progress", p.Text)
 		case "":
 			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
 		default:

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,6 +32,22 @@ func (e *DiskError) Error() string {
 // Unwrap returns the cause.
 func (e *DiskError) Unwrap() error { return e.Err }
 
+// DamageError is a file whose content is wrong.
+type DamageError struct {
+	Path string
+	Err  error // what is wrong with it; never nil
+	// Advice says what to do. If it is empty, the advice is that for a standalone server.
+	Advice string
+}
+
+// Error returns the path, the cause and the advice.
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("%s is damaged: %v: %s", e.Path, e.Err, cmp.Or(e.Advice, "restore the data directory from a backup"))
+}
+
+// Unwrap returns the cause.
+func (e *DamageError) Unwrap() error { return e.Err }
+
 // Explain wraps err in a [DiskError] for an operation on path. It returns nil for nil, and
 // err itself if it is already a DiskError.
 func Explain(op, path string, err error) error {
@@ -58,7 +75,7 @@ func remedy(err error) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "give this user read and write access, or choose another data directory"
 	case errors.Is(err, syscall.EIO):
-		return "the disk reports a fault; check it, and restore from a backup if data is lost"
+		return "the disk reports a fault; check it. If data is lost, restore a backup, or let a member of a cluster join again with an empty directory"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return "raise the limit of open files (ulimit -n)"
 	}

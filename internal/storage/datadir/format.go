@@ -53,10 +53,10 @@ func readFormat(dir string) (format, error) {
 	// A file of a newer format may have unknown fields, so only the number is certain.
 	var f format
 	if err := json.NewDecoder(bytes.NewReader(raw)).Decode(&f); err != nil {
-		return format{}, fmt.Errorf("%s is damaged (%w): restore the data directory from a backup", path, err)
+		return format{}, &DamageError{Path: path, Err: err}
 	}
 	if f.Format < 1 || f.ID == "" {
-		return format{}, fmt.Errorf("%s is damaged (format %d, id %q): restore the data directory from a backup", path, f.Format, f.ID)
+		return format{}, &DamageError{Path: path, Err: fmt.Errorf("format %d, id %q", f.Format, f.ID)}
 	}
 	return f, nil
 }

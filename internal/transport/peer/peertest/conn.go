@@ -16,6 +16,8 @@ const window = 256 << 10
 type stream struct {
 	segments []segment
 	size     int // of the segments, in bytes
+	// busyUntil is when the last segment has been transmitted on a throttled path.
+	busyUntil time.Time
 	// Closing the writing end takes effect when the reader has read all segments.
 	writerClosed, readerClosed bool
 	// readable and writable wake the reader and the writer. Their capacity is 1.
@@ -115,6 +117,10 @@ func (c *conn) Write(b []byte) (int, error) {
 			next := segment{data: bytes.Clone(b)}
 			if delay > 0 {
 				next.arrival = time.Now().Add(delay)
+			}
+			if took := n.transmission(c.from, c.to, len(b)); took > 0 {
+				s.busyUntil = time.Now().Add(max(time.Until(s.busyUntil), 0) + took)
+				next.arrival = s.busyUntil.Add(delay)
 			}
 			s.segments, s.size = append(s.segments, next), s.size+len(b)
 			wake(s.readable)

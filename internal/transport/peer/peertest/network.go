@@ -34,6 +34,7 @@ type rule struct {
 	match Match
 	drop  bool
 	delay time.Duration
+	rate  int // bytes per second; 0 if there is no limit
 }
 
 // New returns a network without hosts.
@@ -65,6 +66,22 @@ func (n *Network) Drop(match Match) (restore func()) { return n.add(&rule{match:
 // Delay adds a time to each round trip of some connections until restore is called.
 func (n *Network) Delay(roundTrip time.Duration, match Match) (restore func()) {
 	return n.add(&rule{match: match, delay: roundTrip / 2})
+}
+
+// Throttle limits each direction of some connections to a number of bytes per second, until restore
+// is called.
+func (n *Network) Throttle(rate int, match Match) (restore func()) {
+	return n.add(&rule{match: match, rate: rate})
+}
+
+// transmission returns how long it takes to send a number of bytes. The caller holds mu.
+func (n *Network) transmission(from, to string, size int) (longest time.Duration) {
+	for _, r := range n.rules {
+		if r.rate > 0 && r.match(from, to) {
+			longest = max(longest, time.Duration(size)*time.Second/time.Duration(r.rate))
+		}
+	}
+	return longest
 }
 
 func (n *Network) add(r *rule) (remove func()) {

@@ -1,0 +1,95 @@
+package consensus
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// usedCommands holds the names of the commands that have made the cluster's data. A server that does
+// not know all of them can apply neither the log nor a snapshot. The set may have too many names if
+// its history is not known, but never one that a member lacks. It is safe for concurrent use.
+type usedCommands struct {
+	known Commands // of this member; set before the library starts
+
+	mu    sync.Mutex
+	names map[string]bool
+}
+
+// note adds the name of a command that is being applied.
+func (u *usedCommands) note(command []byte) {
+	if u.known.NameOf == nil {
+		return
+	}
+	name := u.known.NameOf(command)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.names[name] || !slices.Contains(u.known.Names, name) {
+		return
+	}
+	if u.names == nil {
+		u.names = map[string]bool{}
+	}
+	u.names[name] = true
+}
+
+// limitTo removes the names that a member does not know. It runs with the data, so they are unused.
+func (u *usedCommands) limitTo(m Member) {
+	if m.Removed || len(m.Commands) == 0 {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.names, func(name string, _ bool) bool { return !slices.Contains(m.Commands, name) })
+}
+
+// replace sets the names to those of a snapshot. Snapshots of standalone servers and of earlier
+// versions have no list, so any command that all their members know may have been used.
+func (u *usedCommands) replace(head membersHead) {
+	names := head.Used
+	if names == nil {
+		names = u.known.Names
+	}
+	u.mu.Lock()
+	u.names = map[string]bool{}
+	for _, name := range names {
+		u.names[name] = true
+	}
+	u.mu.Unlock()
+	if head.Used == nil {
+		for _, m := range head.Members {
+			u.limitTo(m)
+		}
+	}
+}
+
+// list returns the sorted names, or nil if this member cannot tell the names of commands.
+func (u *usedCommands) list() []string {
+	if u.known.NameOf == nil {
+		return nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	names := slices.AppendSeq([]string{}, maps.Keys(u.names))
+	slices.Sort(names)
+	return names
+}
+
+// tooOld begins the reason for which the leader refuses a server that lacks a used command. Earlier
+// versions store every refusal in the data directory, and this version ignores that one.
+const tooOld = "this version of Rollcall is too old for the cluster"
+
+// admits returns an error if a server lacks a command that the cluster has used.
+func (u *usedCommands) admits(m Member) error {
+	if len(m.Commands) == 0 {
+		return nil
+	}
+	unknown := slices.DeleteFunc(u.list(), func(name string) bool { return slices.Contains(m.Commands, name) })
+	if len(unknown) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s, whose data needs commands that it does not know (%s): start the version that the other members run, with the same data directory",
+		tooOld, strings.Join(unknown, ", "))
+}
