@@ -151,7 +151,7 @@ func TestIDTokens(t *testing.T) {
 		"issued to another client":      {"aud": []string{"rollcall", "other"}, "azp": "other"},
 		"no claim azp":                  {"aud": []string{"rollcall", "other"}},
 		"ice [dev]":                     {"aud": []string{"rollcall", "other"}, "azp": "rollcall"},
-		"more than 200 groups":          {"groups": nil, "_claim_names": map[string]any{"groups": "src1"}},
+		"more than 200 groups":          {"groups": nil, "_claim_names": map[string]any{"groups": "src1"}, "_claim_sources": map[string]any{"src1": map[string]any{"endpoint": f.URL}}},
 		"nonce is that of another":      {"nonce": "m"},
 		"its nonce":                     {"nonce": nil},
 		"token is expired":              {"exp": time.Now().Add(-time.Minute).Unix()},
