@@ -34,25 +34,26 @@ func TestReleasedStandaloneWithAccountsOpens(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"stopped", "killed"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			files := archive(t, "standalone")
-			dir := extract(t, files, name)
-			for range 2 { // the second start reads what this version has written
-				s := servertest.New(t, servertest.WithDataDir(dir), withLogin)
-				checkEphemeral(t, s.URL())
-				checkDurable(t, s.URL(), files)
-				checkAnswers(t, s.URL(), []answer{
-					{"the history", "/rollcall/v1/history?service=carts&kind=removed", []string{`"ip":"127.13.9.11"`}},
-				})
-				s.Stop(t)
-			}
+			forEachRelease(t, "standalone", func(t *testing.T, files release) {
+				dir := extract(t, files, name)
+				for range 2 { // the second start reads what this version has written
+					s := servertest.New(t, servertest.WithDataDir(dir), withLogin)
+					checkEphemeral(t, s.URL())
+					checkDurable(t, s.URL(), files)
+					checkAnswers(t, s.URL(), []answer{
+						{"the history", "/rollcall/v1/history?service=carts&kind=removed", []string{`"ip":"127.13.9.11"`}},
+					})
+					s.Stop(t)
+				}
+			})
 		})
 	}
 }
 
-func TestReleasedBackupRestores(t *testing.T) {
-	t.Parallel()
-	files, dir := archive(t, "standalone"), t.TempDir()
+func TestReleasedBackupRestores(t *testing.T) { forEachRelease(t, "standalone", restoreBackup) }
+
+func restoreBackup(t *testing.T, files release) {
+	dir := t.TempDir()
 	backup, err := fs.ReadFile(files, "backup")
 	if err != nil {
 		t.Fatal(err)
@@ -72,10 +73,10 @@ func TestReleasedBackupRestores(t *testing.T) {
 }
 
 // TestReleasedMembersOpen starts two of three members at new addresses, and lets an empty server
-// join them. One was killed and has a snapshot and a journal; the other has only its log.
-func TestReleasedMembersOpen(t *testing.T) {
-	t.Parallel()
-	files := archive(t, "cluster")
+// join them. One was killed, and the other was stopped.
+func TestReleasedMembersOpen(t *testing.T) { forEachRelease(t, "cluster", openMembers) }
+
+func openMembers(t *testing.T, files release) {
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("the secret of the released cluster"), 0o600); err != nil {
 		t.Fatal(err)
@@ -119,10 +120,27 @@ func TestReleasedMembersOpen(t *testing.T) {
 	}
 }
 
-// archive returns a folder of the archive.
-func archive(t *testing.T, folder string) fs.FS {
+// release is a folder in the archive of a released version.
+type release struct {
+	fs.FS
+	format int
+}
+
+// forEachRelease runs a test with a folder of each archive, in parallel.
+func forEachRelease(t *testing.T, folder string, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, format := range []int{1, 2} {
+		t.Run("format "+strconv.Itoa(format), func(t *testing.T) {
+			t.Parallel()
+			test(t, release{archive(t, format, folder), format})
+		})
+	}
+}
+
+// archive returns a folder of the archive for a data format.
+func archive(t *testing.T, format int, folder string) fs.FS {
 	t.Helper()
-	r, err := zip.OpenReader("testdata/released-1-accounts.zip")
+	r, err := zip.OpenReader("testdata/released-" + strconv.Itoa(format) + "-accounts.zip")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +217,7 @@ func checkAnswers(t *testing.T, base string, answers []answer) {
 		got := get(t, base+a.path+separator+admin)
 		for _, want := range a.want {
 			if !strings.Contains(got, want) {
-				t.Errorf("%s: no %s in %s", a.what, want, got)
+				t.Errorf("%s: no %.200s in %.2000s", a.what, want, got)
 			}
 		}
 	}
@@ -216,9 +234,30 @@ func checkEphemeral(t *testing.T, base string) {
 	})
 }
 
-// checkDurable checks the durable data, and that each credential has the rights that it had.
-func checkDurable(t *testing.T, base string, files fs.FS) {
+// checkConfigurations checks contents, attributes, versions and gray releases. Old versions of
+// deleted keys are left out, because they expire.
+func checkConfigurations(t *testing.T, base string) {
 	t.Helper()
+	const (
+		read   = "/nacos/v1/cs/configs?"
+		orders = "tenant=staging&group=shop&dataId=orders.yaml"
+	)
+	checkAnswers(t, base, []answer{
+		{"a configuration after a rollback", read + "show=all&" + orders, []string{`"content":"pool: 10\n"`, `"appName":"shop"`, `"desc":"订单"`, `"configTags":"a,b"`}},
+		{"a gray release for addresses", read + "beta=true&" + orders, []string{`"content":"pool: 30\n"`, `"betaIps":"127.13.9.30"`}},
+		{"an old version", "/rollcall/v1/config?namespace=staging&group=shop&dataId=orders.yaml&version=2", []string{`pool: 20`, `second`}},
+		{"an encrypted configuration", read + "show=all&group=G&dataId=cipher-aes-db", []string{`"content":"c2VjcmV0"`, `"encryptedDataKey":"a2V5"`}},
+		{"a configuration from git with a gray release", "/rollcall/v1/config?group=G&dataId=a.properties", []string{`a=1`, `"source":"repo"`, `"percent":25`}},
+		{"a configuration that was stored in parts", read + "group=DEFAULT_GROUP&dataId=large.txt", []string{strings.Repeat("key = value\n", 100_000)}},
+	})
+}
+
+// checkDurable checks the durable data, and that each credential has the rights that it had.
+func checkDurable(t *testing.T, base string, files release) {
+	t.Helper()
+	if files.format >= 2 {
+		checkConfigurations(t, base)
+	}
 	const (
 		list   = "/nacos/v1/ns/instance/list?serviceName="
 		orders = list + "shop@@orders"

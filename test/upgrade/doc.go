@@ -15,5 +15,6 @@
 //
 // testdata/released-N-accounts.zip has what the released program wrote with authentication on: the
 // directories of a standalone server and of members of a cluster, each stopped and killed, a backup,
-// and the tokens and keys that belong to them. The members' history is left out.
+// and the tokens and keys that belong to them. The members' history is left out. From format 2 on, the
+// data includes configurations.
 package upgrade
