@@ -81,6 +81,12 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"tls.only=true":           "needs tls.enabled",
 		"settings.listen=:80":     "settings.listen",
 		"settings.tls.mode=only":  "settings.tls.mode",
+
+		"settings.tls.client-ca=ca.pem":                   "needs tls.enabled",
+		"service.type=NodePort":                           "such as 30848",
+		"service.type=NodePort,service.nodePort=32000":    "33000",
+		"service.externalTrafficPolicy=Local":             "service.type",
+		"service.loadBalancerSourceRanges={192.0.2.0/24}": "service.type",
 	} {
 		if out, err := helm(t, "template", chart, "--set", values); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: got %v, %.300s; want an error about %s", values, err, out, want)

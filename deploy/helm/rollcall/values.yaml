@@ -32,7 +32,10 @@ service:
   type: ClusterIP
   # SDKs of 2.x and 3.x add 1000 to the port for gRPC, so the Service has both.
   port: 8848
-  nodePort: 0 # for the types NodePort and LoadBalancer; 0 lets Kubernetes choose
+  # The type NodePort needs one from 30000 to 31767. With LoadBalancer, 0 lets Kubernetes choose.
+  nodePort: 0
+  externalTrafficPolicy: '' # Local keeps the addresses of clients
+  loadBalancerSourceRanges: [] # networks that may use the load balancer
   annotations: {}
 
 # For the console and the HTTP APIs. SDKs that use gRPC need the Service.

@@ -35,10 +35,21 @@ labels:
 {{ .Release.Namespace }}/{{ include "rollcall.name" . }}
 {{- end }}
 
+{{/* "true" if clients need a certificate. Probes have none, so they then use a port of their own. */}}
+{{- define "rollcall.clientCertificates" -}}
+{{- $settings := .Values.settings | default dict -}}
+{{- if or (get (get $settings "tls" | default dict) "client-ca") (get $settings "tls.client-ca") }}true{{ end -}}
+{{- end }}
+
+{{/* "true" if the ports for clients refuse clear text. */}}
+{{- define "rollcall.tlsOnly" -}}
+{{- if or .Values.tls.only (include "rollcall.clientCertificates" .) }}true{{ end -}}
+{{- end }}
+
 {{/* The settings file of the server. */}}
 {{- define "rollcall.settings" -}}
 {{- $settings := deepCopy (.Values.settings | default dict) -}}
-{{- range list "listen" "grpc-listen" "advertise" "data-dir" "admin-password-file" "cluster-listen" "cluster-advertise" "cluster-secret-file" "join" "bootstrap-expect" -}}
+{{- range list "listen" "grpc-listen" "status-listen" "advertise" "data-dir" "admin-password-file" "cluster-listen" "cluster-advertise" "cluster-secret-file" "join" "bootstrap-expect" -}}
   {{- if hasKey $settings . }}{{ fail (printf "settings.%s: the chart sets it; remove it" .) }}{{ end -}}
 {{- end -}}
 {{- $tls := get $settings "tls" | default dict -}}
@@ -46,11 +57,12 @@ labels:
   {{- if or (hasKey $tls .) (hasKey $settings (printf "tls.%s" .)) }}{{ fail (printf "settings.tls.%s: use the values tls.enabled, tls.secretName and tls.only" .) }}{{ end -}}
 {{- end -}}
 {{- if and .Values.tls.only (not .Values.tls.enabled) }}{{ fail "tls.only: it needs tls.enabled" }}{{ end -}}
-{{- if and .Values.tls.only (or (hasKey $tls "client-ca") (hasKey $settings "tls.client-ca")) -}}
-  {{- fail "tls.only: with settings.tls.client-ca, the probes of Kubernetes would fail, because they have no certificate" -}}
+{{- if include "rollcall.clientCertificates" . -}}
+  {{- if not .Values.tls.enabled }}{{ fail "settings.tls.client-ca: it needs tls.enabled" }}{{ end -}}
+  {{- $_ := set $settings "status-listen" ":8847" -}}
 {{- end -}}
 {{- if .Values.tls.enabled -}}
-  {{- $files := dict "cert" "/etc/rollcall/tls/tls.crt" "key" "/etc/rollcall/tls/tls.key" "mode" (ternary "only" "both" (eq .Values.tls.only true)) -}}
+  {{- $files := dict "cert" "/etc/rollcall/tls/tls.crt" "key" "/etc/rollcall/tls/tls.key" "mode" (ternary "both" "only" (empty (include "rollcall.tlsOnly" .))) -}}
   {{- $_ := set $settings "tls" (merge $files $tls) -}}
 {{- end -}}
 {{- if kindIs "bool" $settings.auth }}{{/* Helm reads on and off as booleans. */}}

@@ -5,8 +5,9 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   {{- include "rollcall.metadata" (list . nil) | nindent 2 }}
-  {{- $defaults := dict }}
-  {{- if .Values.tls.only }}{{ $defaults = dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS" }}{{ end }}
+  {{- /* ingress-nginx allows only 1 MB by default. Rollcall has its own limits for each route. */}}
+  {{- $defaults := dict "nginx.ingress.kubernetes.io/proxy-body-size" "0" "nginx.ingress.kubernetes.io/proxy-request-buffering" "off" }}
+  {{- if include "rollcall.tlsOnly" . }}{{ $_ := set $defaults "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS" }}{{ end }}
   {{- with merge (deepCopy ($ingress.annotations | default dict)) $defaults }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

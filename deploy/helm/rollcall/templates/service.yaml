@@ -1,5 +1,14 @@
 {{- $service := .Values.service -}}
 {{- if and $service.nodePort (eq $service.type "ClusterIP") }}{{ fail "service.nodePort: it needs the service.type NodePort or LoadBalancer" }}{{ end -}}
+{{- /* An existing release may serve only HTTP clients, so upgrades are not refused. */ -}}
+{{- if and .Release.IsInstall (eq $service.type "NodePort") (not $service.nodePort) -}}
+  {{- fail "service.nodePort: choose one, such as 30848; SDKs expect gRPC at that port plus 1000, and Kubernetes would choose two unrelated ports" -}}
+{{- end -}}
+{{- if and .Release.IsInstall (gt (int $service.nodePort) 31767) (le (int $service.nodePort) 32767) -}}
+  {{- fail (printf "service.nodePort: gRPC needs %d as well, but node ports usually end at 32767; choose one from 30000 to 31767" (add $service.nodePort 1000)) -}}
+{{- end -}}
+{{- if and $service.externalTrafficPolicy (eq $service.type "ClusterIP") }}{{ fail "service.externalTrafficPolicy: it needs the service.type NodePort or LoadBalancer" }}{{ end -}}
+{{- if and $service.loadBalancerSourceRanges (ne $service.type "LoadBalancer") }}{{ fail "service.loadBalancerSourceRanges: it needs the service.type LoadBalancer" }}{{ end -}}
 # What clients connect to. SDKs of 2.x and 3.x add 1000 to the port for gRPC.
 apiVersion: v1
 kind: Service
@@ -10,6 +19,12 @@ metadata:
   {{- end }}
 spec:
   type: {{ $service.type }}
+  {{- with $service.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
+  {{- with $service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: { {{- include "rollcall.selector" . -}} }
   ports:
     - {name: http, port: {{ int $service.port }}, targetPort: http{{ with $service.nodePort }}, nodePort: {{ int . }}{{ end }}}

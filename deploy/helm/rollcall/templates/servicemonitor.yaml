@@ -1,4 +1,5 @@
 {{- if .Values.serviceMonitor.enabled }}
+{{- $statusPort := include "rollcall.clientCertificates" . }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -6,14 +7,18 @@ metadata:
 spec:
   selector: {matchLabels: { {{- include "rollcall.selector" . -}} }}
   endpoints:
-    - port: http
+    - {{ if $statusPort }}targetPort: status{{ else }}port: http{{ end }}
       path: /metrics
       {{- with .Values.serviceMonitor.interval }}
       interval: {{ . }}
       {{- end }}
       relabelings:
+        {{- if $statusPort }}
+        # The Service of the members has the same pods.
+        - {action: keep, sourceLabels: [__meta_kubernetes_service_name], regex: {{ include "rollcall.name" . | quote }}}
+        {{- end }}
         - {action: replace, targetLabel: job, replacement: {{ include "rollcall.job" . | quote }}}
-      {{- if .Values.tls.only }}
+      {{- if and .Values.tls.only (not $statusPort) }}
       scheme: https
       tlsConfig:
         {{- with .Values.serviceMonitor.tlsConfig }}

@@ -1,6 +1,8 @@
 {{- $name := include "rollcall.name" . -}}
 {{- $cluster := gt (int .Values.replicas) 1 -}}
-{{- $scheme := ternary ", scheme: HTTPS" "" (eq .Values.tls.only true) -}}
+{{- $statusPort := include "rollcall.clientCertificates" . -}}
+{{- $probePort := ternary "http, scheme: HTTPS" "http" (eq .Values.tls.only true) -}}
+{{- if $statusPort }}{{ $probePort = "status" }}{{ end -}}
 {{- $service := ternary (printf "%s-members" $name) $name $cluster -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
   {{- if and $cluster (ne .spec.serviceName $service) -}}
@@ -84,6 +86,9 @@ spec:
           ports:
             - {name: http, containerPort: 8848}
             - {name: grpc, containerPort: 9848}
+            {{- if $statusPort }}
+            - {name: status, containerPort: 8847}
+            {{- end }}
             {{- if $cluster }}
             - {name: members, containerPort: 7848}
             {{- end }}
@@ -91,19 +96,19 @@ spec:
           startupProbe:
             {{- if $cluster }}
             # With strict, a member that finds no leader has not started, so a faulty rollout stops at it.
-            httpGet: {path: '/readyz?strict', port: http{{ $scheme }}}
+            httpGet: {path: '/readyz?strict', port: {{ $probePort }}}
             {{- else }}
-            httpGet: {path: /livez, port: http{{ $scheme }}}
+            httpGet: {path: /livez, port: {{ $probePort }}}
             {{- end }}
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: {path: /livez, port: http{{ $scheme }}}
+            httpGet: {path: /livez, port: {{ $probePort }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http{{ $scheme }}}
+            httpGet: {path: /readyz, port: {{ $probePort }}}
             periodSeconds: 5
             timeoutSeconds: 5
           {{- with .Values.resources }}

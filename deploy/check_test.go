@@ -1,0 +1,121 @@
+package deploy_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/internal/cli"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
+)
+
+// pod has what the chart gives to the server.
+type pod struct {
+	settings string
+	args     []string
+	probes   string // the name of the port that the readiness probe asks
+}
+
+// render returns the pod for some arguments of `helm template`.
+func render(t *testing.T, values ...string) (p pod) {
+	t.Helper()
+	out, err := helm(t, append([]string{"template", "rollcall", chart}, values...)...)
+	if err != nil {
+		t.Fatal(err, out)
+	}
+	type container struct {
+		Args  []string
+		Probe struct {
+			Get struct{ Port string } `yaml:"httpGet"`
+		} `yaml:"readinessProbe"`
+	}
+	objects := yaml.NewDecoder(strings.NewReader(out))
+	for {
+		var object struct {
+			Kind string
+			Data map[string]string
+			Spec struct {
+				Template struct {
+					Spec struct{ Containers []container }
+				}
+			}
+		}
+		err := objects.Decode(&object)
+		if errors.Is(err, io.EOF) {
+			return p
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		switch object.Kind {
+		case "ConfigMap":
+			p.settings = object.Data["rollcall.yaml"]
+		case "StatefulSet":
+			server := object.Spec.Template.Spec.Containers[0]
+			p.args = server.Args
+			p.probes = server.Probe.Get.Port
+		}
+	}
+}
+
+// check runs `serve --check` with the pod's settings. A temporary folder stands for its mounts.
+func (p pod) check(t *testing.T) {
+	t.Helper()
+	root := t.TempDir()
+	local := strings.NewReplacer("/etc/rollcall", root, "/var/lib/rollcall", root, "$(POD_NAME)", "rollcall-0", "$(POD_NAMESPACE)", "default")
+	authority := certstest.NewAuthority(t)
+	pair := authority.Issue(t, 1, time.Now().AddDate(1, 0, 0))
+	for name, content := range map[string][]byte{
+		"config/rollcall.yaml":    []byte(local.Replace(p.settings)),
+		"secrets/admin-password":  []byte("a password for the test"),
+		"secrets/cluster-secret":  bytes.Repeat([]byte("a secret "), 8),
+		"tls/tls.crt":             pair.Cert,
+		"tls/tls.key":             pair.Key,
+		"mounts/client-ca/ca.crt": authority.PEM(),
+	} {
+		path := filepath.Join(root, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		certstest.WriteFile(t, path, content)
+	}
+	var args []string
+	for _, arg := range p.args {
+		args = append(args, local.Replace(arg))
+	}
+	var stderr bytes.Buffer
+	if code := cli.Run(t.Context(), cli.Process{Args: append(args, "--check"), Stdout: io.Discard, Stderr: &stderr}); code != 0 {
+		t.Errorf("exit code %d: %s\nThe settings are:\n%s", code, &stderr, p.settings)
+	}
+}
+
+func TestServerAcceptsWhatTheChartRenders(t *testing.T) {
+	const clientCA = "tls.enabled=true,mountSecrets={client-ca},settings.tls.client-ca=/etc/rollcall/mounts/client-ca/ca.crt"
+	for name, test := range map[string]struct {
+		values []string
+		probes string
+	}{
+		"defaults":                      {nil, "http"},
+		"one server":                    {[]string{"--set", "replicas=1"}, "http"},
+		"every feature":                 {[]string{"--values", "testdata/unusual.yaml"}, "http"},
+		"TLS beside clear text":         {[]string{"--set", "tls.enabled=true"}, "http"},
+		"client certificates":           {[]string{"--set", clientCA + ",serviceMonitor.enabled=true"}, "status"},
+		"client certificates, TLS only": {[]string{"--set", clientCA + ",tls.only=true,replicas=1"}, "status"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := render(t, test.values...)
+			p.check(t)
+			if p.probes != test.probes {
+				t.Errorf("the probes ask the port %q, want %q", p.probes, test.probes)
+			}
+		})
+	}
+}
