@@ -25,6 +25,7 @@ func (offline) Local() netip.AddrPort          { return netip.MustParseAddrPort(
 func (offline) Certificate() *x509.Certificate { return nil }
 func (offline) Close(grpcconn.Status)          {}
 func (offline) Wake()                          {}
+func (offline) WakeBulk()                      {}
 func (offline) End(grpcconn.Status)            {}
 
 // BenchmarkAuthentication measures look-ups and heartbeats without authentication, with the

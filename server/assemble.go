@@ -138,6 +138,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 
 	// gRPC comes before the workers, which ask it about its clients.
 	c.rate, c.encoder, c.feed = admission.NewRate(cfg.ClientRate), naming.NewEncoder(cfg.CacheBytes), &inspect.Feed{}
+	c.encoder.HasSubscribers = c.store.HasSubscribers
 	c.grpc = s.newGRPC(c)
 	c.conns = h2.New(cfg.GRPCConn, c.grpc, s.log)
 	c.conns.UseBudget(c.budget)

@@ -36,7 +36,7 @@ type Config struct {
 	Advertise  string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir    string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
 	Restore    string `config:"restore" value:"file" help:"Backup that a server with a new data directory loads before it listens, so that no client finds it empty. Later starts ignore it."`
-	CacheBytes int    `config:"cache" unit:"bytes" help:"Maximum memory for encoded lists of instances, which look-ups and pushes share."`
+	CacheBytes int    `config:"cache" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
 	ClientRate int `config:"limits.requests-per-client" help:"Maximum number of requests per second from one client address, with bursts of up to one second's worth; 0 means no limit. Further requests get status 429, over gRPC code 503. Health checks, metrics and logins are not limited." reload:"true"`

@@ -30,7 +30,7 @@ import (
 func (s *Server) newGRPC(c *components) *grpcapi.API {
 	deps := grpcapi.Deps{
 		Core: c.core, Configs: c.configs, Encoder: c.encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
-		History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
+		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
 		Limit: c.rate.Refusal, Authorize: c.users.required, Log: s.log,
 	}
 	if c.log.IsClustered() {

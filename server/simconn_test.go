@@ -46,6 +46,8 @@ func (c *simConn) Close(grpcconn.Status) {
 	c.Wake()
 }
 
+func (c *simConn) WakeBulk() { c.Wake() }
+
 func (c *simConn) Wake() {
 	select {
 	case c.woken <- struct{}{}:

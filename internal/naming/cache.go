@@ -8,17 +8,28 @@ import (
 	"unsafe"
 	"weak"
 
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Encoder caches encoded forms of views, so that queries and pushes of all protocols
-// encode each form once. A form is kept from its second request on, or at once if it is
-// large: services that are read once after each change then use no memory. The cache is
-// limited in bytes and evicts forms that were not requested lately. Forms that are too
-// large for it are shared as long as a caller holds them. It is safe for concurrent use.
+// encode each form once. It is safe for concurrent use.
+//
+// The first few forms of a service with subscribers are pinned: they stay as long as the view.
+// Their memory is therefore proportional to that of the services, whatever their number.
+//
+// Any other form is kept from its second request on, or at once if it is large: services that
+// are read once after each change then use no memory. These forms are limited in bytes, and those
+// that were not requested lately are evicted. Forms that are too large for the limit are shared
+// as long as a caller holds them.
 type Encoder struct {
+	// HasSubscribers reports whether a service has subscribers. It must be set before the encoder
+	// is used; if it is nil, no form is pinned.
+	HasSubscribers func(registry.ServiceKey) bool
+
 	budget  int
-	scratch sync.Pool // of *[]byte: where forms are built
+	pinned  atomic.Int64 // bytes of pinned forms that the garbage collector has not freed
+	scratch sync.Pool    // of *[]byte: where forms are built
 
 	mu      sync.Mutex
 	kept    []*wireForm // in the order of the clock hand
@@ -36,9 +47,10 @@ type formID struct {
 // pendingForm is a form that one caller is building. Others wait for done; bytes is nil
 // then if building failed.
 type pendingForm struct {
-	done     sync.WaitGroup
-	repeated bool // it was requested before
-	bytes    []byte
+	done       sync.WaitGroup
+	repeated   bool // it was requested before
+	subscribed bool // its service has subscribers
+	bytes      []byte
 }
 
 // largeForm refers to the bytes of a form without keeping them in memory.
@@ -72,6 +84,13 @@ const DefaultEncoderBudget = 4 << 20
 // filters cannot make look-ups slow.
 const formsPerView = 16
 
+// A form is pinned only if its view has fewer than maxPinnedForms forms, and if it has at most
+// maxPinnedBytes, which is more than most SDKs accept.
+const (
+	maxPinnedForms = 4
+	maxPinnedBytes = 16 << 20
+)
+
 // formOverhead is the memory that a cached form uses in addition to its bytes.
 const formOverhead = 160
 
@@ -79,7 +98,7 @@ const formOverhead = 160
 // shared when it is too large for the cache. Smaller forms are quickly built again.
 const largeBytes = 64 << 10
 
-// NewEncoder returns an encoder that keeps at most budget bytes.
+// NewEncoder returns an encoder that keeps at most budget bytes, besides pinned forms.
 func NewEncoder(budget int) *Encoder {
 	return &Encoder{budget: budget, pending: map[formID]*pendingForm{}, large: map[formID]largeForm{}}
 }
@@ -105,6 +124,16 @@ func (e *Encoder) Encode(view *registry.View, key string, build func([]byte) []b
 			return p.bytes
 		}
 	}
+}
+
+// Compress returns the compressed form of text, which must be the same for all calls with this view
+// and key. It is cached like the forms of [Encoder.Encode].
+func (e *Encoder) Compress(view *registry.View, key string, text []byte) gzippart.Part {
+	const prefix = "gzip of "
+	if part := keptForm(view, prefix+key); part != nil { // does not allocate the key
+		return part
+	}
+	return e.Encode(view, prefix+key, func(b []byte) []byte { return gzippart.Append(b, text) })
 }
 
 func keptForm(view *registry.View, key string) []byte {
@@ -142,6 +171,7 @@ func (e *Encoder) claim(id formID) (bytes []byte, p *pendingForm, mustBuild bool
 
 func (e *Encoder) build(id formID, p *pendingForm, build func([]byte) []byte) []byte {
 	defer e.finish(id, p)
+	p.subscribed = e.HasSubscribers != nil && e.HasSubscribers(id.view.Key)
 	buf, _ := e.scratch.Get().(*[]byte)
 	if buf == nil {
 		buf = new([]byte)
@@ -165,13 +195,25 @@ func (e *Encoder) finish(id formID, p *pendingForm) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.pending, id)
-	if p.bytes != nil && (p.repeated || len(p.bytes) >= largeBytes) {
+	switch {
+	case p.bytes == nil:
+	case p.subscribed && id.view.Encodings.Len() < maxPinnedForms && len(p.bytes) <= maxPinnedBytes:
+		e.pin(&wireForm{view: id.view, key: id.key, bytes: p.bytes})
+	case p.repeated || len(p.bytes) >= largeBytes:
 		e.keep(&wireForm{view: id.view, key: id.key, bytes: p.bytes})
 	}
 	p.done.Done()
 }
 
 func (f *wireForm) size() int { return len(f.bytes) + len(f.key) + formOverhead }
+
+// pin adds a form to its view for good.
+func (e *Encoder) pin(f *wireForm) {
+	f.view.Encodings.Add(f.key, f)
+	size := int64(f.size())
+	e.pinned.Add(size)
+	runtime.AddCleanup(f, func(size int64) { e.pinned.Add(-size) }, size)
+}
 
 // keep adds a form to the cache. Each addition also moves the clock hand by one, so that
 // forms of outdated views are evicted although there is room. The caller holds e.mu.
@@ -223,9 +265,9 @@ func (e *Encoder) advanceHand(full bool) {
 	e.used -= f.size()
 }
 
-// Used returns the size of the cache in bytes.
+// Used returns the size of the cache in bytes, including pinned forms.
 func (e *Encoder) Used() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.used
+	return e.used + int(e.pinned.Load())
 }

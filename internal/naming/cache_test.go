@@ -94,6 +94,32 @@ func TestFormsOfOldViewsGo(t *testing.T) {
 	}
 }
 
+// The forms of a service with subscribers are built once, even without a budget. Their number is
+// limited, and they end with their view.
+func TestFormsOfSubscribedServicesStay(t *testing.T) {
+	e, view := NewEncoder(0), &registry.View{}
+	e.HasSubscribers = func(registry.ServiceKey) bool { return true }
+	builds := make([]int, maxPinnedForms+1)
+	for range 3 {
+		for form := range builds {
+			e.Encode(view, fmt.Sprint(form), func(b []byte) []byte {
+				builds[form]++
+				return append(b, "hosts"...)
+			})
+		}
+	}
+	if got := fmt.Sprint(builds); got != "[1 1 1 1 3]" || e.Used() == 0 {
+		t.Errorf("the forms were built %s times and use %d bytes, want [1 1 1 1 3] and more than 0", got, e.Used())
+	}
+	runtime.KeepAlive(view)
+	for deadline := time.Now().Add(time.Minute); e.Used() != 0; <-time.After(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the forms of an unused view were not released")
+		}
+		runtime.GC()
+	}
+}
+
 // A form that is too large for the cache is shared while it is in use, and then released.
 func TestLargeFormIsSharedWhileInUse(t *testing.T) {
 	e, view := NewEncoder(1<<20), &registry.View{}

@@ -80,7 +80,7 @@ func (x *call) dispatch() (kind string) {
 	if err != nil {
 		x.fault(err)
 	}
-	if n, most := messageLen(x.answer), x.who.maxMessage(); n > most && !x.route.anySize {
+	if n, most := x.answer.Len(), x.who.maxMessage(); n > most && !x.route.anySize {
 		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError,
 			fmt.Sprintf("the answer has %d bytes, and this client takes no more than %d", n, most))
 	}
@@ -100,9 +100,6 @@ func (x *call) refuseUnregistered() {
 	x.fail(grpcv2.ResultFailure, code, "Connection is unregistered.")
 }
 
-// messageLen returns the approximate length of a message on the wire.
-func messageLen(m *grpcconn.Message) int { return len(m.Buf) + len(m.Tail) }
-
 // find returns the route of the call, nil if the type is not served. Fuzzy watches are served
 // only for clients with abilities of 3.x; for others the server behaves like 2.x.
 func (x *call) find() *route {
@@ -115,16 +112,18 @@ func (x *call) find() *route {
 // fail answers with an ErrorResponse and drops what was written before.
 func (x *call) fail(result, code int32, message string) {
 	x.code = code
-	x.answer.Type, x.answer.Tail = grpcv2.ErrorResponse, nil
-	x.answer.Buf = grpcv2.AppendFailure(x.answer.Buf[:grpcconn.Headroom], &grpcv2.Failure{Result: result, Code: code, Message: message})
+	x.answer.Clear()
+	x.answer.Type = grpcv2.ErrorResponse
+	x.answer.Buf = grpcv2.AppendFailure(x.answer.Buf, &grpcv2.Failure{Result: result, Code: code, Message: message})
 }
 
 // refuse answers with a failure that has the response type of the request.
 func (x *call) refuse(code int32, message string) {
 	x.code = code
-	x.answer.Type, x.answer.Tail = x.route.response, nil
+	x.answer.Clear()
+	x.answer.Type = x.route.response
 	f := grpcv2.Failure{Result: grpcv2.ResultFailure, Code: code, Message: message}
-	x.answer.Buf = x.route.refuse(x.answer.Buf[:grpcconn.Headroom], &f)
+	x.answer.Buf = x.route.refuse(x.answer.Buf, &f)
 }
 
 // succeed answers with success and nothing else.

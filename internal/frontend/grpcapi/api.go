@@ -29,8 +29,11 @@ type Deps struct {
 	Configs *configs.Store
 	// Later pushes the state of a service to one subscriber after a delay. It is
 	// push.Pusher.Schedule.
-	Later    func(sub *registry.Subscriber, delay time.Duration, changed command.Instant)
-	Observer Observer
+	Later func(sub *registry.Subscriber, delay time.Duration, changed command.Instant)
+	// MaxPushDelay limits how long a busy server delays the push of a change in order to send it
+	// together with others. With 0 it never does.
+	MaxPushDelay time.Duration
+	Observer     Observer
 	// History, if set, receives the end of each push.
 	History registry.Sink
 	// Servers returns where clients reach the members of the cluster, as host:port; nil on a
@@ -81,7 +84,8 @@ type API struct {
 	configs  *configs.Store
 	later    func(*registry.Subscriber, time.Duration, command.Instant)
 	observer Observer
-	history  registry.Sink
+	results  *pushResults
+	pace     pushPace
 	ready    func() error
 	servers  func() []string // nil on a standalone server
 	log      *slog.Logger
@@ -96,7 +100,6 @@ type API struct {
 	calls         sync.Pool // *call; zero while nobody uses it
 	// Pushes allocate nothing: a garbage collection would delay thousands of them.
 	deliveries sync.Pool // *delivery
-	events     sync.Pool // *registry.Event
 
 	reconnectTime time.Duration
 
@@ -111,17 +114,14 @@ type API struct {
 func New(cfg Config, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
-		history: p.History, ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
+		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay},
+		ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }
-	a.events.New = func() any { return new(registry.Event) }
 	a.fuzzies.init(a.serviceFuzzyModule())
 	a.configFuzzies.init(a.configFuzzyModule())
-	if a.history == nil {
-		a.history = naming.Sinks{}
-	}
 	if a.ready == nil {
 		a.ready = func() error { return nil }
 	}
@@ -186,6 +186,7 @@ func (a *API) Run(ctx context.Context) error {
 	others.Go(func() { a.fuzzies.run(ctx) })
 	others.Go(func() { a.watchConfigs(ctx) })
 	others.Go(func() { a.shedClients(ctx) })
+	others.Go(func() { a.results.run(ctx) })
 	defer others.Wait()
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()

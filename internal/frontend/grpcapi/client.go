@@ -219,10 +219,15 @@ func (c *client) unsent() int {
 
 // queued tells the transport that a message has been queued. The caller holds c.mu.
 func (c *client) queued() {
-	if c.unsent() == 1 {
-		c.taken = c.api.core.Now().Lease
-	}
+	c.noteWaiting(c.api.core.Now())
 	c.wake()
+}
+
+// noteWaiting records when messages began to wait, after one has been queued. The caller holds c.mu.
+func (c *client) noteWaiting(now command.Instant) {
+	if c.unsent() == 1 {
+		c.taken = now.Lease
+	}
 }
 
 // wake has the transport ask for messages on the client's main stream. The caller

@@ -9,7 +9,8 @@
 //
 // Messages to a client are kept as state, not in a queue: when the client has read a message,
 // the transport asks for the next one, and a push carries the newest state of its service. So
-// a slow client delays nobody and needs little memory.
+// a slow client delays nobody and needs little memory. A busy server sends the pushes of each
+// client in batches; see pushPace.
 //
 // Locks are taken in this order: fuzzies.mu, fuzzy.mu, serviceWatches.changing, client.mu,
 // sharedConn.mu, API.mu, then those of the registry or of the configurations. The registry calls [API.Emit] while it

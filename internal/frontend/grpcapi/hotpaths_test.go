@@ -32,6 +32,7 @@ func (unobserved) PushEnded(string, time.Duration)     {}
 type asleep struct{}
 
 func (asleep) Wake()               {}
+func (asleep) WakeBulk()           {}
 func (asleep) End(grpcconn.Status) {}
 
 // idler is a transport connection that does nothing by itself.
@@ -189,7 +190,7 @@ func hotPaths() []hotPath {
 				return encoded("NotifySubscriberResponse", fmt.Sprintf(`{"resultCode":200,"errorCode":0,"success":true,"requestId":"%d"}`, first+uint64(run)+1))
 			})
 			return func(run int) {
-				c.api.Push(view, orders, subs, c.api.core.Now())
+				c.api.Push(view, orders, subs, c.api.core.Now(), false)
 				c.take()
 				c.say(acks[run])
 			}

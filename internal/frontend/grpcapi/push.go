@@ -6,46 +6,54 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
-// pushCost is roughly the processor time of one push and its acknowledgement. The merge
-// window of a service with many subscribers grows with it.
-const pushCost = 10 * time.Microsecond
-
-// Push implements push.Sender. It queues a push for each subscriber, which is sent as
-// soon as the client reads its stream.
-func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) time.Duration {
+// Push implements push.Sender. It queues a push for each subscriber, which is sent with the
+// client's next batch.
+func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
+	n := notification{view: view, key: key, changed: changed, removal: removal, now: a.core.Now()}
 	for _, sub := range subs {
 		if c := a.client(sub.Client); c != nil {
-			c.notify(view, key, changed)
+			c.notify(&n)
 		}
 	}
-	return time.Duration(len(subs)) * pushCost
+	return time.Duration(len(subs)) * pushCost(hosts.Size(view))
+}
+
+// notification has the arguments of [API.Push], and the time of the call.
+type notification struct {
+	view         *registry.View
+	key          registry.ServiceKey
+	changed, now command.Instant
+	removal      bool
 }
 
 // notify queues a push of a service. If one is queued already, that one will carry the
 // newer state.
-func (c *client) notify(view *registry.View, key registry.ServiceKey, changed command.Instant) {
+func (c *client) notify(n *notification) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.services.watches[key]
+	w := c.services.watches[n.key]
 	if w == nil || w.sub == nil || w.suspended {
 		return
 	}
-	w.view = view
+	w.view = n.view
 	if w.changed.Wall == 0 {
-		w.changed = changed
+		w.changed = n.changed
 	}
-	if w.queued {
-		return
+	if n.removal && !w.removal {
+		w.removal = true
+		c.services.unsorted = true
 	}
-	w.queued = true
-	c.services.pushes = append(c.services.pushes, w)
-	if w.held == 0 {
-		c.queued()
+	if !w.queued {
+		w.queued = true
+		c.services.pushes = append(c.services.pushes, w)
+		c.noteWaiting(n.now)
 	}
+	c.schedulePush(w, n.now)
 }
 
 // delivery is one push to one client.
@@ -78,19 +86,50 @@ func (d *delivery) readView() {
 	}
 }
 
-// nextPush removes the first push that may be sent from the queue. The caller holds
-// c.mu.
-func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
-	n := slices.IndexFunc(c.services.pushes, func(w *watch) bool { return w.held == 0 })
+// takePush removes the first push that may be sent from the queue, or returns nil if there is none.
+// Removals come first, because a client that does not know of one sends calls that fail.
+func (s *serviceWatches) takePush() *watch {
+	if s.unsorted {
+		s.unsorted = false
+		slices.SortStableFunc(s.pushes, removalsFirst)
+	}
+	n := slices.IndexFunc(s.pushes, (*watch).sendable)
 	if n < 0 {
+		return nil
+	}
+	w := s.pushes[n]
+	if n == 0 && len(s.pushes) > shortQueue {
+		s.pushes[0] = nil
+		s.pushes = s.pushes[1:]
+	} else {
+		s.pushes = slices.Delete(s.pushes, n, n+1)
+	}
+	return w
+}
+
+// shortQueue is the length up to which a queue of pushes keeps its memory, by moving its elements.
+const shortQueue = 64
+
+func removalsFirst(a, b *watch) int {
+	switch {
+	case a.removal == b.removal:
+		return 0
+	case a.removal:
+		return -1
+	default:
+		return 1
+	}
+}
+
+// nextPush returns the next push of the current batch. The caller holds c.mu.
+func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
+	if !c.services.batch.open {
 		return d, false
 	}
-	w := c.services.pushes[n]
-	if n == 0 && len(c.services.pushes) > 1 {
-		c.services.pushes[0] = nil
-		c.services.pushes = c.services.pushes[1:]
-	} else { // keeps the memory of a queue of one, the usual length
-		c.services.pushes = slices.Delete(c.services.pushes, n, n+1)
+	w := c.services.takePush()
+	if w == nil {
+		c.services.batch.end(now)
+		return d, false
 	}
 	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
 	d.readView()
@@ -102,8 +141,9 @@ func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
 	awaited := c.api.deliveries.Get().(*delivery)
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
-	w.queued, w.view, w.changed = false, nil, command.Instant{}
+	w.clearPush()
 	w.sent, w.sentChange = d.id, d.changed
+	w.sentLarge = hosts.IsLarge(d.view)
 	if len(c.streams) > 1 {
 		c.copyPush(w)
 	}
@@ -119,7 +159,7 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	}
 	m.Type, m.ClientIP = grpcv2.NotifySubscriber, c.local
 	if d.view != nil {
-		m.Tail = a.tail(d.view, d.sub.Clusters, false)
+		a.setTail(m, d.view, hosts.Filter{Clusters: d.sub.Clusters})
 	} else {
 		m.Tail = absent(d.revision)
 	}
@@ -133,11 +173,11 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 		head.Newer = who.newer
 	}
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
-	if who != nil && messageLen(m) > who.maxMessage() {
+	if who != nil && m.Len() > who.maxMessage() {
 		if !d.copied {
-			d.drop(messageLen(m))
+			d.drop(m.Len())
 		}
-		m.Buf, m.Tail = m.Buf[:grpcconn.Headroom], nil
+		m.Clear()
 		return false
 	}
 	if !d.copied {
@@ -226,6 +266,9 @@ func (d *delivery) end() bool {
 		return false
 	}
 	w.sent, w.sentChange = 0, command.Instant{}
+	if w.queued {
+		d.client.schedulePush(w, d.client.api.core.Now())
+	}
 	return true
 }
 
@@ -248,18 +291,9 @@ func (d *delivery) record(kind registry.EventKind, problem string, took time.Dur
 		isNew = d.sub.PushFailed(d.revision, problem)
 	}
 	if isNew {
-		d.client.api.emit(registry.Event{
+		d.client.api.results.add(registry.Event{
 			Kind: kind, At: now, Service: d.sub.Service, Revision: d.revision, Detail: problem,
 			Subscriber: d.sub, Took: took,
 		})
 	}
-}
-
-// emit passes an event to the history without allocating it.
-func (a *API) emit(e registry.Event) {
-	pooled := a.events.Get().(*registry.Event)
-	*pooled = e
-	a.history.Emit(pooled)
-	*pooled = registry.Event{}
-	a.events.Put(pooled)
 }

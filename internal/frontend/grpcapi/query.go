@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
 // text returns bytes as a string without copying them.
@@ -25,13 +26,12 @@ func (x *call) query() error {
 	if err := checkLookup(&q.Service, q.Clusters.Value); err != nil {
 		return err
 	}
-	tail, err := x.client.api.lookup(keyOf(&q.Service), q.Clusters.Value, q.HealthyOnly)
-	if err != nil {
+	if err := x.lookup(keyOf(&q.Service), hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly}); err != nil {
 		return err
 	}
 	// Missing clusters are echoed as an empty text here, but not to subscribers.
 	head := x.head(&q.Service, grpcv2.Optional{Value: q.Clusters.Value, Given: true})
-	x.answer.Type, x.answer.Tail = x.route.response, tail
+	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendQueryHead(x.answer.Buf, &head)
 	return nil
 }
@@ -104,18 +104,19 @@ func pageFault(number, size int32, total int) string {
 	return fmt.Sprintf("fromIndex(%d) > toIndex(%d)", from, to)
 }
 
-// lookup returns the encoded instances of a service as the end of an answer. The bytes are
-// shared.
-func (a *API) lookup(key registry.ServiceKey, clusters string, healthyOnly bool) ([]byte, error) {
+// lookup sets the instances of a service as the end of the answer.
+func (x *call) lookup(key registry.ServiceKey, f hosts.Filter) error {
+	a := x.client.api
 	view, err := a.core.View(key)
 	switch {
 	case err != nil:
-		return nil, err
+		return err
 	case view == nil:
-		return absent(a.core.AbsentRevision()), nil
+		x.answer.Tail = absent(a.core.AbsentRevision())
 	default:
-		return a.tail(view, clusters, healthyOnly), nil
+		a.setTail(x.answer, view, f)
 	}
+	return nil
 }
 
 // absent returns the end of a message about a service that does not exist.
@@ -123,8 +124,12 @@ func absent(revision int64) []byte {
 	return grpcv2.AppendServiceTail(nil, grpcv2.ServiceTail{LastRefTime: revision}, nil)
 }
 
-// tail returns the end of a message about a service. It is encoded once for each view and
-// filter, and the bytes are shared.
-func (a *API) tail(view *registry.View, clusters string, healthyOnly bool) []byte {
-	return hosts.Select(a.encoder, view, hosts.Filter{Clusters: clusters, HealthyOnly: healthyOnly}).Tail
+// setTail sets the end of a message about a service. It is encoded, and perhaps compressed, once
+// for each view and filter.
+func (a *API) setTail(m *grpcconn.Message, view *registry.View, f hosts.Filter) {
+	if m.AcceptsGzip && hosts.IsLarge(view) {
+		m.CompressedTail = hosts.CompressedTail(a.encoder, view, f)
+	} else {
+		m.Tail = hosts.Select(a.encoder, view, f).Tail
+	}
 }

@@ -292,6 +292,8 @@ func (c *connection) open() *stream {
 	return s
 }
 
+func (s *stream) WakeBulk() { s.Wake() }
+
 func (s *stream) Wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -80,7 +80,7 @@ func (s *clientStream) isMain() bool {
 }
 
 // Next implements grpcconn.Frames: first the acknowledgement of a setup, then
-// requests, notices and pushes.
+// requests, notices and pushes. Only pushes are bulk messages.
 func (s *clientStream) Next(m *grpcconn.Message) bool {
 	c := s.client
 	c.mu.Lock()
@@ -113,6 +113,11 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		c.mu.Unlock()
 		c.writeNotice(m, key)
 		return true
+	}
+	if m.NoBulk {
+		c.wakeForPushes() // the main stream may be another than when the batch began
+		c.mu.Unlock()
+		return false
 	}
 	d, found := c.nextPush(now)
 	c.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -17,12 +18,17 @@ type serviceWatches struct {
 	// changing is held while a call changes subscriptions, so that only one does at a time.
 	changing sync.Mutex
 
-	watches map[registry.ServiceKey]*watch
-	pushes  []*watch // watches with a push that has not been sent, each once
+	watches  map[registry.ServiceKey]*watch
+	pushes   []*watch // watches with a push that has not been sent, each once
+	unsorted bool     // a removal may be behind another push
+	batch    pushBatch
 }
 
 // clear drops all watches and their pushes.
-func (s *serviceWatches) clear() { s.watches, s.pushes = nil, nil }
+func (s *serviceWatches) clear() {
+	s.watches, s.pushes = nil, nil
+	s.batch.stopTimer()
+}
 
 // watch is a client's subscription to one service and the state of its pushes. The
 // client's mutex guards it.
@@ -34,12 +40,14 @@ type watch struct {
 	held int
 	// queued: a push waits to be sent. view is the state to send, or an older one;
 	// changed is the time of the first change since the last push, zero if there is none.
-	queued  bool
-	view    *registry.View
-	changed command.Instant
+	// removal is set if one of the changes is a removal.
+	queued, removal bool
+	view            *registry.View
+	changed         command.Instant
 	// sent is the ID of the push that has not been acknowledged, 0 if there is none;
-	// sentChange is the time of its change.
+	// sentChange is the time of its change, and sentLarge is set if its list is large.
 	sent       uint64
+	sentLarge  bool
 	sentChange command.Instant
 	// failures counts the pushes that have failed in a row.
 	failures int
@@ -47,6 +55,18 @@ type watch struct {
 	// subscription is suspended and gets no pushes.
 	caller    auth.Caller
 	suspended bool
+}
+
+// sendable reports whether a queued push may be sent. While a large list has not been acknowledged,
+// the next one waits. So a client that is behind skips the states in between, even if the buffers
+// of its connection have room for hundreds of compressed lists.
+func (w *watch) sendable() bool { return w.held == 0 && (w.sent == 0 || !w.sentLarge) }
+
+// clearPush notes that the queued push has been sent or dropped.
+func (w *watch) clearPush() {
+	w.queued, w.removal = false, false
+	w.view = nil
+	w.changed = command.Instant{}
 }
 
 // maxWatches bounds the subscriptions of one connection. A gateway that subscribes
@@ -81,12 +101,11 @@ func (x *call) subscribe() error {
 		return err
 	}
 	// The state is read after the subscription began, so that no change is missed between.
-	tail, err := x.client.api.lookup(key, q.Clusters.Value, false)
-	if err != nil {
+	if err := x.lookup(key, hosts.Filter{Clusters: q.Clusters.Value}); err != nil {
 		return err
 	}
 	head := x.head(&q.Service, q.Clusters)
-	x.answer.Type, x.answer.Tail = x.route.response, tail
+	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendSubscribeHead(x.answer.Buf, &head)
 	return nil
 }
@@ -196,7 +215,7 @@ func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key regist
 		switch {
 		case w.held > 0:
 		case w.queued:
-			c.queued()
+			c.schedulePush(w, c.api.core.Now())
 		case w.sub == nil && c.services.watches[key] == w:
 			delete(c.services.watches, key)
 		}
@@ -215,7 +234,7 @@ func (c *client) setSubscription(w *watch, sub *registry.Subscriber, caller auth
 func (c *client) dropQueuedPush(w *watch) {
 	if w.queued {
 		c.services.pushes = slices.DeleteFunc(c.services.pushes, func(r *watch) bool { return r == w })
-		w.queued, w.view, w.changed = false, nil, command.Instant{}
+		w.clearPush()
 	}
 }
 

@@ -1,6 +1,8 @@
 package hosts
 
 import (
+	"strings"
+
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -46,6 +48,9 @@ func AppendAll(b []byte, list []*registry.Instance, grouped string) []byte {
 func generator(i *registry.Instance) string {
 	if i.Metadata == "" {
 		return defaultIDGenerator
+	}
+	if !strings.Contains(string(i.Metadata), registry.KeyIDGenerator) { // much faster than Get
+		return ""
 	}
 	name, _ := i.Metadata.Get(registry.KeyIDGenerator)
 	return name

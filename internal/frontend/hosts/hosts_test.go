@@ -1,11 +1,13 @@
 package hosts
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -105,6 +107,9 @@ func TestSelect(t *testing.T) {
 				got := Select(e, view, tt.filter)
 				if want := fmt.Sprintf(`"hosts":%s,"lastRefTime":%d,"reachProtectionThreshold":%t}}`, got.Array, view.Revision, tt.protected); string(got.Tail) != want {
 					t.Errorf("got the tail\n%s\nwant\n%s", got.Tail, want)
+				}
+				if compressed := CompressedTail(e, view, tt.filter); !bytes.Equal(compressed, gzippart.Append(nil, got.Tail)) {
+					t.Error("CompressedTail is not the compressed form of the tail")
 				}
 				if s := summary(string(got.Array)); s != tt.want || got.Protected != tt.protected {
 					t.Errorf("got %q, protected %v; want %q, %v", s, got.Protected, tt.want, tt.protected)

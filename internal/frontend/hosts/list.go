@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -28,6 +29,8 @@ type List struct {
 	// Protected is set if too few instances are healthy, so that all are listed as
 	// healthy.
 	Protected bool
+	// Key identifies Array among the forms of its view.
+	Key string
 }
 
 // Select returns the instances of a service that f selects, by the rules of 2.x. view is nil
@@ -36,19 +39,58 @@ func Select(e *naming.Encoder, view *registry.View, f Filter) List {
 	if view == nil {
 		return List{Array: []byte("[]")}
 	}
-	clusters, some := inView(view, f.Clusters)
-	if !some {
-		return listOf(e.Encode(view, "hosts of nobody", func(b []byte) []byte { return appendTail(b, view, &registry.Selection{}) }))
-	}
-	return listOf(e.Encode(view, key(clusters, f.HealthyOnly), func(b []byte) []byte {
-		sel := registry.Select(view, registry.Query{
-			Clusters: clusters, HealthyOnly: f.HealthyOnly, Policy: registry.PolicyV2,
-		})
-		return appendTail(b, view, &sel)
-	}))
+	chosen := choose(view, f)
+	key := chosen.key(plainKeys)
+	list := listOf(e.Encode(view, key, func(b []byte) []byte { return chosen.appendTail(b, view) }))
+	list.Key = key
+	return list
 }
 
-func appendTail(b []byte, view *registry.View, sel *registry.Selection) []byte {
+// CompressedTail returns the compressed form of the [List.Tail] that [Select] returns. The
+// uncompressed form, which is many times as large, is not cached. view must not be nil.
+func CompressedTail(e *naming.Encoder, view *registry.View, f Filter) gzippart.Part {
+	chosen := choose(view, f)
+	return e.Encode(view, chosen.key(compressedKeys), func(b []byte) []byte {
+		tail := chosen.appendTail(b, view)
+		both := gzippart.Append(tail, tail)
+		return append(both[:0], both[len(tail):]...)
+	})
+}
+
+// largeBytes is the size from which a list is large. Compressing a smaller one would save less than
+// two packets.
+const largeBytes = 4 << 10
+
+// IsLarge reports whether the list of all instances of a view is worth compressing. view may be nil.
+func IsLarge(view *registry.View) bool {
+	return view != nil && (len(view.Instances)*fixedLen >= largeBytes || Size(view) >= largeBytes)
+}
+
+// Size estimates the length of the list of all instances of a view, in bytes. view may be nil.
+func Size(view *registry.View) int {
+	if view == nil {
+		return 0
+	}
+	return tailLen(view.Instances, view.Grouped)
+}
+
+// choice is a [Filter] that has been normalized for one view.
+type choice struct {
+	clusters    []string // sorted; nil means all
+	healthyOnly bool
+	nobody      bool // the view has none of the requested clusters
+}
+
+func choose(view *registry.View, f Filter) choice {
+	clusters, some := inView(view, f.Clusters)
+	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some}
+}
+
+func (c *choice) appendTail(b []byte, view *registry.View) []byte {
+	var sel registry.Selection
+	if !c.nobody {
+		sel = registry.Select(view, registry.Query{Clusters: c.clusters, HealthyOnly: c.healthyOnly, Policy: registry.PolicyV2})
+	}
 	b = slices.Grow(b, tailLen(sel.Instances, view.Grouped))
 	tail := grpcv2.ServiceTail{LastRefTime: view.Revision, Protected: sel.Protected}
 	return grpcv2.AppendServiceTail(b, tail, func(b []byte) []byte {
@@ -69,10 +111,12 @@ func listOf(tail []byte) List {
 	return List{Array: tail[len(before):end:end], Tail: tail, Protected: bytes.HasSuffix(tail, []byte("true}}"))}
 }
 
+// fixedLen is the length of the member names, flags and numbers of an encoded instance.
+const fixedLen = 280
+
 // tailLen estimates the length of the encoded instances.
 func tailLen(list []*registry.Instance, grouped string) int {
-	const fixed = 280 // names of the members, flags, numbers
-	n := 100 + len(list)*(fixed+2*len(grouped))
+	n := 100 + len(list)*(fixedLen+2*len(grouped))
 	for _, i := range list {
 		n += 2*len(i.IP) + 2*len(i.Cluster) + len(i.Metadata)
 	}
@@ -101,14 +145,25 @@ func inView(view *registry.View, text string) (clusters []string, some bool) {
 	return clusters, !named || len(clusters) > 0
 }
 
-// key returns the cache key of a filter within a view.
-func key(clusters []string, healthyOnly bool) string {
-	name := "hosts"
-	if healthyOnly {
-		name = "hosts healthy"
+// keys are the cache keys of the forms of one encoding.
+type keys struct{ all, healthy, nobody string }
+
+var (
+	plainKeys      = keys{"hosts", "hosts healthy", "hosts of nobody"}
+	compressedKeys = keys{"gzip tail", "gzip tail healthy", "gzip tail of nobody"}
+)
+
+// key returns the cache key of a choice within its view.
+func (c *choice) key(of keys) string {
+	if c.nobody {
+		return of.nobody
 	}
-	if clusters == nil {
+	name := of.all
+	if c.healthyOnly {
+		name = of.healthy
+	}
+	if c.clusters == nil {
 		return name
 	}
-	return name + " in " + strings.Join(clusters, ",")
+	return name + " in " + strings.Join(c.clusters, ",")
 }

@@ -34,7 +34,7 @@ func BenchmarkPush1000(b *testing.B) {
 	batch := make([]delivery, 0, 1000)
 	b.ReportAllocs()
 	for b.Loop() {
-		r.sender.Push(view, serviceKey("svc"), subs, command.Instant{})
+		r.sender.Push(view, serviceKey("svc"), subs, command.Instant{}, false)
 		batch, _ = r.sender.outbox.take(batch[:0], 1000, 1<<30)
 	}
 	if len(batch) != 1000 {

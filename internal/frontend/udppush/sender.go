@@ -212,7 +212,7 @@ const answerGrace = 5 * time.Millisecond
 
 // Push implements push.Sender. It encodes and queues packets and never waits for the
 // network.
-func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) (backlog time.Duration) {
+func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, _ bool) (backlog time.Duration) {
 	now := s.deps.Clock.Now()
 	e := edition{view: view, key: key, sender: s, wall: now.Wall, forms: map[form]*packet{}}
 	revision := s.deps.Store.Floor()

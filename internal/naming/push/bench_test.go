@@ -65,7 +65,7 @@ func BenchmarkPush(b *testing.B) {
 
 type senderFunc func()
 
-func (f senderFunc) Push(*registry.View, registry.ServiceKey, []*registry.Subscriber, command.Instant) time.Duration {
+func (f senderFunc) Push(*registry.View, registry.ServiceKey, []*registry.Subscriber, command.Instant, bool) time.Duration {
 	f()
 	return 0
 }

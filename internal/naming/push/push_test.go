@@ -158,6 +158,29 @@ func TestDeletedService(t *testing.T) {
 	})
 }
 
+// A push counts as a removal if any of the changes that it merges is one.
+func TestRemovals(t *testing.T) {
+	bubble(t, func(t *testing.T, h *rig, r *recorder) {
+		key := service1(0)
+		h.register(key, 1, 1)
+		synctest.Wait()
+		h.register(key, 1, 0)
+		h.register(key, 2, 1)
+		time.Sleep(time.Second)
+		h.register(key, 3, 1)
+		time.Sleep(time.Second)
+		h.apply(&registry.Deregister{Meta: h.meta(), Service: key, Instance: registry.InstanceKey{IP: "10.0.0.1", Port: 3, Cluster: registry.DefaultCluster}})
+		synctest.Wait()
+		var got []bool
+		for _, call := range r.all() {
+			got = append(got, call.removal)
+		}
+		if want := []bool{false, true, false, true}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
 func TestPushDisabled(t *testing.T) {
 	bubble(t, func(t *testing.T, h *rig, r *recorder) {
 		h.setSwitch("pushEnabled", "false")

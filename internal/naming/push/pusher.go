@@ -13,13 +13,14 @@ import (
 type Sender interface {
 	// Push sends the state of a service to subscribers of the sender's protocol. view is nil
 	// if the service does not exist. changed is the time of the first change in this push;
-	// zero if there is none (see [Pusher.Schedule]).
+	// zero if there is none (see [Pusher.Schedule]). removal is set if one of the changes tells
+	// subscribers to stop calling an instance.
 	//
 	// It must not wait for subscribers: a newer state replaces the one that a slow subscriber
 	// has not taken yet. It may keep view and the subscribers, which are immutable, but not
 	// the slice. It returns how long the sender will be busy with its backlog; the merge
 	// window grows with it. Calls for the same service never overlap.
-	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) (backlog time.Duration)
+	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) (backlog time.Duration)
 }
 
 // Store is the part of the registry that a [Pusher] reads. None of its methods may block.
@@ -92,7 +93,7 @@ func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.L
 func (p *Pusher) Emit(e *registry.Event) {
 	switch {
 	case e.ChangesView():
-		p.addChange(e.Service, e.At, e.Kind == registry.ServiceUpdated || e.Kind == registry.ClusterUpdated)
+		p.addChange(e)
 	case e.Kind == registry.Subscribed:
 		p.subscribed(e.Service)
 	case e.Kind == registry.Unsubscribed:
@@ -104,14 +105,15 @@ func (p *Pusher) Emit(e *registry.Event) {
 
 // addChange records a change of a service that has subscribers. Later subscribers see the
 // change in the answer to their first look-up.
-func (p *Pusher) addChange(key registry.ServiceKey, at command.Instant, settings bool) {
+func (p *Pusher) addChange(e *registry.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.services[key]
+	s := p.services[e.Service]
 	if s == nil || !s.watched {
 		return
 	}
-	if s.addChange(at, settings); s.changes == 1 {
+	s.addChange(e)
+	if s.changes == 1 {
 		p.pending++
 		p.enqueue(s)
 	}

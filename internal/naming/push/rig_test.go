@@ -133,6 +133,7 @@ type pushed struct {
 	revision int64 // 0 if the service did not exist
 	ports    []uint16
 	changed  command.Instant
+	removal  bool
 }
 
 // recorder is a sender that records its calls.
@@ -145,8 +146,8 @@ type recorder struct {
 	calls []pushed
 }
 
-func (r *recorder) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant) time.Duration {
-	p := pushed{at: time.Since(r.start), key: key, changed: changed}
+func (r *recorder) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
+	p := pushed{at: time.Since(r.start), key: key, changed: changed, removal: removal}
 	if view != nil {
 		p.revision = view.Revision
 	}

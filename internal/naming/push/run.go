@@ -124,7 +124,7 @@ func (p *Pusher) send(j *job, subs []*registry.Subscriber) (cost time.Duration) 
 			continue
 		}
 		if mine := ofProtocol(subs, r.Protocol); len(mine) > 0 {
-			backlog = max(backlog, r.Sender.Push(view, key, mine, j.changed))
+			backlog = max(backlog, r.Sender.Push(view, key, mine, j.changed, j.removal))
 		}
 	}
 	return time.Since(start) + backlog

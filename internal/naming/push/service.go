@@ -26,6 +26,8 @@ type service struct {
 	// instances is set if at least one change affects an instance, not only the
 	// settings.
 	instances bool
+	// removal is set if at least one change is a removal; see isRemoval.
+	removal bool
 	// window ends the merge window after a push; nil if there is none. length is the
 	// length of the window, 0 for a quiet service.
 	window *alarm
@@ -42,9 +44,16 @@ type target struct {
 	changed command.Instant
 }
 
-// addChange records a change. settings is set if it affects only settings of the
-// service.
-func (s *service) addChange(at command.Instant, settings bool) {
+// isRemoval reports whether an event leaves an instance that subscribers must not call.
+func isRemoval(e *registry.Event) bool {
+	i := e.Instance
+	return i != nil && (e.Kind == registry.InstanceRemoved || !i.Healthy || !i.Enabled || i.Weight == 0)
+}
+
+// addChange records a change.
+func (s *service) addChange(e *registry.Event) {
+	at := e.At
+	settings := e.Kind == registry.ServiceUpdated || e.Kind == registry.ClusterUpdated
 	if s.changes == 0 {
 		s.changed = at
 	}
@@ -54,12 +63,15 @@ func (s *service) addChange(at command.Instant, settings bool) {
 	s.latest = at
 	s.changes++
 	s.instances = s.instances || !settings
+	s.removal = s.removal || isRemoval(e)
 }
 
 // takeChanges returns the recorded changes and resets them.
 func (s *service) takeChanges() (changes, commands int, changed command.Instant) {
 	changes, commands, changed = s.changes, s.commands, s.changed
-	s.changes, s.commands, s.changed, s.instances = 0, 0, command.Instant{}, false
+	s.changes, s.commands = 0, 0
+	s.changed = command.Instant{}
+	s.instances, s.removal = false, false
 	return changes, commands, changed
 }
 
@@ -97,6 +109,7 @@ type job struct {
 	all bool
 	// settings is set if only settings of the service changed.
 	settings          bool
+	removal           bool // see service.removal
 	targets           []target
 	changes, commands int
 	changed           command.Instant
@@ -115,6 +128,7 @@ func (s *service) begin(now time.Time) job {
 	s.due, s.left = nil, false
 	if j.all {
 		j.settings = !s.instances
+		j.removal = s.removal
 		j.changes, j.commands, j.changed = s.takeChanges()
 		return j
 	}

@@ -6,6 +6,9 @@
 // [Stream.Wake] when it has something to send, and the transport takes one message after the
 // other from [Frames.Next] as fast as the client reads them. So there is no queue in between,
 // and the handler can merge what a slow client has not read.
+//
+// Messages that may be large and can wait, such as instance lists, are bulk messages. The handler
+// announces them with [Stream.WakeBulk], and the transport takes them when that delays no others.
 package grpcconn
 
 import (
@@ -14,6 +17,7 @@ import (
 	"net/netip"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 )
 
 // Handler handles connections. Its methods must not block.
@@ -80,6 +84,8 @@ type Conn interface {
 type Stream interface {
 	// Wake tells the transport that Next of the stream's Frames may have a message.
 	Wake()
+	// WakeBulk tells the transport that Next may have a bulk message.
+	WakeBulk()
 	// End ends the stream with a status. The connection stays open.
 	End(Status)
 }
@@ -99,6 +105,11 @@ const Headroom = 256
 
 // Message is a message to be sent. Its memory belongs to the transport.
 type Message struct {
+	// AcceptsGzip is set by the transport if the handler may use CompressedTail.
+	AcceptsGzip bool
+	// NoBulk is set by the transport if [Frames.Next] must not return a bulk message.
+	NoBulk bool
+
 	// Type names the JSON object, ClientIP is the server's own address in requests
 	// and empty in answers. Both must be short.
 	Type, ClientIP string
@@ -108,7 +119,18 @@ type Message struct {
 	// Tail is the rest of the object, if it is shared with other messages. It must not
 	// be changed.
 	Tail []byte
+	// CompressedTail may be set instead of Tail. The message is then sent compressed.
+	CompressedTail gzippart.Part
 	// Written, if set, is called once, when the message was written to the connection
 	// or dropped. It must not block.
 	Written func()
+}
+
+// Len returns the approximate length of the uncompressed message, to which the limits of clients apply.
+func (m *Message) Len() int { return len(m.Buf) + len(m.Tail) + m.CompressedTail.TextLen() }
+
+// Clear drops the JSON object.
+func (m *Message) Clear() {
+	m.Buf = m.Buf[:Headroom]
+	m.Tail, m.CompressedTail = nil, nil
 }

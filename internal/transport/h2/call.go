@@ -103,7 +103,10 @@ func (c *conn) open(h *head) {
 		return
 	}
 	st := c.reader.newStream()
-	*st = stream{conn: c, id: h.id, method: m, deadline: deadline, content: h.contentLength, window: c.streamWindow, halfway: h.endStream}
+	*st = stream{
+		conn: c, id: h.id, method: m, acceptsGzip: h.acceptsGzip, deadline: deadline,
+		content: h.contentLength, window: c.streamWindow, halfway: h.endStream,
+	}
 	c.streams = append(c.streams, st)
 	c.mu.Unlock()
 	if m == bidirectional {
@@ -236,7 +239,7 @@ func (c *conn) answer(st *stream) {
 		c.answerInGoroutine(st)
 		return
 	}
-	m := c.server.message()
+	m := st.newMessage()
 	c.session.Answer(c.server.work, p, &m.Message)
 	m.encode()
 	st.release()
@@ -251,7 +254,7 @@ func (c *conn) answer(st *stream) {
 // respond sends the answer to a call. The caller holds c.mu.
 func (c *conn) respond(st *stream, m *message) {
 	c.restoreAllowance()
-	if err := c.server.budget.TakeAnswer(m.Buf, m.Tail); err != nil {
+	if err := c.server.budget.TakeAnswer(m.Buf, m.Tail, m.CompressedTail); err != nil {
 		c.discard(m)
 		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
 		return
@@ -310,7 +313,7 @@ func (c *conn) BeginLargeWork() (client string) { return c.peer.Addr().String() 
 func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 	st.call = c.server.budget.NewRequest(ctx, c)
 	defer st.call.End()
-	m := c.server.message()
+	m := st.newMessage()
 	var p grpcv2.Payload
 	_ = p.Unmarshal(request) // cannot fail: answer has unmarshaled the same bytes
 	if err := budget.Reserve(&st.call, c.server.decodeMemory(p.Type, len(request))); err != nil {

@@ -138,14 +138,14 @@ func FuzzConnection(f *testing.F) {
 		l := &callCounter{}
 		s := New(DefaultConfig(), l, slog.New(slog.DiscardHandler))
 		s.times.linger = 0
-		s.writers.start(1)
+		s.writers[promptWriter].start(1)
 		r := &replay{said: append([]byte(http2.ClientPreface), said...), piece: int(piece) + 1}
 		r.in, r.out = newHalf(), newHalf()
 		s.ServeConn(context.Background(), r, nil)
 		s.running.Wait()
 		s.workers.stop()
 		s.helpers.Wait()
-		s.writers.stop()
+		s.writers[promptWriter].stop()
 		if l.accepted.Load() != 1 || l.closed.Load() != 1 {
 			t.Errorf("accepted %d times, closed %d times", l.accepted.Load(), l.closed.Load())
 		}

@@ -24,7 +24,7 @@ type head struct {
 	method, scheme, path, authority string
 	authorities, hosts              int
 	contentType, encoding, timeout  string
-	hasTimeout                      bool
+	hasTimeout, acceptsGzip         bool
 	contentLength                   int64 // -1 if there is none
 }
 
@@ -82,6 +82,8 @@ func (h *head) field(f *hpack.HeaderField) {
 		h.contentType = f.Value
 	case "grpc-encoding":
 		h.encoding = f.Value
+	case "grpc-accept-encoding":
+		h.acceptsGzip = h.acceptsGzip || listsGzip(f.Value)
 	case "grpc-timeout":
 		h.timeout, h.hasTimeout = f.Value, true
 	case "host":
@@ -99,6 +101,16 @@ func (h *head) field(f *hpack.HeaderField) {
 	default:
 		h.malformed = h.malformed || !validName(f.Name)
 	}
+}
+
+// listsGzip reports whether a comma-separated list of encodings contains gzip.
+func listsGzip(encodings string) bool {
+	for encoding := range strings.SplitSeq(encodings, ",") {
+		if strings.TrimSpace(encoding) == "gzip" {
+			return true
+		}
+	}
+	return false
 }
 
 // validName reports whether a name is valid in HTTP/2, which allows only lower case.

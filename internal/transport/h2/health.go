@@ -118,7 +118,7 @@ func (c *conn) answerHealth(st *stream) {
 		c.fail(st, grpcconn.Status{Code: notFound, Message: "there is no such service"})
 		return
 	}
-	m := c.server.message()
+	m := st.newMessage()
 	m.encodeHealth(state)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -143,7 +143,6 @@ const typeWithin = 128
 
 // messageSize returns the size of a message from its beginning, which has at least the prefix.
 func (st *stream) messageSize(beginning []byte) (int, *grpcconn.Status) {
-	const notCompressed, compressed = 0, 1
 	switch beginning[0] {
 	case notCompressed:
 	case compressed:

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
@@ -23,23 +24,26 @@ const (
 // been copied into a chunk.
 type message struct {
 	grpcconn.Message
-	head    []byte // everything before Tail; part of Buf
-	sent    int    // bytes of head and Tail that were sent
-	counted bool   // Buf and Tail count as answers in the budget
+	// unsent is the rest of the encoded message, in consecutive parts. The middle one is shared with
+	// other messages; the others are in Buf.
+	unsent  [3][]byte
+	counted bool // Buf and the tail count as answers in the budget
 }
 
-// message returns an empty message.
-func (s *Server) message() *message {
-	if m, ok := s.messages.Get().(*message); ok {
-		return m
+// newMessage returns an empty message for the stream.
+func (st *stream) newMessage() *message {
+	m, ok := st.conn.server.messages.Get().(*message)
+	if !ok {
+		m = &message{Message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, messageMemory)}}
 	}
-	return &message{Message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, messageMemory)}}
+	m.AcceptsGzip = st.acceptsGzip
+	return m
 }
 
 // recycle returns a message to the pool. Nothing may use it afterwards.
 func (s *Server) recycle(m *message) {
 	if m.counted {
-		s.budget.ReleaseAnswer(m.Buf, m.Tail)
+		s.budget.ReleaseAnswer(m.Buf, m.Tail, m.CompressedTail)
 	}
 	if cap(m.Buf) <= memoryKept {
 		*m = message{Message: grpcconn.Message{Buf: m.Buf[:grpcconn.Headroom]}}
@@ -47,38 +51,62 @@ func (s *Server) recycle(m *message) {
 	}
 }
 
+// The first byte of the prefix of a gRPC message.
+const (
+	notCompressed = 0
+	compressed    = 1
+)
+
 // encode completes the message: it writes the beginning of the Payload and the gRPC
 // prefix before the body.
 func (m *message) encode() {
-	size := len(m.Buf) - grpcconn.Headroom + len(m.Tail)
 	var room [grpcconn.Headroom]byte
-	m.prepend(grpcv2.AppendHead(room[:0], &grpcv2.Head{Type: m.Type, ClientIP: m.ClientIP}, size))
+	m.prepend(grpcv2.AppendHead(room[:0], &grpcv2.Head{Type: m.Type, ClientIP: m.ClientIP}, m.Len()-grpcconn.Headroom))
 }
 
 // prepend writes head and the gRPC prefix before the body.
 func (m *message) prepend(head []byte) {
 	start := grpcconn.Headroom - len(head)
 	copy(m.Buf[start:], head)
-	start -= prefixLen
-	m.Buf[start] = 0 // not compressed
-	binary.BigEndian.PutUint32(m.Buf[start+1:], uint32(len(m.Buf)-start-prefixLen+len(m.Tail)))
-	m.head = m.Buf[start:]
+	if m.CompressedTail != nil {
+		m.joinCompressed(m.Buf[start:])
+		return
+	}
+	m.unsent = [3][]byte{m.Buf[start-prefixLen:], m.Tail}
+	m.setPrefix(notCompressed)
+}
+
+// joinCompressed encodes a message that consists of before and the compressed tail.
+func (m *message) joinCompressed(before []byte) {
+	start := len(m.Buf)
+	m.Buf = append(m.Buf, make([]byte, prefixLen)...)
+	m.Buf = gzippart.AppendBefore(m.Buf, before)
+	end := len(m.Buf)
+	m.Buf = m.CompressedTail.AppendAfter(m.Buf, before, nil)
+	m.unsent = [3][]byte{m.Buf[start:end], m.CompressedTail.Blocks(), m.Buf[end:]}
+	m.setPrefix(compressed)
+}
+
+// setPrefix fills in the gRPC prefix with which the unsent bytes begin.
+func (m *message) setPrefix(flag byte) {
+	prefix := m.unsent[0]
+	prefix[0] = flag
+	binary.BigEndian.PutUint32(prefix[1:], uint32(m.left()-prefixLen))
 }
 
 // left returns how many bytes wait to be sent.
-func (m *message) left() int { return len(m.head) + len(m.Tail) - m.sent }
+func (m *message) left() int { return len(m.unsent[0]) + len(m.unsent[1]) + len(m.unsent[2]) }
 
 // appendNext appends the next n bytes of the message. At least n must be left.
 func (m *message) appendNext(b []byte, n int) []byte {
-	if m.sent < len(m.head) {
-		part := m.head[m.sent:min(len(m.head), m.sent+n)]
-		b = append(b, part...)
-		m.sent += len(part)
-		n -= len(part)
+	for i := range m.unsent {
+		part := m.unsent[i]
+		size := min(n, len(part))
+		b = append(b, part[:size]...)
+		m.unsent[i] = part[size:]
+		n -= size
 	}
-	from := m.sent - len(m.head)
-	m.sent += n
-	return append(b, m.Tail[max(from, 0):max(from, 0)+n]...)
+	return b
 }
 
 // chunk is the output of one write.

@@ -24,8 +24,8 @@ type sending struct {
 	since   int64     // start of the current write on the coarse clock; 0 if there is none
 	space   sync.Cond // a chunk was written, or the connection has ended
 
-	queued     bool  // in the queue of the writers
-	nextQueued *conn // in the queue of the writers, whose mutex guards it
+	writingBulk bool // the goroutine that writes is a bulk writer
+	places      [writerKinds]queuePlace
 
 	streams                 []*stream // open streams, sorted by ID
 	firstToSend, lastToSend *stream   // queue of streams that have something to send
@@ -106,9 +106,27 @@ func (c *conn) dequeue() *stream {
 // scheduleWrite has a shared writer write the output, unless a goroutine is writing
 // already. The caller holds c.mu.
 func (c *conn) scheduleWrite() {
-	if !c.writing && !c.queued {
-		c.queued = true
-		c.server.writers.put(c)
+	if !c.writing {
+		c.server.writers[promptWriter].put(c)
+	}
+}
+
+// scheduleBulk has a bulk writer serve the connection if there is work for it. A goroutine that is
+// writing calls it again when it stops. The caller holds c.mu.
+func (c *conn) scheduleBulk() {
+	if !c.writing && c.err == nil && slices.ContainsFunc(c.streams, (*stream).wantsBulkWriter) {
+		c.server.writers[bulkWriter].put(c)
+	}
+}
+
+// beginBulk lets the goroutine that writes take bulk messages. The caller holds c.mu.
+func (c *conn) beginBulk() {
+	c.writingBulk = true
+	for _, st := range c.streams {
+		if st.wantsBulkWriter() {
+			st.woken = true
+			c.enqueue(st)
+		}
 	}
 }
 
@@ -184,13 +202,20 @@ func (c *conn) advance(st *stream) (more bool) {
 	return false
 }
 
-// begin appends the response headers, unless they have been sent. The caller holds c.mu.
+// begin appends the response headers before the first message. The caller holds c.mu.
 func (c *conn) begin(st *stream) {
 	if st.begun {
 		return
 	}
 	st.begun = true
-	c.appendBlock(st.id, 0, func(b []byte) []byte { return append(b, c.server.answerHead...) })
+	c.appendBlock(st.id, 0, func(b []byte) []byte {
+		b = append(b, c.server.answerHead...)
+		// Any later message of a bidirectional stream may be compressed.
+		if st.acceptsGzip && (st.method == bidirectional || st.msg.CompressedTail != nil) {
+			b = appendField(b, "grpc-encoding", "gzip")
+		}
+		return b
+	})
 }
 
 // finish appends the trailers and closes the stream. If the client is still sending, it is
@@ -292,7 +317,8 @@ func (c *conn) drain(mode writeMode) {
 			break
 		}
 	}
-	c.writing = false
+	c.writing, c.writingBulk = false, false
+	c.scheduleBulk()
 	c.mu.Unlock()
 }
 
@@ -311,6 +337,7 @@ func (c *conn) writeLater(out *chunk, rest []byte) bool {
 func (c *conn) writeRest(out *chunk, rest []byte) {
 	_, err := c.nc.Write(rest)
 	c.wrote(out, err)
+	c.writingBulk = false // the number of these goroutines is not limited
 	c.drain(blocking)
 }
 

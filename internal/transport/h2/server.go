@@ -23,7 +23,7 @@ type Server struct {
 	times     times
 	admission *admission.Limiter
 	health    health
-	writers   writers
+	writers   [writerKinds]writers
 	monitor   socket.Monitor
 	workers   workers
 	budget    *budget.Budget
@@ -56,6 +56,7 @@ func New(cfg Config, handler grpcconn.Handler, logger *slog.Logger) *Server {
 	s := &Server{
 		cfg: cfg, handler: handler, log: logger.With("component", "grpc"), times: defaultTimes(cfg.Keepalive),
 		admission:  admission.New(cfg.MaxConns, cfg.MaxConnsPerIP),
+		writers:    [...]writers{{kind: promptWriter}, {kind: bulkWriter}},
 		workers:    workers{idle: make(chan func())},
 		begun:      time.Now(),
 		blocked:    make(chan struct{}, maxBlocked),
@@ -152,7 +153,9 @@ func (s *Server) leaveAdmission(c *conn) {
 // second for running calls and for clients to disconnect, closes the remaining
 // connections and returns nil. It may be called once.
 func (s *Server) Run(ctx context.Context) error {
-	s.writers.start(runtime.GOMAXPROCS(0))
+	for kind := range s.writers {
+		s.writers[kind].start(runtime.GOMAXPROCS(0))
+	}
 	ticker := time.NewTicker(s.times.sweep)
 	defer ticker.Stop()
 	for {
@@ -188,7 +191,10 @@ func (s *Server) shutDown() {
 	s.stop()
 	s.workers.stop()
 	s.helpers.Wait()
-	s.writers.stop() // last, because calls that end late still have something to write
+	// The writers stop last, because calls that end late still have something to write.
+	for kind := range s.writers {
+		s.writers[kind].stop()
+	}
 }
 
 // all returns the connections in no particular order.

@@ -24,10 +24,11 @@ func (m method) unary() bool { return m == unaryCall || m == healthCheck }
 
 // stream is a unary call or a bidirectional stream.
 type stream struct {
-	conn     *conn
-	id       uint32
-	method   method
-	deadline time.Time // zero if there is none
+	conn        *conn
+	id          uint32
+	method      method
+	acceptsGzip bool
+	deadline    time.Time // zero if there is none
 
 	// Used only by the goroutine that reads.
 	part        []byte // an incomplete or copied message with its prefix
@@ -49,6 +50,7 @@ type stream struct {
 	status      []byte             // trailers, which end the stream after msg
 	begun       bool               // the response headers were sent
 	woken       bool               // the handler may have a message
+	hasBulk     bool               // the handler may have a bulk message
 	halfway     bool               // the client has ended its half of the stream
 	closed      bool               // removed from conn.streams
 	over        bool               // the handler is not called again for the stream
@@ -77,6 +79,15 @@ func (st *stream) Wake() {
 	}
 }
 
+// WakeBulk implements grpcconn.Stream.
+func (st *stream) WakeBulk() {
+	c := st.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	st.hasBulk = true
+	c.scheduleBulk()
+}
+
 // End implements grpcconn.Stream.
 func (st *stream) End(status grpcconn.Status) {
 	st.conn.mu.Lock()
@@ -87,7 +98,18 @@ func (st *stream) End(status grpcconn.Status) {
 // pullable reports whether the handler may be asked for a message. A health watch gets its
 // last status even while the stream is ending. The caller holds conn.mu.
 func (st *stream) pullable() bool {
-	if !st.woken || st.msg != nil || st.closed {
+	return st.woken && st.takesMessage()
+}
+
+// wantsBulkWriter reports whether a bulk message may be waiting and could be sent now. The caller
+// holds conn.mu.
+func (st *stream) wantsBulkWriter() bool {
+	return st.hasBulk && st.takesMessage() && st.window > 0 && st.conn.window > 0
+}
+
+// takesMessage reports whether the stream can begin to send a message. The caller holds conn.mu.
+func (st *stream) takesMessage() bool {
+	if st.msg != nil || st.closed {
 		return false
 	}
 	return st.watch != nil || st.frames != nil && !st.over && st.status == nil
@@ -97,10 +119,15 @@ func (st *stream) pullable() bool {
 // holds conn.mu, which is released during the handler's call.
 func (st *stream) pull() {
 	c := st.conn
+	bulk := c.writingBulk
 	st.woken = false
+	if bulk {
+		st.hasBulk = false
+	}
 	st.busy++
 	c.mu.Unlock()
-	m := c.server.message()
+	m := st.newMessage()
+	m.NoBulk = !bulk
 	var more bool
 	if st.watch != nil {
 		more = st.watch.next(m)
@@ -110,6 +137,7 @@ func (st *stream) pull() {
 	c.mu.Lock()
 	if more {
 		st.woken = st.woken || !st.over
+		st.hasBulk = st.hasBulk || bulk
 		c.give(st, m)
 	} else {
 		c.server.recycle(m)

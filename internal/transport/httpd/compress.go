@@ -6,6 +6,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 )
 
 // compressor is a gzip writer and the memory it writes to.
@@ -14,12 +15,36 @@ type compressor struct {
 	w   *gzip.Writer
 }
 
+// wantsGzip reports whether the answer should be compressed.
+func (x *Exchange) wantsGzip() bool {
+	least := x.conn.server.cfg.GzipMinBytes
+	return least > 0 && x.answer.size() >= least && x.answer.encoding == "" && x.acceptsGzip()
+}
+
+// JSONAround answers 200 with the JSON in x.Scratch, into which shared is inserted at an offset. If
+// the answer is to be compressed, JSONAround calls compressed for the compressed form of shared,
+// which the caller can cache. It must be the handler's last call.
+func (x *Exchange) JSONAround(offset int, shared []byte, compressed func() gzippart.Part) {
+	before, after := x.Scratch[:offset], x.Scratch[offset:]
+	x.JSONParts(200, before, shared, after)
+	if !x.wantsGzip() || len(shared) <= len(x.Scratch) { // the rest would stay uncompressed
+		return
+	}
+	part := compressed()
+	start := len(x.Scratch)
+	x.Scratch = gzippart.AppendBefore(x.Scratch, before)
+	end := len(x.Scratch)
+	x.Scratch = part.AppendAfter(x.Scratch, before, after)
+	x.JSONParts(200, x.Scratch[start:end], part.Blocks(), x.Scratch[end:])
+	x.answer.encoding = "gzip"
+	x.SetHeader("Vary", "Accept-Encoding")
+}
+
 // compress replaces a large body by its gzip form if the client accepts gzip and the
 // result is smaller.
 func (x *Exchange) compress() {
 	a := &x.answer
-	least := x.conn.server.cfg.GzipMinBytes
-	if least == 0 || a.size() < least || a.encoding != "" || !x.acceptsGzip() {
+	if !x.wantsGzip() {
 		return
 	}
 	x.SetHeader("Vary", "Accept-Encoding")

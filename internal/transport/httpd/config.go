@@ -80,7 +80,7 @@ func DefaultConfig() Config {
 		DrainTimeout:    15 * time.Second,
 		MaxConns:        20_000,
 		MaxConnsPerIP:   10_000,
-		GzipMinBytes:    64 << 10,
+		GzipMinBytes:    8 << 10,
 		CORS:            true,
 	}
 }

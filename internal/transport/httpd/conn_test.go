@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -101,6 +102,11 @@ func TestGzip(t *testing.T) {
 	text := strings.Repeat(`{"ip":"10.0.0.7"},`, 10_000)
 	address := start(t, httpd.DefaultConfig(),
 		route("GET", "/large", func(x *httpd.Exchange) { x.JSON(200, []byte(text)) }),
+		route("GET", "/shared", func(x *httpd.Exchange) {
+			shared := []byte(text[100 : len(text)-50])
+			x.Scratch = append(x.Scratch[:0], text[:100]+text[len(text)-50:]...)
+			x.JSONAround(100, shared, func() gzippart.Part { return gzippart.Append(nil, shared) })
+		}),
 		route("GET", "/small", func(x *httpd.Exchange) { x.JSON(200, []byte(text[:1000])) }))
 	tests := []struct {
 		target, accept string
@@ -113,6 +119,8 @@ func TestGzip(t *testing.T) {
 		{"/large", "deflate", false},
 		{"/large", "", false},
 		{"/small", "gzip", false},
+		{"/shared", "gzip", true},
+		{"/shared", "", false},
 	}
 	c := dial(t, address)
 	for _, tt := range tests {

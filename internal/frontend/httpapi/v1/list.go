@@ -2,6 +2,7 @@ package v1
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -53,7 +54,7 @@ func (a *API) answer(x *httpd.Exchange, view *registry.View, q *lookup.Query, ca
 	case l.hosts.array != nil: // the hosts are shared by all answers with the same form
 		x.Scratch = append(x.Scratch[:0], beforeHosts...)
 		x.Scratch = l.appendAfterHosts(x.Scratch)
-		x.JSONParts(200, x.Scratch[:len(beforeHosts)], l.hosts.array, x.Scratch[len(beforeHosts):])
+		x.JSONAround(len(beforeHosts), l.hosts.array, func() gzippart.Part { return a.encoder.Compress(view, f.key(), l.hosts.array) })
 	default:
 		x.Scratch = l.append(x.Scratch[:0])
 		x.JSON(200, x.Scratch)

@@ -157,11 +157,12 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 	b = modern.AppendText(b, "groupName", key.Group)
 	b = modern.AppendText(b, "clusters", filter.Clusters)
 	b = strconv.AppendInt(append(b, `,"cacheMillis":`...), a.Core.Switches().DefaultPushCacheMillis, 10)
-	b = append(append(b, `,"hosts":`...), list.Array...)
+	b = append(b, `,"hosts":`...)
+	hostsAt := len(b)
 	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), revision, 10)
 	b = append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
 	b = strconv.AppendBool(b, list.Protected)
-	a.Data(x, append(b, `,"valid":true}`...))
+	a.DataWithList(x, append(b, `,"valid":true}`...), hostsAt, view, list)
 }
 
 // catalog answers GET /catalog/instances with a page of instances, including disabled

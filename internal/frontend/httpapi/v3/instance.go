@@ -98,7 +98,8 @@ func (a *API) list(x *httpd.Exchange) {
 		return
 	}
 	list := hosts.Select(a.Encoder, view, hosts.Filter{Clusters: l.clusters})
-	a.Data(x, append(result.Begin(x.Scratch[:0]), list.Array...))
+	b := result.Begin(x.Scratch[:0])
+	a.DataWithList(x, b, len(b), view, list)
 }
 
 // adminList answers GET /admin/ns/instance/list: all instances of one cluster.

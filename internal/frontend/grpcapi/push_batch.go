@@ -1,0 +1,133 @@
+package grpcapi
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
+
+// pushCost estimates the processor time of one push and its acknowledgement, for a list of the given
+// uncompressed size. The merge window of a service grows with it. Compression does not lower the
+// estimate, because each client still has to decode the whole list.
+func pushCost(size int) time.Duration {
+	const (
+		fixed         = 10 * time.Microsecond
+		bytesPerMicro = 4000
+	)
+	return fixed + time.Duration(size/bytesPerMicro)*time.Microsecond
+}
+
+const (
+	// batchInterval is the average time between two batches, to any clients, above which the server is
+	// not busy. The system calls for a batch and its acknowledgements take about a tenth of it.
+	batchInterval = 250 * time.Microsecond
+	// batchTick is the precision of the times of delayed batches. Those that are due at about the same
+	// time then share one wake-up of the process.
+	batchTick = 20 * time.Millisecond
+)
+
+// pushPace decides how long a client pauses between two batches of pushes.
+//
+// Most of the cost of a push is that of its system calls and packets, which all pushes of a batch
+// share. A pause also merges the changes of each service. pushPace is a leaky bucket: each batch
+// adds batchInterval to a backlog that time reduces, and the pause equals the backlog. So there is
+// no pause on a quiet server, and on a busy one it grows until it limits the rate of batches.
+type pushPace struct {
+	maxDelay  time.Duration // see [Deps.MaxPushDelay]
+	busyUntil atomic.Int64  // when the backlog will be 0, on the lease clock
+}
+
+// addBatch counts a batch that begins now.
+func (p *pushPace) addBatch(now time.Duration) {
+	maxPause := p.maxDelay * 4 / 5
+	for {
+		old := p.busyUntil.Load()
+		next := min(max(time.Duration(old), now)+batchInterval, now+maxPause)
+		if p.busyUntil.CompareAndSwap(old, int64(next)) {
+			return
+		}
+	}
+}
+
+// due returns when the queued push of a watch is to be sent, if the client's last batch ended at
+// lastBatch. A removal waits for only half of the pause.
+func (p *pushPace) due(w *watch, lastBatch, now time.Duration) time.Duration {
+	pause := max(time.Duration(p.busyUntil.Load())-now, 0)
+	if w.removal {
+		pause /= 2
+	}
+	due := lastBatch + pause
+	if w.changed.Wall != 0 {
+		due = min(due, w.changed.Lease+p.maxDelay)
+	}
+	return due.Truncate(batchTick)
+}
+
+// pushBatch is the state of a client's batches of pushes. Times are on the lease clock. The client's
+// mutex guards it.
+type pushBatch struct {
+	open  bool          // the transport may take pushes, until none is left
+	ended time.Duration // when the last batch ended
+	due   time.Duration // when timer begins the next batch; 0 if it is stopped
+	timer *time.Timer   // nil until a batch is delayed
+}
+
+func (b *pushBatch) end(now command.Instant) {
+	b.open = false
+	b.ended = now.Lease
+}
+
+func (b *pushBatch) stopTimer() {
+	if b.due != 0 {
+		b.due = 0
+		b.timer.Stop()
+	}
+}
+
+// schedulePush ensures that a batch will carry the queued push of a watch. If the push is not
+// sendable, it must be called again when that changes. The caller holds c.mu.
+func (c *client) schedulePush(w *watch, now command.Instant) {
+	b := &c.services.batch
+	if b.open || !w.sendable() {
+		return
+	}
+	due := c.api.pace.due(w, b.ended, now.Lease)
+	switch {
+	case due <= now.Lease, len(c.services.watches) == 1: // one service has nothing to share a batch with
+		c.beginBatch(now)
+	case b.due != 0 && b.due <= due:
+	case b.timer == nil:
+		b.due = due
+		b.timer = time.AfterFunc(due-now.Lease, c.pauseEnded)
+	default:
+		b.due = due
+		b.timer.Reset(due - now.Lease)
+	}
+}
+
+// pauseEnded is called by the timer of a delayed batch.
+func (c *client) pauseEnded() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.services.batch.due != 0 {
+		c.beginBatch(c.api.core.Now())
+	}
+}
+
+// beginBatch lets the transport take the queued pushes. The caller holds c.mu.
+func (c *client) beginBatch(now command.Instant) {
+	b := &c.services.batch
+	b.stopTimer()
+	b.open = true
+	c.api.pace.addBatch(now.Lease)
+	c.wakeForPushes()
+}
+
+// wakeForPushes has the transport ask for pushes on the client's main stream, if a batch is open.
+// The caller holds c.mu.
+func (c *client) wakeForPushes() {
+	if c.services.batch.open && len(c.streams) > 0 {
+		c.streams[0].stream.WakeBulk()
+	}
+}

@@ -1,0 +1,207 @@
+package grpcapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+)
+
+// callAbout makes a call about a service of the group g.
+func (c *connection) callAbout(service, requestType, members string) {
+	c.r.t.Helper()
+	if got := c.call(requestType, fmt.Sprintf(`{"namespace":"public","serviceName":%q,"groupName":"g",%s}`, service, members)); got.code() != 0 {
+		c.r.t.Fatalf("got %v", got)
+	}
+}
+
+func (c *connection) registerIn(service string, port int) {
+	c.r.t.Helper()
+	c.callAbout(service, grpcv2.InstanceType, fmt.Sprintf(`"type":"registerInstance","instance":{"ip":"10.1.1.1","port":%d}`, port))
+}
+
+// ackAll acknowledges the new pushes, and returns them as service:ports.
+func (s *stream) ackAll() string {
+	var pushes []string
+	for _, push := range s.take() {
+		s.ack(push)
+		pushes = append(pushes, fmt.Sprint(push.body["serviceInfo"].(map[string]any)["name"], ":", push.ports()))
+	}
+	return strings.Join(pushes, " ")
+}
+
+func TestBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const maxDelay = 500 * time.Millisecond
+		r := newRig(t, func(d *Deps) { d.MaxPushDelay = maxDelay })
+		provider, _ := r.join()
+		c, s := r.join()
+		for _, service := range []string{"a", "b", "c"} {
+			provider.registerIn(service, 1)
+			c.callAbout(service, grpcv2.SubscribeService, `"subscribe":true`)
+		}
+		waitForPushes()
+		s.ackAll()
+		expect := func(when, want string) {
+			t.Helper()
+			if got := s.ackAll(); got != want {
+				t.Fatalf("%s: pushed %q, want %q", when, got, want)
+			}
+		}
+		beBusy := func() {
+			for range maxDelay / batchInterval {
+				r.pace.addBatch(r.core.Now().Lease)
+			}
+		}
+		deregister := func(service string) {
+			provider.callAbout(service, grpcv2.InstanceType, `"type":"deregisterInstance"`)
+		}
+
+		deregister("a")
+		expect("on a quiet server", "a:")
+		deregister("b")
+		expect("again on a quiet server", "b:")
+
+		time.Sleep(time.Second)
+		beBusy()
+		provider.registerIn("a", 2)
+		expect("the first push to a quiet client of a busy server", "a:2")
+		provider.registerIn("b", 2)
+		time.Sleep(350 * time.Millisecond)
+		expect("during the pause", "")
+		time.Sleep(50 * time.Millisecond)
+		expect("after the pause", "b:2")
+
+		beBusy()
+		other, _ := r.join()
+		other.registerIn("a", 3)
+		time.Sleep(20 * time.Millisecond)
+		beBusy()
+		deregister("c")
+		time.Sleep(20 * time.Millisecond)
+		third, _ := r.join()
+		third.registerIn("a", 4)
+		time.Sleep(160 * time.Millisecond)
+		expect("after half of the pause, with a removal", "c: a:2 3 4")
+	})
+}
+
+// The pause never makes a change wait longer than MaxPushDelay.
+func TestPauseEndsAtMaxDelay(t *testing.T) {
+	pace := pushPace{maxDelay: 500 * time.Millisecond}
+	const now = time.Hour
+	for range 10_000 {
+		pace.addBatch(now)
+	}
+	w := &watch{}
+	if got := pace.due(w, now, now) - now; got != 400*time.Millisecond {
+		t.Errorf("without a change the pause is %v, want 400ms", got)
+	}
+	w.changed.Wall = 1
+	w.changed.Lease = now - 400*time.Millisecond
+	if got := pace.due(w, now, now) - now; got != 100*time.Millisecond {
+		t.Errorf("for a change that has waited 400ms the pause is %v, want 100ms", got)
+	}
+}
+
+// registerLarge registers an instance of orders whose list is large.
+func (c *connection) registerLarge(port int) {
+	c.instance(grpcv2.Register, fmt.Sprintf(`{"ip":"10.1.1.1","port":%d,"metadata":{"a":%q}}`, port, strings.Repeat("x", 5000)))
+}
+
+// A client that has not acknowledged a large list skips the states in between, although it reads
+// its stream.
+func TestClientBehindGetsNewestList(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		provider, _ := r.join()
+		provider.registerLarge(1)
+		c.subscribe(true, "")
+		waitForPushes()
+		first := s.one(grpcv2.NotifySubscriber)
+		for port := 2; port <= 4; port++ {
+			provider.registerLarge(port)
+			waitForPushes()
+		}
+		s.none("before the acknowledgement")
+		s.ack(first)
+		if got := s.one(grpcv2.NotifySubscriber).ports(); got != "4" {
+			t.Errorf("after the acknowledgement: got the ports %s, want 4", got)
+		}
+
+		provider.registerLarge(5)
+		time.Sleep(ackTimeout + tick)
+		if got := s.take(); len(got) == 0 || got[0].ports() != "5" {
+			t.Errorf("without an acknowledgement: got %.200v, want port 5 after the timeout", got)
+		}
+	})
+}
+
+// Only large lists are compressed, and all clients share the result.
+func TestListsAreCompressedOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.encoder.HasSubscribers = r.store.HasSubscribers
+		c, _ := r.join()
+		c.subscribe(true, "")
+		query := func() *grpcconn.Message {
+			var p grpcv2.Payload
+			if err := p.Unmarshal(encoded(grpcv2.ServiceQuery, inOrders(""))); err != nil {
+				t.Fatal(err)
+			}
+			m := &grpcconn.Message{AcceptsGzip: true, Buf: make([]byte, grpcconn.Headroom)}
+			c.session.Answer(t.Context(), &p, m)
+			return m
+		}
+		c.register(1)
+		if m := query(); m.CompressedTail != nil {
+			t.Error("a small list is compressed")
+		}
+		c.registerLarge(1)
+		first, second := query(), query()
+		if first.CompressedTail == nil || first.Tail != nil || &first.CompressedTail[0] != &second.CompressedTail[0] {
+			t.Fatal("two answers do not share one compressed list")
+		}
+		if got, want := first.Len()-grpcconn.Headroom, len(c.call(grpcv2.ServiceQuery, inOrders("")).text); got != want {
+			t.Errorf("the compressed answer stands for %d bytes, want %d", got, want)
+		}
+	})
+}
+
+// Results reach the history in order, and none is lost if many wait.
+func TestPushResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &history{}
+		results := newPushResults(h)
+		for revision := range int64(3) {
+			results.add(registry.Event{Revision: revision})
+		}
+		results.flush()
+		if !slices.EqualFunc(h.events, []int64{0, 1, 2}, func(e registry.Event, revision int64) bool { return e.Revision == revision }) {
+			t.Errorf("got %v, want the revisions 0, 1 and 2", h.events)
+		}
+
+		var adders sync.WaitGroup
+		for range 2 {
+			adders.Go(func() {
+				for range maxResults {
+					results.add(registry.Event{Kind: registry.PushAcknowledged})
+				}
+			})
+		}
+		adders.Wait()
+		if n := results.waiting.Load(); n != maxResults {
+			t.Errorf("%d results wait, want the limit of %d", n, maxResults)
+		}
+		results.flush()
+		if n, _ := h.count(registry.PushAcknowledged); n != 2*maxResults {
+			t.Errorf("the history has %d results, want %d", n, 2*maxResults)
+		}
+	})
+}
