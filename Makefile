@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
+.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -97,6 +97,11 @@ bench-baseline: bench ## run the benchmarks and make their allocations the BASEL
 
 bench-e2e: build ## measure bin/rollcall from outside (takes over half an hour); docs/performance.md has the figures
 	cd bench && $(GO) run ./e2e -server ../$(BIN) | tee ../bin/bench-e2e.txt
+
+SCALE   ?= 0.2
+MEMBERS ?= 1
+bench-fleet: build ## load bin/rollcall with a fleet of Dubbo and Spring applications (SCALE, MEMBERS); takes 6 minutes
+	bench/fleet/run.sh $(MEMBERS) $(BIN) -scale $(SCALE) | tee bin/bench-fleet.txt
 
 compat: ## drive the built binary with the official client SDKs (SDK=go-v1,java-1.4)
 	$(GO) test -count=1 -v -timeout 60m -parallel 12 ./test/compat -sdk $(SDK)

@@ -1,6 +1,6 @@
 // Command e2e measures a running server: the processor time of requests, the memory and processor
-// time of an idle registry with 100,000 instances, the time to start, and the time until a change
-// reaches subscribers.
+// time of an idle registry with 100,000 instances, and the time to start. Command fleet measures
+// pushes.
 //
 //	cd bench && go run ./e2e -server ../bin/rollcall
 //
@@ -52,7 +52,7 @@ type options struct {
 	conns              int
 	instances          int
 	churn              int
-	pushes, hold, soak time.Duration
+	hold, soak         time.Duration
 	profiles           bool
 }
 
@@ -75,7 +75,6 @@ func run(ctx context.Context, args []string) error {
 	})
 	flags.IntVar(&o.rounds, "rounds", 6, "rounds of each server")
 	flags.DurationVar(&o.length, "length", time.Second, "length of a round")
-	flags.DurationVar(&o.pushes, "pushes", 30*time.Second, "how long changes are made for subscribers")
 	// long enough for the expiry check of each instance, and for the snapshot that is written every
 	// minute
 	flags.DurationVar(&o.hold, "hold", 75*time.Second, "how long a large registry is held")
@@ -110,12 +109,10 @@ type part struct {
 func parts() []part {
 	return []part{
 		{name: "requests", run: measureRequests},
-		{name: "scale", run: measureScale},
 		{name: "memory", run: measureMemory},
 		{name: "history", run: measureHistory},
 		{name: "durable", run: measureDurable},
 		{name: "start", run: measureStart},
-		{name: "push", run: measurePush},
 		{name: "configs", run: measureConfigs},
 		{name: "configs-listens", run: measureListens},
 		{name: "configs-scale", run: measureConfigScale},

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// A small fleet starts and is redeployed, and every process ends with exactly the right lists.
+func TestSmallFleet(t *testing.T) {
+	t.Parallel()
+	for name, gzip := range map[string]bool{"gzip": true, "plain": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(options{
+				servers: []netip.AddrPort{netip.MustParseAddrPort(servertest.New(t).Addr())},
+				gzip:    gzip, scale: 0.004, hotSize: 10, rounds: 1, seed: 1,
+				startTime: time.Second, patience: 2 * time.Minute,
+			})
+			if err := f.prepare(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			defer func() {
+				for _, p := range f.running {
+					p.stop()
+					<-p.ended
+				}
+			}()
+			for _, p := range []phase{{"start", f.start}, {"redeploy", f.redeploy}, {"publish", f.publishCommon}} {
+				if p.run() == never {
+					f.stats().printErrors(p.name)
+					t.Fatalf("%s: %d processes stayed incomplete", p.name, f.incomplete(len(f.running)))
+				}
+			}
+			s := f.stats()
+			// A client that reconnects loses its instances. On a starved machine its own health checks time out.
+			if n := s.falseRemovals.Load(); n > 0 && s.reconnects.Load() == 0 {
+				t.Errorf("%d lists lacked a running instance", n)
+			}
+			if wire, lists := s.bytes.Load(), s.listBytes.Load(); gzip != (wire < lists/2) {
+				t.Errorf("%d bytes were sent for %d bytes of lists", wire, lists)
+			}
+		})
+	}
+}
