@@ -33,15 +33,16 @@ func wantContent(t *testing.T, s *servertest.Server, want string) {
 	}
 }
 
-func TestBackupWithoutConfigurationsKeepsThem(t *testing.T) {
+// A restore can be undone also on a server that had no configurations.
+func TestBackupWithoutConfigurationsRemovesThem(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t)
 	backup := operate(t, s, 200, "GET /backup", "")
 	operate(t, s, 200, "PUT /config?dataId=a", "1")
 	operate(t, s, 200, "POST /restore", backup)
-	wantContent(t, s, "1")
+	operate(t, s, 404, "GET /config?dataId=a", "")
 	s.Stop(t)
-	wantContent(t, servertest.New(t, servertest.WithDataDir(s.DataDir())), "1")
+	operate(t, servertest.New(t, servertest.WithDataDir(s.DataDir())), 404, "GET /config?dataId=a", "")
 }
 
 func TestNamespacesCountConfigurations(t *testing.T) {

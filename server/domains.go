@@ -41,7 +41,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
 	d.table = state.Table{
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
-		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), FSM: d.configState},
+		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), EmptyBackup: catalog.EmptyBackup, FSM: d.configState},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},
 	}
 	return d

@@ -24,12 +24,15 @@ type ConfigAttributes struct {
 	Schema string `json:"schema,omitempty"`
 }
 
-// GrayRule selects the clients of a gray release. Exactly one field is set.
+// GrayRule selects the clients of a gray release. Exactly one field is set, apart from Cutoff.
 type GrayRule struct {
 	Addresses string `json:"addresses,omitempty"` // separated by commas
 	Tag       string `json:"tag,omitempty"`
 	Label     string `json:"label,omitempty"`   // key=value, of gRPC connections
 	Percent   int    `json:"percent,omitempty"` // of the gRPC clients, from 1 to 100
+	// Cutoff goes with Percent. A rollout sets it to select an exact number of the present clients:
+	// those whose hash, from 0 to 99,999,999, is below it.
+	Cutoff int `json:"cutoff,omitempty"`
 }
 
 // GrayRelease is a rule with the name of its release: beta, tag_TAG, label_KEY=VALUE or percent.
@@ -47,6 +50,11 @@ type ConfigAuthor struct {
 	From   string `json:"from,omitempty"` // the client's address
 	API    string `json:"api,omitempty"`
 	Source string `json:"source,omitempty"` // see [ConfigApply.Source]
+	// StatedFrom is the original address of an imported version. It is not verified.
+	StatedFrom string `json:"statedFrom,omitempty"`
+	// Imported is when the server stored an imported version. The time of the version is then the
+	// original one, which is not verified.
+	Imported int64 `json:"imported,omitempty"`
 }
 
 // The effects of a change. Only the first three make a version.
@@ -78,6 +86,11 @@ type ConfigVersion struct {
 	Warning string `json:"warning,omitempty"`
 	// CopyOf is the version that was rolled back to or promoted.
 	CopyOf int64 `json:"copyOf,omitempty"`
+	// OvertakenBy is set for a live gray version if the normal content has changed since the release
+	// began. It is the normal version that a promotion would undo.
+	OvertakenBy int64 `json:"overtakenBy,omitempty"`
+	// Unencrypted is set if the data ID begins with "cipher-" and the content has no data key.
+	Unencrypted bool `json:"unencrypted,omitempty"`
 
 	// Content and DataKey (the encryptedDataKey of Nacos) are in the answer of GET
 	// /rollcall/v1/config, and in lists if they are requested.
@@ -94,7 +107,7 @@ type Config struct {
 	Created int64 `json:"created"`
 	// Newest is the highest version number, which may be that of a gray release or a deletion.
 	Newest int64 `json:"newest"`
-	// Source is the label of the apply that created the configuration.
+	// Source is the label of the folder or mirror that owns the configuration.
 	Source string `json:"source,omitempty"`
 	// Releases are the current versions of the gray releases, in order of precedence.
 	Releases []ConfigVersion `json:"releases,omitempty"`
@@ -108,6 +121,8 @@ type Config struct {
 type ConfigMatch struct {
 	Line int    `json:"line"`
 	Text string `json:"text"`
+	// Gray names the gray release that has the line. It is empty for the normal version.
+	Gray string `json:"gray,omitempty"`
 }
 
 // Configs is the answer of GET /rollcall/v1/configs.
@@ -150,6 +165,10 @@ type ConfigOutcome struct {
 	Version int64  `json:"version,omitempty"`
 	Before  int64  `json:"before,omitempty"`
 	Warning string `json:"warning,omitempty"`
+	// Adopted is set if the source of the request has become the owner of an existing
+	// configuration. FormerSource is the owner until then, if there was one.
+	Adopted      bool   `json:"adopted,omitempty"`
+	FormerSource string `json:"formerSource,omitempty"`
 	// Attributes names the attributes that an update changed.
 	Attributes []string `json:"attributes,omitempty"`
 	// Diff is the unified difference of the contents, if it was requested and the caller may read
@@ -165,13 +184,19 @@ type ConfigApply struct {
 	Changes   []ConfigChange `json:"changes"`
 	Message   string         `json:"message,omitempty"`
 	// Source is a label for where the changes come from, such as a folder in a repository. It is
-	// recorded on every new version, and on the configurations that the request creates.
+	// recorded on every new version. The source owns the configurations that the request creates, and
+	// takes over those in Changes that another source owns. It skips existing configurations that
+	// frameworks write at run time, unless their change has IfVersion.
 	Source string `json:"source,omitempty"`
-	// Prune deletes the configurations of Namespace that were created with the same Source and
-	// are not in Changes.
-	Prune bool `json:"prune,omitempty"`
+	// Adopt makes Source also the owner of the configurations in Changes that have no owner.
+	Adopt bool `json:"adopt,omitempty"`
+	// Prune deletes the configurations of Namespace that Source owns and that are not in Changes.
+	// PruneGroup limits it to one group.
+	Prune      bool   `json:"prune,omitempty"`
+	PruneGroup string `json:"pruneGroup,omitempty"`
 	// Force stores content with syntax errors.
-	Force  bool `json:"force,omitempty"`
+	Force bool `json:"force,omitempty"`
+	// DryRun stores nothing, and needs only the permission to read.
 	DryRun bool `json:"dryRun,omitempty"`
 	// Diff asks for [ConfigOutcome.Diff].
 	Diff bool `json:"diff,omitempty"`
@@ -245,7 +270,7 @@ type ConfigProblem struct {
 	Syntax bool `json:"syntax,omitempty"`
 	Line   int  `json:"line,omitempty"`
 	Column int  `json:"column,omitempty"`
-	// Current is the version that made ifVersion fail, without its content.
+	// Current is the version that made ifVersion or a promotion fail, without its content.
 	Current *ConfigVersion `json:"current,omitempty"`
 	// Elsewhere has configurations with the same data ID, if the requested one does not exist.
 	Elsewhere []ConfigKey `json:"elsewhere,omitempty"`
@@ -318,6 +343,21 @@ type ConfigHealth struct {
 	// Refused has the last 100 refused reads of each member, newest first.
 	Refused    []RefusedRead `json:"refused,omitempty"`
 	Unanswered []Unanswered  `json:"unanswered,omitempty"`
+	// LostRollbacks is set if the history has ever been too small for what rollbacks need.
+	LostRollbacks *LostRollbacks `json:"lostRollbacks,omitempty"`
+	// Unencrypted has up to 100 of the UnencryptedTotal configurations whose data ID begins with
+	// "cipher-" and that have no data key.
+	Unencrypted      []ConfigKey `json:"unencrypted,omitempty"`
+	UnencryptedTotal int         `json:"unencryptedTotal,omitempty"`
+}
+
+// LostRollbacks counts the configurations that have lost the version which a rollback would have
+// restored, because of the limit configs.history-size.
+type LostRollbacks struct {
+	Count int `json:"count"`
+	// Last is the most recent one, and Time when it lost the version.
+	Last ConfigKey `json:"last"`
+	Time int64     `json:"time"`
 }
 
 // RefusedRead says that a user asked for an existing configuration without the permission.

@@ -230,7 +230,10 @@ func checkRule(r *catalog.Rule) error {
 			return invalid("label", r.Label, fmt.Sprintf("the label %.64q is not of the form key=value", r.Label))
 		}
 		return checkTexts(text{"label", &r.Label, maxLabel})
-	case catalog.Rule{Percent: r.Percent}:
+	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
+		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), fmt.Sprintf("the cutoff is %d; give one from 1 to %d, or none", r.Cutoff, catalog.MaxCutoff))
+		}
 		if r.Percent < 1 || r.Percent > 100 {
 			return invalid("percent", strconv.Itoa(r.Percent), fmt.Sprintf("the percentage is %d; give one from 1 to 100", r.Percent))
 		}

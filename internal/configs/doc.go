@@ -2,12 +2,13 @@
 // rule exists once.
 //
 //   - [Store.Write] checks changes and stores them through the log.
+//   - [Store.Submit] adds the rules for people and pipelines: dry runs, folders and pruning.
 //   - [Store.Read], [Store.Get] and [Store.Search] answer from memory.
 //   - A [Listener] stands for a gRPC connection, and [Store.Poll] serves a long poll.
 //   - [State.Subscribe] reports every new version.
 //
 // The log applies commands to a [State], whose data is in package catalog.
-// Permissions and wire formats are left to the front-ends.
+// Front-ends have the wire formats, and say which permissions a caller has.
 //
 // # Namespaces
 //

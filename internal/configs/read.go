@@ -51,6 +51,19 @@ func (s *Store) Get(ctx context.Context, key catalog.Key) (*catalog.Config, erro
 	return c, nil
 }
 
+// ReadForbidden handles a read by a client without the permission, and reports whether to refuse it.
+// If not, the answer is "not found": frameworks ask for many configurations that do not exist, and
+// do not start after a refusal. A refusal is recorded for operators. The errors are those of
+// [Store.Get].
+func (s *Store) ReadForbidden(ctx context.Context, key catalog.Key, client *catalog.Client) (refuse bool, err error) {
+	c, err := s.Get(ctx, key)
+	if err != nil || !c.Exists() {
+		return false, err
+	}
+	s.NoteRefusal(key, client)
+	return true, nil
+}
+
 // Peek is like Get, but does not sync. It serves callers that have synced once for many keys.
 func (s *Store) Peek(key catalog.Key) *catalog.Config { return s.catalog.Get(key) }
 
@@ -86,6 +99,22 @@ func (s *Store) Count(namespace string) int { return s.catalog.Count(namespace) 
 // Counts returns [Store.Count] for each namespace that has configurations.
 func (s *Store) Counts() map[string]int { return s.catalog.Counts() }
 
+// Unencrypted returns the first keys whose normal version has no data key, although the data ID asks
+// for encryption. It does not sync.
+func (s *Store) Unencrypted(limit int) []catalog.Key {
+	limit = min(limit, s.catalog.Usage().Unencrypted)
+	if limit == 0 {
+		return nil
+	}
+	var keys []catalog.Key
+	for _, c := range s.catalog.List("", "") {
+		if len(keys) < limit && c.Key.LacksDataKey(c.Current) {
+			keys = append(keys, c.Key)
+		}
+	}
+	return keys
+}
+
 // Query selects configurations. Empty fields select everything, and all others must match.
 type Query struct {
 	// Namespace is ignored if AllNamespaces is set.
@@ -100,7 +129,7 @@ type Query struct {
 	// Tags and Types match if any of their entries does.
 	Tags, Types []string
 	// GrayOnly and Deleted add the keys without a normal version: those that have a gray
-	// release, and those that have only a history. Their newest version with content is matched.
+	// release, and those that have only a history. [catalog.Config.LastWithContent] is matched.
 	GrayOnly, Deleted bool
 	// Filter is asked about each configuration that the other fields select, before Content is
 	// compared. Front-ends check permissions with it.
@@ -128,7 +157,7 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 		dataID = ""
 	}
 	found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
-		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c) || !q.matchesText(q.Content, c.Latest().Content)
+		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c) || !q.matchesText(q.Content, c.LastWithContent().Content)
 	})
 	if err := ctx.Err(); err != nil {
 		return Found{}, err
@@ -147,7 +176,7 @@ func (q *Query) matches(c *catalog.Config) bool {
 	if !q.matchesText(q.Group, c.Key.Group) || !q.matchesText(q.DataID, c.Key.DataID) || q.Source != "" && q.Source != c.Source {
 		return false
 	}
-	a := c.Latest().Attributes()
+	a := c.LastWithContent().Attributes()
 	hasTag := func(tag string) bool { return slices.Contains(strings.Split(a.Tags, ","), tag) }
 	return (q.App == "" || q.App == a.App) &&
 		(len(q.Types) == 0 || slices.Contains(q.Types, a.Type)) &&

@@ -23,6 +23,8 @@ type Log interface {
 	IsLeader() bool
 	// IsClustered reports whether the server is a member of a cluster.
 	IsClustered() bool
+	// CheckCommand returns an error if a member cannot apply the command with that name.
+	CheckCommand(name string) error
 }
 
 // Options connect a [Store] to the rest of the server. All fields may be nil.
@@ -105,11 +107,14 @@ type Stats struct {
 	Reads, Writes, Notices, Refusals int64
 	// Behind is set while this member cannot sync.
 	Behind bool
+	// LostRollbacks is the same on all members.
+	LostRollbacks catalog.LostRollbacks
 }
 
 // Stats returns the current numbers.
 func (s *Store) Stats() Stats {
 	stats := Stats{Usage: s.catalog.Usage(), Reads: s.reads.Load(), Writes: s.writes.Load(), Refusals: s.refusals.total.Load(), Behind: s.behind.Load()}
+	stats.LostRollbacks = s.catalog.LostRollbacks()
 	t := &s.table
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -47,6 +46,8 @@ type Request struct {
 	Syntax  SyntaxPolicy
 	// DryRun returns the outcomes or the error that the write would have now, and stores nothing.
 	DryRun bool
+	// Adopt is [catalog.Write.Adopt].
+	Adopt bool
 }
 
 // Write stores changes, and returns an outcome for each when a quorum has them on disk. It
@@ -60,8 +61,13 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 		return nil, err
 	}
 	w := &catalog.Write{
-		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes,
+		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes, Adopt: r.Adopt,
 		Limits: catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions},
+	}
+	if s.hasOldMember() {
+		if err := s.makeLegacy(ctx, w); err != nil {
+			return nil, err
+		}
 	}
 	data, err := catalog.Encode(w)
 	switch {
@@ -70,7 +76,7 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	case len(data) > MaxWriteSize:
 		return nil, command.Refuse(command.LimitExceeded, "", "", "the changes have %d bytes, and the limit for one request is %d; split them", len(data), MaxWriteSize)
 	case r.DryRun && !s.Sync(ctx):
-		return nil, errBehind()
+		return nil, ErrOutdated()
 	case r.DryRun:
 		return s.catalog.Plan(w)
 	}
@@ -123,7 +129,7 @@ func (s *Store) prepare(r *Request) error {
 			if len(r.Changes) > 1 {
 				refusal.Msg = fmt.Sprintf("%.600s: %s", c.Key, refusal.Msg)
 			}
-			return &InvalidChange{Index: i, Refusal: refusal, Syntax: cause}
+			return &InvalidChange{Key: c.Key.Canonical(), Refusal: refusal, Syntax: cause}
 		}
 	}
 	return nil
@@ -131,7 +137,7 @@ func (s *Store) prepare(r *Request) error {
 
 // InvalidChange is the error for a change that fails the checks of [Store.Write].
 type InvalidChange struct {
-	Index   int // in Request.Changes
+	Key     catalog.Key
 	Refusal *command.Error
 	Syntax  error // from Options.CheckSyntax, or nil
 }
@@ -155,7 +161,7 @@ func correctTypes(c *catalog.Change) {
 // not checked. Neither is content that is stored already, so one forced version does not block
 // later applies of its folder.
 func (s *Store) checkSyntax(c *catalog.Change) error {
-	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || strings.HasPrefix(c.Key.DataID, "cipher-") {
+	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || c.Key.IsCipher() {
 		return nil
 	}
 	typ := "text"
@@ -233,7 +239,11 @@ func (s *Store) maintain(ctx context.Context) {
 		if !s.log.IsLeader() {
 			continue
 		}
-		prune := &catalog.Prune{Before: s.opts.Now().Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.cfg.HistorySize}
+		now := s.opts.Now()
+		prune := &catalog.Prune{
+			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.cfg.HistorySize,
+			Legacy: s.hasOldMember(),
+		}
 		if s.catalog.NeedsPruning(prune) {
 			due = append(due, prune)
 		}

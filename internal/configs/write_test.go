@@ -171,3 +171,5 @@ func TestFilterComesBeforeTheContent(t *testing.T) {
 		}
 	})
 }
+
+func (slowLog) CheckCommand(string) error { return nil }

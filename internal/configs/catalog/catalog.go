@@ -16,6 +16,8 @@ type Usage struct {
 	// OldVersions and OldBytes measure the history.
 	OldVersions int
 	OldBytes    int64
+	// Unencrypted counts the normal versions for which [Key.LacksDataKey] is true.
+	Unencrypted int
 }
 
 // add counts c once (sign 1) or takes it away (sign -1). c may be nil.
@@ -25,6 +27,9 @@ func (u *Usage) add(c *Config, sign int) {
 	}
 	if c.Exists() {
 		u.Configs += sign
+	}
+	if c.Key.LacksDataKey(c.Current) {
+		u.Unencrypted += sign
 	}
 	u.Gray += sign * len(c.Gray)
 	for _, v := range c.Versions {
@@ -51,6 +56,7 @@ type state struct {
 	counts map[string]int  // normal versions in each namespace
 	usage  Usage
 	lastID int64
+	lost   LostRollbacks
 
 	// sorted has the slots in key order, except for added. removed counts the empty slots in
 	// both.

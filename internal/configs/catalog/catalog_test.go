@@ -105,7 +105,7 @@ func TestChoose(t *testing.T) {
 func TestPercentilesAreEven(t *testing.T) {
 	var tenths [10]int
 	for i := range 5000 {
-		tenths[percentile(named("a"), fmt.Sprintf("10.0.%d.%d", i/250, i%250))/10]++
+		tenths[rank(named("a"), fmt.Sprintf("10.0.%d.%d", i/250, i%250))/(MaxCutoff/10)]++
 	}
 	if slices.Min(tenths[:]) < 430 || slices.Max(tenths[:]) > 570 {
 		t.Errorf("5000 addresses fall into tenths as %v", tenths)
@@ -135,7 +135,8 @@ func TestPrune(t *testing.T) {
 		}
 	}
 	check(Prune{Before: 100}, "deleted from 1, large from 1, quiet from 20, recent from 16")
-	check(Prune{Bytes: 60_000}, "deleted from 1, large from 26, quiet from 20, recent from 16")
+	check(Prune{Bytes: 60_000, Legacy: true}, "deleted from 1, large from 26, quiet from 20, recent from 16")
+	check(Prune{Bytes: 40_000}, "deleted from 1, large from 27, quiet from 27, recent from 27")
 	check(Prune{Versions: 1}, "deleted from 2, large from 29, quiet from 29, recent from 29")
 }
 

@@ -14,6 +14,16 @@ import (
 // CommandPrefix begins the names of the catalog's commands.
 const CommandPrefix = "config/"
 
+// RevisedWrite is the name of a [Write] in the log. A member that does not know this name can apply
+// only writes and prunes that have Legacy set.
+const RevisedWrite = "config/write-2"
+
+// The names of the commands that have Legacy set.
+const (
+	legacyWrite = "config/write"
+	legacyPrune = "config/prune"
+)
+
 // Command is a [*Write], [*Part], [*Commit], [*Discard] or [*Prune].
 type Command interface{ isCommand() }
 
@@ -25,11 +35,13 @@ func (*Prune) isCommand()   {}
 
 func logCommands() command.Table[Command] {
 	return command.Table[Command]{
-		{Name: "config/write", Type: (*Write)(nil)},
+		{Name: RevisedWrite, Type: (*Write)(nil)},
+		{Name: legacyWrite, Type: (*Write)(nil)},
 		{Name: "config/part", Type: (*Part)(nil)},
 		{Name: "config/commit", Type: (*Commit)(nil)},
 		{Name: "config/discard", Type: (*Discard)(nil)},
-		{Name: "config/prune", Type: (*Prune)(nil)},
+		{Name: "config/prune-2", Type: (*Prune)(nil)},
+		{Name: legacyPrune, Type: (*Prune)(nil)},
 	}
 }
 
@@ -74,12 +86,20 @@ func Encode(c Command) ([]byte, error) {
 	switch c := c.(type) {
 	case *Write:
 		contents = contentsOf(nil, c.Changes)
+		if c.Legacy {
+			h.Name = legacyWrite
+		}
+	case *Prune:
+		if c.Legacy {
+			h.Name = legacyPrune
+		}
 	case *Part:
 		contents = []*string{new(string(c.Data))}
 	}
 	size := 1
 	for _, s := range contents {
-		h.Sizes, size = append(h.Sizes, len(*s)), size+len(*s)
+		h.Sizes = append(h.Sizes, len(*s))
+		size += len(*s)
 	}
 	data, err := json.Marshal(h)
 	if err != nil {
@@ -126,7 +146,10 @@ func decode(pieces ...[]byte) (Command, error) {
 		if err := checkActions(c.Changes, false); err != nil {
 			return nil, err
 		}
+		c.Legacy = name == legacyWrite
 		contents = contentsOf(nil, c.Changes)
+	case *Prune:
+		c.Legacy = name == legacyPrune
 	case *Part:
 		c.Data = slices.Concat(r...)
 		return c, nil
@@ -249,8 +272,7 @@ func (c *Catalog) stage(p *Part) error {
 		delete(c.uploads, p.Upload)
 		return command.Refuse(command.Unavailable, "", "", "too many large changes are being stored at once; try again")
 	}
-	// A catalog without IDs writes no snapshot, and a member that installs none keeps its parts.
-	c.lastID = max(c.lastID, 1)
+	c.lastID = max(c.lastID, usedWithoutKeys)
 	c.uploads[p.Upload] = append(parts, p.Data)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -23,6 +24,9 @@ type Rule struct {
 	// Percent, from 1 to 100, selects a share of the gRPC clients by a hash of the key and their
 	// address. Raising it only adds clients.
 	Percent int `json:"percent,omitempty"`
+	// Cutoff goes with Percent, and is the only exception to "exactly one field". If it is not 0,
+	// the rule selects the addresses whose rank is below it. See [ShareOf].
+	Cutoff int `json:"cutoff,omitempty"`
 }
 
 // Name returns the name of the gray release: "beta", "tag_TAG", "label_KEY=VALUE" or "percent".
@@ -56,8 +60,8 @@ func (r *Rule) String() string {
 
 // compare orders rules by precedence.
 func (r *Rule) compare(o *Rule) int {
-	rank := func(r *Rule) int { return strings.IndexByte("btlp", r.Name()[0]) }
-	return cmp.Or(cmp.Compare(rank(r), rank(o)), strings.Compare(r.Name(), o.Name()))
+	kind := func(r *Rule) int { return strings.IndexByte("btlp", r.Name()[0]) }
+	return cmp.Or(cmp.Compare(kind(r), kind(o)), strings.Compare(r.Name(), o.Name()))
 }
 
 // Client describes a reader or listener. Clients state these values themselves, so gray
@@ -114,7 +118,7 @@ func (r *Rule) matches(key Key, client *Client) bool {
 		name, value, _ := strings.Cut(r.Label, "=")
 		return client.Labels["app_"+name] == value || client.Labels[name] == value
 	}
-	return percentile(key, client.Address) < r.Percent
+	return rank(key, client.Address) < cmp.Or(r.Cutoff, r.Percent*ranksPerPercent)
 }
 
 // sameAddress compares addresses as text, and IPv6 addresses by value, since Java and Go spell
@@ -128,9 +132,42 @@ func sameAddress(a, b string) bool {
 	return errX == nil && errY == nil && x.Unmap().WithZone("") == y.Unmap().WithZone("")
 }
 
-// percentile returns a number from 0 to 99. All members must compute the same one, also during
-// an upgrade, so the hash must not change.
-func percentile(key Key, address string) int {
+// ShareOf returns a rule that selects exactly percent of the given addresses, rounded down, but at
+// least one. A plain percentage selects that share only on average: 10 % of ten clients is often
+// none, or three. For the same addresses, a larger share only adds clients.
+func ShareOf(key Key, addresses []string, percent int) Rule {
+	ranks := make([]int, len(addresses))
+	for i, address := range addresses {
+		ranks[i] = rank(key.Canonical(), address)
+	}
+	slices.Sort(ranks)
+	ranks = slices.Compact(ranks)
+	if len(ranks) == 0 || percent >= 100 {
+		return Rule{Percent: percent}
+	}
+	selected := max(1, len(ranks)*percent/100)
+	return Rule{Percent: percent, Cutoff: ranks[selected-1] + 1}
+}
+
+// WithoutCutoff returns the smallest plain percentage that selects all clients of r. Servers that
+// do not know cutoffs need it.
+func (r Rule) WithoutCutoff() Rule {
+	if r.Cutoff == 0 {
+		return r
+	}
+	return Rule{Percent: (r.Cutoff + ranksPerPercent - 1) / ranksPerPercent}
+}
+
+const (
+	ranksPerPercent = 1_000_000
+	// MaxCutoff is the [Rule.Cutoff] that selects every address.
+	MaxCutoff = 100 * ranksPerPercent
+)
+
+// rank returns the place of an address in the order in which percentages select clients, from 0 to
+// MaxCutoff-1. All members must compute the same one, also during an upgrade, so the hash must not
+// change.
+func rank(key Key, address string) int {
 	h := fnv.New64a()
 	for _, s := range [...]string{key.Namespace, key.Group, key.DataID, address} {
 		_, _ = h.Write([]byte(s))
@@ -139,5 +176,6 @@ func percentile(key Key, address string) int {
 	// FNV spreads the last bytes poorly, and addresses differ only there.
 	x := h.Sum64()
 	x = (x ^ x>>32) * 0x9e3779b97f4a7c15
-	return int((x >> 32) % 100)
+	x >>= 32
+	return int(x%100*ranksPerPercent + x/100%ranksPerPercent)
 }

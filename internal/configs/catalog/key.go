@@ -74,3 +74,12 @@ func (m MD5) Append(b []byte) []byte {
 
 // String returns the text of [MD5.Append].
 func (m MD5) String() string { return string(m.Append(make([]byte, 0, 2*md5.Size))) }
+
+// IsCipher reports whether the data ID asks SDKs to encrypt the content.
+func (k Key) IsCipher() bool { return strings.HasPrefix(k.DataID, "cipher-") }
+
+// LacksDataKey reports whether the data ID asks for encryption, and v is a content without a data
+// key. Servers never encrypt, so such a content is usually a secret in the clear. v may be nil.
+func (k Key) LacksDataKey(v *Version) bool {
+	return k.IsCipher() && v != nil && v.Op != Deleted && v.DataKey == ""
+}

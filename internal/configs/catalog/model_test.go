@@ -47,6 +47,7 @@ func restored(t testing.TB, text string) *Catalog {
 type model struct {
 	live map[release]modelVersion
 	last map[Key]int64
+	base map[Key]string // the normal content when the gray release began
 }
 
 type release struct {
@@ -72,7 +73,7 @@ func (m model) set(r release, content string) {
 // write returns the model after a write, or false if the write is refused. before supplies the
 // versions for rollbacks.
 func (m model) write(w *Write, before *Catalog) (model, bool) {
-	next := model{maps.Clone(m.live), maps.Clone(m.last)}
+	next := model{maps.Clone(m.live), maps.Clone(m.last), maps.Clone(m.base)}
 	for _, c := range w.Changes {
 		r := release{c.Key.Canonical(), c.Gray.Name() + c.GrayName}
 		normal := release{r.key, ""}
@@ -82,6 +83,9 @@ func (m model) write(w *Write, before *Catalog) (model, bool) {
 		}
 		switch c.Action {
 		case Publish:
+			if r.gray != "" && !exists {
+				next.base[r.key] = next.live[normal].content
+			}
 			next.set(r, c.Content)
 		case Delete:
 			if next.set(release{r.key, "tag_a"}, ""); r.gray == "" {
@@ -90,6 +94,13 @@ func (m model) write(w *Write, before *Catalog) (model, bool) {
 		case Promote:
 			if !exists {
 				return m, false
+			}
+			if replaced, ok := next.live[normal]; ok && replaced.content != current.content && replaced.number != c.Overwrite && !w.Legacy {
+				config := before.Get(c.Key)
+				baseIsPruned := config.normalBefore(config.firstOfRelease(config.Live(r.gray))) == nil
+				if baseIsPruned || replaced.content != next.base[r.key] {
+					return m, false
+				}
 			}
 			next.set(normal, current.content)
 			next.set(r, "")
@@ -114,6 +125,7 @@ func (m model) bytes() (n int64) {
 func randomWrite(r *rand.Rand, now int64) *Write {
 	content := func() string { return strings.Repeat("é\r\n\x00\"", 1+r.IntN(4)) }
 	w := &Write{At: now - r.Int64N(50), Author: Author{User: fmt.Sprint(r.IntN(3))}, Limits: Limits{Bytes: 60 + r.Int64N(100), Versions: 5 + r.IntN(20)}}
+	w.Legacy = r.IntN(4) == 0
 	for _, i := range r.Perm(6)[:1+r.IntN(3)] {
 		c := Change{Key: Key{[]string{"", "dev"}[i%2], "G", fmt.Sprint(i / 2)}}
 		switch r.IntN(12) {
@@ -123,6 +135,7 @@ func randomWrite(r *rand.Rand, now int64) *Write {
 			c.Action, c.GrayName = Delete, "tag_a"
 		case 2:
 			c.Action, c.GrayName = Promote, "tag_a"
+			c.Overwrite = r.Int64N(now/30 + 1)
 		case 3:
 			c.Action, c.ToVersion = Rollback, 1+r.Int64N(now/30+1)
 		case 4, 5:
@@ -144,7 +157,7 @@ func randomWrite(r *rand.Rand, now int64) *Write {
 func TestModel(t *testing.T) {
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		c, twin, m := New(), New(), model{map[release]modelVersion{}, map[Key]int64{}}
+		c, twin, m := New(), New(), model{map[release]modelVersion{}, map[Key]int64{}, map[Key]string{}}
 		both := func(cmd Command) Applied {
 			twin.Apply(encode(t, cmd))
 			if r.IntN(20) == 0 {
@@ -155,7 +168,7 @@ func TestModel(t *testing.T) {
 		for step := range int64(300) {
 			now := 100 + 10*step
 			if r.IntN(25) == 0 {
-				prune := &Prune{Before: now - r.Int64N(500), Versions: 5 + r.IntN(20), Bytes: 2000 + r.Int64N(30000)}
+				prune := &Prune{Before: now - r.Int64N(500), Versions: 5 + r.IntN(20), Bytes: 2000 + r.Int64N(30000), Legacy: r.IntN(4) == 0}
 				needed, usage := c.NeedsPruning(prune), c.Usage()
 				both(prune)
 				if needed != (c.Usage() != usage) || c.NeedsPruning(prune) {

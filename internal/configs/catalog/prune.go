@@ -12,20 +12,43 @@ const keptForever = 10
 
 // Prune is the command that removes old versions. Fields that are 0 remove nothing.
 type Prune struct {
-	// Before is a time in milliseconds. Older versions go, except for the newest 10 of each key.
-	// A key that was deleted before it goes entirely.
+	// At is the wall clock of the leader, in milliseconds.
+	At int64 `json:"at,omitempty"`
+	// Before is a time in milliseconds. Versions that were stored earlier go, except for the
+	// newest 10 of each key. A key that was deleted before it goes entirely.
 	Before int64 `json:"before,omitempty"`
 	// Versions is the number of old versions that a key keeps.
 	Versions int `json:"versions,omitempty"`
-	// Bytes limits [Usage.OldBytes]. Beyond it, the keys with the largest history lose their
-	// oldest versions until a tenth of the limit is free.
+	// Bytes limits [Usage.OldBytes]. Beyond it, keys lose their oldest versions until a tenth of
+	// the limit is free. [history.compare] has the order.
 	Bytes int64 `json:"bytes,omitempty"`
+	// Legacy selects the rules of the command "config/prune", which old logs contain and old
+	// members apply. Under them, the largest history goes first, and [Version.At] decides the age.
+	Legacy bool `json:"-"`
+}
+
+// LostRollbacks describes the keys that have lost the version which a rollback would have restored,
+// because the history was too large. It leaves out the keys that frameworks write.
+type LostRollbacks struct {
+	// Count is the number of such keys since the catalog began.
+	Count int `json:"count"`
+	// Last is the most recent one, and At the time of its loss in milliseconds.
+	Last Key   `json:"last"`
+	At   int64 `json:"at"`
+}
+
+// LostRollbacks returns the losses so far.
+func (c *Catalog) LostRollbacks() LostRollbacks {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.lost
 }
 
 // NeedsPruning reports whether the command would remove anything.
 func (c *Catalog) NeedsPruning(p *Prune) bool {
 	c.mu.RLock()
-	configs, usage := c.unordered(), c.usage
+	configs := c.unordered()
+	usage := c.usage
 	c.mu.RUnlock()
 	return p.Bytes > 0 && usage.OldBytes > p.Bytes || slices.ContainsFunc(configs, func(c *Config) bool { return p.expired(c) > 0 })
 }
@@ -42,16 +65,24 @@ func (c *Config) oldCount() int {
 // expired returns how many of the oldest versions of c go because of their age or number.
 func (p *Prune) expired(c *Config) int {
 	old := c.oldCount()
-	if old == 0 || !c.Exists() && c.Versions[old-1].At < p.Before {
+	if old == 0 || !c.Exists() && p.isAged(c.Versions[old-1]) {
 		return old
 	}
 	aged := 0
 	for _, v := range c.Versions {
-		if v.At < p.Before && c.isOld(v) {
+		if p.isAged(v) && c.isOld(v) {
 			aged++
 		}
 	}
 	return max(0, min(aged, old-keptForever), old-cmp.Or(p.Versions, old))
+}
+
+// isAged reports whether v was stored before p.Before.
+func (p *Prune) isAged(v *Version) bool {
+	if p.Legacy {
+		return v.At < p.Before
+	}
+	return v.StoredAt() < p.Before
 }
 
 // keepNewest drops old versions beyond the limit, unless that is 0. c is not stored yet.
@@ -75,62 +106,134 @@ func (c *Config) dropOldest(n int) {
 func (c *Catalog) prune(p *Prune) {
 	c.mu.RLock()
 	configs := c.unordered()
+	lost := c.lost
 	c.mu.RUnlock()
 
-	var all histories
+	all := histories{compare: (*history).compare}
+	if p.Legacy {
+		all.compare = (*history).compareSize
+	}
 	var total int64
 	for _, config := range configs {
-		if config.oldCount() == 0 {
-			continue
+		if config.oldCount() > 0 {
+			h := newHistory(config, p.expired(config))
+			all.list = append(all.list, h)
+			total += h.bytes
 		}
-		h := &history{config: config, old: slices.DeleteFunc(slices.Clone(config.Versions), func(v *Version) bool { return !config.isOld(v) })}
-		h.old = h.old[p.expired(config):]
-		for _, v := range h.old {
-			h.bytes += v.oldSize()
-		}
-		all, total = append(all, h), total+h.bytes
 	}
 	if p.Bytes > 0 && total > p.Bytes {
 		heap.Init(&all)
 		for total > p.Bytes-p.Bytes/10 {
-			h := all[0]
-			size := h.old[0].oldSize()
-			h.old, h.bytes, total = h.old[1:], h.bytes-size, total-size
+			h := all.list[0]
+			if h.old[0] == h.previous && !h.byFramework && !p.Legacy {
+				lost = LostRollbacks{Count: lost.Count + 1, Last: h.config.Key, At: p.At}
+			}
+			total -= h.dropOldest()
 			heap.Fix(&all, 0)
 		}
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, h := range all {
+	for _, h := range all.list {
 		if n := h.config.oldCount() - len(h.old); n > 0 {
 			next := h.config.clone()
 			next.dropOldest(n)
 			c.put(next)
 		}
 	}
+	c.lost = lost
 	c.dropEmptySlots()
 }
 
-// history has the old versions that a key keeps, and their size.
+// history has the old versions that a key keeps, oldest first, and their size.
 type history struct {
 	config *Config
 	old    []*Version
 	bytes  int64
+	// previous is the version that a rollback restores, or nil.
+	previous    *Version
+	byFramework bool
 }
 
-// histories is a heap with the largest history first, and among equal ones the oldest. The order
-// is total, so the result does not depend on the order in memory.
-type histories []*history
-
-func (h histories) Len() int      { return len(h) }
-func (h histories) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *histories) Push(any)     { panic("catalog: the heap of histories has a fixed size") }
-func (h *histories) Pop() any     { panic("catalog: the heap of histories has a fixed size") }
-
-func (h histories) Less(i, j int) bool {
-	if h[i].bytes != h[j].bytes || h[i].bytes == 0 {
-		return h[i].bytes > h[j].bytes
+// newHistory returns the old versions of c, without the oldest ones that have expired.
+func newHistory(c *Config, expired int) *history {
+	old := slices.DeleteFunc(slices.Clone(c.Versions), func(v *Version) bool { return !c.isOld(v) })
+	h := &history{config: c, old: old[expired:], previous: c.previous(), byFramework: c.Key.WrittenByFramework()}
+	for _, v := range h.old {
+		h.bytes += v.oldSize()
 	}
-	return h[i].old[0].ID < h[j].old[0].ID
+	return h
 }
+
+// dropOldest removes a version from h, and returns its size.
+func (h *history) dropOldest() int64 {
+	size := h.old[0].oldSize()
+	h.old = h.old[1:]
+	h.bytes -= size
+	return size
+}
+
+// worth says how much the oldest version of a history is needed. The least needed ones go first.
+type worth int
+
+const (
+	spareOfFramework worth = iota
+	spare
+	rollbackOfFramework
+	rollback      // a rollback restores this version
+	nothingToDrop // the history is empty
+)
+
+func (h *history) worth() worth {
+	switch {
+	case len(h.old) == 0:
+		return nothingToDrop
+	case h.old[0] == h.previous && h.byFramework:
+		return rollbackOfFramework
+	case h.old[0] == h.previous:
+		return rollback
+	case h.byFramework:
+		return spareOfFramework
+	}
+	return spare
+}
+
+// compare returns a negative number if h loses a version before other does. Spare versions go
+// first, from the keys that have the most. Then the versions for rollbacks go, from the keys that
+// have been quiet for the longest time. Sizes do not count, so the routine writes of one team
+// cannot take the rollback of another team's large configuration.
+func (h *history) compare(other *history) int {
+	worth := h.worth()
+	if n := cmp.Compare(worth, other.worth()); n != 0 || worth == nothingToDrop {
+		return n
+	}
+	if worth == rollback || worth == rollbackOfFramework {
+		return cmp.Compare(h.newestID(), other.newestID())
+	}
+	return cmp.Or(cmp.Compare(len(other.old), len(h.old)), cmp.Compare(h.old[0].ID, other.old[0].ID))
+}
+
+func (h *history) newestID() int64 { return h.config.Versions[len(h.config.Versions)-1].ID }
+
+// compareSize is the order of [Prune.Legacy]: the largest history first, and among equal ones the
+// oldest.
+func (h *history) compareSize(other *history) int {
+	if h.bytes != other.bytes || h.bytes == 0 {
+		return cmp.Compare(other.bytes, h.bytes)
+	}
+	return cmp.Compare(h.old[0].ID, other.old[0].ID)
+}
+
+// histories is a heap whose first history loses the next version. The order of those that have
+// versions is total, so the result does not depend on the order in memory.
+type histories struct {
+	list    []*history
+	compare func(a, b *history) int
+}
+
+func (h *histories) Len() int           { return len(h.list) }
+func (h *histories) Less(i, j int) bool { return h.compare(h.list[i], h.list[j]) < 0 }
+func (h *histories) Swap(i, j int)      { h.list[i], h.list[j] = h.list[j], h.list[i] }
+func (h *histories) Push(any)           { panic("catalog: the heap of histories has a fixed size") }
+func (h *histories) Pop() any           { panic("catalog: the heap of histories has a fixed size") }

@@ -13,6 +13,15 @@ import (
 // snapshotFormat changes when an older program would misread a snapshot.
 const snapshotFormat = 1
 
+// usedWithoutKeys is the last ID of a catalog that has never had a key, but has staged parts or was
+// restored. Unlike an unused catalog, it writes a snapshot, because a member that installs a
+// snapshot without configurations keeps those that it has.
+const usedWithoutKeys = 1
+
+// EmptyBackup is what a backup has in place of a catalog that writes none. Restoring it removes all
+// configurations, whereas a backup of a version without configurations says nothing about them.
+const EmptyBackup = `{"catalog":{"format":1,"lastId":1,"keys":0}}` + "\n"
+
 // record is a line of a snapshot. One field is set. The first line has Catalog. Each Config is
 // followed by its versions, and the parts of an upload are in order.
 type record struct {
@@ -26,6 +35,8 @@ type catalogRecord struct {
 	Format int   `json:"format"`
 	LastID int64 `json:"lastId"`
 	Keys   int   `json:"keys"`
+
+	Lost LostRollbacks `json:"lost,omitzero"`
 }
 
 type configRecord struct {
@@ -76,9 +87,11 @@ const (
 // while commands are applied. Snapshot returns nil if nothing was ever stored.
 func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	unlock := c.lockSorted()
-	lastID, configs, uploads := c.lastID, configsOf(c.sorted), maps.Clone(c.uploads)
+	configs := configsOf(c.sorted)
+	uploads := maps.Clone(c.uploads)
+	first := &catalogRecord{Format: snapshotFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
 	unlock()
-	if lastID == 0 {
+	if first.LastID == 0 || form != Whole && first.LastID == usedWithoutKeys {
 		return nil
 	}
 	if form != Whole {
@@ -92,7 +105,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 				err = encoder.Encode(r)
 			}
 		}
-		write(record{Catalog: &catalogRecord{Format: snapshotFormat, LastID: lastID, Keys: len(configs)}})
+		write(record{Catalog: first})
 		for _, c := range configs {
 			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Last: c.last, Versions: len(c.Versions)}})
 			for _, v := range c.Versions {
@@ -140,6 +153,7 @@ func readState(d *json.Decoder) (state, error) {
 		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads format %d", first.Catalog.Format, snapshotFormat)
 	}
 	s.lastID = first.Catalog.LastID
+	s.lost = first.Catalog.Lost
 	for {
 		var r record
 		switch err := d.Decode(&r); {

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"cmp"
+	"iter"
 	"net/netip"
 	"slices"
 	"sync"
@@ -31,8 +33,12 @@ type Author struct {
 	// Stated is the name that the client gave (srcUser), or the original author of an imported
 	// version. It is not verified.
 	Stated string `json:"stated,omitempty"`
-	// From is the client's address.
-	From netip.Addr `json:"from,omitzero"`
+	// From is the client's address. StatedFrom is the original address of an imported version. It
+	// is not verified.
+	From       netip.Addr `json:"from,omitzero"`
+	StatedFrom netip.Addr `json:"statedFrom,omitzero"`
+	// Imported is when this server stored a version that has an [Original], in milliseconds.
+	Imported int64 `json:"imported,omitempty"`
 	// API names the protocol, such as "http-v1" or "grpc".
 	API string `json:"api,omitempty"`
 	// Source is the label of the folder or mirror that the change came from.
@@ -58,7 +64,8 @@ type Version struct {
 	ID, ConfigID int64
 	// Number counts the versions of the key from 1, gray ones and deletions included.
 	Number int64
-	// At is the time in milliseconds since the Unix epoch.
+	// At is the time in milliseconds since the Unix epoch. For an imported version it is the time
+	// that the client stated; see [Version.StoredAt].
 	At int64
 	// Op is Created, Updated or Deleted. A deletion has no content and no attributes.
 	Op Op
@@ -88,6 +95,9 @@ func (v *Version) Attributes() Attributes { return v.attributes.Value() }
 
 // Author returns who made the version.
 func (v *Version) Author() Author { return v.author.Value() }
+
+// StoredAt returns when this server stored the version, in milliseconds. No client can choose it.
+func (v *Version) StoredAt() int64 { return max(v.At, v.Author().Imported) }
 
 // Sum returns the MD5 of the content. It is the zero value if v is nil or a deletion.
 func (v *Version) Sum() MD5 {
@@ -142,7 +152,8 @@ func (v *Version) Encoded(format string, encode func() []byte) []byte {
 	defer a.mu.Unlock()
 	i := slices.IndexFunc(a.list, func(e answer) bool { return e.format == format })
 	if i < 0 {
-		i, a.list = len(a.list), append(a.list, answer{format: format})
+		i = len(a.list)
+		a.list = append(a.list, answer{format: format})
 	}
 	e := &a.list[i]
 	if first := e.first.Value(); first != nil {
@@ -163,7 +174,9 @@ type Config struct {
 	ID int64
 	// Created is the time of the first version with this ID, in milliseconds.
 	Created int64
-	// Source is the [Author.Source] of that version: the folder or mirror that owns the key.
+	// Source is the folder or mirror that owns the key, and may prune it. At first it is the
+	// [Author.Source] of that version. Another source that publishes the key takes it over, also
+	// without changing the content. A key without an owner gets one only with [Write.Adopt].
 	Source string
 	// Current is the normal version, or nil if there is none.
 	Current *Version
@@ -210,6 +223,46 @@ func (c *Config) Before(v *Version) *Version {
 	return c.newest(func(o *Version) bool { return o.Number < v.Number && o.GrayName() == gray })
 }
 
+// previous returns the version that a rollback restores by default, or nil: the newest normal
+// version whose content or data key differs from the current one.
+func (c *Config) previous() *Version {
+	return c.newest(func(v *Version) bool { return v.Gray == nil && v.Op != Deleted && !v.hasContentOf(c.Current) })
+}
+
+// hasContentOf reports whether clients cannot tell v from other, which may be nil.
+func (v *Version) hasContentOf(other *Version) bool {
+	return other != nil && v.MD5 == other.MD5 && v.DataKey == other.DataKey
+}
+
+// Overtaking returns the normal version if promoting gray, the current version of a release, would
+// undo it. That is the case if the normal content has changed since the release began, or if the
+// history no longer shows that it has not. Otherwise Overtaking returns nil.
+func (c *Config) Overtaking(gray *Version) *Version {
+	if c.Current == nil || c.Current.hasContentOf(gray) {
+		return nil
+	}
+	first := c.firstOfRelease(gray)
+	if first != nil && c.Current.hasContentOf(c.normalBefore(first)) {
+		return nil
+	}
+	return c.Current
+}
+
+// firstOfRelease returns the version with which the release of gray began, or nil if it was pruned.
+func (c *Config) firstOfRelease(gray *Version) *Version {
+	name := gray.GrayName()
+	return c.newest(func(v *Version) bool { return v.Op == Created && v.GrayName() == name })
+}
+
+// normalBefore returns the newest normal version or deletion that is older than v. It returns nil
+// if there is none, or v is nil.
+func (c *Config) normalBefore(v *Version) *Version {
+	if v == nil {
+		return nil
+	}
+	return c.newest(func(o *Version) bool { return o.Gray == nil && o.Number < v.Number })
+}
+
 // WithMD5 returns the newest version whose content has this MD5, or nil.
 func (c *Config) WithMD5(sum MD5) *Version {
 	return c.newest(func(v *Version) bool { return v.Op != Deleted && v.MD5 == sum })
@@ -241,7 +294,8 @@ func (c *Config) clone() *Config {
 func (c *Config) add(v *Version) {
 	c.Versions = append(c.Versions, v)
 	if v.Gray == nil {
-		if c.Current = v; v.Op == Deleted {
+		c.Current = v
+		if v.Op == Deleted {
 			c.Current = nil
 		}
 		return
@@ -254,13 +308,39 @@ func (c *Config) add(v *Version) {
 }
 
 // Latest returns the version that stands for the key in lists: the normal one, or else the newest
-// with content, or else the deletion.
+// current gray one, or else the deletion.
 func (c *Config) Latest() *Version {
 	if c.Current != nil {
 		return c.Current
 	}
-	if v := c.newest(func(v *Version) bool { return v.Op != Deleted }); v != nil {
-		return v
+	if len(c.Gray) > 0 {
+		return c.newest(func(v *Version) bool { return !c.isOld(v) })
 	}
 	return c.Versions[len(c.Versions)-1]
+}
+
+// Searched returns the versions in which a search looks for a text: all that clients get, or for a
+// deleted key the last content.
+func (c *Config) Searched() iter.Seq[*Version] {
+	return func(yield func(*Version) bool) {
+		first := c.LastWithContent()
+		if !yield(first) {
+			return
+		}
+		for _, v := range c.Gray {
+			if v != first && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// LastWithContent is like [Config.Latest], but for a deleted key it returns the version that a
+// rollback brings back, if the history has one.
+func (c *Config) LastWithContent() *Version {
+	if c.Exists() {
+		return c.Latest()
+	}
+	hasContent := func(v *Version) bool { return v.Op != Deleted }
+	return cmp.Or(c.previous(), c.newest(hasContent), c.Latest())
 }

@@ -17,6 +17,10 @@ import (
 type Log struct {
 	// Clustered makes the store sync. Cut makes sync and proposals fail.
 	Clustered, Cut atomic.Bool
+	// SyncFails makes only sync fail.
+	SyncFails atomic.Bool
+	// OldMember makes the log report a member that knows only the legacy commands.
+	OldMember atomic.Bool
 
 	mu    sync.Mutex
 	state *configs.State
@@ -45,7 +49,7 @@ func (l *Log) Propose(_ context.Context, data []byte) (any, error) {
 
 // Sync implements [configs.Log].
 func (l *Log) Sync(context.Context) error {
-	if l.Cut.Load() {
+	if l.Cut.Load() || l.SyncFails.Load() {
 		return errors.New("no leader")
 	}
 	return nil
@@ -56,6 +60,14 @@ func (l *Log) IsLeader() bool { return !l.Cut.Load() }
 
 // IsClustered implements [configs.Log].
 func (l *Log) IsClustered() bool { return l.Clustered.Load() }
+
+// CheckCommand implements [configs.Log].
+func (l *Log) CheckCommand(name string) error {
+	if l.OldMember.Load() && name == catalog.RevisedWrite {
+		return errors.New("a member is old")
+	}
+	return nil
+}
 
 // Publish stores a content and returns its version.
 func Publish(t testing.TB, store *configs.Store, key catalog.Key, content string) *catalog.Version {

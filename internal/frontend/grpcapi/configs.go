@@ -99,18 +99,16 @@ func (x *call) configQuery() error {
 	return nil
 }
 
-// queryForbidden answers a query without the permission. Frameworks ask for many configurations
-// that do not exist and do not start after a refusal, so only an existing one is refused.
+// queryForbidden answers a query without the permission.
 func (x *call) queryForbidden(q *grpcv2.ConfigRequest, key catalog.Key) error {
-	stored, err := x.client.api.configs.Get(x.ctx, key)
+	refuse, err := x.client.api.configs.ReadForbidden(x.ctx, key, &catalog.Client{User: x.caller.Name(), Address: x.reader().Address})
 	if err != nil {
 		return x.refuseConfig(&q.ConfigKey, err)
 	}
-	if !stored.Exists() {
+	if !refuse {
 		x.configMissing(q.Tag)
 		return nil
 	}
-	x.noteRefusal(key)
 	if x.require(auth.Read, configResource(key)) {
 		return x.configQuery() // it was granted just now
 	}

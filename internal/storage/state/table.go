@@ -51,6 +51,9 @@ type Domain struct {
 	Commands []string
 	// NameOf returns the name of an encoded command. If it is nil, [command.Name] is used.
 	NameOf func(data []byte) string
+	// EmptyBackup is the section that a backup gets if FSM writes none. Without it, restoring such a
+	// backup keeps the state of the domain.
+	EmptyBackup string
 	// Secret leaves the domain out of [Log.Export].
 	Secret bool
 	// Bookkeeping leaves the domain out of [Log.Digest], so that its changes cause no new backup.
@@ -102,7 +105,18 @@ func (t Table) Apply(data []byte, index uint64, at int64) any {
 func (t Table) Snapshot() (func(io.Writer) error, error) { return t.capture(FSM.Snapshot), nil }
 
 // Backup implements [consensus.BackupFSM].
-func (t Table) Backup() (func(io.Writer) error, error) { return t.capture(FSM.Backup), nil }
+func (t Table) Backup() (func(io.Writer) error, error) {
+	writers := t.writers(FSM.Backup)
+	for i, d := range t {
+		if writers[i] == nil && d.EmptyBackup != "" {
+			writers[i] = func(w io.Writer) error {
+				_, err := io.WriteString(w, d.EmptyBackup)
+				return err
+			}
+		}
+	}
+	return t.join(writers), nil
+}
 
 // Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no
 // section, and lets each [AdaptingFSM] rewrite its section.
@@ -164,10 +178,20 @@ func (t Table) Comparable() func(io.Writer) error {
 
 // capture captures the state of each domain, and returns a function that writes all sections.
 func (t Table) capture(of func(FSM) func(io.Writer) error) func(io.Writer) error {
+	return t.join(t.writers(of))
+}
+
+// writers captures the state of each domain.
+func (t Table) writers(of func(FSM) func(io.Writer) error) []func(io.Writer) error {
 	writers := make([]func(io.Writer) error, len(t))
 	for i, d := range t {
 		writers[i] = of(d.FSM)
 	}
+	return writers
+}
+
+// join returns a function that writes a section for each writer that is not nil.
+func (t Table) join(writers []func(io.Writer) error) func(io.Writer) error {
 	return func(w io.Writer) error {
 		for i, write := range writers {
 			if write == nil {

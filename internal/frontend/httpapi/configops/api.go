@@ -131,6 +131,12 @@ func refusalOf(err error) *refusal {
 	if status, text, ok := httpd.BodyFault(err); ok {
 		return refuse(status, "%s", text)
 	}
+	if errors.Is(err, configs.ErrPruneForbidden) {
+		return refuse(403, "%v", err)
+	}
+	if _, ok := errors.AsType[*configs.ForbiddenError](err); ok {
+		return refuse(403, "%v", err)
+	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return refuse(503, "the server is stopping, or the request took too long; try again")
 	}

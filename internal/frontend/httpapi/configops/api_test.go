@@ -235,9 +235,9 @@ func TestApplyImportsHistoryOnce(t *testing.T) {
 	equal(t, "repeat", call[opsv1.ConfigOutcomes](r, 200, "POST /configs/apply", request).Counts, map[string]int{"unchanged": 1})
 	var story []string
 	for _, v := range call[opsv1.ConfigVersions](r, 200, "GET /config/versions?dataId=a", "").Versions {
-		story = append(story, fmt.Sprint(v.Time, " ", v.Change, " ", v.Author.User, " ", v.Author.Stated, " ", v.Author.From))
+		story = append(story, fmt.Sprint(v.Time, " ", v.Change, " ", v.Author.User, " ", v.Author.Stated, " ", v.Author.From, " ", v.Author.StatedFrom))
 	}
-	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1", "2000 deleted ann  127.0.0.1", "1000 created ann dan fe80::1"})
+	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1 ", "2000 deleted ann  127.0.0.1 ", "1000 created ann dan 127.0.0.1 fe80::1"})
 }
 
 func TestExportAndImport(t *testing.T) {
@@ -331,6 +331,10 @@ func TestPermissionsForEachKey(t *testing.T) {
 		pay.send(403, request+hr, "")
 	}
 	pay.send(403, "POST /configs/apply", "{}")
+	pay.send(403, "POST /configs/apply?namespace=prod", `{"changes":[{"group":"pay","dataId":"db","content":"x"}]}`)
+	pay.send(403, "POST /configs/apply?namespace=prod", `{"dryRun":true,"changes":[{"group":"hr","dataId":"db","content":"x"}]}`)
+	review := call[opsv1.ConfigOutcomes](pay, 200, "POST /configs/apply?namespace=prod", `{"dryRun":true,"changes":[{"group":"pay","dataId":"db","content":"x"}]}`)
+	equal(t, "dry run of a reader", review.Counts, map[string]int{"updated": 1})
 
 	writer := r.as("writer", "w prod:*:config/*")
 	for status, query := range map[int]string{200: "&dryRun=true&diff=true", 409: "&ifVersion=7"} {

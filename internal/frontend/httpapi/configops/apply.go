@@ -18,7 +18,7 @@ import (
 // apply answers POST /configs/apply.
 func (a *API) apply(x *httpd.Exchange) (any, error) {
 	namespace := x.Params().Optional("namespace", "")
-	if !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
+	if !requireSomeAccess(x, namespace, true) { // only the body says whether this is a dry run
 		return nil, nil
 	}
 	for name := range x.Params().All() {
@@ -31,113 +31,34 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if request.Prune {
-			if changes, err = a.appendPruned(x, request, changes); err != nil {
-				return nil, err
-			}
+		if !requireSomeAccess(x, namespace, request.DryRun) {
+			return nil, nil
 		}
-		return a.writePermitted(x, request, changes, nil)
+		return a.writeAll(x, request, changes, nil)
 	})
 }
 
-// writePermitted checks the permissions for changes, stores them, and returns the answer for a
-// [handler]. A change without effect needs only the permission to read, so that users can apply
-// their own export. It is not passed on to the store, where it might have an effect by then.
-func (a *API) writePermitted(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change, leftOut []opsv1.LeftOut) (any, error) {
-	rights := x.Caller().Rights()
-	var readOnly []catalog.Change
-	var places []int // of readOnly in changes
-	for i := range changes {
-		if r := resource(changes[i].Key); !rights.Allow(auth.Write, r) && rights.Allow(auth.Read, r) {
-			readOnly, places = append(readOnly, changes[i]), append(places, i)
-		}
-	}
-	preview, err := a.write(x, &opsv1.ConfigApply{Source: o.Source, Force: true, DryRun: true}, readOnly)
-	if r, ok := errors.AsType[*refusal](err); ok && r.details != nil && r.details.Key != nil {
-		if !x.Require(auth.Write, resource(catalog.Key(*r.details.Key))) {
+// requireSomeAccess checks that the caller may write some configuration of a namespace, or for a
+// dry run read one. If not, it answers the request.
+func requireSomeAccess(x *httpd.Exchange, namespace string, dryRun bool) bool {
+	r := auth.Resource{Kind: auth.KindConfig, Namespace: namespace}
+	return dryRun && x.Caller().Rights().AllowSome(auth.Read, r) || requireSome(x, auth.Write, r)
+}
+
+// writeAll stores changes, and returns the answer for a [handler].
+func (a *API) writeAll(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change, leftOut []opsv1.LeftOut) (any, error) {
+	answer, err := a.write(x, o, changes)
+	if forbidden, ok := errors.AsType[*configs.ForbiddenError](err); ok {
+		if !x.Require(auth.Write, resource(forbidden.Key)) {
 			return nil, nil
 		}
-	} else if err != nil {
-		return nil, err
+		answer, err = a.write(x, o, changes) // the permission was granted just now
 	}
-	outcomes := make([]opsv1.ConfigOutcome, len(changes))
-	for i := range preview.Outcomes {
-		if p := &preview.Outcomes[i]; p.Change == opsv1.ConfigUnchanged || p.Change == opsv1.ConfigSkipped {
-			outcomes[places[i]] = *p
-		}
-	}
-	effective := changes[:0]
-	for i := range changes {
-		if outcomes[i].Change == "" {
-			effective = append(effective, changes[i])
-		}
-	}
-	if !mayWrite(x, effective) {
-		return nil, nil
-	}
-	answer, err := a.write(x, o, effective)
 	if err != nil {
 		return nil, err
 	}
-	written := answer.Outcomes
-	for i := range outcomes {
-		if change := outcomes[i].Change; change != "" {
-			answer.Counts[change]++
-		} else {
-			outcomes[i], written = written[0], written[1:]
-		}
-	}
-	answer.Outcomes, answer.LeftOut = outcomes, leftOut
+	answer.LeftOut = leftOut
 	return answer, nil
-}
-
-// mayWrite checks the permission for each change. If one is missing, it answers the request.
-func mayWrite(x *httpd.Exchange, changes []catalog.Change) bool {
-	rights := x.Caller().Rights()
-	for i := range changes {
-		if r := resource(changes[i].Key); !rights.Allow(auth.Write, r) && !x.Require(auth.Write, r) {
-			return false
-		}
-	}
-	return true
-}
-
-// appendPruned appends a deletion for each configuration that the source created and no longer
-// has. Each deletion requires the version that was seen, in case the key changes owner meanwhile.
-func (a *API) appendPruned(x *httpd.Exchange, request *opsv1.ConfigApply, changes []catalog.Change) ([]catalog.Change, error) {
-	if request.Source == "" {
-		return nil, refuse(400, "prune needs a source, because it deletes only what the same source has created")
-	}
-	kept := make(map[catalog.Key]bool, len(changes))
-	for i := range changes {
-		kept[changes[i].Key] = true
-	}
-	found, err := a.store.Search(x.Context(), configs.Query{Namespace: request.Namespace, Source: request.Source, GrayOnly: true})
-	if err != nil {
-		return nil, err
-	} else if found.Stale {
-		return nil, errNoLeader()
-	}
-	rights := x.Caller().Rights()
-	for _, c := range found.Configs {
-		if kept[c.Key] {
-			continue
-		}
-		// The refusal of [mayWrite] would reveal the name.
-		if r := resource(c.Key); !rights.Allow(auth.Write, r) && !rights.Allow(auth.Read, r) {
-			return nil, refuse(403, "prune would delete a configuration that you may neither read nor write; apply without prune, or as another user")
-		}
-		change := catalog.Change{Action: catalog.Delete, Key: c.Key, IfVersion: new(int64(0))}
-		if c.Current != nil {
-			change.IfVersion = &c.Current.Number
-		}
-		changes = append(changes, change)
-	}
-	return changes, nil
-}
-
-func errNoLeader() error {
-	return refuse(503, "this member has no contact with a leader, so its configurations may be outdated; try again or ask another member")
 }
 
 // decodeApply reads a request. namespace applies if the request names none.
@@ -170,7 +91,8 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 	changes := make([]catalog.Change, len(request.Changes))
 	for i := range request.Changes {
 		c := &request.Changes[i]
-		c.Namespace, c.Group = cmp.Or(c.Namespace, request.Namespace), cmp.Or(c.Group, defaultGroup)
+		c.Namespace = cmp.Or(c.Namespace, request.Namespace)
+		c.Group = cmp.Or(c.Group, defaultGroup)
 		var err error
 		if changes[i], err = changeOf(c); err != nil {
 			return nil, nil, err

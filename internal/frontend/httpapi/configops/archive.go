@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -18,7 +19,7 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 	if policy != "abort" && policy != "skip" && policy != "overwrite" {
 		p.fail("policy: %.64q is none of abort, skip and overwrite", policy)
 	}
-	if p.err != nil || !requireSome(x, auth.Write, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
+	if p.err != nil || !requireSomeAccess(x, namespace, options.DryRun) {
 		return nil, p.err
 	}
 	return a.withBody(x, "the archive", archive.MaxSize, func(body string) (any, error) {
@@ -42,7 +43,7 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 		for _, s := range unpacked.Skipped {
 			leftOut = append(leftOut, opsv1.LeftOut(s))
 		}
-		return a.writePermitted(x, options, changes, leftOut)
+		return a.writeAll(x, options, changes, leftOut)
 	})
 }
 
@@ -60,7 +61,7 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	} else if found.Stale { // unlike a list, an archive cannot say so
-		return nil, errNoLeader()
+		return nil, configs.ErrOutdated()
 	}
 	list := make([]archive.Config, len(found.Configs))
 	for i, c := range found.Configs {

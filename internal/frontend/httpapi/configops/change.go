@@ -3,7 +3,6 @@ package configops
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -19,39 +18,37 @@ func (p *params) options() *opsv1.ConfigApply {
 	return &opsv1.ConfigApply{Message: p.text("message"), Source: p.text("source"), Force: p.boolean("force"), DryRun: p.boolean("dryRun"), Diff: p.boolean("diff")}
 }
 
-// write stores changes whose permissions were checked, with the options in o.
+// permissions implements [configs.Permissions].
+type permissions struct{ rights *auth.Rights }
+
+func (p permissions) MayRead(key catalog.Key) bool  { return p.rights.Allow(auth.Read, resource(key)) }
+func (p permissions) MayWrite(key catalog.Key) bool { return p.rights.Allow(auth.Write, resource(key)) }
+
+// write submits changes with the options in o.
 func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) (opsv1.ConfigOutcomes, error) {
-	r := configs.Request{
-		Changes: changes, Message: o.Message, Syntax: configs.SyntaxRefuse, DryRun: o.DryRun,
+	caller := permissions{x.Caller().Rights()}
+	sub := configs.Submission{Permissions: caller, Request: configs.Request{
+		Changes: changes, Message: o.Message, Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
 		Author: catalog.Author{User: x.User(), From: x.Client(), API: "operator", Source: o.Source},
-	}
+	}}
 	if o.Force {
-		r.Syntax = configs.SyntaxAccept
+		sub.Syntax = configs.SyntaxAccept
+	}
+	if o.Prune {
+		sub.Prune = &configs.Scope{Namespace: o.Namespace, Group: o.PruneGroup}
 	}
 	answer := opsv1.ConfigOutcomes{Outcomes: []opsv1.ConfigOutcome{}, Counts: map[string]int{}, DryRun: o.DryRun}
-	if err := checkAddresses(changes); err != nil {
-		return answer, err
-	}
-	if err := a.chooseTypes(x, changes); err != nil {
-		return answer, err
-	}
-	outcomes, err := a.store.Write(x.Context(), r)
+	outcomes, err := a.store.Submit(x.Context(), sub)
 	if err != nil {
-		return answer, a.explain(x, changes, err)
+		return answer, a.explain(x, err)
 	}
-	rights, room := x.Caller().Rights(), maxContents
+	room := maxContents
 	for i := range outcomes {
 		done := &outcomes[i]
 		outcome := wireOutcome(done)
-		if o.Diff && done.Before.Sum() != done.Version.Sum() && rights.Allow(auth.Read, resource(done.Key)) {
-			before := done.Before
-			if before == nil && outcome.Gray != "" {
-				before = a.store.Peek(done.Key).Live("")
-			}
-			if outcome.DiffOmitted = room <= 0; !outcome.DiffOmitted {
-				outcome.Diff, err = a.unified(x, done.Key, before, done.Version)
-				outcome.DiffOmitted, room = err != nil, room-len(outcome.Diff)
-			}
+		if o.Diff && done.Before.Sum() != done.Version.Sum() && caller.MayRead(done.Key) {
+			a.addDiff(x, &outcome, done, room)
+			room -= len(outcome.Diff)
 		}
 		answer.Outcomes = append(answer.Outcomes, outcome)
 		answer.Counts[outcome.Change]++
@@ -59,28 +56,19 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 	return answer, nil
 }
 
-// chooseTypes refuses unknown types, which Nacos clients may send but people should not, and gives
-// new configurations without a type the one of their ending.
-func (a *API) chooseTypes(x *httpd.Exchange, changes []catalog.Change) error {
-	synced := false
-	for i := range changes {
-		c := &changes[i]
-		isNew := func() bool { return c.Action == catalog.Publish && !a.store.Peek(c.Key).Exists() }
-		switch typ := c.Patch.Type; {
-		case typ != nil && *typ == "yml":
-			c.Patch.Type = new("yaml")
-		case typ != nil && !configs.IsType(*typ):
-			return refuse(400, "%.600s: %.64q is not a type; write text, json, xml, yaml, html, properties or toml", c.Key, *typ)
-		case typ == nil && isNew():
-			if synced = synced || a.store.Sync(x.Context()); !synced {
-				return errNoLeader()
-			}
-			if isNew() {
-				c.Patch.Type = new(configs.TypeByEnding(c.Key.DataID))
-			}
-		}
+// addDiff gives an outcome the difference that it made, if the answer has room left.
+func (a *API) addDiff(x *httpd.Exchange, outcome *opsv1.ConfigOutcome, done *catalog.Outcome, room int) {
+	if room <= 0 {
+		outcome.DiffOmitted = true
+		return
 	}
-	return nil
+	before := done.Before
+	if before == nil && outcome.Gray != "" {
+		before = a.store.Peek(done.Key).Live("")
+	}
+	diff, err := a.unified(x, done.Key, before, done.Version)
+	outcome.Diff = diff
+	outcome.DiffOmitted = err != nil
 }
 
 // position is implemented by the errors of the syntax check.
@@ -90,24 +78,23 @@ type position interface {
 }
 
 // explain adds the details of an [opsv1.ConfigProblem] to the error of a write.
-func (a *API) explain(x *httpd.Exchange, changes []catalog.Change, err error) error {
+func (a *API) explain(x *httpd.Exchange, err error) error {
+	key, ok := configs.RefusedKey(err)
+	if !ok {
+		return err
+	}
 	r := refusalOf(err)
+	r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(changes[invalid.Index].Key.Canonical())), Syntax: invalid.Syntax != nil}
+		r.details.Syntax = invalid.Syntax != nil
 		if at, ok := errors.AsType[position](invalid.Syntax); ok {
 			r.details.Line, r.details.Column = at.Position()
 		}
 		return r
 	}
-	refused, ok := errors.AsType[*command.Error](err)
-	if !ok || refused.Code != command.ConfigConflict {
-		return err
-	}
-	i := slices.IndexFunc(changes, func(c catalog.Change) bool { return c.Key.String() == refused.Value })
-	key := changes[i].Key.Canonical()
-	r.details = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
+	conflict, _ := errors.AsType[*command.Error](err)
 	if c := a.store.Peek(key); c != nil && x.Caller().May(auth.Read, resource(key)) {
-		r.details.Current = new(wireVersion(c, cmp.Or(c.Live(refused.Param), c.Versions[len(c.Versions)-1]), false))
+		r.details.Current = new(wireVersion(c, cmp.Or(c.Live(conflict.Param), c.Versions[len(c.Versions)-1]), false))
 	}
 	return r
 }
@@ -115,7 +102,9 @@ func (a *API) explain(x *httpd.Exchange, changes []catalog.Change, err error) er
 // writeOne completes a change with the key and the condition in the parameters, and stores it.
 func (a *API) writeOne(x *httpd.Exchange, p *params, change catalog.Change) (opsv1.ConfigOutcome, error) {
 	options := p.options()
-	if change.Key, change.IfVersion = p.key(), cmp.Or(p.ifVersion(), change.IfVersion); p.err != nil {
+	change.Key = p.key()
+	change.IfVersion = cmp.Or(p.ifVersion(), change.IfVersion)
+	if p.err != nil {
 		return opsv1.ConfigOutcome{}, p.err
 	}
 	answer, err := a.write(x, options, []catalog.Change{change})
@@ -190,7 +179,7 @@ func (a *API) rollback(x *httpd.Exchange) (any, error) {
 // promote answers POST /config/promote.
 func (a *API) promote(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	return a.writeOne(x, p, catalog.Change{Action: catalog.Promote, GrayName: p.text("gray")})
+	return a.writeOne(x, p, catalog.Change{Action: catalog.Promote, GrayName: p.text("gray"), Overwrite: p.version("overwrite")})
 }
 
 // abort answers DELETE /config/gray.

@@ -23,7 +23,7 @@ func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 		App: p.text("app"), Source: p.text("source"), Tags: p.list("tag"), Types: p.list("type"), GrayOnly: true, Deleted: p.boolean("deleted"),
 		Filter: func(c *catalog.Config) bool {
 			return (!grayOnly || len(c.Gray) > 0) && (name.in(c.Key.DataID) || name.in(c.Key.Group)) &&
-				rights.Allow(auth.Read, resource(c.Key)) && text.in(shown(c).Content)
+				rights.Allow(auth.Read, resource(c.Key)) && text.inConfig(c)
 		},
 	}, text
 }
@@ -73,9 +73,8 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 			}
 			break
 		}
-		v := shown(rest[i])
-		row := wireConfig(rest[i], v, rights, content)
-		row.Matches = text.matches(v.Content)
+		row := wireConfig(rest[i], rest[i].Latest(), rights, content)
+		row.Matches = text.matches(rest[i])
 		answer.Configs = append(answer.Configs, row)
 		size += len(row.Content) + len(row.Schema)
 		for _, gray := range row.Releases {
@@ -117,20 +116,42 @@ func (f *finder) in(s string) bool {
 	return bytes.Contains(f.buf, f.text)
 }
 
-// matches returns the first lines that contain the text.
-func (f *finder) matches(content string) (found []opsv1.ConfigMatch) {
-	const most, around = 3, 80
+// inConfig reports whether a searched version of c contains the text.
+func (f *finder) inConfig(c *catalog.Config) bool {
+	if f == nil {
+		return true
+	}
+	for v := range c.Searched() {
+		if f.in(v.Content) {
+			return true
+		}
+	}
+	return false
+}
+
+// matches returns the first lines that contain the text, for each searched version of c.
+func (f *finder) matches(c *catalog.Config) (found []opsv1.ConfigMatch) {
 	if f == nil {
 		return nil
 	}
+	for v := range c.Searched() {
+		found = append(found, f.lines(v)...)
+	}
+	return found
+}
+
+// lines returns the first lines of v that contain the text.
+func (f *finder) lines(v *catalog.Version) (found []opsv1.ConfigMatch) {
+	const most, around = 3, 80
 	number := 0
-	for line := range strings.Lines(content) {
-		if number++; !f.in(line) {
+	for line := range strings.Lines(v.Content) {
+		number++
+		if !f.in(line) {
 			continue
 		}
 		at := bytes.Index(f.buf, f.text)
 		part := line[max(0, at-around):min(len(line), at+len(f.text)+around)]
-		found = append(found, opsv1.ConfigMatch{Line: number, Text: strings.TrimSpace(strings.ToValidUTF8(part, ""))})
+		found = append(found, opsv1.ConfigMatch{Line: number, Text: strings.TrimSpace(strings.ToValidUTF8(part, "")), Gray: v.GrayName()})
 		if len(found) == most {
 			break
 		}

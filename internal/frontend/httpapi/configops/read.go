@@ -58,7 +58,7 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := shown(c)
+	v := c.Latest()
 	switch {
 	case number != 0:
 		if v, err = numbered(c, number); err != nil {
@@ -105,7 +105,7 @@ func (a *API) diff(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	to, err := numbered(c, cmp.Or(toNumber, shown(c).Number))
+	to, err := numbered(c, cmp.Or(toNumber, c.Latest().Number))
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	}
 	answer := wireReport(a.store.Report(x.Context(), q))
 	if c := a.store.Peek(q.Key); c != nil {
-		answer.Config = new(wireConfig(c, shown(c), x.Caller().Rights(), false))
+		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), false))
 	}
 	return answer, nil
 }
@@ -46,6 +46,13 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	answer := opsv1.ConfigHealth{
 		Configs: stats.Configs, MaxConfigs: cfg.MaxCount, Bytes: stats.Bytes, MaxBytes: cfg.MaxTotal, OldBytes: stats.OldBytes, MaxOldBytes: cfg.HistorySize,
 		Looping: status.Listeners, LoopingTotal: status.Total, Unanswered: status.Unanswered,
+	}
+	if lost := stats.LostRollbacks; lost.Count > 0 {
+		answer.LostRollbacks = &opsv1.LostRollbacks{Count: lost.Count, Last: opsv1.ConfigKey(lost.Last), Time: lost.At}
+	}
+	answer.UnencryptedTotal = stats.Unencrypted
+	for _, key := range a.store.Unencrypted(defaultPage) {
+		answer.Unencrypted = append(answer.Unencrypted, opsv1.ConfigKey(key))
 	}
 	slices.SortFunc(r.Refusals, func(a, b configs.Refusal) int { return cmp.Compare(b.At, a.At) })
 	for _, refusal := range r.Refusals {

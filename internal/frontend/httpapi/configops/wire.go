@@ -1,8 +1,6 @@
 package configops
 
 import (
-	"cmp"
-
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -18,7 +16,10 @@ func wireGray(r *catalog.Rule) *opsv1.GrayRelease {
 }
 
 func wireAuthor(a catalog.Author) opsv1.ConfigAuthor {
-	author := opsv1.ConfigAuthor{User: a.User, Stated: a.Stated, API: a.API, Source: a.Source}
+	author := opsv1.ConfigAuthor{User: a.User, Stated: a.Stated, API: a.API, Source: a.Source, Imported: a.Imported}
+	if a.StatedFrom.IsValid() {
+		author.StatedFrom = a.StatedFrom.String()
+	}
 	if a.From.IsValid() {
 		author.From = a.From.String()
 	}
@@ -30,21 +31,16 @@ func wireVersion(c *catalog.Config, v *catalog.Version, content bool) opsv1.Conf
 		Version: v.Number, Time: v.At, Change: string(v.Op), Gray: wireGray(v.Gray), Live: c.Live(v.GrayName()) == v, MD5: v.MD5.String(), Size: len(v.Content),
 		ConfigAttributes: opsv1.ConfigAttributes(v.Attributes()), Author: wireAuthor(v.Author()), Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf,
 	}
+	version.Unencrypted = c.Key.LacksDataKey(v)
+	if version.Live && v.Gray != nil {
+		if newer := c.Overtaking(v); newer != nil {
+			version.OvertakenBy = newer.Number
+		}
+	}
 	if content {
 		version.Content, version.DataKey = v.Content, v.DataKey
 	}
 	return version
-}
-
-// shown returns the version that stands for a configuration; see [opsv1.Config].
-func shown(c *catalog.Config) *catalog.Version {
-	v := c.Current
-	for _, gray := range c.Gray {
-		if v == nil || v.Gray != nil && v.Number < gray.Number {
-			v = gray
-		}
-	}
-	return cmp.Or(v, c.Versions[len(c.Versions)-1])
 }
 
 func wireConfig(c *catalog.Config, v *catalog.Version, rights *auth.Rights, content bool) opsv1.Config {
@@ -65,8 +61,11 @@ func wireEvent(e *catalog.Event) opsv1.ConfigEvent {
 	}
 }
 
+// unencryptedWarning takes the place of a syntax warning, which such a content never has.
+const unencryptedWarning = "the name begins with cipher-, but there is no data key: the content is stored as it was sent, because only SDKs encrypt"
+
 func wireOutcome(o *catalog.Outcome) opsv1.ConfigOutcome {
-	outcome := opsv1.ConfigOutcome{ConfigKey: opsv1.ConfigKey(o.Key), Change: string(o.Op)}
+	outcome := opsv1.ConfigOutcome{ConfigKey: opsv1.ConfigKey(o.Key), Change: string(o.Op), Adopted: o.Adopted, FormerSource: o.FormerSource}
 	if o.Version != nil {
 		outcome.Version, outcome.Gray = o.Version.Number, o.Version.GrayName()
 	}
@@ -75,6 +74,9 @@ func wireOutcome(o *catalog.Outcome) opsv1.ConfigOutcome {
 	}
 	if o.Op == catalog.Created || o.Op == catalog.Updated {
 		outcome.Warning = o.Version.Warning
+		if o.Key.LacksDataKey(o.Version) {
+			outcome.Warning = unencryptedWarning
+		}
 	}
 	if o.Op != catalog.Updated {
 		return outcome

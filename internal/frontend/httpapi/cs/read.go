@@ -35,15 +35,13 @@ func (c call) read() error {
 		client.Tag, client.TagRequired = tag, true
 	}
 	if !c.x.Caller().May(auth.Read, resource(key)) {
-		// Frameworks ask for many configurations that do not exist, and do not start after a
-		// refusal. So only an existing one is refused.
-		stored, err := c.Store.Get(c.x.Context(), key)
+		refuse, err := c.Store.ReadForbidden(c.x.Context(), key, &client)
 		if err != nil {
 			return err
-		} else if !stored.Exists() {
+		}
+		if !refuse {
 			return c.missing()
 		}
-		c.Store.NoteRefusal(key, &client)
 		if err := c.permit(auth.Read, key); err != nil {
 			return err
 		}

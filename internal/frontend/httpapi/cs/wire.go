@@ -57,7 +57,7 @@ func newAttributes(config *catalog.Config) attributes {
 func userOf(v *catalog.Version) string { return cmp.Or(v.Author().Stated, v.Author().User) }
 
 func addressOf(v *catalog.Version) string {
-	if from := v.Author().From; from.IsValid() {
+	if from := cmp.Or(v.Author().StatedFrom, v.Author().From); from.IsValid() {
 		return from.String()
 	}
 	return ""

@@ -1,0 +1,240 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/netip"
+	"regexp"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Permissions says what the author of a [Submission] may do with a key.
+type Permissions interface {
+	MayRead(catalog.Key) bool
+	MayWrite(catalog.Key) bool
+}
+
+// Submission is a request of a person or a pipeline. Its keys must be canonical.
+type Submission struct {
+	Request
+	Permissions Permissions
+	// Prune, if it is not nil, also deletes the configurations in that scope which Author.Source
+	// owns and Changes lacks.
+	Prune *Scope
+}
+
+// Scope is a namespace, or one group of it.
+type Scope struct {
+	Namespace string
+	Group     string // empty for all groups
+}
+
+// ForbiddenError is the error for a change that the author has no permission for.
+type ForbiddenError struct{ Key catalog.Key }
+
+// Error names the key.
+func (e *ForbiddenError) Error() string { return "there is no permission to change " + e.Key.String() }
+
+// ErrPruneForbidden is the error for a prune of a configuration whose name the author may not see.
+var ErrPruneForbidden = errors.New("prune would delete a configuration that you may neither read nor write; apply without prune, or as another user")
+
+// Submit is [Store.Write] with the rules for people and pipelines, which the Nacos APIs do not have:
+//
+//   - Unknown types, and gray releases for impossible addresses, are refused. A new configuration
+//     without a type gets the type of its ending.
+//   - A source does not overwrite what a framework has written, unless the change has a condition.
+//   - A dry run, and a change that has no effect, need only the permission to read. So a review
+//     works with a read-only token, and users can apply their own export.
+//
+// It returns the outcomes of the changes, followed by those of pruning. Besides the errors of
+// Write, it returns a [*ForbiddenError] or [ErrPruneForbidden].
+func (s *Store) Submit(ctx context.Context, sub Submission) ([]catalog.Outcome, error) {
+	if sub.Prune != nil {
+		deletions, err := s.pruneDeletions(ctx, &sub)
+		if err != nil {
+			return nil, err
+		}
+		sub.Changes = append(sub.Changes, deletions...)
+	}
+	var readOnly []int // indexes of changes
+	for i := range sub.Changes {
+		key := sub.Changes[i].Key
+		switch {
+		case sub.Permissions.MayWrite(key):
+		case !sub.Permissions.MayRead(key):
+			return nil, &ForbiddenError{key}
+		case !sub.DryRun:
+			readOnly = append(readOnly, i)
+		}
+	}
+	if err := s.complete(ctx, &sub.Request); err != nil {
+		return nil, err
+	}
+	if len(readOnly) == 0 {
+		return s.Write(ctx, sub.Request)
+	}
+	return s.writeExcept(ctx, sub.Request, readOnly)
+}
+
+// writeExcept writes all changes except those with the indexes in readOnly, which must have no
+// effect. These do not go into the log, where they might have an effect by then.
+func (s *Store) writeExcept(ctx context.Context, r Request, readOnly []int) ([]catalog.Outcome, error) {
+	outcomes := make([]catalog.Outcome, len(r.Changes))
+	preview := Request{Syntax: SyntaxAccept, DryRun: true}
+	for _, i := range readOnly {
+		preview.Changes = append(preview.Changes, r.Changes[i])
+	}
+	previewed, err := s.Write(ctx, preview)
+	if key, ok := RefusedKey(err); ok {
+		return nil, &ForbiddenError{key}
+	}
+	if err != nil {
+		return nil, err
+	}
+	for n, outcome := range previewed {
+		if outcome.Op != catalog.Unchanged && outcome.Op != catalog.Skipped {
+			return nil, &ForbiddenError{outcome.Key}
+		}
+		outcomes[readOnly[n]] = outcome
+	}
+
+	var writable []catalog.Change
+	var places []int // of writable in outcomes
+	for i := range outcomes {
+		if outcomes[i].Op == "" {
+			writable = append(writable, r.Changes[i])
+			places = append(places, i)
+		}
+	}
+	r.Changes = writable
+	written, err := s.Write(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	for n, outcome := range written {
+		outcomes[places[n]] = outcome
+	}
+	return outcomes, nil
+}
+
+// RefusedKey returns the key of the change that made a write fail, if err is an [*InvalidChange] or
+// has the code ConfigConflict.
+func RefusedKey(err error) (key catalog.Key, ok bool) {
+	if invalid, ok := errors.AsType[*InvalidChange](err); ok {
+		return invalid.Key, true
+	}
+	refusal, ok := errors.AsType[*command.Error](err)
+	if !ok || refusal.Code != command.ConfigConflict {
+		return key, false
+	}
+	names := strings.Split(refusal.Value, "/") // a valid name has no slash
+	if len(names) != 3 {
+		return key, false
+	}
+	return catalog.Key{Namespace: names[0], Group: names[1], DataID: names[2]}, true
+}
+
+// Prunable reports whether a prune by source deletes a configuration that it no longer has. owner
+// is the [catalog.Config.Source], and writer the source of the current version.
+func Prunable(key catalog.Key, owner, writer, source string) bool {
+	return owner == source && cmp.Or(writer, source) == source && !key.WrittenByFramework()
+}
+
+// pruneDeletions returns a deletion for each configuration that the source owns and no longer has.
+// Each deletion fails if the configuration has changed, or changed hands, by the time it is applied.
+func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.Change, error) {
+	source := sub.Author.Source
+	if source == "" {
+		return nil, command.Refuse(command.InvalidArgument, "source", "", "prune needs a source, because it deletes only what belongs to that source")
+	}
+	kept := make(map[catalog.Key]bool, len(sub.Changes))
+	for i := range sub.Changes {
+		kept[sub.Changes[i].Key] = true
+	}
+	found, err := s.Search(ctx, Query{Namespace: sub.Prune.Namespace, Group: sub.Prune.Group, Source: source, GrayOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	if found.Stale {
+		return nil, ErrOutdated()
+	}
+	var deletions []catalog.Change
+	for _, c := range found.Configs {
+		if kept[c.Key] || !Prunable(c.Key, c.Source, c.Latest().Author().Source, source) {
+			continue
+		}
+		if !sub.Permissions.MayWrite(c.Key) && !sub.Permissions.MayRead(c.Key) {
+			return nil, ErrPruneForbidden
+		}
+		deletion := catalog.Change{Action: catalog.Delete, Key: c.Key, IfSource: source, IfVersion: new(int64(0))}
+		if c.Current != nil {
+			deletion.IfVersion = new(c.Current.Number)
+		}
+		deletions = append(deletions, deletion)
+	}
+	return deletions, nil
+}
+
+// ErrOutdated returns the error for a request that needs all configurations, while the member is
+// behind. It has the code Unavailable.
+func ErrOutdated() error {
+	return command.Refuse(command.Unavailable, "", "", "this member has no contact with a leader, so its configurations may be outdated; try again or ask another member")
+}
+
+// complete checks the types and addresses of the publishes, and fills in what people leave out.
+func (s *Store) complete(ctx context.Context, r *Request) error {
+	var untyped []*catalog.Change // those that seem to create a configuration
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		if c.Action != catalog.Publish {
+			continue
+		}
+		if err := checkAddresses(c); err != nil {
+			return err
+		}
+		if r.Author.Source != "" && c.IfVersion == nil && c.Key.WrittenByFramework() {
+			c.KeepExisting = true
+		}
+		switch typ := c.Patch.Type; {
+		case typ == nil && !s.Peek(c.Key).Exists():
+			untyped = append(untyped, c)
+		case typ == nil:
+		case *typ == "yml":
+			c.Patch.Type = new("yaml")
+		case !IsType(*typ):
+			return command.Refuse(command.InvalidArgument, "type", *typ, "%.600s: %.64q is not a type; write text, json, xml, yaml, html, properties or toml", c.Key, *typ)
+		}
+	}
+	if len(untyped) > 0 && !s.Sync(ctx) {
+		return ErrOutdated()
+	}
+	for _, c := range untyped {
+		if !s.Peek(c.Key).Exists() {
+			c.Patch.Type = new(TypeByEnding(c.Key.DataID))
+		}
+	}
+	return nil
+}
+
+// hostName matches what an SDK may report instead of an IP address. A name has a letter.
+var hostName = regexp.MustCompile(`^[\w.-]*[A-Za-z][\w.-]*$`)
+
+// checkAddresses refuses a gray release for addresses that no client can have, such as ranges.
+// Copies from other servers may have them.
+func checkAddresses(c *catalog.Change) error {
+	if c.Gray == nil || c.Gray.Addresses == "" || c.Original != nil {
+		return nil
+	}
+	for address := range strings.SplitSeq(strings.TrimSuffix(c.Gray.Addresses, ","), ",") {
+		address = strings.TrimSpace(address)
+		if _, err := netip.ParseAddr(address); err != nil && !hostName.MatchString(address) {
+			return command.Refuse(command.InvalidArgument, "addresses", address,
+				"addresses: %.64q is not the address of a client; separate addresses by commas, without ports, ranges or wildcards", address)
+		}
+	}
+	return nil
+}
