@@ -220,7 +220,7 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 
 // AddPermission adds a permission to a role.
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
-	if err := checkText("resource", p.Resource, maxPattern); err != nil {
+	if err := a.checkResource(p.Resource); err != nil {
 		return err
 	}
 	if c := (&DefineRole{p}); slices.Contains(a.mapped, p.Role) && a.allKnow(c) {
@@ -263,7 +263,7 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 		return "", MachineToken{}, &Error{Reason: Invalid, Field: "grants", Text: "a token needs at least one permission, such as r on public:*:*"}
 	}
 	for _, g := range grants {
-		if err := checkText("resource", g.Resource, maxPattern); err != nil {
+		if err := a.checkResource(g.Resource); err != nil {
 			return "", MachineToken{}, err
 		}
 	}

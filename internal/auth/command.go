@@ -98,6 +98,9 @@ type AddSigningKey struct{ SigningKey }
 func (d *Directory) Apply(c Command) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if err := d.checkWritable(c); err != nil {
+		return err
+	}
 	return c.apply(d)
 }
 

@@ -95,6 +95,7 @@ type Directory struct {
 	rights      map[string]*Rights
 	revoked     []string  // fingerprints of revoked credentials, the newest last
 	replaced    *document // the content before the last restore; see [Accounts.KeepRevoked]
+	following   Following
 }
 
 // NewDirectory returns an empty directory.

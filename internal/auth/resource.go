@@ -51,7 +51,13 @@ const (
 	// KindAdmin is what only administrators may access: users, switches, members. Such a resource
 	// has no other fields.
 	KindAdmin
+	// KindFollow is what another site copies: all configurations, accounts and instances. Only
+	// administrators and a permission for [FollowResource] allow it, and no wildcard does.
+	KindFollow
 )
+
+// FollowResource is the resource of the permission for [KindFollow].
+const FollowResource = "follow"
 
 // Resource is what a request accesses: a service, a configuration, or a set of them. An empty
 // field stands for all values, and "*" in a field for any characters. So the zero value is all
@@ -77,6 +83,8 @@ func (r Resource) String() string {
 	switch r.Kind {
 	case KindAdmin:
 		return "administration"
+	case KindFollow:
+		return FollowResource
 	case KindConfig:
 		kind = configPrefix
 	case KindNaming:
@@ -124,6 +132,9 @@ func parsePattern(text string) (pattern, error) {
 	}
 	if text == all {
 		return pattern{all, all, all, bothKinds}, nil
+	}
+	if text == FollowResource {
+		return pattern{all, all, all, 1 << KindFollow}, nil
 	}
 	namespace, rest, found := strings.Cut(text, ":")
 	if !found {

@@ -61,13 +61,16 @@ type Core struct {
 	clusterTime func(context.Context) (int64, error)
 	askMembers  func(ctx context.Context, question []byte) (answers [][]byte)
 
+	// checkNamespace refuses changes of namespaces; see [Core.GuardNamespaces].
+	checkNamespace func(id string) error
+
 	warned atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
 }
 
 // New returns a core that changes store directly, and through log if the change is
 // durable.
 func New(cfg Config, store *registry.Store, log Log, clock Clock, logger *slog.Logger) *Core {
-	return &Core{cfg: cfg, store: store, log: log, clock: clock, slog: logger.With("component", "naming")}
+	return &Core{cfg: cfg, store: store, log: log, clock: clock, slog: logger.With("component", "naming"), checkNamespace: func(string) error { return nil }}
 }
 
 // NewClustered is [New] for a member of a cluster.
@@ -76,6 +79,10 @@ func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, clust
 	c.replica, c.clusterTime, c.askMembers = cluster.Replica, cluster.Time, cluster.AskSubscribers
 	return c
 }
+
+// GuardNamespaces sets a function that returns an error for the namespaces that must not be renamed or
+// deleted. Call it before the core is used.
+func (c *Core) GuardNamespaces(check func(id string) error) { c.checkNamespace = check }
 
 // IsClustered reports whether ephemeral changes go through the log of a cluster.
 func (c *Core) IsClustered() bool { return c.replica != nil }

@@ -14,6 +14,9 @@ const (
 	// Secrets is administrative, and includes the credentials of all users. If there are
 	// any, it needs an administrator even while authentication is off.
 	Secrets Resource = "secrets"
+	// Follow is what other sites copy. It includes credentials, so it is protected like Secrets
+	// while authentication is off.
+	Follow Resource = "follow"
 	// LoggedIn needs valid credentials. The handler checks permissions itself, with
 	// [Exchange.Caller] or [Exchange.Require].
 	LoggedIn Resource = "logged in"
@@ -70,6 +73,8 @@ func (x *Exchange) access() auth.Access {
 	switch {
 	case r.Resource == LoggedIn, r.Resource == Public:
 		return auth.Access{}
+	case r.Resource == Follow:
+		return auth.Access{Action: r.Action, Resource: auth.Resource{Kind: auth.KindFollow}}
 	case !r.needsTarget():
 		return auth.Access{Action: r.Action, Resource: auth.Resource{Kind: auth.KindAdmin}}
 	}

@@ -57,7 +57,7 @@ func (a *API) tryLogin(acceptAny httpd.Handler) httpd.Handler {
 func (a *API) AuthorizeOpen() httpd.AuthorizeFunc {
 	authorize := Authorize(a.authorizer)
 	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
-		if x.Route().Resource != httpd.Secrets || a.accounts.Empty() {
+		if r := x.Route().Resource; r != httpd.Secrets && r != httpd.Follow || a.accounts.Empty() {
 			return auth.Unrestricted(""), nil
 		}
 		caller, denied := authorize(x, need)

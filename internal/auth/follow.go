@@ -1,0 +1,206 @@
+package auth
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Shared has the accounts that followers copy from the primary site. It leaves out what belongs to
+// one site: signing keys, sessions and external users. It contains secrets.
+type Shared struct {
+	Users        []User            `json:"users,omitempty"`
+	Roles        []RoleMember      `json:"roles,omitempty"`
+	Permissions  []Permission      `json:"permissions,omitempty"`
+	AccessKeys   []AccessKey       `json:"accessKeys,omitempty"`
+	Tokens       []MachineToken    `json:"tokens,omitempty"`
+	Certificates map[string]string `json:"certificates,omitempty"`
+	Revoked      []string          `json:"revoked,omitempty"`
+}
+
+// Shared returns the accounts for followers. Equal accounts give equal results.
+func (d *Directory) Shared() *Shared {
+	doc := d.document()
+	s := &Shared{Permissions: doc.Permissions, AccessKeys: doc.AccessKeys, Tokens: doc.Tokens, Certificates: doc.Certificates, Revoked: doc.Revoked}
+	local := map[string]bool{}
+	for _, u := range doc.Users {
+		if u.Source == "" {
+			local[u.Name] = true
+			s.Users = append(s.Users, u)
+		}
+	}
+	s.Roles = slices.DeleteFunc(doc.Roles, func(m RoleMember) bool { return !local[m.User] })
+	return s
+}
+
+// followCommand came with [FollowResource]. A member that does not know the command would refuse a
+// permission that the others accept.
+const followCommand = "site/change"
+
+// checkResource returns an error if a text cannot be the resource of a new permission.
+func (a *Accounts) checkResource(resource string) error {
+	if resource == FollowResource && a.log.CheckCommand(followCommand) != nil {
+		return refuse(Invalid, "the permission to follow needs all members of the cluster to be upgraded; `rollcall members` shows their versions")
+	}
+	return checkText("resource", resource, maxPattern)
+}
+
+// Following says which accounts are read-only because they come from another site.
+type Following struct {
+	// Primary describes the site at which accounts can be changed. If it is empty, all are writable.
+	Primary string
+	// Admin is the name of the administrator whose password belongs to this site.
+	Admin string
+}
+
+// SetFollowing changes which accounts are read-only. [Directory.Apply] depends on this value, so it must
+// come from the log.
+func (d *Directory) SetFollowing(f Following) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.following = f
+}
+
+// checkWritable returns an error if a command would change accounts of the primary site. The caller
+// holds mu.
+func (d *Directory) checkWritable(c Command) error {
+	if d.following.Primary == "" {
+		return nil
+	}
+	isAdmin := func(user string) bool { return user == d.following.Admin }
+	isExternal := func(user string) bool { return d.users[user] != nil && d.users[user].Source != "" }
+	var local bool
+	switch c := c.(type) {
+	case *CreateUser:
+		local = isAdmin(c.Name)
+	case *SetPassword:
+		local = isAdmin(c.Name)
+	case *AddRole:
+		local = isAdmin(c.User) && c.Role == AdminRole
+	case *RevokeTokens:
+		local = isAdmin(c.Name) || isExternal(c.Name)
+	case *RemoveUser:
+		local = isExternal(c.Name)
+	case *DeleteUser, *LeaveRole, *DropRole, *AddPermission, *DefineRole, *DropPermission, *AddAccessKey, *DropAccessKey, *AddToken, *DropToken, *MapCertificate:
+	default:
+		local = true // signing keys, sessions and external users
+	}
+	if local {
+		return nil
+	}
+	return refuse(Invalid, "accounts are read-only at this site; change them at the primary site %s", d.following.Primary)
+}
+
+// Follow replaces the accounts with those of the primary site. External users and the administrator
+// with the name admin stay. Only the goroutine that applies commands may call it.
+func (d *Directory) Follow(s *Shared, admin string) {
+	d.mu.RLock()
+	replaced := d.replaced
+	d.mu.RUnlock()
+	d.replace(d.document().followed(s, admin), replaced)
+}
+
+// followed returns doc after [Directory.Follow].
+func (doc *document) followed(s *Shared, admin string) document {
+	next := *doc
+	next.Users = slices.Clone(s.Users)
+	next.Roles = slices.Clone(s.Roles)
+	next.Permissions = s.Permissions
+
+	atPrimary := map[string]bool{}
+	for _, u := range s.Users {
+		atPrimary[u.Name] = true
+	}
+	adminRole := RoleMember{Role: AdminRole, User: admin}
+	var namesake string // a user of the primary whose keys and certificates must not become those of an administrator
+	external := map[string]bool{}
+	for _, u := range doc.Users {
+		switch {
+		case u.Source != "" && !atPrimary[u.Name]:
+			external[u.Name] = true
+			next.Users = append(next.Users, u)
+		case u.Source == "" && u.Name == admin && slices.Contains(doc.Roles, adminRole):
+			next.Users = slices.DeleteFunc(next.Users, func(other User) bool { return other.Name == admin })
+			next.Users = append(next.Users, u)
+			if !slices.Contains(s.Roles, adminRole) {
+				namesake = admin
+				next.Roles = append(next.Roles, adminRole)
+			}
+		}
+	}
+	for _, m := range doc.Roles {
+		if external[m.User] {
+			next.Roles = append(next.Roles, m)
+		}
+	}
+
+	// A primary that was restored from a backup may have credentials that were revoked since.
+	revoked := setOf(doc.Revoked)
+	next.Tokens = slices.DeleteFunc(slices.Clone(s.Tokens), func(t MachineToken) bool { return revoked[t.fingerprint()] })
+	next.AccessKeys = slices.DeleteFunc(slices.Clone(s.AccessKeys), func(k AccessKey) bool { return revoked[k.fingerprint()] || k.User == namesake })
+	next.Certificates = maps.Clone(s.Certificates)
+	maps.DeleteFunc(next.Certificates, func(_, user string) bool { return user == namesake })
+	added := slices.DeleteFunc(slices.Clone(s.Revoked), func(f string) bool { return revoked[f] })
+	all := slices.Concat(doc.Revoked, added)
+	next.Revoked = all[max(0, len(all)-maxRevoked):]
+	return next
+}
+
+// Difference is a user, role, permission, key, token or certificate that [Directory.Follow] would change.
+type Difference struct {
+	Kind, Name string
+	// Before and After say whether it exists before and after the change.
+	Before, After bool
+}
+
+// Differences returns what [Directory.Follow] would change, sorted by kind and name.
+func (d *Directory) Differences(s *Shared, admin string) []Difference {
+	doc := d.document()
+	next := doc.followed(s, admin)
+	before, after := doc.entries(), next.entries()
+	var list []Difference
+	for id, old := range before {
+		if now, stays := after[id]; now != old {
+			list = append(list, Difference{Kind: id.kind, Name: id.name, Before: true, After: stays})
+		}
+	}
+	for id := range after {
+		if _, existed := before[id]; !existed {
+			list = append(list, Difference{Kind: id.kind, Name: id.name, After: true})
+		}
+	}
+	slices.SortFunc(list, func(a, b Difference) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	return list
+}
+
+type entryID struct{ kind, name string }
+
+// entries returns the encoded value of each shared part of doc.
+func (doc *document) entries() map[entryID]string {
+	all := map[entryID]string{}
+	add := func(kind, name string, value any) {
+		text, _ := json.Marshal(value) // these types always encode
+		all[entryID{kind, name}] = string(text)
+	}
+	for _, u := range doc.Users {
+		add("user", u.Name, u)
+	}
+	for _, m := range doc.Roles {
+		add("role", fmt.Sprintf("%s of %s", m.Role, m.User), m)
+	}
+	for _, p := range doc.Permissions {
+		add("permission", fmt.Sprintf("%s %s of %s", p.Action, p.Resource, p.Role), p)
+	}
+	for _, k := range doc.AccessKeys {
+		add("access key", k.ID, k)
+	}
+	for _, t := range doc.Tokens {
+		add("token", t.Name, t)
+	}
+	for subject, user := range doc.Certificates {
+		add("certificate", subject, user)
+	}
+	return all
+}
