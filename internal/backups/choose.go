@@ -1,0 +1,112 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backups/location"
+)
+
+// ErrSeveralClusters is wrapped by the error for a location with backups of several clusters, if none
+// is named. Callers add the name of their flag.
+var ErrSeveralClusters = errors.New("has backups of several clusters")
+
+// timeFormat is how messages show the time of a backup. The flags for times accept it.
+const timeFormat = "2006-01-02T15:04:05.000Z"
+
+// readSuccessors returns, for each cluster, the clusters that have replaced it: they were restored from
+// one of its backups, and it has made no backup since.
+func readSuccessors(ctx context.Context, store location.Store, l listing) (map[string][]string, error) {
+	successors := map[string][]string{}
+	if len(l.clusters) < 2 {
+		return successors, nil
+	}
+	for _, cluster := range l.clustersByAge() {
+		newest, _ := l.newest(cluster)
+		m, err := readManifest(ctx, store, newest)
+		if err != nil && !errors.Is(err, errDamaged) {
+			return nil, err
+		}
+		origin := m.RestoredFrom
+		if last, found := l.newest(origin.Cluster); found && origin.Cluster != cluster && last.time.Before(origin.Time) {
+			successors[origin.Cluster] = append(successors[origin.Cluster], cluster)
+		}
+	}
+	return successors, nil
+}
+
+// choose returns the backup to restore: the newest of a cluster and its successors that was not made
+// after until. cluster may be empty if all backups belong to one such line, and until may be zero.
+func choose(ctx context.Context, store location.Store, cluster string, until time.Time) (entry, error) {
+	l, err := readListing(ctx, store)
+	if err != nil {
+		return entry{}, err
+	}
+	if len(l.clusters) == 0 && len(l.incomplete) > 0 {
+		return entry{}, fmt.Errorf("%s has no backup with a manifest; to restore a file without one, such as %s, name that file", store, l.incomplete[0])
+	}
+	if len(l.clusters) == 0 {
+		return entry{}, fmt.Errorf("%s has no scheduled backups; to restore a file of `rollcall backup`, name that file", store)
+	}
+	successors, err := readSuccessors(ctx, store, l)
+	if err != nil {
+		return entry{}, err
+	}
+	if cluster != "" && len(l.clusters[cluster]) == 0 {
+		return entry{}, fmt.Errorf("%s has no backup of the cluster %.64q, only of %s", store, cluster, l.summary(l.clustersByAge()))
+	}
+	candidates := []string{cluster}
+	if cluster == "" {
+		candidates = firstClusters(l, successors)
+	}
+	var line []entry
+	for len(candidates) == 1 && len(line) <= l.count() { // forged manifests could form a circle
+		line = append(line, l.clusters[candidates[0]]...)
+		candidates = successors[candidates[0]]
+	}
+	if len(line) == 0 || len(candidates) > 1 && !l.allAfter(candidates, until) {
+		return entry{}, fmt.Errorf("%s %w: %s", store, ErrSeveralClusters, l.summary(l.clustersByAge()))
+	}
+	for _, e := range slices.Backward(line) {
+		if until.IsZero() || !e.time.After(until) {
+			return e, nil
+		}
+	}
+	return entry{}, fmt.Errorf("%s has no backup from %s or before; the oldest is from %s", store, until.UTC().Format(timeFormat), line[0].time.Format(timeFormat))
+}
+
+// firstClusters returns the clusters that are no successor of another one.
+func firstClusters(l listing, successors map[string][]string) []string {
+	first := l.clustersByAge()
+	for _, later := range successors {
+		first = slices.DeleteFunc(first, func(cluster string) bool { return slices.Contains(later, cluster) })
+	}
+	return first
+}
+
+func (l listing) count() (backups int) {
+	for _, entries := range l.clusters {
+		backups += len(entries)
+	}
+	return backups
+}
+
+// allAfter reports whether until is set, and the clusters have only later backups.
+func (l listing) allAfter(clusters []string, until time.Time) bool {
+	hasEarlier := func(cluster string) bool { return !l.clusters[cluster][0].time.After(until) }
+	return !until.IsZero() && !slices.ContainsFunc(clusters, hasEarlier)
+}
+
+// summary describes clusters, so that an operator can tell them apart.
+func (l listing) summary(clusters []string) string {
+	var parts []string
+	for _, cluster := range clusters {
+		newest, _ := l.newest(cluster)
+		parts = append(parts, fmt.Sprintf("%s (newest from %s, %d bytes)", cluster, newest.time.Format(timeFormat), newest.size))
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,46 @@
+package backups
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backups/location"
+)
+
+// Config has the settings of scheduled backups.
+type Config struct {
+	To         string        `config:"backup-to" value:"directory" unset:"off" help:"Folder or s3://BUCKET/PREFIX to which the leader writes a backup after changes. For other stores than AWS, add ?endpoint=https://HOST. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the credentials file of AWS, or a role."`
+	Interval   time.Duration `config:"backup-interval" help:"Minimum time between two backups, and so the longest time for which a change waits for its backup."`
+	Recipients []string      `config:"backup-recipient" value:"age1..." help:"Public key of age for which scheduled backups are encrypted. With several keys, the private key of any one can restore them."`
+}
+
+// minInterval keeps a mistaken unit from filling the location.
+const minInterval = time.Second
+
+// DefaultConfig returns the default settings, with which no backups are made.
+func DefaultConfig() Config { return Config{Interval: 5 * time.Minute} }
+
+// Enabled reports whether backups are scheduled.
+func (c Config) Enabled() bool { return c.To != "" }
+
+// Validate returns an error that lists everything wrong with the settings.
+func (c Config) Validate() error {
+	if !c.Enabled() && len(c.Recipients) > 0 {
+		return errors.New("backup-recipient: it has no effect without backup-to")
+	}
+	if !c.Enabled() {
+		return nil
+	}
+	var errs []error
+	if err := location.Check(c.To); err != nil {
+		errs = append(errs, fmt.Errorf("backup-to: %w", err))
+	}
+	if c.Interval < minInterval {
+		errs = append(errs, fmt.Errorf("backup-interval: %v is less than %v", c.Interval, minInterval))
+	}
+	if _, err := ParseRecipients(c.Recipients); err != nil {
+		errs = append(errs, fmt.Errorf("backup-recipient: %w", err))
+	}
+	return errors.Join(errs...)
+}

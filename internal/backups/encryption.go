@@ -1,0 +1,109 @@
+package backups
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// ErrNoIdentity is returned for an encrypted backup if no identity file is given. Callers add the
+// name of their flag.
+var ErrNoIdentity = errors.New("the backup is encrypted")
+
+// Recipients are the public keys for which backups are encrypted. Without any, backups stay plain.
+type Recipients []age.Recipient
+
+// ParseRecipients reads public keys of age. Errors do not repeat a key, which may be a private one.
+func ParseRecipients(keys []string) (Recipients, error) {
+	var recipients Recipients
+	for i, key := range keys {
+		if strings.Contains(strings.ToUpper(key), "AGE-SECRET-KEY-") {
+			return nil, fmt.Errorf("key %d is a private key; give its public key, which `age-keygen -y FILE` prints", i+1)
+		}
+		parsed, err := age.ParseRecipients(strings.NewReader(strings.TrimSpace(key)))
+		if err != nil {
+			return nil, fmt.Errorf("key %d is not a valid public key of age; `age-keygen -y FILE` prints one, which begins with age1", i+1)
+		}
+		recipients = append(recipients, parsed...)
+	}
+	// Some kinds of keys cannot be combined.
+	if err := recipients.Encrypt(io.Discard, func(io.Writer) error { return nil }); err != nil {
+		return nil, err
+	}
+	return recipients, nil
+}
+
+// Encrypt writes the output of write to w, encrypted if there are recipients.
+func (r Recipients) Encrypt(w io.Writer, write func(io.Writer) error) error {
+	if len(r) == 0 {
+		return write(w)
+	}
+	encrypted, err := age.Encrypt(w, r...)
+	if err != nil {
+		return err
+	}
+	if err := write(encrypted); err != nil {
+		return err
+	}
+	return encrypted.Close()
+}
+
+// ageMagic begins a binary file of age.
+const ageMagic = "age-encryption.org/"
+
+// decrypt returns the plain content of r, which may be encrypted or not.
+func decrypt(r io.Reader, identityFile string) (io.Reader, error) {
+	buffered := bufio.NewReader(r)
+	start, err := buffered.Peek(len(armor.Header))
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	var encrypted io.Reader
+	switch {
+	case bytes.HasPrefix(start, []byte(ageMagic)):
+		encrypted = buffered
+	case string(start) == armor.Header:
+		encrypted = armor.NewReader(buffered)
+	default:
+		return buffered, nil
+	}
+	if identityFile == "" {
+		return nil, ErrNoIdentity
+	}
+	identities, err := readIdentities(identityFile)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := age.Decrypt(encrypted, identities...)
+	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
+		return nil, fmt.Errorf("the backup was not encrypted for a key in %s", identityFile)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the backup cannot be decrypted: %w", err)
+	}
+	return plain, nil
+}
+
+func readIdentities(path string) ([]age.Identity, error) {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	var trimmed strings.Builder
+	for line := range strings.Lines(string(text)) {
+		trimmed.WriteString(strings.TrimSpace(line) + "\n")
+	}
+	identities, err := age.ParseIdentities(strings.NewReader(trimmed.String()))
+	if err != nil { // the error of the library may quote a part of the file
+		return nil, fmt.Errorf("%s is not an identity file of age-keygen, whose keys begin with AGE-SECRET-KEY-; a file with a passphrase must be decrypted first", path)
+	}
+	return identities, nil
+}

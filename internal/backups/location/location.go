@@ -1,0 +1,65 @@
+// Package location reads and writes files in a folder or an S3-compatible bucket. It does not know
+// what the files contain. A [Store] is safe for concurrent use, and its errors contain no
+// credentials.
+package location
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+)
+
+// Store is a folder, or a prefix in a bucket. Names have no slash.
+type Store interface {
+	// List returns the files whose names begin with prefix, in any order.
+	List(ctx context.Context, prefix string) ([]File, error)
+	// Put stores the output of write. The file appears complete or not at all.
+	Put(ctx context.Context, name string, write func(io.Writer) error) error
+	// Get opens a file.
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+	// Remove deletes a file. It succeeds if the file does not exist.
+	Remove(ctx context.Context, name string) error
+	// RemoveUnfinished deletes the data that interrupted calls of Put have left, for the names that match.
+	RemoveUnfinished(ctx context.Context, match func(name string) bool) error
+	// Close releases idle connections.
+	Close()
+	// String returns the location for messages, without its options.
+	String() string
+}
+
+// File is an entry of a list.
+type File struct {
+	Name string
+	Size int64 // bytes
+}
+
+// IsURL reports whether text is meant as the URL of a bucket instead of a path.
+func IsURL(text string) bool {
+	return strings.Contains(text, "://") || strings.HasPrefix(strings.ToLower(text), "s3:")
+}
+
+// Open returns the store for a path or an s3:// URL. It does no I/O. getenv provides the environment
+// variables of AWS. The error does not repeat text, which may contain a secret by mistake.
+func Open(text string, getenv func(string) string) (Store, error) {
+	if text == "" {
+		return nil, errors.New("no folder or bucket is given")
+	}
+	if !IsURL(text) {
+		return folder(text), nil
+	}
+	address, err := parseAddress(text, getenv)
+	if err != nil {
+		return nil, err
+	}
+	return newBucket(address, getenv)
+}
+
+// Check returns an error if text is meant as a URL and is not valid.
+func Check(text string) error {
+	if !IsURL(text) {
+		return nil
+	}
+	_, err := parseAddress(text, func(string) string { return "" })
+	return err
+}

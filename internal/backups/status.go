@@ -1,0 +1,241 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backups/location"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+// ErrLeaderUnable means that the leader runs a version without scheduled backups.
+var ErrLeaderUnable = errors.New("the leader does not make backups")
+
+// progress is what the leader knows about the backups. Followers copy it, to show it and to continue
+// from it when they become the leader.
+type progress struct {
+	// Known is false until the location has been listed.
+	Known bool       `json:"known"`
+	Last  lastBackup `json:"last"`
+	// Failure is the error of the latest attempt, and RemovalFailure that of removing old backups.
+	Failure        string `json:"failure,omitempty"`
+	RemovalFailure string `json:"removalFailure,omitempty"`
+	// LeaderUnable is set if the leader has no location, or is too old.
+	LeaderUnable bool `json:"leaderUnable,omitempty"`
+	// Waiting carries waitingSince to other members, whose clocks may differ.
+	Waiting time.Duration `json:"waiting,omitempty"`
+
+	// waitingSince is when the oldest change without a backup was noticed; zero if there is none.
+	waitingSince time.Time
+}
+
+// lastBackup is the newest good backup.
+type lastBackup struct {
+	Backup *opsv1.StoredBackup `json:"backup,omitempty"` // nil if there is none
+	Digest string              `json:"digest,omitempty"`
+}
+
+func (p *progress) setLast(last lastBackup) {
+	p.Known = true
+	p.Last = last
+}
+
+func (s *Scheduler) update(change func(*progress)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.progress)
+}
+
+// currentProgress returns a copy of the progress, with Waiting set.
+func (s *Scheduler) currentProgress() progress {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.progress
+	p.Waiting = 0
+	if !p.waitingSince.IsZero() {
+		p.Waiting = max(time.Since(p.waitingSince), time.Millisecond)
+	}
+	return p
+}
+
+// Answer returns the progress of this member to another one.
+func (s *Scheduler) Answer(context.Context, []byte) ([]byte, error) {
+	p := s.currentProgress()
+	p.LeaderUnable = s.store == nil
+	return json.Marshal(p)
+}
+
+// askTimeout limits a call to the leader.
+const askTimeout = 2 * time.Second
+
+// follow copies the leader's progress. Once in each interval it checks that this member could take
+// over: a missing key or a folder that is not shared would otherwise show only after an election.
+func (s *Scheduler) follow(ctx context.Context) {
+	leader, err := s.askLeader(ctx)
+	if err != nil {
+		return // the cluster reports a missing leader itself
+	}
+	s.update(func(p *progress) {
+		if leader.LeaderUnable {
+			p.LeaderUnable = true
+			return
+		}
+		*p = leader
+		if leader.Waiting > 0 {
+			p.waitingSince = time.Now().Add(-leader.Waiting)
+		}
+	})
+	if leader.Last.Backup == nil || leader.Failure != "" || time.Now().Before(s.nextVisit) {
+		return
+	}
+	unseen := ""
+	s.nextVisit = time.Now().Add(s.cfg.Interval)
+	if err := s.checkVisible(ctx, leader.Last.Backup.File); err != nil {
+		unseen = err.Error()
+		s.nextVisit = time.Now().Add(min(lastRetry, s.cfg.Interval))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unseen = unseen
+}
+
+func (s *Scheduler) askLeader(ctx context.Context) (leader progress, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	answer, err := s.state.AskLeader(ctx)
+	if errors.Is(err, ErrLeaderUnable) {
+		return progress{LeaderUnable: true}, nil
+	}
+	if err != nil {
+		return leader, err
+	}
+	err = json.Unmarshal(answer, &leader)
+	return leader, err
+}
+
+func (s *Scheduler) checkVisible(ctx context.Context, name string) error {
+	files, err := s.store.List(ctx, name)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(files, func(f location.File) bool { return f.Name == name }) {
+		return fmt.Errorf("%s does not have the leader's newest backup", s.store)
+	}
+	return nil
+}
+
+// Status returns the state of the backups. It does no I/O.
+func (s *Scheduler) Status() opsv1.BackupStatus {
+	if s.store == nil {
+		return opsv1.BackupStatus{State: opsv1.BackupsOff}
+	}
+	p := s.currentProgress()
+	status := opsv1.BackupStatus{
+		Location: s.store.String(), Bucket: location.IsURL(s.cfg.To), Encrypted: len(s.recipients) > 0,
+		IntervalMillis: s.cfg.Interval.Milliseconds(), Last: p.Last.Backup, WaitingMillis: p.Waiting.Milliseconds(), Error: p.Failure,
+	}
+	if status.Last != nil {
+		status.AgeMillis = max(s.now().UnixMilli()-status.Last.Time, 0)
+	}
+	switch {
+	case p.LeaderUnable:
+		status.State = opsv1.BackupsFailing
+		status.Error = "the leader has no backup-to, or runs a version without scheduled backups"
+	case p.Failure != "":
+		status.State = opsv1.BackupsFailing
+	case s.isOld(p):
+		status.State = opsv1.BackupsOld
+	case !p.Known || status.Last == nil || !s.state.HasLeader():
+		status.State = opsv1.BackupsUnknown
+	default:
+		status.State = opsv1.BackupsOK
+	}
+	return status
+}
+
+// isOld reports whether a change has waited for two intervals.
+func (s *Scheduler) isOld(p progress) bool { return p.Waiting >= 2*s.cfg.Interval }
+
+// Failures returns the number of failed attempts of this server.
+func (s *Scheduler) Failures() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failures
+}
+
+// Problems is a [problem.Source].
+func (s *Scheduler) Problems() []problem.Problem {
+	if s.store == nil {
+		return nil
+	}
+	p := s.currentProgress()
+	if !s.state.IsLeader() {
+		return s.followerProblems(p)
+	}
+	var problems []problem.Problem
+	where := s.store.String()
+	if p.Failure != "" {
+		problems = append(problems, problem.Problem{
+			Kind: opsv1.ProblemBackupFailing, Subject: where, Severity: problem.Warning,
+			Summary: problem.Textf("Backups to %s fail.", "到 %s 的备份失败。", where),
+			Cause:   problem.Untranslated(p.Failure),
+			Advice:  problem.Textf("Check the location, its free space and the credentials. The leader tries again by itself.", "请检查备份位置、其剩余空间和凭据。Leader 会自动重试。"),
+		})
+	}
+	if s.isOld(p) {
+		problems = append(problems, oldBackupProblem(where, p))
+	}
+	if p.RemovalFailure != "" {
+		problems = append(problems, problem.Problem{
+			Kind: opsv1.ProblemBackupRetention, Subject: where, Severity: problem.Note,
+			Summary: problem.Textf("Old backups in %s cannot be removed.", "无法删除 %s 中的旧备份。", where),
+			Cause:   problem.Untranslated(p.RemovalFailure),
+			Advice:  problem.Textf("Allow the server to delete them, or let the store expire them.", "请允许服务器删除它们，或由存储自动使其过期。"),
+		})
+	}
+	return problems
+}
+
+func oldBackupProblem(where string, p progress) problem.Problem {
+	cause := problem.Textf("There is no backup of this cluster yet.", "此集群还没有备份。")
+	if !p.Known {
+		cause = problem.Textf("The location could not be listed.", "无法列出备份位置的内容。")
+	} else if last := p.Last.Backup; last != nil {
+		cause = problem.Textf("The last good backup is from %s.", "最近一次成功的备份时间为 %s。", time.UnixMilli(last.Time).UTC().Format(time.RFC3339))
+	}
+	return problem.Problem{
+		Kind: opsv1.ProblemBackupOld, Subject: where, Severity: problem.Critical, Cause: cause,
+		Summary: problem.Textf("Changes have waited for a backup to %s for more than two intervals.", "变更等待备份到 %s 已超过两个备份间隔。", where),
+		Advice:  problem.Textf("They would be lost with the cluster. Make a backup by hand, and check whether the location is down or slow.", "如果集群丢失，这些变更也会丢失。请手动备份，并检查备份位置是否不可用或过慢。"),
+		Command: "rollcall backup rollcall.backup",
+	}
+}
+
+func (s *Scheduler) followerProblems(p progress) []problem.Problem {
+	s.mu.Lock()
+	unseen := s.unseen
+	s.mu.Unlock()
+	where := s.store.String()
+	switch {
+	case p.LeaderUnable:
+		return []problem.Problem{{
+			Kind: opsv1.ProblemBackupFailing, Subject: where, Severity: problem.Warning,
+			Summary: problem.Textf("No backups are written to %s.", "没有备份写入 %s。", where),
+			Cause:   problem.Textf("The leader has no backup-to, or runs a version without scheduled backups.", "Leader 没有设置 backup-to，或其版本不支持定时备份。"),
+			Advice:  problem.Textf("Give all members the same version and the same settings for backups.", "请让所有成员使用相同的版本和相同的备份设置。"),
+		}}
+	case unseen != "" && p.Failure == "":
+		return []problem.Problem{{
+			Kind: opsv1.ProblemBackupUnreachable, Subject: where, Local: true, Severity: problem.Warning,
+			Summary: problem.Textf("This member cannot see the backups in %s.", "此成员无法看到 %s 中的备份。", where),
+			Cause:   problem.Untranslated(unseen),
+			Advice:  problem.Textf("Any member can become the leader, so all need the same bucket and credentials, or a shared folder.", "任何成员都可能成为 Leader，因此所有成员都需要相同的存储桶和凭据，或共享的目录。"),
+		}}
+	}
+	return nil
+}

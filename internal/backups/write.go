@@ -1,0 +1,104 @@
+package backups
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+)
+
+// write makes a backup with the given number, checks it, and completes it with its manifest.
+func (s *Scheduler) write(ctx context.Context, number int64, origin Origin) (entry, manifest, error) {
+	made := s.now().UTC().Truncate(time.Millisecond)
+	e := entry{backupID: backupID{time: made, cluster: s.state.ClusterID(), number: number}, suffix: s.suffix()}
+	m := manifest{Recipients: s.cfg.Recipients, RestoredFrom: origin}
+	hash := sha256.New()
+	var size byteCounter
+	err := s.store.Put(ctx, e.file(), func(file io.Writer) error {
+		return s.recipients.Encrypt(io.MultiWriter(file, hash, &size), func(plain io.Writer) (err error) {
+			m.Digest, m.Contents, err = s.state.Backup(plain)
+			return err
+		})
+	})
+	if err != nil {
+		return e, m, err
+	}
+	e.size = int64(size)
+	m.Bytes = e.size
+	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
+	if err := s.readBack(ctx, e, m); err != nil {
+		_ = s.store.Remove(ctx, e.file()) // otherwise it goes after the next good backup
+		return e, m, fmt.Errorf("check %s after writing it: %w", e.file(), err)
+	}
+	err = s.store.Put(ctx, e.fileName(manifestSuffix), func(file io.Writer) error {
+		encoder := json.NewEncoder(file)
+		encoder.SetIndent("", "  ")
+		return encoder.Encode(m)
+	})
+	if err != nil {
+		_ = s.store.Remove(ctx, e.file()) // so that repeated attempts do not fill the location
+	}
+	return e, m, err
+}
+
+func (s *Scheduler) suffix() string {
+	if len(s.recipients) > 0 {
+		return encryptedSuffix
+	}
+	return plainSuffix
+}
+
+// readBack compares the stored bytes with those that were written. The server has no private key,
+// so it cannot look further into an encrypted backup.
+func (s *Scheduler) readBack(ctx context.Context, e entry, m manifest) error {
+	file, err := s.store.Get(ctx, e.file())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_, err = io.Copy(io.Discard, newVerifier(file, m))
+	return err
+}
+
+// byteCounter counts the bytes that are written to it.
+type byteCounter int64
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
+}
+
+// removeOld removes this cluster's expired and incomplete backups. written has just been checked, and
+// before is what the location had until then.
+func (s *Scheduler) removeOld(ctx context.Context, before listing, written entry) error {
+	// A higher number belongs to a later leader, which may be writing now. A plain file among encrypted
+	// backups is a copy that somebody has decrypted.
+	isLeftover := func(name string) bool {
+		id, suffix, ok := parseName(name)
+		return ok && id.cluster == written.cluster && id.number <= written.number && (suffix == written.suffix || suffix == manifestSuffix)
+	}
+	var names []string
+	for _, e := range expired(append(slices.Clone(before.clusters[written.cluster]), written)) {
+		names = append(names, e.fileName(manifestSuffix), e.file())
+	}
+	for _, name := range before.incomplete {
+		if isLeftover(name) {
+			names = append(names, name)
+		}
+	}
+	for _, name := range names {
+		if err := s.store.Remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	// Not every store can list unfinished uploads, and not every key may.
+	if err := s.store.RemoveUnfinished(ctx, isLeftover); err != nil && !errors.Is(err, context.Canceled) {
+		s.log.Debug("unfinished backups were not removed", "err", err)
+	}
+	return nil
+}
