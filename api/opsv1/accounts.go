@@ -1,5 +1,10 @@
 package opsv1
 
+import (
+	"crypto/sha256"
+	"encoding/hex"
+)
+
 // Login is the answer of POST /rollcall/v1/login.
 type Login struct {
 	Token   string `json:"token"` // empty if a cookie has it
@@ -39,6 +44,19 @@ type User struct {
 	Admin bool     `json:"admin"`
 	// Source is as in [Self].
 	Source string `json:"source,omitempty"`
+	// PasswordID identifies the stored hash of the password. Older servers and company accounts
+	// have none.
+	PasswordID string `json:"passwordId,omitempty"`
+}
+
+// PasswordID returns the identifier of a bcrypt hash, or "" for no hash. It shows whether two
+// servers store the same hash. It does not help to guess the password, because it hides the salt.
+func PasswordID(hash string) string {
+	if hash == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(hash))
+	return hex.EncodeToString(sum[:8])
 }
 
 // Done is the answer to a change without other results. Warning says what may need attention,

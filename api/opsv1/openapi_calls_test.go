@@ -111,7 +111,7 @@ var sections = []struct {
 		{id: "listUsers", route: "GET /users", summary: "List users with their roles", answer: "Users"},
 		{id: "createUser", route: "POST /users", summary: "Create a user, with a password or its hash", params: "form: name! password passwordHash", answer: "Done"},
 		{id: "deleteUser", route: "DELETE /users/{name}", summary: "Delete a user", params: "name", answer: "Done"},
-		{id: "setPassword", route: "PUT /users/{name}/password", summary: "Set the password of a user", params: "name form: password! oldPassword", answer: "Done"},
+		{id: "setPassword", route: "PUT /users/{name}/password", summary: "Set the password of a user, or its hash", params: "name form: password passwordHash oldPassword", answer: "Done"},
 		{id: "endSessions", route: "DELETE /users/{name}/sessions", summary: "End all sessions of a user", params: "name", answer: "Done"},
 		{id: "addRole", route: "POST /roles", summary: "Give a role to a user", params: "role! user!", answer: "Done"},
 		{id: "deleteRole", route: "DELETE /roles", summary: "Take a role from a user; without one, delete the role with its permissions", params: "role! user", answer: "Done"},

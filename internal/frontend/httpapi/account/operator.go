@@ -186,6 +186,7 @@ func (a *API) listUsers(x *httpd.Exchange) {
 	for _, name := range a.accounts.Users() {
 		list.Users = append(list.Users, opsv1.User{
 			Name: name, Source: a.accounts.Source(name), Roles: append([]string{}, roles[name]...), Admin: slices.Contains(roles[name], auth.AdminRole),
+			PasswordID: opsv1.PasswordID(a.accounts.PasswordHash(name)),
 		})
 	}
 	answerJSON(x, 200, list)
@@ -193,17 +194,35 @@ func (a *API) listUsers(x *httpd.Exchange) {
 
 // newUser answers POST /rollcall/v1/users. Parameters: name, and password or passwordHash (bcrypt).
 func (a *API) newUser(x *httpd.Exchange) (any, error) {
-	if hash := param(x, "passwordHash"); hash != "" {
-		if password(x, "password") != "" {
-			return nil, &auth.Error{Reason: auth.Invalid, Text: "send either password or passwordHash"}
-		}
+	hash, err := passwordHash(x)
+	if err != nil {
+		return nil, err
+	}
+	if hash != "" {
 		return opsv1.Done{}, a.accounts.ImportUser(x.Context(), cause(x, "import user"), param(x, "name"), hash)
 	}
 	warning, err := a.accounts.CreateUser(x.Context(), cause(x, "create user"), param(x, "name"), password(x, "password"))
 	return opsv1.Done{Warning: warning}, err
 }
 
+// passwordHash returns the parameter that a request may have in place of password.
+func passwordHash(x *httpd.Exchange) (string, error) {
+	hash := param(x, "passwordHash")
+	if hash != "" && password(x, "password") != "" {
+		return "", &auth.Error{Reason: auth.Invalid, Text: "send either password or passwordHash"}
+	}
+	return hash, nil
+}
+
+// newPassword answers PUT /rollcall/v1/users/{name}/password. Parameters: password or passwordHash.
 func (a *API) newPassword(x *httpd.Exchange) (any, error) {
+	hash, err := passwordHash(x)
+	if err != nil {
+		return nil, err
+	}
+	if hash != "" {
+		return opsv1.Done{}, a.accounts.SetPasswordHash(x.Context(), cause(x, "set password"), pathValue(x, "name"), hash)
+	}
 	warning, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), pathValue(x, "name"), password(x, "password"))
 	return opsv1.Done{Warning: warning}, err
 }
