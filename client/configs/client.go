@@ -30,6 +30,9 @@ type Config struct {
 	Type string
 	// MD5 identifies the content; see [IfMD5]. It is empty if the configuration does not exist.
 	MD5 string
+	// DataKey is the encryptedDataKey of a configuration that an encryption plugin of Nacos has
+	// encrypted. Content is then the cipher text. It is read only over gRPC.
+	DataKey string
 	// FromDisk is true if no server answered and the content is from the disk cache.
 	FromDisk bool
 }
@@ -105,7 +108,7 @@ func (c *Client) read(ctx context.Context, k configwire.Key) (Config, error) {
 		return Config{}, err
 	}
 	c.cache.store(k, content)
-	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5}, nil
+	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5, DataKey: content.DataKey}, nil
 }
 
 // readOrLoad is read, but uses the disk cache unless a server has refused the request.
@@ -119,7 +122,7 @@ func (c *Client) readOrLoad(ctx context.Context, k configwire.Key) (Config, erro
 		return Config{}, err
 	}
 	c.setup.Logger.Warn("no server answers, so a configuration is read from the disk cache", "data_id", k.DataID, "err", err)
-	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5, FromDisk: true}, nil
+	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5, DataKey: content.DataKey, FromDisk: true}, nil
 }
 
 // PublishOption changes what [Client.Publish] does.

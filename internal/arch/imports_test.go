@@ -50,8 +50,9 @@ var rows = []row{
 	{"internal/metrics", nil, "the components that count import it, not the other way round"},
 	{"internal/tools/login", nil, "it logs in to any server"},
 	{"internal/tools/admin", []string{"api", "client"}, "it asks any server, only through the protocols"},
-	{"internal/tools/transfer", []string{"api", "client", "internal/tools/admin"}, "it is a client of both servers"},
-	{"internal/tools/mirror", []string{"client", "internal/tools/admin"}, "it is a client of both registries"},
+	{"internal/tools/framework", []string{"internal/tools/admin", "internal/configs/catalog"}, "it merges the keys that the catalog knows as Dubbo's"},
+	{"internal/tools/transfer", []string{"api", "client", "internal/cmdline", "internal/tools/framework", "internal/tools/admin"}, "it is a client of both servers"},
+	{"internal/tools/mirror", []string{"client", "internal/cmdline", "internal/tools/framework", "internal/tools/admin"}, "it is a client of both registries"},
 	{"internal/tools/bench", []string{"api", "internal/tools/login", "internal/textvalue"}, "it measures any server, only through the protocols"},
 	{"internal/arch", nil, "it has only tests"},
 

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -30,8 +31,18 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 	if err := json.Unmarshal(text, &answers); err != nil {
 		t.Fatal(err)
 	}
+	const oneNode = `{"memberCount":1,"metricsCount":1,"total":0}`
+	unrecorded := map[string]string{
+		"/nacos/v1/console/server/state":      `{"version":"` + version + `"}`,
+		"/nacos/v2/core/loader/cluster":       oneNode,
+		"/nacos/v3/admin/core/loader/cluster": `{"code":0,"data":` + oneNode + `}`,
+	}
 	s := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if fault != nil && fault(w, r) {
+			return
+		}
+		if body, ok := unrecorded[r.URL.Path]; ok {
+			_, _ = io.WriteString(w, body)
 			return
 		}
 		if a, ok := answers[r.Method+" "+r.URL.RequestURI()]; ok {
@@ -151,7 +162,7 @@ func TestVerifyListsClients(t *testing.T) {
 
 	instance.Set("enabled", "false")
 	post(t, from, "/nacos/v1/ns/instance", instance)
-	target.want(target.from, exitFailed, "orders 127.0.0.7:80/DEFAULT: it is out of service")
+	target.want(target.from, exitOK, "note: instance public/DEFAULT_GROUP/orders 127.0.0.7:80/DEFAULT: it is out of service")
 	instance.Del("enabled")
 	post(t, to, "/nacos/v1/ns/instance", instance)
 	target.want(target.from, exitOK, "imported 1 instance")
@@ -286,4 +297,74 @@ func TestImportKeepsEndedGrayRelease(t *testing.T) {
 	to.want(to.from, exitOK)
 	to.want("config abort app.yaml -n shop", exitOK)
 	to.want(to.from, exitFailed, "app.yaml: differs in gray release beta, and was edited in")
+}
+
+// What is revoked in Nacos after an import must not stay valid unnoticed.
+func TestVerifyFindsRevokedAccounts(t *testing.T) {
+	t.Parallel()
+	hash, err := auth.HashPassword("shop-pass-2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var changed atomic.Pointer[map[string]string]
+	changed.Store(&map[string]string{})
+	to := newImportTarget(t, recordedNacos(t, "2.5.1", func(w http.ResponseWriter, r *http.Request) bool {
+		items, ok := (*changed.Load())[strings.TrimPrefix(r.URL.Path, "/nacos/v1/auth/")]
+		if ok {
+			fmt.Fprintf(w, `{"totalCount":%d,"pageItems":[%s]}`, strings.Count(items, "{"), items)
+		}
+		return ok
+	}))
+	to.want(to.from, exitOK)
+
+	shop := `{"username":"shop","password":"` + hash + `"}`
+	changed.Store(&map[string]string{"users": shop})
+	to.want(to.from, exitOK, "note: user shop: has another password here")
+	to.want(to.from+" --verify", exitFailed, "user shop has another password here", "1 difference")
+	to.want(to.from+" --overwrite-only passwords", exitOK, "user shop changed: differs in password")
+	to.want(to.from+" --verify", exitOK)
+
+	changed.Store(&map[string]string{"users": shop, "roles": "", "permissions": `{"role":"shops","resource":"dev:*:*","action":"r"}`})
+	to.want(to.from+" --verify", exitFailed, "`rollcall permissions delete shops rw 'dev:*:*'`", "`rollcall roles delete shops shop`", "3 differences")
+
+	changed.Store(&map[string]string{"users": "", "roles": ""})
+	to.want(to.from+" --verify", exitFailed, "`rollcall users delete shop`", "1 difference")
+	to.want(to.from+" --verify --accept user*shop", exitOK, "user shop accepted: only here")
+}
+
+// The user nacos exists in both servers, so an import does not copy its password.
+func TestVerifyTriesThePasswordOfNacos(t *testing.T) {
+	t.Parallel()
+	to := newImportTarget(t, recordedNacos(t, "2.5.1", nil))
+	file := filepath.Join(t.TempDir(), "old-password")
+	if err := os.WriteFile(file, []byte("the-old-password"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	to.from += " --from-password-file " + file
+	to.want(to.from, exitOK, "note: user nacos: has another password here, so its clients cannot log in")
+	to.want(to.from+" --verify", exitFailed, "user nacos has another password here", "1 difference")
+}
+
+func TestVerifyFindsDeletedConfiguration(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	source := &importTarget{t: t, login: []string{"--server", from.Addr()}}
+	target := &importTarget{t, []string{"--server", to.Addr()}, "import --from " + from.Addr()}
+	post(t, from, "/nacos/v1/cs/configs", url.Values{"dataId": {"old"}, "group": {"G"}, "content": {"x"}})
+	post(t, to, "/nacos/v1/cs/configs", url.Values{"dataId": {"new"}, "group": {"G"}, "content": {"x"}})
+	target.want(target.from, exitOK)
+	source.want("config delete G/old", exitOK)
+	target.want(target.from+" --verify", exitFailed, "public/G/old it was imported", "public/G/new only here", "1 difference")
+}
+
+func TestImportMergesDubboMappings(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	target := &importTarget{t, []string{"--server", to.Addr()}, "import --from " + from.Addr()}
+	post(t, from, "/nacos/v1/cs/configs", url.Values{"dataId": {"com.acme.Svc"}, "group": {"mapping"}, "content": {"a,c"}})
+	post(t, to, "/nacos/v1/cs/configs", url.Values{"dataId": {"com.acme.Svc"}, "group": {"mapping"}, "content": {"a,b"}})
+	target.want(target.from+" --verify", exitFailed, "com.acme.Svc differs in content")
+	target.want(target.from, exitOK, "imported 1 configuration")
+	target.want("config get mapping/com.acme.Svc", exitOK, "a,b,c")
+	target.want(target.from+" --verify", exitOK, "it can be switched off")
 }

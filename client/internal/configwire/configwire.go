@@ -30,9 +30,10 @@ func (k Key) Resource() string {
 
 // Content is the state of a configuration. It is zero if the configuration does not exist.
 type Content struct {
-	Text string `json:"content"`
-	Type string `json:"contentType"`
-	MD5  string `json:"md5"`
+	Text    string `json:"content"`
+	Type    string `json:"contentType"`
+	MD5     string `json:"md5"`
+	DataKey string `json:"encryptedDataKey,omitempty"`
 }
 
 // MD5 returns the checksum by which the protocols identify a content.

@@ -65,6 +65,9 @@ NAMESPACE is the ID, not the display name.`,
 		if err := change(ctx, c, http.MethodPost, "allowed", args); err != nil {
 			return err
 		}
+		if strings.ContainsAny(args[2], "(|[") {
+			fmt.Fprintln(c.Notes, "warning: this looks like a regular expression of Nacos, but only * is special in Rollcall; add one permission for each name")
+		}
 		warnOfUnknownNamespace(ctx, c, args[2])
 		return nil
 	})

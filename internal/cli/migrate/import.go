@@ -42,14 +42,16 @@ permissions and switches. Instances of running clients come with "rollcall mirro
 An import can be interrupted and repeated. It deletes nothing, and keeps the
 configurations, settings and switches that were edited in Rollcall. It lists what it
 creates or changes. It also names whatever it leaves out, and then exits with 1.
+Permissions with regular expressions are translated to those with * alone.
 
 A repeat creates the users, roles, permissions, namespaces, services and persistent
 instances again that were deleted in Rollcall. "--skip accounts" keeps the accounts as
 they are.
 
---verify changes nothing. It lists the differences and the clients that still use the
-other registry, and exits with 0 only if there are none. docs/moving.md describes a
-whole move.`,
+--verify changes nothing. It lists the differences, including rights that only Rollcall
+grants, and the clients that still use the other registry. It exits with 0 only if there
+are none and every question was answered. --accept names a difference that you intend.
+docs/moving.md describes a whole move.`,
 		Example: `  rollcall import --from nacos://10.0.0.1:8848 --dry-run
   rollcall import --from nacos://10.0.0.1:8848 --from-user nacos --from-password-file old-password --history
   rollcall import --from nacos://10.0.0.1:8848 --verify`,
@@ -66,6 +68,9 @@ whole move.`,
 	flags.BoolVar(&f.verify, "verify", false, "Check whether the other registry can be switched off, and change nothing.")
 	flags.BoolVar(&f.options.History, "history", false, "Also import the old versions of configurations that are new to Rollcall.")
 	flags.BoolVar(&f.options.Overwrite, "overwrite", false, "Replace configurations, instances, settings and switches that were edited in Rollcall.")
+	flags.StringSliceVar(&f.options.OverwriteOnly, "overwrite-only", nil,
+		"Like --overwrite, for these `parts`, with commas: namespaces, services, configs, switches, passwords.")
+	flags.StringArrayVar(&f.options.Accept, "accept", nil, "A `difference` that is intended, as 'KIND NAME' with * for any text. It may be repeated.")
 	flags.StringSliceVar(&f.options.Skip, "skip", nil, "The `parts` to leave out, with commas: services, configs, accounts, switches.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runImport(ctx, c, f) })
 }
@@ -76,8 +81,13 @@ func (f *importFlags) check() error {
 			return fmt.Errorf("skip: %q is none of services, configs, accounts and switches", part)
 		}
 	}
+	for _, part := range f.options.OverwriteOnly {
+		if !slices.Contains([]string{transfer.Namespaces, transfer.Services, transfer.Configs, transfer.Switches, transfer.Passwords}, part) {
+			return fmt.Errorf("overwrite-only: %q is none of namespaces, services, configs, switches and passwords", part)
+		}
+	}
 	switch {
-	case f.verify && (f.dryRun || f.options.Overwrite):
+	case f.verify && (f.dryRun || f.options.Overwrite || len(f.options.OverwriteOnly) > 0):
 		return errors.New("verify: it changes nothing, so it takes neither --dry-run nor --overwrite")
 	case f.verify:
 		f.options.Mode = transfer.Verify
@@ -99,7 +109,19 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	if f.options.Namespaces, err = f.chosenNamespaces("", nil); err != nil {
 		return err
 	}
-	f.options.OwnApp, f.options.Progress = remote.AppName, progress(c.Notes)
+	f.options.OwnApp = remote.AppName
+	f.options.Progress = progress(c.Notes)
+	if source.Login != nil {
+		f.options.SourceUser = source.Login.User
+		f.options.TrySourceLogin = func(ctx context.Context) (bool, error) { return acceptsLogin(ctx, c, source.Login) }
+	}
+	if len(source.Servers) > 1 {
+		for _, server := range source.Servers {
+			node, closeNode := source.Node(server).Admin(0)
+			defer closeNode()
+			f.options.Nodes = append(f.options.Nodes, node)
+		}
+	}
 	report, failure := transfer.Run(ctx, from, to, f.options)
 	if failure != nil && len(report.Compared) == 0 {
 		return failure
@@ -107,30 +129,60 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	if err := c.Show(summarize(report), func(w io.Writer) { f.print(w, &report) }); err != nil {
 		return err
 	}
+	if !f.verify {
+		for _, item := range slices.Concat(report.Notes, report.Unknown) {
+			fmt.Fprintln(c.Notes, "note: "+describeItem(item))
+		}
+	}
 	switch {
 	case failure != nil:
 		return fmt.Errorf("not finished; run the command again to complete it: %w", failure)
-	case f.verify && len(report.Changes)+len(report.LeftOut)+len(report.Clients) > 0:
-		return fmt.Errorf("do not switch %s off yet: %s, and %s", from.Name,
-			counted(len(report.Changes)+len(report.LeftOut), "difference"), counted(len(report.Clients), "client host"))
 	case f.verify:
-		fmt.Fprintf(c.Notes, "%s has nothing that %s lacks, and lists no clients%s\n", from.Name, to.Name, f.scope())
+		return f.verdict(c.Notes, &report, from.Name, to.Name)
 	case len(report.LeftOut) > 0:
 		lines := []string{"left out:"}
 		for _, item := range report.LeftOut {
-			lines = append(lines, table.Printable(item.Kind+" "+item.Name+": "+item.Detail))
+			lines = append(lines, describeItem(item))
 		}
 		return errors.New(strings.Join(lines, "\n"))
 	}
 	return nil
 }
 
-// scope ends the verdict of a verification.
-func (f *importFlags) scope() string {
-	if f.options.Namespaces != nil || len(f.options.Skip) > 0 {
-		return ", in the parts that were compared"
+func describeItem(item transfer.Item) string {
+	return table.Printable(item.Kind + " " + item.Name + ": " + item.Detail)
+}
+
+// acceptsLogin reports whether the servers of c accept the user and the password of a login.
+func acceptsLogin(ctx context.Context, c *remote.Client, login *remote.Login) (bool, error) {
+	trial := *c
+	trial.Login = &remote.Login{User: login.User, Password: login.Password}
+	err := trial.Authenticate(ctx)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		return false, nil
 	}
-	return "; it can be switched off"
+	return err == nil, err
+}
+
+// verdict ends a verification. It returns an error unless the source is no longer needed.
+func (f *importFlags) verdict(w io.Writer, report *transfer.Report, from, to string) error {
+	differences := len(report.Changes) + len(report.LeftOut)
+	if differences+len(report.Clients)+len(report.Unknown) > 0 {
+		reasons := counted(differences, "difference") + ", and " + counted(len(report.Clients), "client host")
+		if len(report.Unknown) > 0 {
+			reasons += "; " + counted(len(report.Unknown), "check") + " got no answer"
+		}
+		return fmt.Errorf("do not switch %s off yet: %s", from, reasons)
+	}
+	scope := "; it can be switched off"
+	switch {
+	case f.options.Namespaces != nil || len(f.options.Skip) > 0:
+		scope = ", in the parts that were compared"
+	case report.PasswordsUnchecked:
+		scope = "; passwords were not compared, because one of the two is a Rollcall that does not show them"
+	}
+	fmt.Fprintf(w, "%s has nothing that %s lacks, and lists no clients%s\n", from, to, scope)
+	return nil
 }
 
 // progress returns a function that prints how far a long run is.
@@ -194,7 +246,7 @@ func (f *importFlags) print(w io.Writer, report *transfer.Report) {
 	}
 	items := report.Changes
 	if f.verify {
-		items = slices.Concat(items, report.LeftOut, report.Extra)
+		items = slices.Concat(items, report.LeftOut, report.Unknown, report.Extra, report.Notes)
 	}
 	for n, item := range items {
 		if n == 0 {

@@ -46,7 +46,9 @@ func (c *Client) Admin(patience time.Duration) (server *admin.Server, done func(
 		prefixes: [2][]string{c.paths.candidates(nacosAPI), c.paths.candidates(rollcallAPI)},
 	}
 	s.client.HTTP = &http.Client{Transport: s.client.paths}
-	return admin.New(c.Server().Host, s.call), transport.CloseIdleConnections
+	server = admin.New(c.Server().Host, s.call)
+	server.ReadAsClient = s.readAsClient
+	return server, transport.CloseIdleConnections
 }
 
 // clone returns a client that does not share its login with c.

@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
@@ -28,6 +30,10 @@ type Credential struct {
 type User struct {
 	Name string `json:"username"`
 	Hash string `json:"password"` // bcrypt; empty if the server does not show it
+	// PasswordID identifies the hash of a user of Rollcall; see [opsv1.PasswordID].
+	PasswordID string `json:"-"`
+	// External is true for a company account in Rollcall.
+	External bool `json:"-"`
 }
 
 // Role says that a user has a role.
@@ -66,9 +72,19 @@ func (s *Server) Accounts(ctx context.Context) (a Accounts, err error) {
 	return a, err
 }
 
+// Self returns what Rollcall says about the user and about its own abilities. It returns the zero
+// value for other servers.
+func (s *Server) Self(ctx context.Context) (self opsv1.Self, err error) {
+	if ok, err := s.IsRollcall(ctx); !ok {
+		return self, err
+	}
+	err = s.get(ctx, operatorAPI+"/self", nil, &self)
+	return self, err
+}
+
 func (s *Server) rollcallAccounts(ctx context.Context) (a Accounts, err error) {
-	var self opsv1.Self
-	if err := s.get(ctx, operatorAPI+"/self", nil, &self); err != nil {
+	self, err := s.Self(ctx)
+	if err != nil {
 		return a, err
 	}
 	if !self.Auth {
@@ -79,7 +95,7 @@ func (s *Server) rollcallAccounts(ctx context.Context) (a Accounts, err error) {
 		return a, err
 	}
 	for _, u := range users.Users {
-		a.Users = append(a.Users, User{Name: u.Name})
+		a.Users = append(a.Users, User{Name: u.Name, PasswordID: u.PasswordID, External: u.Source != ""})
 		for _, role := range u.Roles {
 			a.Roles = append(a.Roles, Role{role, u.Name})
 		}
@@ -117,9 +133,42 @@ func (s *Server) Credentials(ctx context.Context) (all []Credential, err error) 
 	return all, nil
 }
 
+// PermissionSyntax says how a server reads the resource of a permission.
+type PermissionSyntax struct {
+	// Regexp is true if the resource is a regular expression in which * stands for ".*". Otherwise
+	// only * has a special meaning.
+	Regexp bool
+	// PublicNames are the spellings of the default namespace that the resource is compared with.
+	PublicNames []string
+}
+
+// PermissionSyntax returns how the server reads permissions.
+func (s *Server) PermissionSyntax(ctx context.Context) (PermissionSyntax, error) {
+	d, err := s.dialect(ctx)
+	syntax := PermissionSyntax{Regexp: d != rollcall, PublicNames: []string{"", Public}}
+	if d != nacos1 {
+		return syntax, err
+	}
+	var state struct{ Version string }
+	if err := s.get(ctx, "/nacos/v1/console/server/state", nil, &state); err != nil && !unknownPath(err) {
+		return syntax, err
+	}
+	var major, minor int
+	_, _ = fmt.Sscanf(state.Version, "%d.%d", &major, &minor) // an unknown version counts as old
+	if major == 2 && minor >= 3 {                             // these versions replace "public" in a request by the empty ID
+		syntax.PublicNames = []string{""}
+	}
+	return syntax, nil
+}
+
 // AddUser creates a user in Rollcall. The user must have a hash.
 func (s *Server) AddUser(ctx context.Context, u User) error {
 	return s.submit(ctx, http.MethodPost, operatorAPI+"/users", values("name", u.Name, "passwordHash", u.Hash))
+}
+
+// SetPassword gives a user in Rollcall the hash of u. That ends the sessions of the user.
+func (s *Server) SetPassword(ctx context.Context, u User) error {
+	return s.submit(ctx, http.MethodPut, operatorAPI+"/users/"+url.PathEscape(u.Name)+"/password", values("passwordHash", u.Hash))
 }
 
 // AddRole gives a role to a user in Rollcall.

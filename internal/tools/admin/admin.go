@@ -99,14 +99,19 @@ const (
 type Server struct {
 	// Name is how messages call the server.
 	Name string
-	send Caller
+	// ReadAsClient is needed for the configurations that Nacos encrypts. It may be nil.
+	ReadAsClient ClientReader
+	send         Caller
 
-	mu    sync.Mutex
-	found dialect
+	mu          sync.Mutex
+	found       dialect
+	cipherTexts map[release]cipherText // as they were read last
 }
 
 // New returns a server that is reached through send.
-func New(name string, send Caller) *Server { return &Server{Name: name, send: send} }
+func New(name string, send Caller) *Server {
+	return &Server{Name: name, send: send, cipherTexts: make(map[release]cipherText)}
+}
 
 // dialect asks the server what it is, until it has answered once.
 func (s *Server) dialect(ctx context.Context) (dialect, error) {

@@ -74,7 +74,7 @@ func TestTwoRowsOfTheDefaultNamespace(t *testing.T) {
 			}
 			return nil, nil
 		})
-		got, err := s.Config(t.Context(), Listed{Key{Namespace: Public, DataID: "app"}, c.empty != ""}, Config{})
+		got, err := s.Config(t.Context(), Listed{Key: Key{Namespace: Public, DataID: "app"}, Twice: c.empty != ""}, Config{})
 		if err != nil || got.Versions[""].Content != c.want || got.Hidden != c.hidden {
 			t.Errorf("%+v: %+v, %v", c, got, err)
 		}

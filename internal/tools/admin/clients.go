@@ -3,9 +3,12 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net"
+	"net/url"
 	"slices"
+	"time"
 
 	sdk "github.com/rollcall-registry/rollcall/client"
 )
@@ -34,51 +37,107 @@ func (s *Server) Subscribers(ctx context.Context, name sdk.Service) (clients []C
 	return clients, err
 }
 
-// Listeners returns the addresses of the clients that listen to a configuration.
-func (s *Server) Listeners(ctx context.Context, key Key) ([]string, error) {
+// ErrIncomplete is returned with a list of clients from which some may be missing.
+var ErrIncomplete = errors.New("the server was too busy to ask all its nodes")
+
+// collectTime is how long Nacos waits for each of its nodes to name their listeners. It then
+// answers with success, and leaves out the listeners of that node.
+const collectTime = time.Second
+
+// Listeners returns the addresses of the clients that listen to a configuration. Nacos works on only
+// a few of these calls at once; the others end with [ErrIncomplete].
+func (s *Server) Listeners(ctx context.Context, key Listed) (addresses []string, err error) {
 	d, err := s.dialect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if d == rnacos {
+	path := "/nacos/v1/cs/configs/listener"
+	queries := []url.Values{keyV1(key.Key, tenantOf(key.Key))}
+	switch {
+	case d == rnacos:
 		return nil, refuse("r-nacos does not show listeners on this port")
+	case d == nacos3:
+		path = "/nacos/v3/admin/cs/config/listener"
+		queries[0] = keyV3(key.Key)
+	case key.underPublic:
+		queries = append(queries, keyV1(key.Key, Public))
 	}
-	var answer struct {
-		V1 map[string]string `json:"lisentersGroupkeyStatus"` // so spelled
-		V3 map[string]string `json:"listenersStatus"`
+	for _, query := range queries {
+		var answer struct {
+			V1 map[string]string `json:"lisentersGroupkeyStatus"` // so spelled
+			V3 map[string]string `json:"listenersStatus"`
+		}
+		began := time.Now()
+		if err := s.get(ctx, path, query, &answer); err != nil {
+			return addresses, err
+		}
+		addresses = slices.AppendSeq(addresses, maps.Keys(answer.V1))
+		addresses = slices.AppendSeq(addresses, maps.Keys(answer.V3))
+		if d != rollcall && time.Since(began) >= collectTime {
+			return addresses, ErrIncomplete
+		}
 	}
-	if d == nacos3 {
-		err = s.get(ctx, "/nacos/v3/admin/cs/config/listener", keyV3(key), &answer)
-	} else {
-		err = s.get(ctx, "/nacos/v1/cs/configs/listener", keyV1(key, tenantOf(key)), &answer)
-	}
-	return slices.AppendSeq(slices.Collect(maps.Keys(answer.V1)), maps.Keys(answer.V3)), err
+	return addresses, nil
 }
 
-// Connections returns the gRPC clients of the node that answers. It returns none for servers that
-// do not list them.
-func (s *Server) Connections(ctx context.Context) (clients []Client, err error) {
+// Connection is a gRPC connection of a client.
+type Connection struct {
+	// Client has the address that the client reports as its own, which may be empty.
+	Client
+	// PeerIP is the address from which the connection comes.
+	PeerIP string
+}
+
+// loaderPath returns the path prefix of the calls about gRPC connections.
+func loaderPath(d dialect) string {
+	if d == nacos3 {
+		return "/nacos/v3/admin/core/loader"
+	}
+	return "/nacos/v2/core/loader"
+}
+
+// Connections returns the gRPC connections of the node that answers, by their IDs. It returns nil
+// for a server without gRPC.
+func (s *Server) Connections(ctx context.Context) (map[string]Connection, error) {
 	d, err := s.dialect(ctx)
 	if err != nil {
 		return nil, err
-	}
-	path := "/nacos/v2/core/loader/current"
-	if d == nacos3 {
-		path = "/nacos/v3/admin/core/loader/current"
 	}
 	var answer map[string]struct {
 		MetaInfo struct {
-			ClientIP, AppName, Version string
-			Labels                     struct{ Source string }
+			ClientIP, RemoteIP, AppName, Version string
+			Labels                               struct{ Source string }
 		}
 	}
-	if err := s.get(ctx, path, nil, &answer); err != nil && !unknownPath(err) {
-		return nil, err
+	err = s.get(ctx, loaderPath(d)+"/current", nil, &answer)
+	if unknownPath(err) {
+		return nil, nil //nolint:nilnil // see above
 	}
-	for _, c := range answer {
+	connections := make(map[string]Connection)
+	for id, c := range answer {
 		if m := c.MetaInfo; m.Labels.Source != "cluster" {
-			clients = append(clients, Client{m.ClientIP, m.AppName, m.Version})
+			connections[id] = Connection{Client{m.ClientIP, m.AppName, m.Version}, m.RemoteIP}
 		}
 	}
-	return clients, nil
+	return connections, err
+}
+
+// Load is what a server knows about the gRPC connections of all its nodes.
+type Load struct {
+	Nodes       int `json:"memberCount"`
+	Answered    int `json:"metricsCount"` // the nodes that have reported their connections
+	Connections int `json:"total"`
+}
+
+// Load counts the gRPC connections of a cluster. It returns zero if the server does not tell them.
+func (s *Server) Load(ctx context.Context) (load Load, err error) {
+	d, err := s.dialect(ctx)
+	if err != nil || d == rnacos {
+		return load, err
+	}
+	err = s.get(ctx, loaderPath(d)+"/cluster", nil, &load)
+	if unknownPath(err) {
+		return load, nil
+	}
+	return load, err
 }

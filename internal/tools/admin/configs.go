@@ -27,6 +27,8 @@ type Config struct {
 	// Hidden is true if Nacos has another row with another content under the tenant "public",
 	// besides this one under the empty tenant.
 	Hidden bool
+	// Revision changes with each write, even if a later write restores the content.
+	Revision int64
 }
 
 // Version is a version of a configuration, or of one of its gray releases.
@@ -42,11 +44,29 @@ type Version struct {
 	Deleted bool
 
 	number int64 // in Rollcall
+	// storedSum is the checksum of the cipher text if Content is the decrypted text.
+	storedSum string
+	// clearText is the decrypted text if Content is a cipher text of Nacos.
+	clearText string
 }
 
-// MD5 returns the checksum of the content.
-func (v *Version) MD5() string {
-	sum := md5.Sum([]byte(v.Content)) //nolint:gosec // see the import
+// Decrypted reports whether Content is the clear text of a version that Nacos stores encrypted. Such
+// a version must not be copied. Only [Server.History] returns one, because Nacos gives nobody the
+// cipher text of an old version.
+func (v *Version) Decrypted() bool { return v.storedSum != "" }
+
+// MD5 returns the checksum of the stored content.
+func (v *Version) MD5() string { return cmp.Or(v.storedSum, checksum(v.Content)) }
+
+// sameContent reports whether two versions have the same content. Nacos encrypts a text that is
+// published without a data key, so that text equals the cipher text that Nacos has made of it.
+func (v *Version) sameContent(other *Version) bool {
+	encrypts := func(a, b *Version) bool { return a.clearText != "" && a.clearText == b.Content && b.DataKey == "" }
+	return v.Content == other.Content && v.DataKey == other.DataKey || encrypts(v, other) || encrypts(other, v)
+}
+
+func checksum(content string) string {
+	sum := md5.Sum([]byte(content)) //nolint:gosec // see the import
 	return hex.EncodeToString(sum[:])
 }
 
@@ -64,7 +84,7 @@ func Differences(a, b Config) (parts []string) {
 		switch x, y := a.Versions[name], b.Versions[name]; {
 		case name != "":
 			parts = append(parts, "gray release "+name)
-		case x.Content != y.Content || x.DataKey != y.DataKey:
+		case !x.sameContent(&y):
 			parts = append(parts, "content")
 		default:
 			parts = append(parts, "attributes")
@@ -81,7 +101,7 @@ func (v *Version) equal(other *Version) bool {
 	a.Tags, b.Tags = sortedList(a.Tags), sortedList(b.Tags)
 	ruleA, ruleB := v.Gray, other.Gray
 	ruleA.Addresses, ruleB.Addresses = sortedList(ruleA.Addresses), sortedList(ruleB.Addresses)
-	return v.Content == other.Content && v.DataKey == other.DataKey && a == b && ruleA == ruleB
+	return v.sameContent(other) && a == b && ruleA == ruleB
 }
 
 // sortedList returns the canonical form of a list with commas.
@@ -99,6 +119,10 @@ type Listed struct {
 	Key
 	// Twice is true if Nacos has rows under both the empty tenant and "public".
 	Twice bool
+	// Stamp changes when the normal content changes.
+	Stamp string
+
+	underPublic bool // Nacos 1.x or 2.x has a row under the tenant "public"
 }
 
 // Configs lists the configurations of the namespaces. If these are all that the server lists, set

@@ -52,7 +52,7 @@ func keyV3(key Key) url.Values {
 type row struct {
 	ID                                            json.Number
 	Tenant, NamespaceID, Group, GroupName, DataID string
-	Content, EncryptedDataKey                     string
+	Content, EncryptedDataKey, MD5                string
 	Type, AppName, Desc, ConfigTags               string
 	Use, Effect, Schema                           string
 	ModifyTime                                    int64
@@ -67,7 +67,7 @@ type row struct {
 // version returns the normal version in a row.
 func (r *row) version(d dialect) Version {
 	return Version{
-		Content: r.Content, DataKey: r.EncryptedDataKey, Partial: d != nacos1, Original: r.original(),
+		Content: r.Content, DataKey: r.EncryptedDataKey, Partial: d != nacos1, Original: r.original(), storedSum: r.decryptedSum(),
 		ConfigAttributes: opsv1.ConfigAttributes{
 			Type: knownType(r.Type), App: r.AppName, Description: r.Desc, Tags: r.ConfigTags, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
 		},
@@ -129,23 +129,41 @@ func searchOf(d dialect, tenant string) (path string, query url.Values) {
 }
 
 func (s *Server) nacosConfigs(ctx context.Context, d dialect, namespace string) ([]Listed, error) {
-	type entry struct{ Tenant, NamespaceID, Group, GroupName, DataID string }
-	rows := make(map[Key]int)
+	type entry struct {
+		Tenant, NamespaceID, Group, GroupName, DataID string
+		MD5                                           string // of 3.x
+		Content                                       stamp  // of earlier versions
+	}
+	found := make(map[Key]Listed)
 	for _, tenant := range tenantsOf(d, namespace) {
 		path, query := searchOf(d, tenant)
-		entries, err := list(ctx, s, path, query, itself[entry])
+		entries, err := list(ctx, s, path, query, func(e entry) [3]string {
+			return [3]string{cmp.Or(e.Tenant, e.NamespaceID), cmp.Or(e.Group, e.GroupName), e.DataID}
+		})
 		if err != nil {
 			return nil, err
 		}
 		for _, e := range entries {
-			rows[Key{Namespace: cmp.Or(e.Tenant, e.NamespaceID, Public), Group: cmp.Or(e.Group, e.GroupName), DataID: e.DataID}]++
+			key := Key{Namespace: cmp.Or(e.Tenant, e.NamespaceID, Public), Group: cmp.Or(e.Group, e.GroupName), DataID: e.DataID}
+			listed, again := found[key]
+			listed.Key = key
+			listed.Stamp += cmp.Or(e.MD5, string(e.Content))
+			if d == nacos1 { // 3.x keeps both rows equal
+				listed.Twice = again
+				listed.underPublic = listed.underPublic || e.Tenant == Public
+			}
+			found[key] = listed
 		}
 	}
-	var all []Listed
-	for _, key := range slices.SortedFunc(maps.Keys(rows), CompareKeys) {
-		all = append(all, Listed{key, rows[key] > 1 && d == nacos1}) // 3.x keeps both rows equal
-	}
-	return all, nil
+	return slices.SortedFunc(maps.Values(found), func(a, b Listed) int { return CompareKeys(a.Key, b.Key) }), nil
+}
+
+// stamp is the checksum of a JSON value. A list keeps it instead of a content.
+type stamp string
+
+func (s *stamp) UnmarshalJSON(value []byte) error {
+	*s = stamp(checksum(string(value)))
+	return nil
 }
 
 // detail returns the row of a configuration, or nil.
@@ -187,7 +205,7 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 	if r == nil || err != nil {
 		return Config{}, err // Nacos serves no gray version without a normal one
 	}
-	c := Config{Versions: map[string]Version{"": r.version(d)}, Copied: r.CreateUser == copySource}
+	c := Config{Versions: map[string]Version{"": r.version(d)}, Copied: r.CreateUser == copySource, Revision: r.ModifyTime}
 	if d == rnacos {
 		return c, nil
 	}
@@ -201,9 +219,14 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 	if err := s.readBeta(ctx, d, key.Key, tenant, c); err != nil {
 		return Config{}, err
 	}
-	err = s.readTagged(ctx, d, key.Key, tenant, c, hint)
+	if err := s.readTagged(ctx, d, key.Key, tenant, c, hint); err != nil {
+		return Config{}, err
+	}
+	if err := s.restoreCipherTexts(ctx, key.Key, c); err != nil {
+		return Config{}, err
+	}
 	c.Copied = c.Copied && len(releases(c, hint)) == 1 // Nacos does not say who began or ended a gray release
-	return c, err
+	return c, nil
 }
 
 // readBeta adds the beta release to c, if there is one.
@@ -228,6 +251,7 @@ func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string
 		_ = json.Unmarshal([]byte(r.GrayRule), &rule) // only 3.x has it
 		c.Versions["beta"] = Version{
 			Content: r.Content, DataKey: r.EncryptedDataKey, Original: r.original(), Gray: opsv1.GrayRule{Addresses: cmp.Or(r.BetaIps, rule.Expr)},
+			storedSum: r.decryptedSum(),
 		}
 	}
 	return nil
@@ -377,5 +401,33 @@ func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, na
 	}
 	r := formRequest(http.MethodPost, configsV1, form)
 	maps.Copy(r.Header, header)
-	return s.call(ctx, r, nil)
+	if len(r.Body) > maxForm {
+		r.Body = compactForm(form)
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=UTF-8")
+	}
+	err := s.call(ctx, r, nil)
+	switch {
+	case Refused(err) && len(r.Body) > maxForm:
+		return refuse("the request has %d bytes, and Nacos reads at most %d unless server.tomcat.max-http-form-post-size is raised: %w", len(r.Body), maxForm, err)
+	case d == nacos3 && key.Get("tenant") == Public && hasStatus(err, http.StatusInternalServerError):
+		return refuse(`%w; Nacos 3 refuses a conditional write if its rows for the namespace "public" and for the empty one differ; `+
+			"publish the configuration once in the console of Nacos", err)
+	default:
+		return err
+	}
+}
+
+// maxForm is the default limit of Nacos for the body of a request, in bytes. Nacos ignores all
+// parameters of a larger one.
+const maxForm = 2 << 20
+
+// compactForm encodes a form, but escapes only the characters that have a meaning in it. Chinese
+// text then takes a third of the usual space.
+func compactForm(form url.Values) []byte {
+	escape := strings.NewReplacer("%", "%25", "&", "%26", "+", "%2B", "=", "%3D", ";", "%3B")
+	var fields []string
+	for _, name := range slices.Sorted(maps.Keys(form)) {
+		fields = append(fields, name+"="+escape.Replace(form.Get(name)))
+	}
+	return []byte(strings.Join(fields, "&"))
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -33,7 +34,7 @@ func (s *Server) rollcallConfigs(ctx context.Context, namespace string) (all []L
 			return nil, fmt.Errorf("%s has no contact with its leader, so its list of configurations may be out of date", s.Name)
 		}
 		for i := range answer.Configs {
-			all = append(all, Listed{Key: answer.Configs[i].ConfigKey})
+			all = append(all, Listed{Key: answer.Configs[i].ConfigKey, Stamp: answer.Configs[i].MD5})
 		}
 		if answer.Next == "" || answer.Next == query.Get("after") {
 			return all, nil
@@ -45,7 +46,7 @@ func (s *Server) rollcallConfigs(ctx context.Context, namespace string) (all []L
 func versionOf(v *opsv1.ConfigVersion) Version {
 	version := Version{
 		Content: v.Content, DataKey: v.DataKey, number: v.Version, Deleted: v.Change == opsv1.ConfigDeleted,
-		Original: opsv1.ConfigOriginal{Time: v.Time, By: v.Author.Stated, From: ipOf(v.Author.From), Message: v.Message},
+		Original: opsv1.ConfigOriginal{Time: v.Time, By: v.Author.Stated, From: ipOf(cmp.Or(v.Author.StatedFrom, v.Author.From)), Message: v.Message},
 	}
 	if version.Original.By == "" {
 		version.Original.By = v.Author.User
@@ -68,7 +69,7 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		return s.withLastAuthor(ctx, key, Config{})
 	}
 	newest := answer.Version
-	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource}
+	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource, Revision: answer.Newest}
 	if answer.Gray == nil {
 		c.Versions[""] = versionOf(&answer.ConfigVersion)
 	}
@@ -98,6 +99,7 @@ func (s *Server) withLastAuthor(ctx context.Context, key Key, c Config) (Config,
 	if len(last) > 0 {
 		c.Copied = last[0].Author.Source == copySource
 		c.Edited = !c.Copied
+		c.Revision = last[0].Version
 	}
 	return c, err
 }

@@ -3,10 +3,12 @@ package transfer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
@@ -17,8 +19,9 @@ const firstAdmin = "nacos"
 // They all have the password "nacos". Nacos refuses it by the prefix, but Rollcall would accept it.
 const ldapPrefix = "LDAP_"
 
-// accounts adds the missing users, roles and permissions. Existing users keep their passwords.
-func (r *run) accounts(ctx context.Context, _ []string) error {
+// accounts adds the missing users, roles and permissions. It also names what only the target has,
+// because that may have been revoked in the source since the last import.
+func (r *run) accounts(ctx context.Context, namespaces []string) error {
 	theirs, err := r.from.Accounts(ctx)
 	if errors.Is(err, admin.ErrLoginOff) {
 		return nil
@@ -46,54 +49,139 @@ func (r *run) accounts(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	withoutHash := make(map[string]bool)
-	for _, u := range theirs.Users {
+	leftOut, err := r.users(ctx, theirs.Users, ours.Users)
+	if err != nil {
+		return err
+	}
+	leftOutRoles, err := r.roles(ctx, theirs, ours, leftOut)
+	if err != nil {
+		return err
+	}
+	return r.permissions(ctx, namespaces, theirs.Permissions, ours.Permissions, leftOutRoles)
+}
+
+func findUser(users []admin.User, name string) (admin.User, bool) {
+	n := slices.IndexFunc(users, func(u admin.User) bool { return u.Name == name })
+	if n < 0 {
+		return admin.User{}, false
+	}
+	return users[n], true
+}
+
+// users adds the missing users, and returns the names of those that it cannot add.
+func (r *run) users(ctx context.Context, theirs, ours []admin.User) (leftOut map[string]bool, err error) {
+	leftOut = make(map[string]bool)
+	for _, u := range theirs {
+		have, exists := findUser(ours, u.Name)
 		switch {
-		case slices.ContainsFunc(ours.Users, func(o admin.User) bool { return o.Name == u.Name }):
+		case exists:
+			r.comparePassword(ctx, u, have)
 		case strings.HasPrefix(u.Name, ldapPrefix):
 			r.leaveOut(KindUser, u.Name, "it stands for an LDAP account and has a publicly known password, so neither it nor its roles are taken; "+
-				"give the roles to its group with ldap.roles, and later use --skip accounts")
-			theirs.Roles = slices.DeleteFunc(theirs.Roles, func(role admin.Role) bool { return role.User == u.Name })
+				"give the roles to its group with ldap.roles, and later use --accept 'user LDAP_*'")
+			leftOut[u.Name] = true
 		case u.Hash == "":
 			r.leaveOut(KindUser, u.Name, "its password hash is not shown; create the user with `rollcall users add`, and import again")
-			withoutHash[u.Name] = true
+			leftOut[u.Name] = true
 		default:
 			if err := r.mend(Item{KindUser, u.Name, missing}, func() error { return r.to.AddUser(ctx, u) }); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
-	for _, role := range theirs.Roles {
-		switch name := role.Role + " of " + role.User; {
-		case withoutHash[role.User]:
-			r.leaveOut(KindRole, name, "its user is left out")
-		case !slices.Contains(ours.Roles, role):
-			if err := r.mend(Item{KindRole, name, missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
-				return err
-			}
+	for _, u := range ours {
+		if _, exists := findUser(theirs, u.Name); !exists && !u.External && u.Name != firstAdmin {
+			r.needsDecision(KindUser, u.Name, fmt.Sprintf("only here: %s does not have this user; `%s` deletes it", r.from.Name, cmdline.Format("users delete", nil, u.Name)))
 		}
 	}
-	granted := make(map[opsv1.Permission]bool)
-	for _, p := range ours.Permissions {
-		granted[canonical(p)] = true
+	return leftOut, nil
+}
+
+// comparePassword names a user whose password in the target is not that in the source. Equal
+// passwords have different hashes unless one is a copy of the other, so a login decides for the user
+// whose password is known.
+func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
+	canCompare := theirs.Hash != "" && ours.PasswordID != ""
+	if ours.External || canCompare && opsv1.PasswordID(theirs.Hash) == ours.PasswordID {
+		return
 	}
-	// A role exists only while a user has it.
-	held := make(map[string]bool)
-	for _, role := range slices.Concat(theirs.Roles, ours.Roles) {
-		held[role.Role] = held[role.Role] || !withoutHash[role.User]
+	detail := "has another password here, or one that was set separately"
+	if theirs.Name == r.SourceUser && r.TrySourceLogin != nil {
+		accepted, err := r.TrySourceLogin(ctx)
+		switch {
+		case accepted:
+			return
+		case err != nil:
+			r.unknown(KindUser, theirs.Name, "cannot try its password: "+err.Error())
+			return
+		}
+		detail = "has another password here, so its clients cannot log in"
+	} else if !canCompare {
+		r.report.PasswordsUnchecked = true
+		return
 	}
-	for _, p := range theirs.Permissions {
-		if !granted[canonical(p)] {
-			granted[canonical(p)] = true
-			item := Item{KindPermission, p.Role + " " + p.Action + " " + p.Resource, missing}
-			if exists, known := held[p.Role]; known && !exists {
-				r.leaveOut(item.Kind, item.Name, "all users of its role are left out")
-			} else if err := r.mend(item, func() error { return r.to.AddPermission(ctx, p) }); err != nil {
-				return err
-			}
+	switch {
+	case !canCompare:
+		r.needsDecision(KindUser, theirs.Name, detail+"; `"+cmdline.Format("users password", nil, theirs.Name)+"` sets it")
+	case slices.Contains(r.OverwriteOnly, Passwords):
+		r.newPasswords = append(r.newPasswords, theirs)
+	default:
+		r.needsDecision(KindUser, theirs.Name, detail+"; --overwrite-only passwords takes that of "+r.from.Name)
+	}
+}
+
+// replacePasswords copies the hashes that comparePassword has chosen. It is the last step of an
+// import, because a new password ends the sessions of its user, which may be that of the import.
+func (r *run) replacePasswords(ctx context.Context) error {
+	if len(r.newPasswords) == 0 {
+		return nil
+	}
+	self, err := r.to.Self(ctx)
+	if err != nil {
+		return err
+	}
+	users := r.newPasswords
+	if own, replaced := findUser(users, self.User); replaced {
+		users = append(slices.DeleteFunc(users, func(u admin.User) bool { return u == own }), own)
+	}
+	for _, u := range users {
+		if err := r.mend(Item{KindUser, u.Name, "differs in password"}, func() error { return r.to.SetPassword(ctx, u) }); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func roleName(role admin.Role) string { return role.Role + " of " + role.User }
+
+// roles gives the users their missing roles, and names the roles that they have only in the target.
+// It returns the roles whose users are all left out, since a role exists only while a user has it.
+func (r *run) roles(ctx context.Context, theirs, ours admin.Accounts, leftOutUsers map[string]bool) (leftOut map[string]bool, err error) {
+	leftOut = make(map[string]bool)
+	for _, role := range theirs.Roles {
+		switch {
+		case leftOutUsers[role.User] && strings.HasPrefix(role.User, ldapPrefix): // the line of the user names its roles
+		case leftOutUsers[role.User]:
+			r.leaveOut(KindRole, roleName(role), "its user is left out")
+			leftOut[role.Role] = true
+		case !slices.Contains(ours.Roles, role):
+			if err := r.mend(Item{KindRole, roleName(role), missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, role := range slices.Concat(theirs.Roles, ours.Roles) {
+		if !leftOutUsers[role.User] {
+			delete(leftOut, role.Role)
+		}
+	}
+	for _, role := range ours.Roles {
+		if _, shared := findUser(theirs.Users, role.User); shared && !slices.Contains(theirs.Roles, role) {
+			r.needsDecision(KindRole, roleName(role), fmt.Sprintf("only here: the user does not have this role in %s; `%s` takes it away",
+				r.from.Name, cmdline.Format("roles delete", nil, role.Role, role.User)))
+		}
+	}
+	return leftOut, nil
 }
 
 // credentials names the tokens, access keys and certificate mappings that the target lacks. An
@@ -115,12 +203,4 @@ func (r *run) credentials(ctx context.Context, targetHasLogin bool) error {
 		}
 	}
 	return nil
-}
-
-// canonical spells out the default namespace in a permission.
-func canonical(p opsv1.Permission) opsv1.Permission {
-	if strings.HasPrefix(p.Resource, ":") {
-		p.Resource = admin.Public + p.Resource
-	}
-	return p
 }

@@ -3,9 +3,13 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
-	"sync"
+	"strings"
+
+	"golang.org/x/sync/semaphore"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
@@ -59,34 +63,110 @@ func (r *run) sortedClients() (all []Client) {
 	return all
 }
 
+// checked records a refusal to list clients as unknown. It returns other errors, which end the run.
+func (r *run) checked(name string, err error) error {
+	if admin.Refused(err) {
+		r.unknown(kindClient, name, err.Error())
+		return nil
+	}
+	return err
+}
+
 func (r *run) subscribers(ctx context.Context, name rollcall.Service) error {
 	clients, err := r.from.Subscribers(ctx, name)
 	for _, c := range clients {
 		r.noteClient(c, "subscribes to", name.String())
 	}
-	return r.tolerate(kindClient, name.String(), err)
+	return r.checked(name.String(), err)
 }
 
+const (
+	// listenerWorkers is the number of configurations whose listeners are requested at once. Nacos
+	// needs 200 ms for each, and has four threads for them on two cores.
+	listenerWorkers = 8
+	// listenerRepeats is how often an incomplete list of listeners is requested again.
+	listenerRepeats = 3
+)
+
+// listeners notes the clients that listen to the configurations. It ends at the first configuration
+// whose listeners stay unknown, since the cause is usually the same for all.
 func (r *run) listeners(ctx context.Context, keys []admin.Listed) error {
-	const limit = 64 // Nacos waits 200 ms in each call
-	var first sync.Once
-	return each(ctx, r, "listeners of configurations", limit, keys, func(ctx context.Context, key admin.Listed) error {
-		addresses, err := r.from.Listeners(ctx, key.Key)
-		for _, address := range addresses {
-			r.noteClient(admin.Client{IP: address}, "listens to", key.String())
+	slots := semaphore.NewWeighted(listenerWorkers)
+	ask := func(ctx context.Context, key admin.Listed, weight int64) error {
+		if err := slots.Acquire(ctx, weight); err != nil {
+			return err
 		}
-		if admin.Refused(err) { // it is usually the same for all keys
-			first.Do(func() { r.leaveOut(kindClient, key.String()+" and perhaps others", err.Error()) })
-			return nil
+		defer slots.Release(weight)
+		return r.listenersOf(ctx, key)
+	}
+	err := each(ctx, r, "listeners of configurations", listenerWorkers, keys, func(ctx context.Context, key admin.Listed) error {
+		err := ask(ctx, key, 1)
+		for n := 0; n < listenerRepeats && errors.Is(err, admin.ErrIncomplete); n++ {
+			err = ask(ctx, key, listenerWorkers) // while no other request runs
 		}
-		return cmp.Or(err, context.Cause(ctx))
+		if err != nil {
+			return fmt.Errorf("%s: %w", key.String(), err)
+		}
+		return nil
 	})
+	if errors.Is(err, admin.ErrIncomplete) {
+		r.unknown(kindClient, "configurations", err.Error()+"; run the command again")
+		return nil
+	}
+	return r.checked("configurations", err)
 }
 
-func (r *run) connections(ctx context.Context) error {
-	clients, err := r.from.Connections(ctx)
-	for _, c := range clients {
-		r.noteClient(c, "", "")
+func (r *run) listenersOf(ctx context.Context, key admin.Listed) error {
+	addresses, err := r.from.Listeners(ctx, key)
+	for _, address := range addresses {
+		r.noteClient(admin.Client{IP: address}, "listens to", key.String())
 	}
-	return r.tolerate(kindClient, r.from.Name, err)
+	return err
+}
+
+// connections notes the clients that are connected over gRPC.
+func (r *run) connections(ctx context.Context) error {
+	nodes := r.Nodes
+	if len(nodes) == 0 {
+		nodes = []*admin.Server{r.from}
+	}
+	all := make(map[string]admin.Connection)
+	hasGRPC := false
+	for _, node := range nodes {
+		connections, err := node.Connections(ctx)
+		if err != nil {
+			r.unknown(kindClient, node.Name, err.Error())
+		}
+		hasGRPC = hasGRPC || connections != nil
+		maps.Copy(all, connections)
+	}
+	var unnamed []string // the peers of the clients that report no address
+	for _, c := range all {
+		if c.IP == "" && c.App != r.OwnApp {
+			unnamed = append(unnamed, c.PeerIP)
+		}
+		r.noteClient(c.Client, "", "")
+	}
+	if c := r.clients[""]; c != nil {
+		slices.Sort(unnamed)
+		c.Address = cmp.Or(strings.Join(slices.Compact(unnamed), ","), "unknown")
+	}
+	if !hasGRPC {
+		return context.Cause(ctx)
+	}
+	return r.checked(r.from.Name, r.checkAllNodesAsked(ctx, len(all)))
+}
+
+// checkAllNodesAsked reports as unknown the connections of nodes that were not asked for theirs.
+func (r *run) checkAllNodesAsked(ctx context.Context, listed int) error {
+	load, err := r.from.Load(ctx)
+	switch {
+	case err != nil || load.Nodes <= 1:
+	case load.Answered < load.Nodes:
+		r.unknown(kindClient, r.from.Name, fmt.Sprintf("only %d of its %d nodes report their gRPC connections", load.Answered, load.Nodes))
+	case load.Connections > listed:
+		r.unknown(kindClient, r.from.Name, fmt.Sprintf("its %d nodes have %d gRPC connections, and those in --from list only %d; name all nodes there, with commas",
+			load.Nodes, load.Connections, listed))
+	}
+	return err
 }

@@ -2,11 +2,14 @@ package transfer
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+	"github.com/rollcall-registry/rollcall/internal/tools/framework"
 )
 
 // A batch is written when it has this many configurations or bytes.
@@ -66,12 +69,33 @@ func (r *run) configs(ctx context.Context, namespaces []string) error {
 	for _, key := range keys {
 		listed[key.Key] = true
 	}
+	var onlyOurs []admin.Listed
 	for _, key := range ours {
 		if !listed[key.Key] {
-			r.extra(KindConfig, key.String())
+			onlyOurs = append(onlyOurs, admin.Listed{Key: key.Key})
 		}
 	}
-	return r.listeners(ctx, keys)
+	err = each(ctx, r, "configurations of "+r.to.Name, workers, onlyOurs, func(ctx context.Context, key admin.Listed) error {
+		return r.tolerate(KindConfig, key.String(), r.extraConfig(ctx, key))
+	})
+	if err != nil {
+		return err
+	}
+	return r.listeners(ctx, slices.Concat(keys, onlyOurs)) // clients also listen to missing configurations
+}
+
+// extraConfig reports a configuration that only the target has.
+func (r *run) extraConfig(ctx context.Context, key admin.Listed) error {
+	ours, err := r.to.Config(ctx, key, admin.Config{})
+	switch {
+	case err != nil || !ours.Exists():
+	case ours.Copied && !framework.Writes(key.Key):
+		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it, so clients that move get it back; `%s` deletes it",
+			r.from.Name, cmdline.Format("config delete", []string{"-n", key.Namespace}, key.Group+"/"+key.DataID)))
+	default:
+		r.extra(KindConfig, key.String())
+	}
+	return err
 }
 
 // config compares a configuration, and returns the change that it needs, or nil.
@@ -94,20 +118,28 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 			`and the one of the namespace "public" is not. Delete one of them, or make them equal`)
 	}
 	change = &admin.Change{Key: key.Key, Have: ours, Want: theirs}
+	merged := framework.Writes(key.Key) && ours.Exists()
+	if merged {
+		change.Want = framework.Merge(key.Key, ours, theirs)
+	}
 	switch {
-	case len(admin.Differences(theirs, ours)) == 0:
+	case len(admin.Differences(change.Want, ours)) == 0:
 		return nil, nil //nolint:nilnil // there is no change
-	case ours.Edited && !r.Overwrite:
+	case ours.Edited && !merged && !r.overwrites(Configs):
 		what := "was deleted in "
 		if ours.Exists() {
 			what = describe(change) + ", and was edited in "
 		}
-		r.leaveOut(KindConfig, key.String(), what+r.to.Name+"; --overwrite replaces that")
+		r.leaveOut(KindConfig, key.String(), what+r.to.Name+"; --overwrite-only configs replaces that")
 		return nil, nil //nolint:nilnil // there is no change
 	case r.History && r.Mode == Import && !ours.Exists():
 		// A configuration without its history would count as complete in the next import.
 		if change.Past, err = r.from.History(ctx, key.Key); err != nil {
 			return nil, err
+		}
+		if slices.ContainsFunc(change.Past, func(v admin.Version) bool { return v.Decrypted() }) {
+			r.leaveOut(KindConfig, key.String(), "its old versions are left out, because it is encrypted and "+r.from.Name+" shows them only as clear text")
+			change.Past = nil
 		}
 	}
 	return change, nil

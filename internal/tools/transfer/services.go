@@ -60,7 +60,7 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		if exists {
 			item.Detail = "differs in protect threshold, metadata or selector"
 		}
-		if err := r.mendSettings(item, !ours.Equal(admin.Settings{}), func() error { return r.to.PutService(ctx, name, theirs.Settings, exists) }); err != nil {
+		if err := r.mendSettings(Services, item, !ours.Equal(admin.Settings{}), func() error { return r.to.PutService(ctx, name, theirs.Settings, exists) }); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		}
 		if !c.Equal(have) {
 			item := Item{KindCluster, name.String() + " " + c.Name, "differs in probe or metadata"}
-			if err := r.mendSettings(item, !have.Equal(admin.DefaultCluster(c.Name)), func() error { return r.to.PutCluster(ctx, name, c) }); err != nil {
+			if err := r.mendSettings(Services, item, !have.Equal(admin.DefaultCluster(c.Name)), func() error { return r.to.PutCluster(ctx, name, c) }); err != nil {
 				return err
 			}
 		}
@@ -103,9 +103,9 @@ func (r *run) leaveOutUnlisted(ctx context.Context, name rollcall.Service, liste
 
 // mendSettings is like mend, but keeps settings of the target that are not the defaults. No server
 // records who made them, so they may be an operator's.
-func (r *run) mendSettings(item Item, customized bool, fix func() error) error {
-	if customized && !r.Overwrite {
-		r.leaveOut(item.Kind, item.Name, item.Detail+", and has its own settings in "+r.to.Name+"; --overwrite replaces them")
+func (r *run) mendSettings(part string, item Item, customized bool, fix func() error) error {
+	if customized && !r.overwrites(part) {
+		r.leaveOut(item.Kind, item.Name, item.Detail+", and has its own settings in "+r.to.Name+"; --overwrite-only "+part+" replaces them")
 		return nil
 	}
 	return r.mend(item, fix)
@@ -178,10 +178,10 @@ func (r *run) replace(ctx context.Context, name rollcall.Service, want rollcall.
 		return instanceName(name, &i) == instanceName(name, &want) && admin.SameValues(&i, &want)
 	}):
 		return err
-	case r.Overwrite:
+	case r.overwrites(Services):
 		return r.to.Update(ctx, name, want)
 	default:
-		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite replaces that", r.to.Name)}
+		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite-only services replaces that", r.to.Name)}
 	}
 }
 
@@ -204,7 +204,7 @@ func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i
 			r.leaveOut(item.Kind, item.Name, item.Detail+"; if an operator has set that weight, set it with `rollcall weight`")
 		}
 	case have == nil:
-		r.leaveOut(item.Kind, item.Name, "it is out of service, which Rollcall can record only while it has the instance; the mirror does that, or import again after the client has moved")
+		r.needsDecision(item.Kind, item.Name, "it is out of service, which Rollcall can record only while it has the instance; the mirror does that, or import again after the client has moved")
 	case admin.InService(have):
 		return r.mend(item, func() error { return r.to.Override(ctx, name, *i, admin.OutOfService(i)) })
 	}

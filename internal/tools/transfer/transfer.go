@@ -35,6 +35,12 @@ const (
 	Switches = "switches"
 )
 
+// The parts that [Options.OverwriteOnly] can name besides Services, Configs and Switches.
+const (
+	Namespaces = "namespaces"
+	Passwords  = "passwords"
+)
+
 // Options say what is compared and changed.
 type Options struct {
 	Mode Mode
@@ -45,6 +51,17 @@ type Options struct {
 	History bool
 	// Overwrite replaces configurations, overrides and settings that were edited in the target.
 	Overwrite bool
+	// OverwriteOnly is like Overwrite for the named parts. Passwords are replaced only if it names them.
+	OverwriteOnly []string
+	// Accept has patterns for "KIND NAME", in which * stands for any text. Matching items become notes.
+	Accept []string
+	// SourceUser is logged in at the source. TrySourceLogin reports whether the target accepts this
+	// user with the same password. It may be nil.
+	SourceUser     string
+	TrySourceLogin func(context.Context) (accepted bool, err error)
+	// Nodes are the single nodes of the source, each of which lists only its own gRPC connections.
+	// Without them, the source is asked once.
+	Nodes []*admin.Server
 	// OwnApp is the application name of the mirror, which does not count as a client.
 	OwnApp string
 	// Progress is called after each service and configuration, by one goroutine at a time. It may
@@ -82,11 +99,18 @@ func (i Item) Missing() bool { return i.Detail == missing }
 type Report struct {
 	// Changes are the differences that an import has mended, or would mend.
 	Changes []Item `json:"changes"`
-	// LeftOut is what an import cannot take or read, with the reason.
+	// LeftOut is what an import cannot take or read, with the reason. For Verify it also has the
+	// differences that need a decision, such as rights that only the target grants.
 	LeftOut []Item `json:"leftOut"`
-	// Extra are configurations and persistent instances that only the target has. They are new, or
-	// were deleted from the source after an import. Only Verify looks for them.
+	// Unknown are the questions that got no reliable answer.
+	Unknown []Item `json:"unknown,omitempty"`
+	// Extra are configurations and persistent instances that only the target has, and that no import
+	// is known to have created. Only Verify looks for them.
 	Extra []Item `json:"extra,omitempty"`
+	// Notes are worth knowing, but are no failure.
+	Notes []Item `json:"notes,omitempty"`
+	// PasswordsUnchecked is true if a server does not show what is needed to compare passwords.
+	PasswordsUnchecked bool `json:"passwordsUnchecked,omitempty"`
 	// Clients still use the source. Only Verify looks for them.
 	Clients []Client `json:"clients,omitempty"`
 	// Compared counts the objects of the source by kind.
@@ -108,6 +132,8 @@ type run struct {
 	mu      sync.Mutex
 	report  Report
 	clients map[string]*Client
+
+	newPasswords []admin.User // whose hashes replace those in the target
 }
 
 // Run compares two servers. It continues after a refused entry, and ends with an error if a
@@ -116,7 +142,12 @@ func Run(ctx context.Context, from, to *admin.Server, options Options) (Report, 
 	r := &run{Options: options, from: from, to: to, clients: make(map[string]*Client)}
 	r.report = Report{Changes: []Item{}, LeftOut: []Item{}, Compared: make(map[string]int)}
 	err := r.all(ctx)
-	for _, items := range [][]Item{r.report.Changes, r.report.LeftOut, r.report.Extra} {
+	r.report.LeftOut = r.withoutAccepted(r.report.LeftOut)
+	r.report.Unknown = r.withoutAccepted(r.report.Unknown)
+	if r.Mode == Verify {
+		r.report.Changes = r.withoutAccepted(r.report.Changes)
+	}
+	for _, items := range [][]Item{r.report.Changes, r.report.LeftOut, r.report.Unknown, r.report.Extra, r.report.Notes} {
 		slices.SortStableFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
 	}
 	r.report.Clients = r.sortedClients()
@@ -152,7 +183,27 @@ func (r *run) all(ctx context.Context) error {
 	if r.Mode == Verify {
 		return r.connections(ctx)
 	}
-	return nil
+	return r.replacePasswords(ctx)
+}
+
+// withoutAccepted moves the items that [Options.Accept] names to the notes, and returns the others.
+func (r *run) withoutAccepted(items []Item) []Item {
+	for _, text := range r.Accept {
+		accepted := newPattern(text, admin.PermissionSyntax{})
+		items = slices.DeleteFunc(items, func(item Item) bool {
+			if !accepted.allows(item.Kind + " " + item.Name) {
+				return false
+			}
+			r.note(item.Kind, item.Name, "accepted: "+item.Detail)
+			return true
+		})
+	}
+	return items
+}
+
+// overwrites reports whether an import replaces what was edited in a part of the target.
+func (r *run) overwrites(part string) bool {
+	return r.Overwrite || slices.Contains(r.OverwriteOnly, part)
 }
 
 // mend records a difference. An import first calls fix, and records a refusal instead.
@@ -180,16 +231,33 @@ func (r *run) tolerate(kind, name string, err error) error {
 	return nil
 }
 
-func (r *run) leaveOut(kind, name, reason string) {
+// add appends an item to a list of the report.
+func (r *run) add(list *[]Item, item Item) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.report.LeftOut = append(r.report.LeftOut, Item{kind, name, reason})
+	*list = append(*list, item)
+}
+
+func (r *run) leaveOut(kind, name, reason string) { r.add(&r.report.LeftOut, Item{kind, name, reason}) }
+
+func (r *run) note(kind, name, text string) { r.add(&r.report.Notes, Item{kind, name, text}) }
+
+func (r *run) unknown(kind, name, reason string) {
+	r.add(&r.report.Unknown, Item{kind, name, "unknown: " + reason})
 }
 
 func (r *run) extra(kind, name string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.report.Extra = append(r.report.Extra, Item{kind, name, "only here, which loses nothing"})
+	r.add(&r.report.Extra, Item{kind, name, "only here, which loses nothing"})
+}
+
+// needsDecision records a difference that is normal during a move, but must be settled before its
+// end. It is a note for an import, and a failure for a verification.
+func (r *run) needsDecision(kind, name, text string) {
+	if r.Mode == Verify {
+		r.leaveOut(kind, name, text)
+	} else {
+		r.note(kind, name, text)
+	}
 }
 
 func (r *run) count(kind string, n int) {
@@ -250,7 +318,7 @@ func (r *run) namespaces(ctx context.Context) (ids []string, err error) {
 			item.Detail = "differs in name or description"
 		}
 		customized := exists && ours[at] != admin.Namespace{ID: n.ID, Name: n.ID, Listed: true}
-		if err := r.mendSettings(item, customized, func() error { return r.to.PutNamespace(ctx, n, exists) }); err != nil {
+		if err := r.mendSettings(Namespaces, item, customized, func() error { return r.to.PutNamespace(ctx, n, exists) }); err != nil {
 			return nil, err
 		}
 	}
@@ -270,7 +338,7 @@ func (r *run) switches(ctx context.Context, _ []string) error {
 	for name, value := range theirs {
 		if ours[name] != value {
 			item := Item{KindSwitch, name, fmt.Sprintf("%s instead of %s", ours[name], value)}
-			if err := r.mendSettings(item, ours[name] != admin.DefaultSwitches()[name], func() error { return r.to.SetSwitch(ctx, name, value) }); err != nil {
+			if err := r.mendSettings(Switches, item, ours[name] != admin.DefaultSwitches()[name], func() error { return r.to.SetSwitch(ctx, name, value) }); err != nil {
 				return err
 			}
 		}

@@ -1,0 +1,181 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
+)
+
+// rights are the permissions of one server, by role.
+type rights map[string][]grant
+
+// grant is a permission of a role.
+type grant struct {
+	pattern
+	action string // r, w or rw
+}
+
+func newRights(permissions []opsv1.Permission, syntax admin.PermissionSyntax) rights {
+	all := make(rights)
+	for _, p := range permissions {
+		all[p.Role] = append(all[p.Role], grant{newPattern(p.Resource, syntax), p.Action})
+	}
+	return all
+}
+
+// allow reports whether a role may do all of an action with all the objects.
+func (all rights) allow(role, action string, objects ...string) bool {
+	for _, object := range objects {
+		for _, letter := range action {
+			allowed := slices.ContainsFunc(all[role], func(g grant) bool { return strings.ContainsRune(g.action, letter) && g.allows(object) })
+			if !allowed {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func permissionName(p opsv1.Permission) string { return p.Role + " " + p.Action + " " + p.Resource }
+
+// permissionComparison compares what the roles of both servers may do, not the text of their
+// permissions.
+type permissionComparison struct {
+	*run
+	syntax       admin.PermissionSyntax // of the source
+	theirs, ours rights
+	// objects are the services and configurations of the source. They are only listed if a
+	// permission is a regular expression.
+	objects []string
+}
+
+// permissions adds the permissions that the target lacks, and names those that only the target has.
+// leftOutRoles are the roles whose users are all left out.
+func (r *run) permissions(ctx context.Context, namespaces []string, theirs, ours []opsv1.Permission, leftOutRoles map[string]bool) error {
+	syntax, err := r.from.PermissionSyntax(ctx)
+	if err != nil {
+		return err
+	}
+	c := permissionComparison{run: r, syntax: syntax, theirs: newRights(theirs, syntax), ours: newRights(ours, rollcallSyntax())}
+	if slices.ContainsFunc(theirs, func(p opsv1.Permission) bool { return !newPattern(p.Resource, syntax).isPlain() }) {
+		c.objects, err = r.objects(ctx, namespaces)
+		if err != nil {
+			return err
+		}
+	}
+	for _, p := range ours {
+		if !c.theirs.allow(p.Role, p.Action, samples(p.Resource)...) {
+			r.needsDecision(KindPermission, permissionName(p), fmt.Sprintf("only here: %s does not allow this; `%s` revokes it",
+				r.from.Name, cmdline.Format("permissions delete", nil, p.Role, p.Action, p.Resource)))
+		}
+	}
+	for _, p := range theirs {
+		if leftOutRoles[p.Role] {
+			r.leaveOut(KindPermission, permissionName(p), "all users of its role are left out")
+		} else if err := c.translate(ctx, p); err != nil {
+			return err
+		}
+	}
+	for _, p := range theirs {
+		if !leftOutRoles[p.Role] {
+			c.checkObjects(p)
+		}
+	}
+	return nil
+}
+
+// objects returns the services and configurations of the source, as permissions name them.
+func (r *run) objects(ctx context.Context, namespaces []string) (objects []string, err error) {
+	keys, err := r.from.Configs(ctx, namespaces, r.Namespaces == nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range keys {
+		objects = append(objects, key.Namespace+":"+key.Group+":config/"+key.DataID)
+	}
+	for _, namespace := range namespaces {
+		counts, err := r.from.Counts(ctx, namespace)
+		if err != nil {
+			return nil, err
+		}
+		for service := range counts {
+			objects = append(objects, service.Namespace+":"+service.Group+":naming/"+service.Name)
+		}
+	}
+	slices.Sort(objects)
+	return objects, nil
+}
+
+// translate gives the target the globs of a permission. It leaves out a glob that would allow more
+// than the source does.
+func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission) error {
+	original := newPattern(p.Resource, c.syntax)
+	globs, ok := original.globs()
+	switch {
+	case original.regexp == nil:
+		c.leaveOut(KindPermission, permissionName(p), "its regular expression cannot be read; give the role what it needs with `rollcall permissions add`")
+	case !ok:
+		c.note(KindPermission, permissionName(p), "it cannot be written with * alone, so it is not imported; give the role what it needs with `rollcall permissions add`")
+	}
+	for _, glob := range globs {
+		added := grant{newPattern(glob, rollcallSyntax()), p.Action}
+		if c.ours.allow(p.Role, p.Action, samples(glob)...) {
+			continue
+		}
+		if reason := c.excess(p, added.pattern, original); reason != "" {
+			c.note(KindPermission, permissionName(p), reason)
+			continue
+		}
+		translated := opsv1.Permission{Role: p.Role, Resource: glob, Action: p.Action}
+		if err := c.mend(Item{KindPermission, permissionName(translated), missing}, func() error { return c.to.AddPermission(ctx, translated) }); err != nil {
+			return err
+		}
+		c.ours[p.Role] = append(c.ours[p.Role], added)
+	}
+	return nil
+}
+
+// excess says what a glob would allow that the source refuses to the role of p. It returns "" if
+// there is nothing.
+func (c *permissionComparison) excess(p opsv1.Permission, glob, original pattern) string {
+	if !c.theirs.allow(p.Role, p.Action, samples(glob.text)...) {
+		return fmt.Sprintf("%s is not imported, because it has no effect in %s and would have one here", glob.text, c.from.Name)
+	}
+	if original.isPlain() {
+		return ""
+	}
+	for _, object := range c.objects {
+		if glob.allows(object) && !c.theirs.allow(p.Role, p.Action, object) {
+			return fmt.Sprintf("%s is not imported, because it would also allow %s", glob.text, object)
+		}
+	}
+	return ""
+}
+
+// checkObjects names a permission that allows existing objects which the target refuses to its role.
+func (c *permissionComparison) checkObjects(p opsv1.Permission) {
+	original := newPattern(p.Resource, c.syntax)
+	if original.isPlain() {
+		return
+	}
+	var refused []string
+	for _, object := range c.objects {
+		if original.allows(object) && !c.ours.allow(p.Role, p.Action, object) {
+			refused = append(refused, object)
+		}
+	}
+	if len(refused) == 0 {
+		return
+	}
+	more := ""
+	if len(refused) > 1 {
+		more = fmt.Sprintf(" and %d more", len(refused)-1)
+	}
+	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("it allows %s%s, which the role cannot access here; `%s` allows that",
+		refused[0], more, cmdline.Format("permissions add", nil, p.Role, p.Action, refused[0])))
+}
