@@ -1,0 +1,188 @@
+// Package sqldump reads configurations from a MySQL dump of a Nacos database, as mysqldump, Navicat
+// and hand-written scripts spell it.
+//
+// Nothing is sent to a database. The reader follows the statements that fill the tables config_info,
+// config_tags_relation and tenant_info, and passes over all others. A statement that could change one
+// of these tables in a way that the reader does not know is an error. Parsers for all of MySQL would
+// add several megabytes to the program, and keep whole statements in memory.
+package sqldump
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/textfile"
+)
+
+// Dump is the result of [Read].
+type Dump struct {
+	// Configs are in the order of the dump. Their names are valid and distinct, and their contents are
+	// UTF-8 and not blank.
+	Configs []Config
+	// Namespaces has the rows of tenant_info, and then the other namespaces that Configs use. It does
+	// not have the default namespace.
+	Namespaces []Namespace
+	// Skipped names the data that is not in Configs.
+	Skipped []Skipped
+}
+
+// Config is the publish of one row of config_info.
+type Config struct {
+	catalog.Change
+	Line int // where the row begins
+}
+
+// Namespace is a row of tenant_info.
+type Namespace struct{ ID, Name, Description string }
+
+// Skipped is a row or table that was left out.
+type Skipped struct{ Name, Reason string }
+
+// Error says why a dump cannot be read. It never quotes a content.
+type Error struct {
+	Line    int
+	Problem string
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Problem) }
+
+// ErrNoConfigs is returned for a dump without rows of config_info.
+var ErrNoConfigs = errors.New("it has no rows of the table config_info; dump the database of Nacos with its data")
+
+// HasDumpName reports whether a file is named like a dump.
+func HasDumpName(file string) bool {
+	return strings.HasSuffix(strings.TrimSuffix(strings.ToLower(file), ".gz"), ".sql")
+}
+
+// Read reads a dump, which may be compressed with gzip. It keeps at most [configs.MaxWriteSize] bytes
+// in [configs.MaxChanges] rows of each table. Other tables, such as the history, can have any size.
+func Read(r io.Reader) (*Dump, error) {
+	in := bufio.NewReader(r)
+	if magic, _ := in.Peek(2); string(magic) == "\x1f\x8b" {
+		unpacked, err := gzip.NewReader(in)
+		if err != nil {
+			return nil, fmt.Errorf("unpack it: %w", err)
+		}
+		in = bufio.NewReader(unpacked)
+	}
+	p := newParser(textfile.NewReader(in))
+	if err := p.parse(); err != nil {
+		return nil, err
+	}
+	return p.dump()
+}
+
+// dump converts the tables after the last statement.
+func (p *parser) dump() (*Dump, error) {
+	database, err := p.nacosDatabase()
+	if err != nil {
+		return nil, err
+	}
+	d := new(Dump)
+	tags := map[catalog.Key][]string{}
+	for _, r := range p.table(database, tagsTable).rows {
+		tags[r.key()] = append(tags[r.key()], r.values["tag_name"])
+	}
+	seen := map[catalog.Key]*row{}
+	for _, r := range p.table(database, configsTable).rows {
+		// Nacos 3 has each row of the default namespace twice: with the ID public, and without an ID.
+		twin := seen[r.key()]
+		if twin != nil && twin.values["content"] != r.values["content"] {
+			return nil, &Error{r.line, fmt.Sprintf("%.300q has another content in line %d; remove one of the two rows", r.key(), twin.line)}
+		}
+		if twin == nil {
+			seen[r.key()] = r
+			d.addConfig(r, tags[r.key()])
+		}
+	}
+	d.addNamespaces(p.table(database, namespacesTable).rows)
+	for _, name := range slices.Sorted(maps.Keys(p.passedOver)) {
+		d.Skipped = append(d.Skipped, Skipped{"the table " + name, p.passedOver[name]})
+	}
+	return d, nil
+}
+
+// nacosDatabase returns the name of the only database with configurations.
+func (p *parser) nacosDatabase() (string, error) {
+	var found []*table
+	for _, t := range p.tables {
+		if t.name == configsTable && len(t.rows) > 0 {
+			found = append(found, t)
+		}
+	}
+	slices.SortFunc(found, func(a, b *table) int { return cmp.Compare(a.rows[0].line, b.rows[0].line) })
+	switch len(found) {
+	case 0:
+		return "", ErrNoConfigs
+	case 1:
+		return found[0].database, nil
+	}
+	problem := fmt.Sprintf("the databases %.64q and %.64q both have configurations; dump only one of them", found[0].database, found[1].database)
+	return "", &Error{found[1].rows[0].line, problem}
+}
+
+func (r *row) key() catalog.Key {
+	return catalog.Key{Namespace: r.values["tenant_id"], Group: r.values["group_id"], DataID: r.values["data_id"]}.Canonical()
+}
+
+// given returns nil for a column that is empty or NULL.
+func (r *row) given(column string) *string {
+	if r.values[column] == "" {
+		return nil
+	}
+	return new(r.values[column])
+}
+
+// addConfig adds a row of config_info. It ignores the column md5, which is often out of date.
+func (d *Dump) addConfig(r *row, tags []string) {
+	key := r.key()
+	content := r.values["content"]
+	name := fmt.Sprintf("%.300s (line %d)", key, r.line)
+	if err := configs.CheckKey(key); err != nil {
+		d.Skipped = append(d.Skipped, Skipped{name, err.Error()})
+		return
+	}
+	if strings.TrimSpace(content) == "" {
+		d.Skipped = append(d.Skipped, Skipped{name, "it is empty"})
+		return
+	}
+	patch := catalog.Patch{
+		Type: r.given("type"), App: r.given("app_name"), Description: r.given("c_desc"),
+		Use: r.given("c_use"), Effect: r.given("effect"), Schema: r.given("c_schema"),
+	}
+	if patch.Type == nil || !configs.IsType(*patch.Type) {
+		patch.Type = new(configs.TypeByEnding(key.DataID))
+	}
+	if len(tags) > 0 {
+		slices.Sort(tags)
+		patch.Tags = new(strings.Join(slices.Compact(tags), ","))
+	}
+	change := catalog.Change{Key: key, Content: content, DataKey: r.values["encrypted_data_key"], Patch: patch}
+	d.Configs = append(d.Configs, Config{change, r.line})
+}
+
+func (d *Dump) addNamespaces(rows []*row) {
+	seen := map[string]bool{catalog.Key{}.Canonical().Namespace: true}
+	add := func(n Namespace) {
+		if !seen[n.ID] {
+			seen[n.ID] = true
+			n.Name = cmp.Or(n.Name, n.ID)
+			d.Namespaces = append(d.Namespaces, n)
+		}
+	}
+	for _, r := range rows {
+		add(Namespace{r.key().Namespace, r.values["tenant_name"], r.values["tenant_desc"]})
+	}
+	for _, c := range d.Configs {
+		add(Namespace{ID: c.Key.Namespace})
+	}
+}
