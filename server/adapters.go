@@ -115,38 +115,41 @@ func (b nodeBalancer) Loads(ctx context.Context) (list []modern.ServerLoad) {
 	return list
 }
 
-// backups implements ops.Durable with the log.
-type backups struct{ log *state.Log }
+// durableData implements ops.Durable with the log.
+type durableData struct{ log *state.Log }
 
 // catchUp waits until this member has all acknowledged changes. Without a leader it gives up after
 // a few seconds, because a copy of the last member that runs is worth most then.
-func (b backups) catchUp() { _ = b.log.Sync(context.Background()) }
+func (b durableData) catchUp() { _ = b.log.Sync(context.Background()) }
 
 // Backup implements ops.Durable.
-func (b backups) Backup(w io.Writer) (opsv1.BackupInfo, error) {
+func (b durableData) Backup(w io.Writer) (opsv1.BackupInfo, error) {
 	b.catchUp()
 	info, err := b.log.Backup(w)
-	return wireBackup(info, ""), err
+	return wireBackup(info), err
 }
 
 // Restore implements ops.Durable.
-func (b backups) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, err error) {
-	info, replaced, err := b.log.Restore(r)
+func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, err error) {
+	restored, err := b.log.Restore(r)
 	switch {
 	case errors.Is(err, state.ErrClustered):
 		return made, true, ops.ErrCluster
 	case err != nil:
 		return made, !errors.Is(err, consensus.ErrBadBackup), err
 	}
-	return wireBackup(info, replaced), true, nil
+	made = wireBackup(restored.BackupInfo)
+	made.Replaced = restored.Replaced
+	made.Kept = restored.Kept
+	return made, true, nil
 }
 
 // Export implements ops.Durable.
-func (b backups) Export(w io.Writer) error {
+func (b durableData) Export(w io.Writer) error {
 	b.catchUp()
 	return b.log.Export(w)
 }
 
-func wireBackup(i consensus.BackupInfo, replaced string) opsv1.BackupInfo {
-	return opsv1.BackupInfo{Index: i.Index, ID: i.ID, Time: i.Time.UnixMilli(), Replaced: replaced}
+func wireBackup(i consensus.BackupInfo) opsv1.BackupInfo {
+	return opsv1.BackupInfo{Index: i.Index, ID: i.ID, Time: i.Time.UnixMilli()}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
@@ -86,12 +87,13 @@ type frontends struct {
 	pendingRefused atomic.Uint64
 }
 
-// workers has the tasks that change instances without a request.
+// workers has the tasks that run without a request.
 type workers struct {
 	node        *cluster.Node // nil on a standalone server
 	checker     *health.Checker
 	expirer     *health.Expirer
 	snapshotter *recovery.Snapshotter
+	backups     *backups.Scheduler
 }
 
 // Entries of the data directory.
@@ -156,6 +158,10 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.log)
 	}
 
+	if c.backups, err = s.newBackups(c); err != nil {
+		return nil, err
+	}
+
 	// The other front-ends. HTTP and the metrics come last, because they show all the rest.
 	if cfg.DNS.Enabled() {
 		c.dns = dnsapi.New(cfg.DNS, dnsRegistry{c.core}, s.log)
@@ -195,6 +201,7 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 		if raft.Cluster, err = s.clusterConfig(); err != nil {
 			return st, err
 		}
+		raft.Cluster.Seed = s.cfg.Restore != ""
 	}
 	if s.network != nil {
 		// Take snapshots often, so that members that were disconnected have to load them.
@@ -249,7 +256,7 @@ func (s *Server) newNode(c *components, probes *cluster.ProbeAssignment) *cluste
 func (c *components) metricSources() *monitoring.Sources {
 	return &monitoring.Sources{
 		Clock: c.clock, HostLoad: c.hostLoad,
-		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Snapshotter: c.snapshotter,
+		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Snapshotter: c.snapshotter, Backups: c.backups,
 		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard,
 		Node: c.node, Replica: c.replica,
 		HTTP: c.http, GRPC: c.grpc, GRPCConns: c.conns, UDP: c.udp, Rate: c.rate, TLS: c.tls, Certs: c.certs,

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
@@ -35,13 +36,16 @@ type Config struct {
 	// Advertise is host:port, or empty for the default.
 	Advertise  string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir    string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
-	Restore    string `config:"restore" value:"file" help:"Backup that a server with a new data directory loads before it listens, so that no client finds it empty. Later starts ignore it."`
+	Restore    string `config:"restore" value:"file" help:"Backup with which a new server or cluster starts, so that no client finds it empty: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
 	CacheBytes int    `config:"cache" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
 	ClientRate int `config:"limits.requests-per-client" help:"Maximum number of requests per second from one client address, with bursts of up to one second's worth; 0 means no limit. Further requests get status 429, over gRPC code 503. Health checks, metrics and logins are not limited." reload:"true"`
 	// WorkMemory may be 0 for the default.
 	WorkMemory int64 `config:"limits.work-memory" unit:"bytes" help:"Maximum memory for decoding, checking, comparing and encoding large requests, all together. Further requests wait for up to 20 s, and then get status 503. A request that needs more runs alone."`
+
+	RestoreOptions RestoreConfig
+	Backups        backups.Config
 
 	Cluster  ClusterConfig `help:"Connections to the other members of a cluster."`
 	Auth     AuthConfig    `help:"Access control and logins."`
@@ -86,6 +90,8 @@ func DefaultConfig() Config {
 		History:    history.DefaultConfig(""),
 
 		RecordPushes: true,
+
+		Backups: backups.DefaultConfig(),
 
 		Configs: configs.DefaultConfig(),
 
@@ -146,9 +152,7 @@ func (c Config) Validate() error {
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("data-dir: no directory is given"))
 	}
-	if c.Restore != "" && c.Cluster.Enabled() {
-		errs = append(errs, errors.New("restore: a member of a cluster cannot load a backup; start the first server once without cluster-listen, then with it"))
-	}
+	errs = append(errs, c.validateRestore(), c.validateBackups())
 	if c.CacheBytes < 0 {
 		errs = append(errs, fmt.Errorf("cache: %d is negative", c.CacheBytes))
 	}

@@ -165,7 +165,7 @@ func TestClusterRefusesRestore(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusConflict || !strings.Contains(string(text), "standalone server with an empty data directory") {
+	if err != nil || resp.StatusCode != http.StatusConflict || !strings.Contains(string(text), "start them with --restore") {
 		t.Errorf("got %s %s (%v), want 409 and what to do", resp.Status, text, err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
@@ -14,7 +15,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
-	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -30,7 +30,8 @@ type Server struct {
 	levels v1.LogLevels
 	// showPassword reports the random password of the first administrator; may be nil.
 	showPassword func(user, password string)
-	version      string // see [WithVersion]
+	version      string              // see [WithVersion]
+	getenv       func(string) string // see [WithEnvironment]
 	// network connects members within one process, for simulations; nil for TCP.
 	network peer.Network
 	// simulation is nil outside of simulations.
@@ -82,7 +83,7 @@ func New(cfg Config, logger *slog.Logger, options ...Option) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, log: logger, ready: make(chan struct{}), version: "unknown"}
+	s := &Server{cfg: cfg, log: logger, ready: make(chan struct{}), version: "unknown", getenv: os.Getenv}
 	s.setState(errStarting)
 	for _, option := range options {
 		option(s)
@@ -127,10 +128,11 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	restore, err := state.PlanRestore(dir, raftDir, s.cfg.Restore, s.log)
+	restore, err := s.planRestore(ctx, dir)
 	if err != nil {
 		return err
 	}
+	defer restore.close()
 	c, err := s.assemble(dir)
 	if err != nil {
 		return err
@@ -159,13 +161,8 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	}
 	stopJoinStatus := s.startJoinStatus(ctx, c)
 	defer stopJoinStatus()
-	if err := s.load(ctx, group, c); err != nil || ctx.Err() != nil {
+	if err := s.load(ctx, group, c, restore); err != nil || ctx.Err() != nil {
 		return err
-	}
-	if restore {
-		if err := c.log.RestoreAtStart(s.cfg.Restore); err != nil {
-			return err
-		}
 	}
 	if c.pushes != nil {
 		if err := c.pushes.OpenPushes(); err != nil {
@@ -185,7 +182,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // load starts the log and the lease clock, and returns when the state is complete or ctx
 // has ended.
-func (s *Server) load(ctx context.Context, group *taskGroup, c *components) error {
+func (s *Server) load(ctx context.Context, group *taskGroup, c *components, first *firstRestore) error {
 	saved, err := c.snapshotter.Open()
 	if err != nil {
 		return err
@@ -199,6 +196,11 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components) erro
 		return nil
 	}
 	group.start(task{"lease clock", c.clock.Run})
+	if err := s.restoreFirst(ctx, first, c.log); ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
 	restore := func() error { return saved.Restore(ctx) }
 	if c.node == nil {
 		return restore()
@@ -258,6 +260,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	add(always, "history", c.history.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
 	add(!clustered, "snapshots of ephemeral instances", c.snapshotter.Run)
+	add(s.cfg.Backups.Enabled(), "backups", c.backups.Run)
 	add(always, "expiry", c.expirer.Run)
 	add(always, "probes", c.checker.Run)
 	// Senders stop after the pusher, so that they deliver its last pushes.

@@ -100,6 +100,8 @@ var sections = []struct {
 		{id: "removeMember", route: "DELETE /members/{id}", summary: "Remove a member permanently", params: "id", answer: "Done"},
 		{id: "drainMember", route: "POST /members/{id}/drain", summary: "Send the clients of a member to the others", params: "id", answer: "MemberDrained"},
 		{id: "backup", route: "GET /backup", summary: "Download a backup", answer: "application/octet-stream"},
+		{id: "listBackups", route: "GET /backups", summary: "List the scheduled backups in the server's folder or bucket", answer: "StoredBackups"},
+		{id: "getBackupStatus", route: "GET /backups/status", summary: "Show the state of scheduled backups, and the last good one", answer: "BackupStatus"},
 		{id: "restore", route: "POST /restore", summary: "Replace the persistent data of a standalone server with a backup of up to 1 GiB", body: "application/octet-stream", answer: "Restored"},
 		{id: "export", route: "GET /export", summary: "Download the persistent data, one JSON object a line", answer: "application/x-ndjson"},
 	}},

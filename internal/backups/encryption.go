@@ -56,12 +56,19 @@ func (r Recipients) Encrypt(w io.Writer, write func(io.Writer) error) error {
 	return encrypted.Close()
 }
 
+// EncryptReader returns the content of plain, encrypted if there are recipients.
+func (r Recipients) EncryptReader(plain io.Reader) (io.Reader, error) {
+	if len(r) == 0 {
+		return plain, nil
+	}
+	return age.EncryptReader(plain, r...)
+}
+
 // ageMagic begins a binary file of age.
 const ageMagic = "age-encryption.org/"
 
-// decrypt returns the plain content of r, which may be encrypted or not.
-func decrypt(r io.Reader, identityFile string) (io.Reader, error) {
-	buffered := bufio.NewReader(r)
+// decrypt returns the plain content of buffered. That is buffered itself if it is not encrypted.
+func decrypt(buffered *bufio.Reader, identityFile string) (io.Reader, error) {
 	start, err := buffered.Peek(len(armor.Header))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err

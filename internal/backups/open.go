@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"bufio"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -35,6 +36,8 @@ type Backup struct {
 	io.Reader
 	// Name is the path or URL of the file.
 	Name string
+	// Size is the length of a plain local file, in bytes. It is -1 for all other backups.
+	Size int64
 
 	file  io.Closer
 	store location.Store // nil for a local file
@@ -70,13 +73,31 @@ func OpenStream(r io.Reader, name string, s Source) (*Backup, error) {
 }
 
 func (b *Backup) decrypted(identityFile string) (*Backup, error) {
-	plain, err := decrypt(b.Reader, identityFile)
+	stored := bufio.NewReader(b.Reader)
+	plain, err := decrypt(stored, identityFile)
 	if err != nil {
 		_ = b.Close() // it was only read
 		return nil, fmt.Errorf("%s: %w", b.Name, err)
 	}
 	b.Reader = plain
+	b.Size = -1
+	if plain == stored {
+		b.Size = sizeOf(b.file)
+	}
 	return b, nil
+}
+
+// sizeOf returns the length of a regular local file, or -1.
+func sizeOf(file io.Closer) int64 {
+	local, ok := file.(*os.File)
+	if !ok {
+		return -1
+	}
+	info, err := local.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return -1
+	}
+	return info.Size()
 }
 
 func (s Source) chooses() bool { return s.Cluster != "" || !s.Until.IsZero() }

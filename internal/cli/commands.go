@@ -76,6 +76,7 @@ func commandGroups(p *Process) ([]commandGroup, error) {
 		}},
 		{"Save and move data", []*cobra.Command{
 			backup.BackupCommand(p),
+			backup.ListCommand(p),
 			backup.RestoreCommand(p),
 			backup.ExportCommand(p),
 			migrate.ImportCommand(p),

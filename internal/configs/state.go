@@ -52,6 +52,9 @@ func (s *State) Backup() func(io.Writer) error { return s.catalog.Snapshot(catal
 // Comparable is like Backup, but short. Members compare its hash.
 func (s *State) Comparable() func(io.Writer) error { return s.catalog.Snapshot(catalog.Digest) }
 
+// Usage returns the number and size of the configurations.
+func (s *State) Usage() catalog.Usage { return s.catalog.Usage() }
+
 // Restore reads a snapshot or backup. The returned function installs it.
 func (s *State) Restore(r io.Reader) (install func(), err error) {
 	replace, err := s.catalog.Restore(r)

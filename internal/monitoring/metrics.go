@@ -7,6 +7,7 @@ package monitoring
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
@@ -40,6 +41,7 @@ type Sources struct {
 	Pushes      *history.Log // nil if pushes are not recorded
 	Audit       *audit.Recorder
 	Snapshotter *recovery.Snapshotter
+	Backups     *backups.Scheduler
 
 	Store   *registry.Store
 	Encoder *naming.Encoder
@@ -120,6 +122,7 @@ func (s *Sources) Register(m *metrics.Metrics) {
 	s.registerConnections(m)
 	s.registerAccess(m)
 	s.registerConfigs(m)
+	s.registerBackups(m)
 	s.registerStorage(m)
 	s.registerLegacy(m)
 	s.registerTLS(m)

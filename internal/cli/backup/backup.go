@@ -1,9 +1,8 @@
-// Package backup has the commands backup, restore and export.
+// Package backup has the commands backup, backups, restore and export.
 package backup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
 // stdio is the file name for standard input and output.
@@ -32,16 +31,23 @@ switches, operators' changes and accounts. Checksums let restore detect a damage
 copy. An existing FILE is replaced once the copy is complete.
 
 Keep the file secret: it has the signing keys, the secrets of access keys and the
-hashes of passwords. Whoever reads it can act as an administrator.`,
-		Example: "  rollcall backup registry.backup",
-		Args:    program.Args(0, 1),
+hashes of passwords. Whoever reads it can act as an administrator. --recipient
+encrypts it. For backups that happen by themselves, start the server with --backup-to.`,
+		Example: `  rollcall backup registry.backup
+  rollcall backup --recipient "$(age-keygen -y backup.key)" registry.backup.age`,
+		Args: program.Args(0, 1),
 	}
+	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this public `key` of age. It may be repeated.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)
 		if target == stdio && isTerminal(c.Out) {
 			return program.Usagef("file: a backup is binary data; name a file or write to a pipe")
 		}
-		return download(ctx, c, "/backup", target)
+		recipients, err := backups.ParseRecipients(*keys)
+		if err != nil {
+			return program.Usagef("recipient: %v", err)
+		}
+		return download(ctx, c, "/backup", target, recipients)
 	})
 }
 
@@ -56,34 +62,8 @@ backup and restore.`,
 		Args:    program.Args(0, 1),
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		return download(ctx, c, "/export", fileOf(args))
+		return download(ctx, c, "/export", fileOf(args), nil)
 	})
-}
-
-// restoreTime is the default timeout of a restore. The server answers only after the
-// restore is complete.
-const restoreTime = "15m"
-
-func RestoreCommand(p *program.Process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "restore FILE|-",
-		Short: "Replace the durable data of a running server with a backup",
-		Long: `Replace the durable data of a running server with a backup. The server first checks
-the whole backup and changes nothing if it is damaged. Ephemeral instances are not
-affected. Passwords, tokens and keys that this server has revoked since the backup
-stay revoked. If the server has durable data other than switches and its first
-administrator, --yes is required.`,
-		Example: "  rollcall restore --yes registry.backup",
-		Args:    program.Args(1, 1),
-	}
-	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
-	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		return restore(ctx, c, args[0], *yes)
-	})
-	timeout := cmd.Flags().Lookup("timeout")
-	timeout.DefValue = restoreTime
-	_ = timeout.Value.Set(restoreTime) // a duration, so there is no error
-	return cmd
 }
 
 func fileOf(args []string) string {
@@ -102,18 +82,24 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&fs.ModeCharDevice != 0
 }
 
-// download writes the answer for a path of the operator API to a file, or to standard output.
-func download(ctx context.Context, c *remote.Client, path, target string) error {
+// download writes the answer for a path of the operator API to a file, or to standard output. It
+// encrypts the answer if there are recipients.
+func download(ctx context.Context, c *remote.Client, path, target string, recipients backups.Recipients) error {
 	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+path, nil)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
 	whole := &countingBody{body: body}
+	content, err := recipients.EncryptReader(whole)
+	if err != nil {
+		return err
+	}
+	written := &countingBody{body: content}
 	if target == stdio {
-		_, err = io.Copy(c.Out, whole)
+		_, err = io.Copy(c.Out, written)
 	} else {
-		err = program.ReplaceFile(target, whole)
+		err = program.ReplaceFile(target, written)
 	}
 	switch {
 	case whole.err != nil && ctx.Err() != nil:
@@ -129,8 +115,8 @@ func download(ctx context.Context, c *remote.Client, path, target string) error 
 	answer := struct {
 		File  string `json:"file"`
 		Bytes int64  `json:"bytes"`
-	}{target, whole.n}
-	return c.Show(answer, func(w io.Writer) { fmt.Fprintf(w, "wrote %s, %d bytes\n", target, whole.n) })
+	}{target, written.n}
+	return c.Show(answer, func(w io.Writer) { fmt.Fprintf(w, "wrote %s, %d bytes\n", target, written.n) })
 }
 
 // warnIfBehind warns if the server is a member of a cluster without a leader.
@@ -141,8 +127,8 @@ func warnIfBehind(ctx context.Context, c *remote.Client) {
 	}
 }
 
-// countingBody is the body of an answer. It counts the bytes, and distinguishes errors of the
-// server from errors of writing the file.
+// countingBody counts the bytes that are read from body. It keeps the error of reading, so that
+// callers can distinguish it from errors of writing.
 type countingBody struct {
 	body io.Reader
 	n    int64
@@ -156,126 +142,4 @@ func (f *countingBody) Read(p []byte) (int, error) {
 		f.err = err
 	}
 	return n, err
-}
-
-// restore sends a backup to the server, which must hold no durable data unless
-// replace is set.
-func restore(ctx context.Context, c *remote.Client, source string, replace bool) error {
-	if len(c.Servers) > 1 {
-		return program.Usagef("server: restore takes exactly one server")
-	}
-	content, size, err := openBackup(c, source)
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	if !replace {
-		if err := checkEmpty(ctx, c); err != nil {
-			return err
-		}
-		if err := checkNoAccounts(ctx, c); err != nil {
-			return err
-		}
-	}
-	if err := c.Authenticate(ctx); err != nil {
-		return err
-	}
-	body, err := c.Send(ctx, c.Server(), http.MethodPost, remote.OperatorAPI+"/restore", nil, content, size)
-	if remote.ConnectionLost(err) {
-		return fmt.Errorf("%w; `rollcall export` shows whether the backup is in place", err)
-	}
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	var answer opsv1.Restored
-	if err := json.NewDecoder(body).Decode(&answer); err != nil {
-		return c.ReadError(ctx, err)
-	}
-	return c.Show(answer, func(w io.Writer) {
-		fmt.Fprintf(w, "restored the backup of %s, made by the server %s\n", table.Stamp(answer.Time), answer.ID)
-		if answer.Replaced != "" {
-			fmt.Fprintf(w, "the state before it is kept on the server, as the backup %s\n", answer.Replaced)
-		}
-		for _, note := range answer.Notes {
-			fmt.Fprintln(w, table.Printable(note))
-		}
-	})
-}
-
-// checkEmpty returns an error if the server has durable data other than switches, which
-// every server has.
-func checkEmpty(ctx context.Context, c *remote.Client) error {
-	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+"/export", nil)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	records := map[string]int{}
-	for lines := json.NewDecoder(body); ; {
-		var record map[string]json.RawMessage
-		switch err := lines.Decode(&record); {
-		case errors.Is(err, io.EOF):
-			return checkNoRecords(c, records)
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case err != nil:
-			return fmt.Errorf("read what %s holds: %w", c.Server(), err)
-		}
-		for kind := range record {
-			records[kind]++
-		}
-	}
-}
-
-// checkNoAccounts returns an error if the server has other accounts than the administrator of its
-// first start.
-func checkNoAccounts(ctx context.Context, c *remote.Client) error {
-	var n opsv1.AccountCounts
-	err := c.Get(ctx, "/accounts", nil, &n)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return nil // an older server cannot tell
-	}
-	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
-		return fmt.Errorf("%s has accounts (users: %d, permissions: %d, tokens, keys and certificates: %d), and a restore replaces them; back them up first, then repeat with --yes",
-			c.Server(), n.Users, n.Permissions, credentials)
-	}
-	return err
-}
-
-// checkNoRecords returns an error if there are records other than switches. records has the
-// number of records by kind.
-func checkNoRecords(c *remote.Client, records map[string]int) error {
-	total := -records["switches"]
-	for _, n := range records {
-		total += n
-	}
-	if total == 0 {
-		return nil
-	}
-	return fmt.Errorf("%s holds %d records of durable data, %d services and %d persistent instances among them, and a restore replaces them; back them up first, then repeat with --yes",
-		c.Server(), total, records["service"], records["instance"])
-}
-
-// openBackup opens a file, or standard input. size is -1 if it is unknown.
-func openBackup(c *remote.Client, source string) (content io.ReadCloser, size int64, err error) {
-	if source == stdio {
-		return io.NopCloser(c.In), -1, nil
-	}
-	f, err := os.Open(source)
-	if err != nil {
-		return nil, 0, err
-	}
-	info, err := f.Stat()
-	if err == nil && info.IsDir() {
-		err = fmt.Errorf("%s is a directory; name the file that backup wrote", source)
-	}
-	if err != nil {
-		_ = f.Close()
-		return nil, 0, err
-	}
-	if !info.Mode().IsRegular() {
-		return f, -1, nil
-	}
-	return f, info.Size(), nil
 }

@@ -37,7 +37,7 @@ const (
 // finding is what one check of the doctor found.
 type finding struct {
 	Check string `json:"check"`
-	// Result is "ok", "action" if something should be done, or "unknown".
+	// Result is "ok", "action" if something should be done, "note" if that may be intended, or "unknown".
 	Result string `json:"result"`
 	Text   string `json:"text"`
 	Advice string `json:"advice,omitempty"`
@@ -76,7 +76,7 @@ func DoctorCommand(p *program.Process) *cobra.Command {
 		Use:   "doctor",
 		Short: "Report what is open, weak, unreachable or about to expire",
 		Long: `Examine a server from where clients are, and say what to do about each problem:
-authentication, company login, passwords, keys, tokens, members, disks, certificates, ports,
+authentication, company login, passwords, keys, tokens, members, disks, backups, certificates, ports,
 proxies and clocks. With --data-dir, next to the server, also the permissions of its files.
 
 Keys and tokens are shown to administrators only. The exit code is 1 if something
@@ -139,6 +139,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"members", d.checkMembers},
 		{"disk", one(d.checkDisk)},
 		{"configurations", d.checkConfigs},
+		{"backups", d.checkBackups},
 		{"certificate", one(d.checkCertificate)},
 		{"gRPC port", one(d.checkGRPC)},
 		{"HTTP/2", one(d.checkHTTP2)},

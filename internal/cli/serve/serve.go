@@ -120,7 +120,8 @@ func (s *serve) run(ctx context.Context) error {
 	}
 	defer stopPprof()
 	s.setAuth()
-	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword), server.WithVersion(rollcall.Version()))
+	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword),
+		server.WithVersion(rollcall.Version()), server.WithEnvironment(s.process.Getenv))
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -79,6 +80,8 @@ func (l *Log) ClusterID() string {
 // to the disk, verifies it and has the state machine decode it. If r is truncated,
 // changed, of another format or cannot be decoded, Restore returns an error and
 // changes nothing. Proposals in progress fail. Restore blocks until it is done.
+//
+// In a cluster, only the seeder may call it, before it proposes anything; see [Log.IsSeeder].
 func (l *Log) Restore(r io.Reader) (BackupInfo, error) {
 	n, leave, err := l.enter()
 	if err != nil {
@@ -119,9 +122,14 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 	if err != nil {
 		return err
 	}
+	// A backup has no members, so the present one stays. Which commands have made its data is not known.
+	head, err := l.fsm.members.head(l.fsm.clock.known(), nil)
+	if err != nil {
+		return err
+	}
 	// The next index follows the greater of the backup's index and the current one.
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: info.Index, Size: snapshot.Size()}
-	if err := n.raft.Restore(meta, snapshot, 0); err != nil {
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: info.Index, Size: int64(len(head)) + snapshot.Size()}
+	if err := n.raft.Restore(meta, io.MultiReader(bytes.NewReader(head), snapshot), 0); err != nil {
 		return fmt.Errorf("restore backup: %w", l.explain(err))
 	}
 	return nil

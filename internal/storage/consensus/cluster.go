@@ -32,6 +32,9 @@ type ClusterConfig struct {
 	// Expect is the number of servers without data that form a new cluster together.
 	// With 0 or 1, a server without data and without Join starts a cluster by itself.
 	Expect int
+	// Seed is set if this server has data with which a new cluster starts, such as a backup. See
+	// [Log.IsSeeder].
+	Seed bool
 	// Commands are the commands that this member knows.
 	Commands Commands
 	// Network makes the connections; nil means TCP.

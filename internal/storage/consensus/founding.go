@@ -23,17 +23,59 @@ type meeting struct {
 	// Cluster is the ID of the sender's cluster, which can be joined instead; empty if
 	// it has none.
 	Cluster string `json:"cluster,omitempty"`
+	// Seed is the sender's [ClusterConfig].Seed, and Seeding is set while it loads that data.
+	Seed    bool `json:"seed,omitempty"`
+	Seeding bool `json:"seeding,omitempty"`
+}
+
+// ownMeeting returns the message of this server. While it seeds a cluster, it does not name that
+// cluster. So the others stay free to form another one if this server fails and loses its directory.
+func (c *cluster) ownMeeting() meeting {
+	own := c.cfg.Cluster
+	if own.Seed && c.isFirst() {
+		return meeting{ID: c.cfg.ID, Expect: own.Expect, Seed: true, Seeding: true}
+	}
+	return meeting{ID: c.cfg.ID, Expect: own.Expect, Seed: own.Seed, Cluster: c.identity().Cluster}
+}
+
+// isFirst reports whether this server has started the cluster, and has not opened it yet.
+func (c *cluster) isFirst() bool {
+	self := c.self.Load()
+	return self.Cluster == c.cfg.ID && !self.Open
+}
+
+// IsSeeder reports whether this server has to load the first data now: it is standalone, or it has
+// started its cluster alone because of [ClusterConfig].Seed. No other member is ready until it calls
+// [Log.OpenCluster]. The log must be ready.
+func (l *Log) IsSeeder() bool {
+	c := l.runningCluster()
+	return c == nil || c.cfg.Cluster.Seed && c.isFirst()
+}
+
+// seederOf returns the ID of the founder that loads the first data, or "" if none has any. founders
+// are sorted, so all of them choose the same one.
+func seederOf(founders []meeting) string {
+	i := slices.IndexFunc(founders, func(f meeting) bool { return f.Seeding })
+	if i < 0 {
+		i = slices.IndexFunc(founders, func(f meeting) bool { return f.Seed })
+	}
+	if i < 0 {
+		return ""
+	}
+	return founders[i].ID
 }
 
 func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, error) {
-	self := c.identity()
-	return json.Marshal(meeting{ID: self.ID, Expect: c.cfg.Cluster.Expect, Cluster: self.Cluster})
+	return json.Marshal(c.ownMeeting())
 }
 
 // found starts a new cluster from this server, which has no data: alone, or together
 // with the number of servers in [ClusterConfig].Expect. If a server of the join list
 // already belongs to a cluster, found selects that one. It returns when this member
 // belongs to a cluster.
+//
+// If founders have data to start with, one of them starts the cluster alone when all are present. The
+// others join it when it has loaded the data.
 //
 // The first server of a cluster has no join list. If it has lost its data, the other members
 // still connect to its address, and it joins them instead of starting a second cluster.
@@ -54,13 +96,23 @@ func (c *cluster) found(ctx context.Context) error {
 		}
 	}
 	started, warnAt := time.Now(), explainAfter
+	awaited := "" // the seeder that the log has named
 	for told := false; ; told = true {
 		founders, cluster, faults := c.meet(ctx)
+		allPresent := own.Expect > 1 && len(founders) >= own.Expect
+		seeder := seederOf(founders)
 		switch {
 		case cluster != "":
 			return c.belong(cluster)
-		case own.Expect > 1 && len(founders) >= own.Expect:
+		case allPresent && seeder == "":
 			return c.bootstrap(r, founders)
+		case allPresent && seeder == c.cfg.ID:
+			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
+		case allPresent:
+			if seeder != awaited {
+				c.log.Info("waiting for the member that loads the first data of the cluster", "member", seeder)
+				awaited = seeder
+			}
 		case !told:
 			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
 		case time.Since(started) < warnAt:
@@ -99,7 +151,7 @@ const (
 // and meet returns none: the listed ones would form a cluster without it.
 func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
 	own := c.cfg.Cluster
-	founders = []meeting{{ID: c.cfg.ID}}
+	founders = []meeting{c.ownMeeting()}
 	isFounder := len(own.Join) < own.Expect || slices.Contains(own.Join, own.Advertise)
 	for _, address := range c.peers.Resolve(ctx, own.Join) {
 		limited, cancel := context.WithTimeout(ctx, reportTimeout)

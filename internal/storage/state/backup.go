@@ -21,29 +21,51 @@ const (
 	keptReplaced   = 3
 )
 
-// ErrClustered is returned by [Log.Restore] on a member of a cluster.
+// ErrClustered is returned by [Log.Restore] on a member of a cluster, except on its seeder.
 var ErrClustered = errors.New("a member of a cluster cannot restore a backup")
 
-// Restore replaces the durable state with a backup. replaced is the path of a backup of the
-// former state. If the backup is damaged, the error wraps [consensus.ErrBadBackup].
-func (l *Log) Restore(r io.Reader) (info consensus.BackupInfo, replaced string, err error) {
+// Restored is the result of a restore.
+type Restored struct {
+	consensus.BackupInfo
+	// Replaced is the path of a backup of the former state.
+	Replaced string
+	// Kept names the sections that the backup lacks, and whose former data has therefore stayed.
+	Kept []string
+}
+
+// Restore replaces the durable state with a backup. If the backup is damaged, the error wraps
+// [consensus.ErrBadBackup].
+func (l *Log) Restore(r io.Reader) (Restored, error) {
 	if err := l.checkWritable(); err != nil {
-		return info, "", err
+		return Restored{}, err
 	}
-	if l.IsClustered() {
-		return info, "", ErrClustered
+	if !l.IsSeeder() {
+		return Restored{}, ErrClustered
 	}
 	l.restoring.Lock()
 	defer l.restoring.Unlock()
-	l.replaced = ""
-	if info, err = l.Log.Restore(r); err != nil {
-		if l.replaced != "" {
-			_ = os.Remove(l.replaced) // nothing was replaced, so the file is not needed
+	l.restored = Restored{}
+	info, err := l.Log.Restore(r)
+	if err != nil {
+		if l.restored.Replaced != "" {
+			_ = os.Remove(l.restored.Replaced) // nothing was replaced, so the file is not needed
 		}
-		return consensus.BackupInfo{}, "", err
+		return Restored{}, err
 	}
 	l.removeOldReplaced()
-	return info, l.replaced, nil
+	l.restored.BackupInfo = info
+	return l.restored, nil
+}
+
+// notingTable is a [Table] that tells its log which domains a restore keeps.
+type notingTable struct {
+	Table
+	log *Log
+}
+
+// Complete implements [consensus.BackupFSM]. The Raft log calls it during Restore.
+func (t notingTable) Complete(backup io.Reader) func(io.Writer) error {
+	return t.complete(backup, func(d Domain) { t.log.restored.Kept = append(t.log.restored.Kept, d.Section) })
 }
 
 // saveReplaced writes the current state to a file. The Raft log calls it during Restore,
@@ -55,7 +77,7 @@ func (l *Log) saveReplaced() error {
 		return err
 	})
 	if err == nil {
-		l.replaced = path
+		l.restored.Replaced = path
 	}
 	return err
 }

@@ -1,11 +1,13 @@
 package state
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -14,46 +16,75 @@ import (
 // stay in a unit file or manifest without undoing later changes.
 const (
 	restoringFile = "restoring" // the directory was created for a restore that has not succeeded yet
-	restoredFile  = "restored"
+	restoredFile  = "restored"  // has a [FirstRestore], or is empty
 )
 
-// PlanRestore reports whether a starting server has to call [Log.RestoreAtStart] for the backup in
-// file, which may be empty. It must be called before the log creates its subdirectory logDir.
-func PlanRestore(dir *datadir.Dir, logDir, file string, logger *slog.Logger) (bool, error) {
+// FirstRestore describes the restore with which a data directory began.
+type FirstRestore struct {
+	// Cluster made the backup, and Time is when it was restored.
+	Cluster string    `json:"cluster"`
+	Time    time.Time `json:"time"`
+}
+
+// PlanRestore reports whether a starting server has to call [Log.RestoreAtStart] or [Log.SkipRestore].
+// wanted says whether its settings name a backup. If check returns an error, the directory stays as it
+// is. PlanRestore must be called before the log creates its subdirectory logDir.
+func PlanRestore(dir *datadir.Dir, logDir string, wanted bool, check func() error, logger *slog.Logger) (bool, error) {
 	has := func(name string) bool {
 		_, err := os.Stat(dir.Path(name))
 		return !errors.Is(err, os.ErrNotExist)
 	}
 	switch {
-	case file == "" && has(restoringFile):
+	case !wanted && has(restoringFile):
 		return false, fmt.Errorf("%s was created for a backup that was not loaded; start with --restore again, or delete the directory", dir.Path("."))
-	case file == "":
+	case !wanted:
 		return false, nil
 	case has(restoredFile):
-		logger.Info("the data directory was restored at an earlier start, so the backup is ignored", "file", file)
+		logger.Info("the data directory was restored at an earlier start, so the backup is ignored")
 		return false, nil
 	case has(logDir) && !has(restoringFile):
-		return false, fmt.Errorf("restore: %s has data already; choose a new data directory, or start without --restore and run rollcall restore", dir.Path("."))
+		return false, fmt.Errorf("restore: %s has data already; choose a new data directory, or start without --restore to keep that data", dir.Path("."))
 	}
-	if _, err := os.Stat(file); err != nil {
-		return false, fmt.Errorf("restore: %w", err)
+	if err := check(); err != nil {
+		return false, err
 	}
 	return true, datadir.WriteFile(dir.Path(restoringFile), func(io.Writer) error { return nil })
 }
 
 // RestoreAtStart loads the backup that [PlanRestore] has asked for. The log must be running.
-func (l *Log) RestoreAtStart(file string) error {
-	backup, err := os.Open(file)
+func (l *Log) RestoreAtStart(backup io.Reader) error {
+	info, err := l.Restore(backup)
 	if err != nil {
-		return fmt.Errorf("restore: %w", err)
+		return err
 	}
-	defer backup.Close()
-	if _, _, err := l.Restore(backup); err != nil {
-		return fmt.Errorf("restore %s: %w", file, err)
+	err = datadir.WriteFile(l.cfg.Dir.Path(restoringFile), func(w io.Writer) error {
+		return json.NewEncoder(w).Encode(FirstRestore{Cluster: info.Cluster, Time: time.Now().UTC()})
+	})
+	if err != nil {
+		return err
 	}
+	return l.markRestored()
+}
+
+// SkipRestore is for a member that has got its data from its cluster instead of the backup.
+func (l *Log) SkipRestore() error {
+	l.logger.Info("this member has got its data from the cluster, so it does not read the backup")
+	return l.markRestored()
+}
+
+func (l *Log) markRestored() error {
 	dir := l.cfg.Dir
 	if err := os.Rename(dir.Path(restoringFile), dir.Path(restoredFile)); err != nil {
-		return fmt.Errorf("restore: %w", err)
+		return err
 	}
 	return datadir.SyncDir(dir.Path("."))
+}
+
+// FirstRestore returns the zero value unless this server has loaded a backup at its first start.
+func (l *Log) FirstRestore() (first FirstRestore) {
+	text, err := os.ReadFile(l.cfg.Dir.Path(restoredFile))
+	if err != nil || json.Unmarshal(text, &first) != nil {
+		return FirstRestore{}
+	}
+	return first
 }

@@ -33,7 +33,7 @@ type Log struct {
 	logger *slog.Logger
 
 	restoring sync.Mutex // held during a restore
-	replaced  string     // file with the state that the restore replaces; guarded by restoring
+	restored  Restored   // the result of that restore so far; guarded by restoring
 }
 
 // New returns a log that applies its commands to cfg.Domains. It does no I/O.
@@ -46,7 +46,7 @@ func New(cfg Config, logger *slog.Logger) (*Log, error) {
 		cfg.Consensus.Cluster = &cluster
 	}
 	var err error
-	l.Log, err = consensus.New(cfg.Consensus, cfg.Domains, logger)
+	l.Log, err = consensus.New(cfg.Consensus, notingTable{cfg.Domains, l}, logger)
 	return l, err
 }
 

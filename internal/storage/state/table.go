@@ -121,6 +121,11 @@ func (t Table) Backup() (func(io.Writer) error, error) {
 // Complete implements [consensus.BackupFSM]. It adds the domains for which the backup has no
 // section, and lets each [AdaptingFSM] rewrite its section.
 func (t Table) Complete(backup io.Reader) func(io.Writer) error {
+	return t.complete(backup, func(Domain) {})
+}
+
+// complete implements [Table.Complete]. It calls kept for each domain whose present data stays.
+func (t Table) complete(backup io.Reader, kept func(Domain)) func(io.Writer) error {
 	current := make([]func(io.Writer) error, len(t))
 	for i, d := range t[:len(t)-1] { // the last section is never missing
 		current[i] = d.FSM.Backup()
@@ -128,7 +133,7 @@ func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 	return func(w io.Writer) error {
 		lines := bufio.NewReaderSize(backup, bufferSize)
 		for i, d := range t {
-			if err := d.completeSection(w, lines, current[i]); err != nil {
+			if err := d.completeSection(w, lines, current[i], kept); err != nil {
 				return err
 			}
 		}
@@ -138,7 +143,7 @@ func (t Table) Complete(backup io.Reader) func(io.Writer) error {
 
 // completeSection writes the section that a restore installs for d. current writes the state that
 // stays if the backup has no such section; it may be nil.
-func (d Domain) completeSection(w io.Writer, backup *bufio.Reader, current func(io.Writer) error) error {
+func (d Domain) completeSection(w io.Writer, backup *bufio.Reader, current func(io.Writer) error, kept func(Domain)) error {
 	section, found := readSection(backup, d.Section)
 	adapting, adapts := d.FSM.(AdaptingFSM)
 	write := current
@@ -152,6 +157,8 @@ func (d Domain) completeSection(w io.Writer, backup *bufio.Reader, current func(
 			_, err := io.Copy(w, section)
 			return err
 		}
+	case current != nil:
+		kept(d)
 	}
 	if write != nil {
 		if err := writeSection(w, d.Section, write); err != nil {

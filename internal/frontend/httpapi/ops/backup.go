@@ -11,9 +11,29 @@ import (
 )
 
 // ErrCluster is returned by [Durable].Restore on a member of a cluster.
-var ErrCluster = errors.New("a member of a cluster cannot restore a backup, because all members share one log; stop them, " +
-	"restore the backup on a standalone server with an empty data directory, restart that one with cluster-listen, " +
-	"and let the others join it with empty data directories")
+var ErrCluster = errors.New("a running cluster cannot restore a backup; to undo changes of configurations, use `rollcall config rollback --to TIME`; " +
+	"otherwise stop all members, move their data directories away, and start them with --restore")
+
+// Backups are the scheduled backups of the server.
+type Backups interface {
+	// Status returns their state. It does no I/O.
+	Status() opsv1.BackupStatus
+	// List asks the folder or bucket for them. Its errors contain no secrets.
+	List(ctx context.Context) (opsv1.StoredBackups, error)
+}
+
+// backupStatus answers GET /rollcall/v1/backups/status.
+func (a *API) backupStatus(x *httpd.Exchange) { a.answer(x, a.cfg.Backups.Status()) }
+
+// storedBackups answers GET /rollcall/v1/backups.
+func (a *API) storedBackups(x *httpd.Exchange) {
+	list, err := a.cfg.Backups.List(x.Context())
+	if err != nil {
+		refuse(x, 502, err.Error())
+		return
+	}
+	a.answer(x, list)
+}
 
 // backup answers GET /rollcall/v1/backup with a copy of the durable state. It ends with an end
 // mark, without which a restore refuses it as incomplete.

@@ -36,6 +36,7 @@ type Config struct {
 	Naming    *naming.Core   // makes the changes
 	Configs   *configs.Store // may be nil
 	Durable   Durable
+	Backups   Backups
 	Members   Members
 	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
@@ -136,6 +137,8 @@ func (a *API) routes() []httpd.Route {
 		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.setSwitch),
 		openAPIRoute(),
 		httpd.Get(base+"/backup", httpd.Secrets, a.backup),
+		httpd.Get(base+"/backups", resourceExport, a.storedBackups),
+		on(everything, httpd.Get(base+"/backups/status", httpd.Naming, a.backupStatus)),
 		httpd.Get(base+"/export", resourceExport, a.export),
 		{
 			Methods: []string{"POST"}, Path: base + "/restore", Resource: httpd.Secrets, Action: httpd.Write,

@@ -88,19 +88,11 @@ func instant(p *httpd.Params, name string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if age, err := textvalue.ParseDuration(text); err == nil {
-		return now.Add(-age.Abs()), nil
+	t, err := textvalue.ParseTime(text, now)
+	if err != nil {
+		return t, fmt.Errorf("%s: %q %w", name, text, err)
 	}
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return time.UnixMilli(ms), nil
-	}
-	// A time without a zone is in UTC, like those that the commands print.
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%s: %q is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m", name, text)
+	return t, nil
 }
 
 // endpoint reads a parameter with an address and a port. It returns the zero value if it is missing.

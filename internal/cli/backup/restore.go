@@ -1,0 +1,207 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
+)
+
+// restoreTime is the default timeout of a restore. The server answers only after the
+// restore is complete.
+const restoreTime = "15m"
+
+// RestoreCommand returns the command that sends a backup to a standalone server.
+func RestoreCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore FILE|FOLDER|URL|-",
+		Short: "Replace the durable data of a running server with a backup",
+		Long: `Replace the durable data of a running server with a backup. The server first checks
+the whole backup and changes nothing if it is damaged. Ephemeral instances are not
+affected. Passwords, tokens and keys that this server has revoked since the backup
+stay revoked. If the server has durable data other than switches and its first
+administrator, --yes is required.
+
+From a folder or s3://BUCKET/PREFIX, the newest scheduled backup is restored. This
+command reads and decrypts it, so the private key does not reach the server. To restore
+a cluster, start its members with --restore instead.`,
+		Example: `  rollcall restore --yes registry.backup
+  rollcall restore --yes --time 2h --identity backup.key s3://backups/rollcall`,
+		Args: program.Args(1, 1),
+	}
+	source := backups.Source{Getenv: p.Getenv}
+	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
+	until := cmd.Flags().String("time", "", "Restore the last backup from this `time` or before, such as 2026-01-02T15:04:05Z or the age 2h.")
+	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster whose backup is restored, if there are backups of several.")
+	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the private key of age that decrypts the backup.")
+	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) (err error) {
+		source.Location = args[0]
+		if *until != "" {
+			if source.Until, err = textvalue.ParseTime(*until, time.Now()); err != nil {
+				return program.Usagef("time: %q %v", *until, err)
+			}
+		}
+		return restore(ctx, c, source, *yes)
+	})
+	timeout := cmd.Flags().Lookup("timeout")
+	timeout.DefValue = restoreTime
+	_ = timeout.Value.Set(restoreTime) // a duration, so there is no error
+	return cmd
+}
+
+// restore sends a backup to the server, which must have no durable data unless
+// replace is set.
+func restore(ctx context.Context, c *remote.Client, source backups.Source, replace bool) error {
+	if len(c.Servers) > 1 {
+		return program.Usagef("server: restore takes exactly one server")
+	}
+	backup, err := openBackup(ctx, c, source)
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	if !replace {
+		if err := checkEmpty(ctx, c); err != nil {
+			return err
+		}
+		if err := checkNoAccounts(ctx, c); err != nil {
+			return err
+		}
+	}
+	if err := c.Authenticate(ctx); err != nil {
+		return err
+	}
+	// The length is usually unknown. The server then waits for the end of the body, which it does not
+	// get if the backup turns out to be damaged.
+	content := sourceReader{backup: backup}
+	body, err := c.Send(ctx, c.Server(), http.MethodPost, remote.OperatorAPI+"/restore", nil, &content, backup.Size)
+	if failure := content.failure.Load(); failure != nil {
+		return fmt.Errorf("nothing was restored: %s: %w", backup.Name, *failure)
+	}
+	if remote.ConnectionLost(err) {
+		return fmt.Errorf("%w; `rollcall export` shows whether the backup is in place", err)
+	}
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	var answer opsv1.Restored
+	if err := json.NewDecoder(body).Decode(&answer); err != nil {
+		return c.ReadError(ctx, err)
+	}
+	return c.Show(answer, func(w io.Writer) { printRestored(w, &answer) })
+}
+
+func printRestored(w io.Writer, answer *opsv1.Restored) {
+	fmt.Fprintf(w, "restored the backup of %s, made by the server %s\n", table.Stamp(answer.Time), answer.ID)
+	if answer.Replaced != "" {
+		fmt.Fprintf(w, "the state before it is kept on the server, as the backup %s\n", answer.Replaced)
+	}
+	for _, section := range answer.Kept {
+		if section == "configs" {
+			section = "configurations"
+		}
+		fmt.Fprintf(w, "the backup is from a server that had no %s, so the present ones have stayed\n", table.Printable(section))
+	}
+	for _, note := range answer.Notes {
+		fmt.Fprintln(w, table.Printable(note))
+	}
+}
+
+// sourceReader keeps the error of reading a backup, which the HTTP client would report as one of the
+// connection. That client reads on a goroutine of its own.
+type sourceReader struct {
+	backup  io.Reader
+	failure atomic.Pointer[error]
+}
+
+func (r *sourceReader) Read(p []byte) (int, error) {
+	n, err := r.backup.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.failure.Store(&err)
+	}
+	return n, err
+}
+
+// openBackup opens a backup, or standard input, and names the flag that is missing for that.
+func openBackup(ctx context.Context, c *remote.Client, source backups.Source) (backup *backups.Backup, err error) {
+	if source.Location == stdio {
+		backup, err = backups.OpenStream(c.In, "standard input", source)
+	} else {
+		backup, err = backups.Open(ctx, source)
+	}
+	switch {
+	case errors.Is(err, backups.ErrNoIdentity):
+		return nil, fmt.Errorf("%w; name the file with its private key in --identity", err)
+	case errors.Is(err, backups.ErrSeveralClusters):
+		return nil, fmt.Errorf("%w; compare them with `rollcall backups`, and name one in --cluster", err)
+	}
+	return backup, err
+}
+
+// checkEmpty returns an error if the server has durable data other than switches, which
+// every server has.
+func checkEmpty(ctx context.Context, c *remote.Client) error {
+	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+"/export", nil)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	records := map[string]int{}
+	for lines := json.NewDecoder(body); ; {
+		var record map[string]json.RawMessage
+		switch err := lines.Decode(&record); {
+		case errors.Is(err, io.EOF):
+			return checkNoRecords(c, records)
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil:
+			return fmt.Errorf("read what %s holds: %w", c.Server(), err)
+		}
+		for kind := range record {
+			records[kind]++
+		}
+	}
+}
+
+// checkNoAccounts returns an error if the server has other accounts than the administrator of its
+// first start.
+func checkNoAccounts(ctx context.Context, c *remote.Client) error {
+	var n opsv1.AccountCounts
+	err := c.Get(ctx, "/accounts", nil, &n)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
+		return nil // an older server cannot tell
+	}
+	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
+		return fmt.Errorf("%s has accounts (users: %d, permissions: %d, tokens, keys and certificates: %d), and a restore replaces them; back them up first, then repeat with --yes",
+			c.Server(), n.Users, n.Permissions, credentials)
+	}
+	return err
+}
+
+// checkNoRecords returns an error if there are records other than switches. records has the
+// number of records by kind.
+func checkNoRecords(c *remote.Client, records map[string]int) error {
+	total := -records["switches"]
+	for _, n := range records {
+		total += n
+	}
+	if total == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s holds %d records of durable data, %d services and %d persistent instances among them, and a restore replaces them; back them up first, then repeat with --yes",
+		c.Server(), total, records["service"], records["instance"])
+}

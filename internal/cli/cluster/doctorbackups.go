@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// checkBackups reports the age of the last good backup, and backups that are missing or unencrypted.
+func (d *doctor) checkBackups(ctx context.Context) []finding {
+	var status opsv1.BackupStatus
+	err := d.Get(ctx, "/backups/status", nil, &status)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
+		return nil // an older server
+	}
+	if err != nil {
+		return []finding{unknown("%v", err)}
+	}
+	return backupFindings(&status)
+}
+
+func backupFindings(s *opsv1.BackupStatus) []finding {
+	seconds := func(millis int64) time.Duration { return (time.Duration(millis) * time.Millisecond).Round(time.Second) }
+	last := "no good backup is known"
+	if s.Last != nil {
+		last = fmt.Sprintf("the last good backup is %v old", seconds(s.AgeMillis))
+	}
+	const advice = "Check the location, its free space and the credentials. Until then, use `rollcall backup FILE`."
+	var found finding
+	switch {
+	case s.State == opsv1.BackupsOff:
+		found = finding{Result: "note", Text: "none are scheduled", Advice: "Start every server with --backup-to FOLDER or --backup-to s3://BUCKET/PREFIX."}
+	case s.State == opsv1.BackupsFailing:
+		found = action(advice, "%s, and new ones fail: %s", last, s.Error)
+	case s.State == opsv1.BackupsOld:
+		found = action(advice, "%s, and changes have waited for %v to be written to %s", last, seconds(s.WaitingMillis), s.Location)
+	case s.State != opsv1.BackupsOK:
+		found = unknown("%s; the leader has not reported on %s yet", last, s.Location)
+	case s.WaitingMillis > 0:
+		found = fine("%s, in %s; newer changes follow within %v", last, s.Location, seconds(s.IntervalMillis))
+	default:
+		found = fine("%s, in %s, and has all changes", last, s.Location)
+	}
+	if !s.Bucket || s.Encrypted {
+		return []finding{found}
+	}
+	return []finding{found, action("Create a key with age-keygen, and start every server with --backup-recipient.",
+		"they are not encrypted, so whoever reads %s gets all configurations and can act as an administrator", s.Location)}
+}

@@ -1,0 +1,25 @@
+package textvalue
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ParseTime reads a point in time: a date with or without a time of day, milliseconds since 1970, or
+// an age that counts back from now. A time without a zone is in UTC, like those that the commands print.
+func ParseTime(text string, now time.Time) (time.Time, error) {
+	if age, err := ParseDuration(text); err == nil {
+		return now.Add(-age.Abs()), nil
+	}
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return time.UnixMilli(ms), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, errors.New("is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m")
+}

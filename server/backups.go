@@ -1,0 +1,90 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/backups/location"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// callBackups is the call with which a member asks the leader about its backups.
+const callBackups = "backups"
+
+// WithEnvironment sets the function that provides the environment variables of AWS, for backups in a
+// bucket. The default is [os.Getenv].
+func WithEnvironment(getenv func(name string) string) Option {
+	return func(s *Server) { s.getenv = getenv }
+}
+
+// validateBackups returns an error that lists everything wrong with the settings of backups.
+func (c Config) validateBackups() error {
+	if !c.Backups.Enabled() || location.IsURL(c.Backups.To) {
+		return c.Backups.Validate()
+	}
+	// Abs fails only without a working directory, and then Rel does too.
+	dataDir, _ := filepath.Abs(c.DataDir)
+	folder, _ := filepath.Abs(c.Backups.To)
+	if below, err := filepath.Rel(dataDir, folder); err == nil && filepath.IsLocal(below) {
+		inside := fmt.Errorf("backup-to: %s is inside the data directory, and would be lost with it; choose a folder on another disk", c.Backups.To)
+		return errors.Join(inside, c.Backups.Validate())
+	}
+	return c.Backups.Validate()
+}
+
+// newBackups returns the scheduler of backups. A member without a location has one too, so that it can
+// tell the others.
+func (s *Server) newBackups(c *components) (*backups.Scheduler, error) {
+	scheduler, err := backups.NewScheduler(s.cfg.Backups, backupState{c.log, c.domains}, s.getenv, s.log)
+	if err != nil {
+		return nil, err
+	}
+	if c.log.IsClustered() {
+		c.members.Handle(callBackups, scheduler.Answer)
+	}
+	c.reportProblems(scheduler.Problems)
+	return scheduler, nil
+}
+
+// backupState implements [backups.State] with the log.
+type backupState struct {
+	*state.Log
+	domains domains
+}
+
+// Origin implements [backups.State].
+func (b backupState) Origin() backups.Origin { return backups.Origin(b.FirstRestore()) }
+
+// Backup implements [backups.State].
+func (b backupState) Backup(w io.Writer) (digest string, contents opsv1.BackupContents, err error) {
+	digest, err = b.BackupWithDigest(w, func() {
+		contents = opsv1.BackupContents{
+			Configs:    b.domains.configState.Usage().Configs,
+			Instances:  int(b.domains.store.Counts().Persistent),
+			Namespaces: len(b.domains.store.Namespaces()),
+			Users:      len(b.domains.directory.Users()),
+		}
+	})
+	return digest, contents, err
+}
+
+// AskLeader implements [backups.State].
+func (b backupState) AskLeader(ctx context.Context) ([]byte, error) {
+	leader := b.Leader()
+	if leader == "" {
+		return nil, consensus.ErrNoLeader
+	}
+	answer, err := b.Call(ctx, leader, callBackups, nil)
+	if refused, ok := errors.AsType[*peer.CallError](err); ok && strings.HasPrefix(refused.Text, "unknown call") {
+		return nil, backups.ErrLeaderUnable
+	}
+	return answer, err
+}
