@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"cmp"
 	"context"
 	"math"
 )
@@ -35,6 +36,7 @@ type Request struct {
 	reserved  int64 // bytes of Work
 	sending   int64 // bytes of Answers; see Send
 	computing *Cost // of the running computation, or nil
+	streaming *Cost // see ComputeBetweenSends
 }
 
 // NewRequest returns a context for the requests of a sender, which must call [Request.End] after
@@ -76,7 +78,7 @@ func (r *Request) Send(write func() error) error {
 		r.sending += r.reserved
 		r.reserved = 0
 	}
-	cost := r.computing
+	cost := cmp.Or(r.computing, r.streaming)
 	if cost == nil {
 		return write()
 	}
@@ -85,6 +87,17 @@ func (r *Request) Send(write func() error) error {
 		return err
 	}
 	return r.beginComputation(r, cost)
+}
+
+// ComputeBetweenSends calls f, which makes an answer and sends it in parts with [Request.Send]. After
+// the first part, f takes turns with computations. So a short answer never waits.
+func (r *Request) ComputeBetweenSends(f func() error) error {
+	r.streaming = new(Long)
+	defer func() {
+		r.streaming = nil
+		r.endComputation()
+	}()
+	return f()
 }
 
 // Reserve raises the memory of the request with the context ctx to size bytes. Call it before the

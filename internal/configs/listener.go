@@ -135,8 +135,11 @@ func (l *Listener) checkRoom() error {
 	if len(l.entries) >= cfg.MaxClientListens {
 		return command.Refuse(command.LimitExceeded, "", "", "a client may listen to at most %d configurations (configs.max-client-listens)", cfg.MaxClientListens)
 	}
-	if l.store.table.listens >= cfg.MaxListens {
+	if l.store.table.quota() >= cfg.MaxListens {
 		return command.Refuse(command.LimitExceeded, "", "", "the server has reached its limit of %d listened configurations (configs.max-listens)", cfg.MaxListens)
+	}
+	if check := l.store.opts.CheckListens; check != nil {
+		return check()
 	}
 	return nil
 }

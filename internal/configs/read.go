@@ -2,8 +2,6 @@ package configs
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
@@ -113,93 +111,4 @@ func (s *Store) Unencrypted(limit int) []catalog.Key {
 		}
 	}
 	return keys
-}
-
-// Query selects configurations. Empty fields select everything, and all others must match.
-type Query struct {
-	// Namespace is ignored if AllNamespaces is set.
-	Namespace     string
-	AllNamespaces bool
-	// Group, DataID and Content must equal the whole text. With Wildcards, a * in them stands for
-	// any text.
-	Group, DataID, Content string
-	Wildcards              bool
-	// App and Source must equal the attribute and [catalog.Config.Source].
-	App, Source string
-	// Tags and Types match if any of their entries does.
-	Tags, Types []string
-	// GrayOnly and Deleted add the keys without a normal version: those that have a gray
-	// release, and those that have only a history. [catalog.Config.LastWithContent] is matched.
-	GrayOnly, Deleted bool
-	// Filter is asked about each configuration that the other fields select, before Content is
-	// compared. Front-ends check permissions with it.
-	Filter func(*catalog.Config) bool
-}
-
-// Found is the result of a search.
-type Found struct {
-	// Configs are in key order.
-	Configs []*catalog.Config
-	// Stale is set if the member is behind, so that the list may lack recent changes.
-	Stale bool
-}
-
-// Search returns all configurations that match. The error has the code Unavailable if there are
-// none and the member is behind, or is that of ctx.
-func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
-	found := Found{Stale: !s.Sync(ctx)}
-	namespace := catalog.Key{Namespace: q.Namespace}.Canonical().Namespace
-	if q.AllNamespaces {
-		namespace = ""
-	}
-	dataID := q.DataID
-	if q.Wildcards && strings.Contains(dataID, "*") {
-		dataID = ""
-	}
-	found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
-		return !q.matches(c) || ctx.Err() != nil || q.Filter != nil && !q.Filter(c) || !q.matchesText(q.Content, c.LastWithContent().Content)
-	})
-	if err := ctx.Err(); err != nil {
-		return Found{}, err
-	}
-	if found.Stale && len(found.Configs) == 0 {
-		return Found{}, errBehind()
-	}
-	return found, nil
-}
-
-// matches compares all fields except Content and Filter.
-func (q *Query) matches(c *catalog.Config) bool {
-	if c.Current == nil && !(c.Exists() && q.GrayOnly || !c.Exists() && q.Deleted) {
-		return false
-	}
-	if !q.matchesText(q.Group, c.Key.Group) || !q.matchesText(q.DataID, c.Key.DataID) || q.Source != "" && q.Source != c.Source {
-		return false
-	}
-	a := c.LastWithContent().Attributes()
-	hasTag := func(tag string) bool { return slices.Contains(strings.Split(a.Tags, ","), tag) }
-	return (q.App == "" || q.App == a.App) &&
-		(len(q.Types) == 0 || slices.Contains(q.Types, a.Type)) &&
-		(len(q.Tags) == 0 || slices.ContainsFunc(q.Tags, hasTag))
-}
-
-// matchesText takes time linear in the length of the text, whatever the pattern.
-func (q *Query) matchesText(pattern, text string) bool {
-	prefix, pattern, wild := strings.Cut(pattern, "*")
-	if !wild {
-		return prefix == "" || prefix == text
-	}
-	if !q.Wildcards {
-		return prefix+"*"+pattern == text
-	}
-	text, ok := strings.CutPrefix(text, prefix)
-	for ok {
-		middle, rest, more := strings.Cut(pattern, "*")
-		if !more {
-			return strings.HasSuffix(text, middle)
-		}
-		_, text, ok = strings.Cut(text, middle)
-		pattern = rest
-	}
-	return false
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -31,8 +32,14 @@ type Log interface {
 type Options struct {
 	// CheckSyntax returns an error if content does not parse as the type, or as the ending of
 	// dataID says if the type does not tell. The error must not quote the content.
-	// It may be [ErrUnchecked].
+	// It may be [ErrUnchecked], or wrap [ErrDoubtful].
 	CheckSyntax func(typ, dataID, content string) error
+	// SyntaxCost returns what CheckSyntax needs for its arguments.
+	SyntaxCost func(typ, dataID, content string) budget.Cost
+	// CheckRoom returns an error if the memory or the disk has no room for size more bytes.
+	CheckRoom func(size int64) error
+	// CheckListens returns an error if the memory has no room for more listens. It must not block.
+	CheckListens func() error
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)
@@ -102,6 +109,8 @@ type Stats struct {
 	// Listeners counts connections and long polls, Listens their keys, and Looping those listens
 	// that were told of the same difference again and again.
 	Listeners, Listens, Looping int
+	// ListenQuota is what counts against configs.max-listens: Listens, and more for long names.
+	ListenQuota int
 	// Reads, Writes, Notices and Refusals count the requests and notices of this server since its
 	// start. Notices includes repeated ones.
 	Reads, Writes, Notices, Refusals int64
@@ -119,5 +128,6 @@ func (s *Store) Stats() Stats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	stats.Listeners, stats.Listens, stats.Looping, stats.Notices = len(t.listeners), t.listens, t.looping, t.notices
+	stats.ListenQuota = t.quota()
 	return stats
 }

@@ -174,6 +174,9 @@ func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.
 		if c.Current != nil {
 			deletion.IfVersion = new(c.Current.Number)
 		}
+		if len(deletions) == MaxChanges {
+			return nil, command.Refuse(command.LimitExceeded, "", "", "prune would delete more than %d configurations, which is the limit for one request; prune one group at a time", MaxChanges)
+		}
 		deletions = append(deletions, deletion)
 	}
 	return deletions, nil

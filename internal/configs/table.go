@@ -26,6 +26,7 @@ type table struct {
 	busy map[*topic]time.Time
 
 	listens, looping int
+	longNames        int // what the names of the topics count; see nameUnit
 	notices          int64
 
 	work, compareAll chan struct{} // wake [Store.deliver]
@@ -47,6 +48,12 @@ type topic struct {
 
 // nameSize is enough for the topic names of ASCII keys, so that a look-up does not allocate.
 const nameSize = maxNamespace + maxGroup + maxDataID + 2
+
+// nameUnit is the length of a name that needs as much memory as a listen, in bytes.
+const nameUnit = 200
+
+// quota returns what counts against [Config.MaxListens]. The caller holds t.mu.
+func (t *table) quota() int { return t.listens + t.longNames }
 
 func appendName(b []byte, key catalog.Key) []byte {
 	b = append(append(b, key.Namespace...), '/')
@@ -112,6 +119,7 @@ func (t *table) add(l *Listener, key catalog.Key) *entry {
 		var buf [nameSize]byte
 		tp = &topic{name: string(appendName(buf[:0], key))}
 		t.topics[tp.name] = tp
+		t.longNames += len(tp.name) / nameUnit
 	}
 	e := &entry{listener: l, topic: tp, next: tp.first}
 	if e.next != nil {
@@ -131,6 +139,7 @@ func (t *table) remove(e *entry) {
 		e.prev.next = e.next
 	} else if e.topic.first = e.next; e.next == nil {
 		delete(t.topics, e.topic.name)
+		t.longNames -= len(e.topic.name) / nameUnit
 	}
 	delete(e.listener.entries, e.topic)
 	*e = entry{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
@@ -34,6 +35,10 @@ const (
 	SyntaxAccept
 )
 
+// ErrDoubtful is wrapped by the result of a syntax check for content that parses, but that common
+// frameworks cannot read or misread. Such content is stored under every policy, with a warning.
+var ErrDoubtful = errors.New("the content has a likely mistake")
+
 // ErrUnchecked is the result of a syntax check of content that is too large for it. Such content is
 // stored under every policy, with this text as its warning.
 var ErrUnchecked = errors.New("the syntax was not checked, because the content has too many lines or values")
@@ -57,24 +62,35 @@ type Request struct {
 // [Store.CheckChange], the codes are InvalidSyntax, ConfigConflict, ConfigNotFound (rollback and
 // promote), LimitExceeded and Unavailable. No error quotes content.
 func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error) {
-	if err := s.prepare(&r); err != nil || len(r.Changes) == 0 {
+	size, err := reserve(ctx, r.Changes)
+	if err != nil {
 		return nil, err
+	}
+	if err := s.prepare(ctx, &r); err != nil || len(r.Changes) == 0 {
+		return nil, err
+	}
+	if !r.DryRun {
+		if err := s.checkRoom(r.Changes, size); err != nil {
+			return nil, err
+		}
 	}
 	w := &catalog.Write{
 		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes, Adopt: r.Adopt,
-		Limits: catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions},
 	}
 	if s.hasOldMember() {
 		if err := s.makeLegacy(ctx, w); err != nil {
 			return nil, err
 		}
 	}
+	if err := s.setLimits(w, size); err != nil {
+		return nil, err
+	}
 	data, err := catalog.Encode(w)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(data) > MaxWriteSize:
-		return nil, command.Refuse(command.LimitExceeded, "", "", "the changes have %d bytes, and the limit for one request is %d; split them", len(data), MaxWriteSize)
+		return nil, errWriteTooLarge()
 	case r.DryRun && !s.Sync(ctx):
 		return nil, ErrOutdated()
 	case r.DryRun:
@@ -101,28 +117,28 @@ func (s *Store) WriteOne(ctx context.Context, change catalog.Change, author cata
 }
 
 // prepare checks a request, corrects its types and adds the syntax warnings.
-func (s *Store) prepare(r *Request) error {
-	count := len(r.Changes)
-	for i := range r.Changes {
-		count += len(r.Changes[i].Past)
-	}
-	if count > MaxChanges {
-		return command.Refuse(command.LimitExceeded, "", "", "there are %d changes, and the limit for one request is %d; split them", count, MaxChanges)
-	}
+func (s *Store) prepare(ctx context.Context, r *Request) error {
 	if err := checkTexts(text{"message", &r.Message, maxMessage}, text{"src_user", &r.Author.Stated, maxLabel}, text{"source", &r.Author.Source, maxLabel}); err != nil {
 		return err
 	}
 	refuse := r.Syntax == SyntaxRefuse || r.Syntax == SyntaxAsConfigured && s.cfg.RefuseBadSyntax
 	for i := range r.Changes {
 		c := &r.Changes[i]
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		var cause error
 		err := s.CheckChange(c)
 		if err == nil {
 			correctTypes(c)
-			if cause = s.checkSyntax(c); cause != nil {
-				if c.Warning = cause.Error(); refuse && !errors.Is(cause, ErrUnchecked) {
-					err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
-				}
+			if cause, err = s.checkSyntax(ctx, c); err != nil {
+				return err
+			}
+		}
+		if cause != nil {
+			c.Warning = cause.Error()
+			if refuse && !errors.Is(cause, ErrUnchecked) && !errors.Is(cause, ErrDoubtful) {
+				err = command.Refuse(command.InvalidSyntax, "content", c.Warning, "%s", c.Warning)
 			}
 		}
 		if refusal, ok := errors.AsType[*command.Error](err); ok {
@@ -159,10 +175,10 @@ func correctTypes(c *catalog.Change) {
 
 // checkSyntax returns what is wrong with the content of a publish, or nil. Encrypted content is
 // not checked. Neither is content that is stored already, so one forced version does not block
-// later applies of its folder.
-func (s *Store) checkSyntax(c *catalog.Change) error {
+// later applies of its folder. err is set if the check could not run.
+func (s *Store) checkSyntax(ctx context.Context, c *catalog.Change) (mistake, err error) {
 	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || c.Key.IsCipher() {
-		return nil
+		return nil, nil
 	}
 	typ := "text"
 	stored := s.catalog.Get(c.Key)
@@ -173,9 +189,17 @@ func (s *Store) checkSyntax(c *catalog.Change) error {
 		typ = *c.Patch.Type
 	}
 	if v := stored.Live(c.Gray.Name()); v != nil && (c.KeepExisting || v.Content == c.Content && v.Attributes().Type == typ) {
-		return nil
+		return nil, nil
 	}
-	return s.opts.CheckSyntax(typ, c.Key.DataID, c.Content)
+	var cost budget.Cost
+	if s.opts.SyntaxCost != nil {
+		cost = s.opts.SyntaxCost(typ, c.Key.DataID, c.Content)
+	}
+	err = budget.Compute(ctx, cost, func() error {
+		mistake = s.opts.CheckSyntax(typ, c.Key.DataID, c.Content)
+		return nil
+	})
+	return mistake, err
 }
 
 // stage stores an encoded write in parts and commits it. It waits for each part, so that other
@@ -241,7 +265,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		now := s.opts.Now()
 		prune := &catalog.Prune{
-			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.cfg.HistorySize,
+			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.historyLimit(),
 			Legacy: s.hasOldMember(),
 		}
 		if s.catalog.NeedsPruning(prune) {

@@ -85,6 +85,18 @@ func Check(list []Config) error {
 	return nil
 }
 
+// WriteMemory returns the memory that an export of the normal versions of a list needs. Names and
+// attributes stay in memory until the end of the archive; contents are not copied.
+func WriteMemory(list []*catalog.Config) int64 {
+	const compressorBytes = 2 << 20
+	size := int64(compressorBytes)
+	for _, c := range list {
+		a := c.Current.Attributes()
+		size += entryBytes + 2*nameCopies*int64(len(c.Key.Group)+len(c.Key.DataID)+len(a.App)+len(a.Description)) + int64(len(c.Current.DataKey))
+	}
+	return size
+}
+
 // Write writes an archive. Its entries get the time modified.
 func Write(w io.Writer, format Format, list []Config, modified time.Time) error {
 	if err := Check(list); err != nil {
@@ -97,8 +109,10 @@ func Write(w io.Writer, format Format, list []Config, modified time.Time) error 
 			header.Comment = dataKeyPrefix + dataKey
 		}
 		entry, err := z.CreateHeader(header)
-		if err == nil {
-			_, err = io.WriteString(entry, content)
+		for err == nil && content != "" { // in pieces, because the entry copies a string
+			piece := content[:min(len(content), 64<<10)]
+			content = content[len(piece):]
+			_, err = io.WriteString(entry, piece)
 		}
 		return err
 	}

@@ -78,14 +78,10 @@ func decodeOld(text string, found []Config) (map[string]string, error) {
 	return apps, nil
 }
 
-// decodeCurrent returns the configurations of the metadata, without contents. entries is the
-// number of entries in the archive, which bounds the memory that the parser may take.
-func decodeCurrent(text string, entries int) ([]Config, error) {
+// decodeCurrent returns the configurations of the metadata, without contents.
+func decodeCurrent(text string) ([]Config, error) {
 	fail := func(format string, args ...any) ([]Config, error) {
 		return nil, fmt.Errorf("%w: %s", ErrMetadata, fmt.Sprintf(format, args...))
-	}
-	if syntax.Items(text) > syntax.MaxItems+10*entries {
-		return fail("it is too large for an archive of %d entries", entries)
 	}
 	var document yaml.Node
 	if yaml.Unmarshal([]byte(text), &document) != nil {
@@ -104,6 +100,9 @@ func decodeCurrent(text string, entries int) ([]Config, error) {
 	var list []Config
 	size := 0 // of the texts, with aliases replaced
 	for _, item := range items.Content {
+		if len(list) == configs.MaxChanges {
+			return fail("it lists more than %d configurations", configs.MaxChanges)
+		}
 		text := func(name string) string {
 			if v := member(item, name); v != nil && v.Tag != "!!null" {
 				size += len(v.Value)

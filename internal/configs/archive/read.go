@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,8 +17,10 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
 
 // MaxSize is the size of the largest archive that servers accept, in bytes.
@@ -30,6 +33,11 @@ var (
 	ErrEncoding   = errors.New("the archive has text that is not UTF-8")
 	ErrTooLarge   = errors.New("the archive is too large")
 )
+
+// IsInvalid reports whether an error of [ReadContext] is about the archive, and not about the server.
+func IsInvalid(err error) bool {
+	return errors.Is(err, ErrUnreadable) || errors.Is(err, ErrMetadata) || errors.Is(err, ErrEncoding) || errors.Is(err, ErrTooLarge)
+}
 
 // Limits bound what [Read] unpacks. Fields that are 0 have the defaults of a server.
 type Limits struct {
@@ -83,26 +91,32 @@ type reader struct {
 // Read unpacks an archive. It refuses the whole archive if a configuration could only be stored
 // damaged. Errors and reasons name entries but do not quote configurations.
 func Read(data []byte, limits Limits) (*Archive, error) {
+	return ReadContext(context.Background(), data, limits)
+}
+
+// ReadContext is like [Read] for a request to a server. It reserves the memory for unpacking the
+// archive and for storing its configurations, and so may also fail like [budget.Reserve].
+func ReadContext(ctx context.Context, data []byte, limits Limits) (*Archive, error) {
 	r := &reader{limits: Limits{
 		Content: cmp.Or(limits.Content, configs.DefaultConfig().MaxContent),
 		Total:   cmp.Or(limits.Total, configs.MaxWriteSize),
 		Entries: cmp.Or(limits.Entries, configs.MaxChanges),
 	}}
-	files, err := r.list(data)
+	files, err := r.list(ctx, data)
 	if err != nil {
 		return nil, err
 	}
 	root, metadata := findRoot(files)
 	var text string
 	if metadata != nil {
-		if text, err = r.text(*metadata, maxMetadata); err != nil {
+		if text, err = r.text(ctx, *metadata, maxMetadata); err != nil {
 			return nil, err
 		}
 		text = strings.TrimPrefix(text, "\uFEFF")
 	}
 	found, byName := r.candidates(files, root, metadata)
 	if metadata != nil && path.Base(metadata.name) == Current.metadataName() {
-		if found, err = r.described(text, found, byName); err != nil {
+		if found, err = r.described(ctx, text, found, byName); err != nil {
 			return nil, err
 		}
 	} else {
@@ -119,7 +133,7 @@ func Read(data []byte, limits Limits) (*Archive, error) {
 		}
 	}
 	for _, c := range found {
-		if err := r.add(c, byName[c.entryName()]); err != nil {
+		if err := r.add(ctx, c, byName[c.entryName()]); err != nil {
 			return nil, err
 		}
 	}
@@ -136,15 +150,27 @@ func (r *reader) skip(name, format string, args ...any) {
 }
 
 // list returns the regular files, without those that operating systems add.
-func (r *reader) list(data []byte) ([]entry, error) {
+func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 	// Count the directory's records first, because zip.NewReader allocates for each. The limit
 	// leaves room for the metadata.
-	if n := bytes.Count(data, []byte("PK\x01\x02")); n > r.limits.Entries+1 {
-		return nil, fmt.Errorf("%w: it has %d entries, and the limit is %d; split it", ErrTooLarge, n, r.limits.Entries)
+	entries := bytes.Count(data, []byte("PK\x01\x02"))
+	if entries > r.limits.Entries+1 {
+		return nil, fmt.Errorf("%w: it has %d entries, and the limit is %d; split it", ErrTooLarge, entries, r.limits.Entries)
+	}
+	directory := nameCopies*int64(len(data)) + entryBytes*int64(entries)
+	if err := budget.Reserve(ctx, directory); err != nil {
+		return nil, err
 	}
 	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, fmt.Errorf("%w: it is not a ZIP file, or it is incomplete", ErrUnreadable)
+	}
+	unpacked, err := r.declaredSize(z, len(data))
+	if err != nil {
+		return nil, err
+	}
+	if err := budget.Reserve(ctx, max(directory, configs.WriteMemory(entries, unpacked)+unpacked)); err != nil {
+		return nil, err
 	}
 	var files []entry
 	r.places = make(map[string]int, len(z.File))
@@ -167,6 +193,28 @@ func (r *reader) list(data []byte) ([]entry, error) {
 		}
 	}
 	return files, nil
+}
+
+// The memory of an archive's directory: that of each entry, and copies of the names and comments.
+const (
+	entryBytes = 1 << 10
+	nameCopies = 4
+)
+
+// declaredSize returns how many bytes the entries and their comments unpack to at most. It refuses
+// entries that share their data, because unpacking them takes time without a limit.
+func (r *reader) declaredSize(z *zip.Reader, archiveSize int) (size int64, err error) {
+	left := uint64(archiveSize)
+	for _, f := range z.File {
+		if f.CompressedSize64 > left {
+			return 0, fmt.Errorf("%w: its entries overlap, or it is incomplete", ErrUnreadable)
+		}
+		left -= f.CompressedSize64
+		if f.UncompressedSize64 <= uint64(max(r.limits.Content, maxMetadata)) { // larger ones are not unpacked
+			size += int64(f.UncompressedSize64) + int64(len(f.Comment))
+		}
+	}
+	return min(size, r.limits.Total), nil
 }
 
 // decodeName returns a name in UTF-8 and with slashes. Tools omit the UTF-8 flag, so it is
@@ -235,8 +283,20 @@ func (r *reader) candidates(files []entry, root string, metadata *entry) (found 
 }
 
 // described returns the configurations that have both a file and an item in the metadata.
-func (r *reader) described(metadata string, found []Config, byName map[string]entry) ([]Config, error) {
-	items, err := decodeCurrent(metadata, len(found))
+func (r *reader) described(ctx context.Context, metadata string, found []Config, byName map[string]entry) ([]Config, error) {
+	values := syntax.Items(metadata)
+	if values > syntax.MaxItems+10*len(found) {
+		return nil, fmt.Errorf("%w: it is too large for an archive of %d entries", ErrMetadata, len(found))
+	}
+	// The parser's memory is free again before the contents are unpacked.
+	if err := budget.Reserve(ctx, syntax.Memory(values, len(metadata))); err != nil {
+		return nil, err
+	}
+	var items []Config
+	err := budget.Compute(ctx, budget.Cost{Input: int64(len(metadata))}, func() (err error) {
+		items, err = decodeCurrent(metadata)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -261,12 +321,12 @@ func (r *reader) described(metadata string, found []Config, byName map[string]en
 }
 
 // add unpacks the content of c.
-func (r *reader) add(c Config, f entry) (err error) {
+func (r *reader) add(ctx context.Context, c Config, f entry) (err error) {
 	if f.UncompressedSize64 > uint64(r.limits.Content) {
 		r.skip(f.name, "it has %d bytes, and the limit is %d", f.UncompressedSize64, r.limits.Content)
 		return nil
 	}
-	if c.Content, err = r.text(f, r.limits.Content); err != nil {
+	if c.Content, err = r.text(ctx, f, r.limits.Content); err != nil {
 		return err
 	}
 	if key, ok := strings.CutPrefix(f.Comment, dataKeyPrefix); ok {
@@ -281,7 +341,7 @@ func (r *reader) add(c Config, f entry) (err error) {
 }
 
 // text unpacks an entry. Package zip refuses one that is longer than it declares.
-func (r *reader) text(f entry, limit int64) (string, error) {
+func (r *reader) text(ctx context.Context, f entry, limit int64) (string, error) {
 	if f.UncompressedSize64 > uint64(limit) {
 		return "", fmt.Errorf("%w: %.300q has %d bytes, and the limit is %d", ErrTooLarge, f.name, f.UncompressedSize64, limit)
 	}
@@ -291,16 +351,14 @@ func (r *reader) text(f entry, limit int64) (string, error) {
 	if f.Flags&1 != 0 {
 		return "", fmt.Errorf("%w: %.300q is encrypted; pack it without a password", ErrUnreadable, f.name)
 	}
-	var data []byte
-	source, err := f.Open()
-	if err == nil {
-		data, err = io.ReadAll(source)
-		_ = source.Close()
+	var text string
+	err := budget.Compute(ctx, budget.Cost{Input: int64(f.UncompressedSize64 + f.CompressedSize64)}, func() (err error) {
+		text, err = f.unpack()
+		return err
+	})
+	if err := cmp.Or(ctx.Err(), err); err != nil {
+		return "", err
 	}
-	if err != nil {
-		return "", fmt.Errorf("%w: %.300q: %w", ErrUnreadable, f.name, err)
-	}
-	text := string(data)
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
 		converted, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().String(text)
 		if err == nil && !strings.ContainsAny(converted, "\uFFFD\x00") {
@@ -314,4 +372,19 @@ func (r *reader) text(f entry, limit int64) (string, error) {
 		}
 	}
 	return text, nil
+}
+
+// unpack returns the bytes of an entry whose size was checked.
+func (f entry) unpack() (string, error) {
+	var text strings.Builder
+	text.Grow(int(f.UncompressedSize64))
+	source, err := f.Open()
+	if err == nil {
+		_, err = io.CopyBuffer(&text, source, make([]byte, min(f.UncompressedSize64+1, 32<<10)))
+		_ = source.Close()
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %.300q: %w", ErrUnreadable, f.name, err)
+	}
+	return text.String(), nil
 }

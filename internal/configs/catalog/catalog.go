@@ -16,6 +16,9 @@ type Usage struct {
 	// OldVersions and OldBytes measure the history.
 	OldVersions int
 	OldBytes    int64
+	// TextBytes and OldTextBytes are what long names and attributes add to Bytes and OldBytes. No
+	// command depends on them.
+	TextBytes, OldTextBytes int64
 	// Unencrypted counts the normal versions for which [Key.LacksDataKey] is true.
 	Unencrypted int
 }
@@ -36,8 +39,10 @@ func (u *Usage) add(c *Config, sign int) {
 		if c.isOld(v) {
 			u.OldVersions += sign
 			u.OldBytes += int64(sign) * v.oldSize()
+			u.OldTextBytes += int64(sign) * max(v.textSize(c.Key)-int64(len(v.Message)), 0) // oldSize has the message
 		} else {
 			u.Bytes += int64(sign) * v.size()
+			u.TextBytes += int64(sign) * v.textSize(c.Key)
 		}
 	}
 }
@@ -51,12 +56,13 @@ type Catalog struct {
 // state is the content of a catalog. Only the writer changes it, except that readers merge
 // added into sorted. Both hold the write lock for that.
 type state struct {
-	slots  map[Key]*slot
-	byID   map[int64]*slot // by the ID and the ConfigID of each version
-	counts map[string]int  // normal versions in each namespace
-	usage  Usage
-	lastID int64
-	lost   LostRollbacks
+	slots      map[Key]*slot
+	byID       map[int64]*slot // by the ID and the ConfigID of each version
+	counts     map[string]int  // normal versions in each namespace
+	usage      Usage
+	namespaces map[string]Usage
+	lastID     int64
+	lost       LostRollbacks
 
 	// sorted has the slots in key order, except for added. removed counts the empty slots in
 	// both.
@@ -73,7 +79,7 @@ type slot struct{ config *Config }
 func New() *Catalog { return &Catalog{state: newState()} }
 
 func newState() state {
-	return state{slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, uploads: map[string][][]byte{}}
+	return state{slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, namespaces: map[string]Usage{}, uploads: map[string][][]byte{}}
 }
 
 // Get returns the configuration with a key, or nil. The result may be a deleted configuration
@@ -233,6 +239,12 @@ func (s *state) put(next *Config) {
 // count adds a configuration to the totals (sign 1) or removes it (sign -1).
 func (s *state) count(c *Config, sign int) {
 	s.usage.add(c, sign)
+	inNamespace := s.namespaces[c.Key.Namespace]
+	inNamespace.add(c, sign)
+	s.namespaces[c.Key.Namespace] = inNamespace
+	if inNamespace == (Usage{}) {
+		delete(s.namespaces, c.Key.Namespace)
+	}
 	if c.Current != nil {
 		if s.counts[c.Key.Namespace] += sign; s.counts[c.Key.Namespace] == 0 {
 			delete(s.counts, c.Key.Namespace)

@@ -43,6 +43,8 @@ type plan struct {
 	changed  []*Config // in order; a key may occur again
 	outcomes []Outcome
 	events   []Event
+	// before and after are the totals of the catalog.
+	before, after Usage
 }
 
 func (c *Catalog) plan(w *Write) (*plan, error) {
@@ -73,6 +75,7 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 		after.add(old, -1)
 		after.add(next, 1)
 	}
+	p.before, p.after = before, after
 	return p, w.Limits.check(before, after)
 }
 

@@ -8,15 +8,11 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 )
-
-// quotedCharacter matches the part of an error of encoding/json that quotes the content.
-var quotedCharacter = regexp.MustCompile(`^invalid character '.+?' | in literal .*`)
 
 func checkJSON(text string) *Error {
 	return withPlaceholders(text, func(text string) *Error {
@@ -32,12 +28,36 @@ func checkJSON(text string) *Error {
 		case !strings.HasPrefix(fault.Error(), "invalid character"):
 			return errorAt(text, len(text), "the text ends before the value is complete")
 		}
-		detail := quotedCharacter.ReplaceAllString(fault.Error(), "")
-		if strings.HasPrefix(detail, "in literal") {
-			detail = "in a word; only true, false and null need no quotes"
-		}
-		return errorAt(text, int(fault.Offset)-1, "unexpected character "+detail)
+		offset := int(fault.Offset) - 1
+		return errorAt(text, offset, jsonProblem(fault, data, offset))
 	})
+}
+
+// jsonProblem describes the unexpected character at an offset of data, without quoting it.
+func jsonProblem(fault *json.SyntaxError, data []byte, offset int) string {
+	afterComma := bytes.HasSuffix(bytes.TrimRight(data[:offset], " \t\r\n"), []byte(","))
+	switch message := fault.Error(); {
+	case strings.Contains(message, "in string escape"), strings.Contains(message, "hexadecimal"):
+		return `unknown escape in a string; write a backslash as \\`
+	case strings.Contains(message, "in string literal"):
+		return `a string has a line break or tab; close it with ", or write \n or \t`
+	case afterComma && (data[offset] == '}' || data[offset] == ']'):
+		return "a comma comes before the closing bracket; remove it"
+	case strings.Contains(message, "object key string"):
+		return "a key in double quotes is expected"
+	case strings.Contains(message, "after object key:value"), strings.Contains(message, "after array element"):
+		return "a comma or the closing bracket is expected"
+	case strings.Contains(message, "after object key"):
+		return "a colon is expected after the key"
+	case strings.Contains(message, "after top-level"):
+		return "there is more text after the value"
+	case strings.Contains(message, "numeric"):
+		return "the number is malformed"
+	case strings.Contains(message, "depth"):
+		return "values are nested too deeply"
+	default:
+		return "a value is expected; put a text in double quotes"
+	}
 }
 
 // blankComments overwrites // and /* */ comments with spaces. Spring Cloud Alibaba and Sentinel
@@ -177,31 +197,4 @@ func xmlProblem(err error) string {
 	default:
 		return "unexpected character"
 	}
-}
-
-// checkProperties finds the only mistake that Java refuses: a malformed \uXXXX.
-func checkProperties(text string) *Error {
-	offset, continued := 0, false
-	for line := range strings.Lines(text) {
-		start := offset
-		offset += len(line)
-		if first := strings.TrimLeft(line, " \t\f"); !continued && first != "" && (first[0] == '#' || first[0] == '!') {
-			continue
-		}
-		line, continued = strings.TrimRight(line, "\r\n"), false
-		for i := 0; i < len(line); i++ {
-			if line[i] != '\\' {
-				continue
-			}
-			if i++; i == len(line) {
-				continued = true
-			} else if line[i] == 'u' {
-				digits := line[i+1 : min(i+5, len(line))]
-				if _, err := strconv.ParseUint(digits, 16, 16); err != nil || len(digits) < 4 {
-					return errorAt(text, start+i-1, `\u needs four hexadecimal digits; write a backslash as \\`)
-				}
-			}
-		}
-	}
-	return nil
 }

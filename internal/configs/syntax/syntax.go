@@ -2,16 +2,19 @@
 // properties.
 //
 // It accepts what the frameworks accept: a byte-order mark, several YAML documents, comments in
-// JSON, ${placeholders} and @maven.filters@. Errors give a position and never quote the content.
-// Time and memory are bounded: see [MaxItems] and [MaxDepth].
+// JSON and ${placeholders}. It warns of what Spring cannot read or misreads but other programs accept;
+// test/compat compares it with Spring's and Java's readers. Errors and warnings give a position and
+// never quote the content. Time and memory are bounded: see [MaxItems], [MaxDepth] and [Cost].
 package syntax
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 )
 
@@ -31,6 +34,8 @@ type Error struct {
 	// Line and Column count from 1. Column counts characters.
 	Line, Column int
 	Problem      string
+
+	warning bool // Check returns it as a Warning
 }
 
 // Error returns the format, the position and the problem.
@@ -41,50 +46,118 @@ func (e *Error) Error() string {
 // Position returns Line and Column.
 func (e *Error) Position() (line, column int) { return e.Line, e.Column }
 
-// Check returns an [*Error] if content does not parse as the type typ. If the type is empty,
-// "text" or "unset", the ending of dataID decides, as it does for Spring. Other types pass.
-// It returns [configs.ErrUnchecked] for content beyond [MaxItems].
-func Check(typ, dataID, content string) error {
+// Warning describes a likely mistake in a content that parses.
+type Warning struct {
+	Format       string
+	Line, Column int
+	Problem      string
+}
+
+// Error returns the format, the position and the problem.
+func (w *Warning) Error() string {
+	return fmt.Sprintf("%s at line %d, column %d: %s", w.Format, w.Line, w.Column, w.Problem)
+}
+
+// Unwrap returns [configs.ErrDoubtful].
+func (w *Warning) Unwrap() error { return configs.ErrDoubtful }
+
+// checker is the check of one content.
+type checker struct {
+	format string
+	check  func(string) *Error // nil for a type without a syntax
+	items  int                 // values that the parser keeps in memory, roughly
+}
+
+func checkerFor(typ, dataID, content string) checker {
 	if typ == "" || typ == "text" || typ == "unset" {
 		typ = configs.TypeByEnding(dataID)
 	}
-	var (
-		format string
-		check  func(string) *Error
-		items  int
-	)
 	switch typ {
 	case "yaml":
-		format, check, items = "YAML", checkYAML, Items(content)
+		// The check replaces tabs and Maven filters by longer texts.
+		return checker{"YAML", checkYAML, Items(content) + (strings.Count(content, "\t")+strings.Count(content, "@"))/16}
 	case "json":
-		format, check = "JSON", checkJSON
-	case "toml":
-		format, check, items = "TOML", checkTOML, Items(content)+strings.Count(content, ".") // each part of a dotted key is a table
-	case "xml":
-		format, check, items = "XML", checkXML, strings.Count(content, "=")/10 // the attributes of an element are held in memory
+		return checker{"JSON", checkJSON, 0}
+	case "toml": // each part of a dotted key is a table
+		return checker{"TOML", checkTOML, Items(content) + strings.Count(content, ".")}
+	case "xml": // the attributes of an element, and entities; they are smaller than other items
+		return checker{"XML", checkXML, (strings.Count(content, "=") + strings.Count(content, "<!ENTITY")) / 10}
 	case "properties":
-		format, check = "properties", checkProperties
-	default:
-		return nil
+		return checker{"properties", checkProperties, 0}
 	}
-	if items > MaxItems {
-		return configs.ErrUnchecked
-	}
-	err := check(strings.TrimPrefix(content, "\uFEFF"))
-	if err == nil {
-		return nil
-	}
-	err.Format = format
-	return err
+	return checker{}
 }
 
+// Check returns an [*Error] if content does not parse as the type typ, and otherwise a [*Warning] or
+// nil. If the type is empty, "text" or "unset", the ending of dataID decides, as it does for Spring.
+// Other types pass. It returns [configs.ErrUnchecked] for content beyond [MaxItems].
+func Check(typ, dataID, content string) error {
+	c := checkerFor(typ, dataID, content)
+	if c.check == nil {
+		return nil
+	}
+	if c.items > MaxItems {
+		return configs.ErrUnchecked
+	}
+	switch found := c.check(strings.TrimPrefix(content, "\uFEFF")); {
+	case found == nil:
+		return nil
+	case found.warning:
+		return &Warning{Format: c.format, Line: found.Line, Column: found.Column, Problem: found.Problem}
+	default:
+		found.Format = c.format
+		return found
+	}
+}
+
+// Cost returns the most memory and input that [Check] needs for its arguments.
+func Cost(typ, dataID, content string) budget.Cost {
+	c := checkerFor(typ, dataID, content)
+	if c.check == nil || c.items > MaxItems {
+		return budget.Cost{}
+	}
+	return budget.Cost{Memory: Memory(c.items, len(content)), Input: int64(len(content))}
+}
+
+// Memory returns the most memory that parsing a text of size bytes with a number of [Items] needs.
+func Memory(items, size int) int64 {
+	const copies = 8 // of the text, and buffers that grow to its size
+	return itemBytes*int64(items) + copies*int64(size)
+}
+
+// itemBytes is the most memory of one item: three nodes of YAML, with their places in lists and maps.
+const itemBytes = 800
+
 // Items estimates the number of values in YAML or TOML without parsing it: it counts lines,
-// commas, opening brackets and list markers.
+// commas, opening brackets and list markers. The work for the tag prefixes of YAML counts too.
 func Items(text string) (n int) {
 	for _, mark := range []string{"\n", ",", "[", "{", "- ", "? ", "\u0085", "\u2028", "\u2029"} {
 		n += strings.Count(text, mark)
 	}
-	return n + strings.Count(text, "\r") - strings.Count(text, "\r\n")
+	return n + strings.Count(text, "\r") - strings.Count(text, "\r\n") + tagItems(text)
+}
+
+// tagItems returns the cost of the %TAG directives in a text, in items. The parser copies the prefix
+// of a directive into each tag, and compares each directive and tag with all directives.
+func tagItems(text string) int {
+	const comparisonsPerItem = 100
+	directives := strings.Count(text, "%TAG")
+	longest := 0 // of the lines with a directive
+	for rest := text; directives > 0; {
+		start := strings.Index(rest, "%TAG")
+		if start < 0 {
+			break
+		}
+		line, next := cutLine(rest, start)
+		longest = max(longest, len(line))
+		rest = rest[next:]
+	}
+	perTag := float64(2*longest)/itemBytes + float64(directives)/comparisonsPerItem
+	return int(min(perTag*float64(strings.Count(text, "!")), math.MaxInt32/2))
+}
+
+func warningAt(line, column int, problem string) *Error {
+	return &Error{Line: line, Column: column, Problem: problem, warning: true}
 }
 
 // errorAt returns an error at a byte offset of text.
@@ -94,10 +167,7 @@ func errorAt(text string, offset int, problem string) *Error {
 	return &Error{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1, Problem: problem}
 }
 
-var (
-	mavenFilter = regexp.MustCompile(`@[\w.-]+@`)
-	placeholder = regexp.MustCompile(`\$\{(?:[^{}"\\\n]|\$\{[^{}"\\\n]*\})*\}|@[\w.-]+@`)
-)
+var placeholder = regexp.MustCompile(`\$\{(?:[^{}"\\\n]|\$\{[^{}"\\\n]*\})*\}|@[\w.-]+@`)
 
 // withPlaceholders runs check, and if that fails, runs it again with a number of the same width
 // in place of each placeholder.

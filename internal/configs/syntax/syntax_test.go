@@ -3,6 +3,7 @@ package syntax
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -14,9 +15,24 @@ var cases = []struct {
 	typ, content string
 	want         string // position, and the beginning of the problem; empty if the content is valid
 }{
-	{"yaml", "\uFEFFa: 1\r\n---\r\na: ${b:c}\r\nv: @project.version@\r\n", ""},
+	{"yaml", "\uFEFFa: 1\r\n---\r\na: ${b:c}\r\n", ""},
+	{"yaml", "a: &默认 \"\\uD83D\\uDE00\"\nb: *默认\nsql: |\n  \tselect 1\nc: x\t# y\non: 1\n'on': 2", ""},
+	{"yaml", "url:\n  jdbc:mysql://db\nmail: a@b@c", ""},
+	{"yaml", "db:\n  名:\tsecret", "warning 2:5 Spring cannot read a tab"},
+	{"yaml", "a: !secret", "warning 1:4 ! begins a tag"},
+	{"yaml", "- !SHARDING\n  a: 1", "warning 1:3 Spring cannot read a value with this tag"},
+	{"yaml", "a: @secret@2024", "warning 1:4 Spring cannot read a value that begins with @"},
+	{"yaml", "a: @secret@\na: 2", "2:1 duplicate key"},
+	{"yaml", `a: "secret\'s"`, "warning 1:11 Spring cannot read \\'"},
+	{"yaml", "on: 1\nyes: 2", "warning 2:1 Spring reads this key as the same"},
+	{"yaml", "1: a\n01: b", "warning 2:1 Spring reads this key as the same"},
+	{"yaml", "- pages:\n    404: secret", "warning 2:5 Spring cannot read this key"},
+	{"yaml", "secret:30", "warning 1:1 this is read as one text"},
+	{"yaml", "server:\n  secret：8080", "warning 2:3 this is read as one text"},
+	{"properties", "a=1\n<<<<<<< secret\nb=2", "warning 2:1 this is a conflict marker"},
+	{"properties", "a=\\u00\\\n  41\r# \\u", ""},
 	{"yaml", "# only a comment", ""},
-	{"yaml", "a: &a {x: 🙂}\nb:\n  <<: *a\n  x: !custom 2\n1: a\n'1': b", ""},
+	{"yaml", "a: &a {x: 🙂}\nb:\n  <<: *a\n  x: 2\n1: a\n'1': b", ""},
 	{"yaml", "secret: 1\nb: 2\nsecret: 3", "3:1 duplicate key; it is also in line 1"},
 	{"yaml", "a: 1\n---\na:\n  b: 1\n c: secret", "5:2 did not find expected key"},
 	{"yaml", "a:\n\tb: secret", "2:1 a tab indents"},
@@ -29,9 +45,9 @@ var cases = []struct {
 	{"yaml", "a: 1\nb: s\x01", "2:5 control characters"},
 	{"yaml", "a: &a [*a]", "1:8 an alias refers to a value"},
 	{"json", "\uFEFF{\"a\": ${p:${q:1}}, // why\n \"u\": \"http://x/*\", /* é */ \"v\": @v@}", ""},
-	{"json", "{\n \"名\": secret}", "2:7 unexpected character looking for"},
-	{"json", "[tsecret]", "1:3 unexpected character in a word"},
-	{"json", "[1,\n]", "2:1 unexpected character"},
+	{"json", "{\n \"名\": secret}", "2:7 a value is expected"},
+	{"json", "[tsecret]", "1:3 a value is expected"},
+	{"json", "[1,\n]", "2:1 a comma comes before"},
 	{"json", "{\"secret\": 1", "1:13 the text ends"},
 	{"toml", "a = ${port}\n[t]\nb = \"${x}\"", ""},
 	{"toml", "a = 1\nb = secret", "2:5 unexpected"},
@@ -49,8 +65,11 @@ var cases = []struct {
 func TestCheck(t *testing.T) {
 	for _, c := range cases {
 		got := ""
-		if e, ok := errors.AsType[*Error](Check(c.typ, "name", c.content)); ok {
+		err := Check(c.typ, "name", c.content)
+		if e, ok := errors.AsType[*Error](err); ok {
 			got = fmt.Sprintf("%d:%d %s", e.Line, e.Column, e.Problem)
+		} else if w, ok := errors.AsType[*Warning](err); ok {
+			got = fmt.Sprintf("warning %d:%d %s", w.Line, w.Column, w.Problem)
 		}
 		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" || strings.Contains(got, "secret") {
 			t.Errorf("%s %q: got %q, want %q", c.typ, c.content, got, c.want)
@@ -105,6 +124,47 @@ func TestLargeContentIsReportedAsUnchecked(t *testing.T) {
 	for typ, item := range map[string]string{"yaml": "- :: [\n", "toml": "a.", "xml": strings.Repeat("=", 10)} {
 		if err := Check(typ, "", strings.Repeat(item, MaxItems+1)); !errors.Is(err, configs.ErrUnchecked) {
 			t.Errorf("%s: got %v", typ, err)
+		}
+	}
+}
+
+// TestCostCoversAllocations checks the worst inputs that are known for each parser. All that a check
+// allocates, garbage included, stays within three times its cost, and tag prefixes are not copied.
+func TestCostCoversAllocations(t *testing.T) {
+	const n = 5000
+	repeat := strings.Repeat
+	numbered := func(format string) string {
+		var text strings.Builder
+		for i := range n {
+			fmt.Fprintf(&text, format, i)
+		}
+		return text.String()
+	}
+	for name, c := range map[string][2]string{
+		"tag prefix":      {"yaml", "%TAG ! " + repeat("t", 200_000) + "\n---\n" + repeat("- !a 1\n", 40_000)},
+		"short prefix":    {"yaml", "%TAG ! " + repeat("t", 2000) + "\n---\n" + repeat("- !a 1\n", n)},
+		"many directives": {"yaml", numbered("%%TAG !t%d! x\n") + "---\na: 1"},
+		"keys":            {"yaml", numbered("k%d: 1\n")},
+		"pairs":           {"yaml", "[" + numbered("&a%d a: b,") + "]"},
+		"documents":       {"yaml", repeat("--- a\n", n)},
+		"comments":        {"yaml", repeat("# c\n", n) + "a: 1"},
+		"long scalar":     {"yaml", "a: x" + repeat("x @a@ ", 10*n)},
+		"tabs":            {"yaml", "a: x" + repeat("\t", 50*n) + "x"},
+		"placeholders":    {"json", "[" + repeat("@a@,", 10*n)},
+		"tables":          {"toml", repeat("a.", 2900) + "a = 1"},
+		"values":          {"toml", "a = [" + repeat("1,", n) + "]"},
+		"attributes":      {"xml", "<a" + repeat(` b=""`, 10*n) + "/>"},
+		"namespaces":      {"xml", "<a" + numbered(` xmlns:n%d=""`) + "/>"},
+		"entities":        {"xml", "<!DOCTYPE a [" + numbered("<!ENTITY e%d>") + "]><a/>"},
+		"lines":           {"properties", repeat("\\\n", 10*n)},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_ = Check(c[0], "", c[1])
+		runtime.ReadMemStats(&after)
+		const fixed = 256 << 10
+		if got, cost := int64(after.TotalAlloc-before.TotalAlloc), Cost(c[0], "", c[1]).Memory; got > 3*cost+fixed {
+			t.Errorf("%s: %d bytes were allocated, and the cost is %d", name, got, cost)
 		}
 	}
 }

@@ -2,38 +2,153 @@ package syntax
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// maxExpanded limits the values of a YAML document after its aliases are replaced. The check
-// does not replace them, but applications do.
-const maxExpanded = 5_000_000
+// The parser differs from SnakeYAML, with which Spring reads configurations. Where it is stricter,
+// the text is changed before it is parsed. Where it is more lenient, the check warns.
 
+// atSign stands for the @ that begins a Maven filter, so that the parser reads on.
+const atSign = "\uE000"
+
+var (
+	mavenFilter = regexp.MustCompile(`@[\w.-]+@`)
+	// surrogate matches the beginning of an escaped half of a UTF-16 pair.
+	surrogate = regexp.MustCompile(`(\\u|\\U0000)[dD]([89a-fA-F])`)
+	// wideAnchor matches an anchor or alias whose name has more than ASCII letters, digits, - and _.
+	wideAnchor = regexp.MustCompile(`[&*][\w-]*(?:[$+=~^;()<>|]|[^\x00-\x{A0}\x{2028}\x{2029}])(?:[\w$+=~^;()<>|-]|[^\x00-\x{A0}\x{2028}\x{2029}])*`)
+	// tabbedBlock matches a block scalar up to the tab with which its first line begins.
+	tabbedBlock = regexp.MustCompile(`([|>][+-]?(?: +#[^\r\n]*| *)(?: *\r?\n)+ +)\t`)
+)
+
+// checkYAML returns the first error, or else the first warning.
 func checkYAML(text string) *Error {
-	if strings.Contains(text, "@") { // a plain scalar must not begin with it
-		text = mavenFilter.ReplaceAllStringFunc(text, func(s string) string { return "_" + s[1:] })
+	text = relaxYAML(text)
+	found := parseYAML(text)
+	if found != nil && found.Problem == anchorProblem {
+		text = renameAnchors(text)
+		found = parseYAML(text)
 	}
-	// The parser refuses this directive, and those of applications accept it.
+	if found == nil && strings.Contains(text, "\t") {
+		found = findTab(text)
+	}
+	if found == nil && strings.Contains(text, `\'`) {
+		found = findEscapedQuote(text)
+	}
+	return found
+}
+
+// relaxYAML replaces what the parser refuses and applications accept. Positions stay the same.
+func relaxYAML(text string) string {
 	text = strings.ReplaceAll(text, "%YAML 1.2", "%YAML 1.1")
+	if strings.Contains(text, "@") {
+		text = mavenFilter.ReplaceAllStringFunc(text, func(s string) string { return atSign + s[1:] })
+	}
+	if strings.Contains(text, `\u`) || strings.Contains(text, `\U`) {
+		text = surrogate.ReplaceAllString(text, "${1}E${2}")
+	}
+	if strings.Contains(text, " \t") {
+		text = tabbedBlock.ReplaceAllString(text, "${1}`") // valid only inside the scalar
+	}
+	return text
+}
+
+// anchorProblem is what the parser says about a name of an anchor that it cannot read.
+const anchorProblem = "an anchor or alias has no valid name; quote a text that begins with & or *"
+
+// renameAnchors gives anchors such as &默认 names in ASCII, of the same length if possible.
+func renameAnchors(text string) string {
+	names := map[string]string{}
+	return wideAnchor.ReplaceAllStringFunc(text, func(anchor string) string {
+		name := anchor[1:]
+		if names[name] == "" && len(names) < MaxItems {
+			number := strconv.FormatInt(int64(len(names)), 36)
+			names[name] = strings.Repeat("-", max(1, utf8.RuneCountInString(name)-len(number))) + number
+		}
+		return anchor[:1] + names[name]
+	})
+}
+
+// findTab warns of a tab that separates tokens, which SnakeYAML accepts only after a plain scalar. It
+// parses the text with a character in place of each tab that may be in a scalar or a comment, but
+// cannot begin a token.
+func findTab(text string) *Error {
+	const tabMarker = " ` "
+	marker := strings.NewReplacer("\\\t", "\\q` ", "\t", tabMarker)
+	var marked strings.Builder
+	for line := range strings.Lines(text) {
+		if strings.TrimSpace(line) != "" { // the parser treats blank lines as SnakeYAML does
+			line = marker.Replace(line)
+		}
+		marked.WriteString(line)
+	}
+	found := parseYAML(marked.String())
+	if found == nil || !slices.Contains([]string{reservedProblem, escapeProblem, "did not find expected comment or line break"}, found.Problem) {
+		return nil
+	}
+	column, markedColumn := 0, 0
+	for _, r := range lineOf(text, found.Line) {
+		column++
+		markedColumn++
+		if r == '\t' {
+			markedColumn += len(tabMarker) - 1
+		}
+		if markedColumn >= found.Column {
+			break
+		}
+	}
+	return warningAt(found.Line, max(column, 1), "Spring cannot read a tab in this place; use a space")
+}
+
+// findEscapedQuote warns of \' between double quotes, by parsing the text with an unknown escape there.
+func findEscapedQuote(text string) *Error {
+	found := parseYAML(strings.ReplaceAll(text, `\'`, `\q'`))
+	if found == nil || found.Problem != escapeProblem {
+		return nil
+	}
+	return warningAt(found.Line, found.Column, `Spring cannot read \' between double quotes; leave out the backslash`)
+}
+
+// lineOf returns the line of text with a number from 1, or "".
+func lineOf(text string, number int) string {
+	for line := range strings.Lines(text) {
+		number--
+		if number == 0 {
+			return line
+		}
+	}
+	return ""
+}
+
+// parseYAML returns the first error of all documents, or else the first warning.
+func parseYAML(text string) *Error {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	walk := yamlWalk{sizes: map[*yaml.Node]int{}}
 	for {
 		var document yaml.Node
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
-			return nil
+			return walk.warning
 		} else if err != nil {
 			return yamlError(text, decoder, err)
 		}
-		if _, err := walk.size(&document, 0); err != nil {
+		if _, err := walk.size(&document, 0, false); err != nil {
 			return err
 		}
 	}
 }
+
+const (
+	reservedProblem = "a value begins with a reserved character; put it in quotes"
+	escapeProblem   = `unknown escape between double quotes; write a backslash as \\, or use single quotes`
+)
 
 // yamlError converts an error of the parser. The library's messages have no column, and often the
 // line of the enclosing block, so the position is read from the parser's state. If a later
@@ -63,11 +178,15 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 		part, mark, problem = "event", "start_mark", "an alias refers to an unknown anchor; quote a text that begins with *"
 	case strings.Contains(problem, "control characters"), strings.Contains(problem, "UTF-"), strings.Contains(problem, "Unicode character") && !strings.Contains(problem, "escape"):
 		return errorAt(text, field("parser", "parser", "problem_offset"), problem)
+	case problem == "did not find expected alphabetic or numeric character":
+		problem = anchorProblem
+	case problem == "found unknown escape character":
+		problem = escapeProblem
 	case problem == "could not find expected ':'", problem == "found unexpected end of stream":
 		mark = "context_mark" // where the key or the quotation began
 	}
 	if problem == "found character that cannot start any token" {
-		problem = "a value begins with a reserved character; put it in quotes"
+		problem = reservedProblem
 		if runeAt(text, field("parser", part, mark, "index")) == '\t' {
 			problem = "a tab indents the line; use spaces"
 		}
@@ -83,46 +202,4 @@ func runeAt(text string, index int) rune {
 		}
 	}
 	return 0
-}
-
-// yamlWalk finds what the parser accepts and applications refuse.
-type yamlWalk struct {
-	sizes map[*yaml.Node]int // of the finished nodes with an anchor
-}
-
-// size returns the number of values in n, with aliases replaced.
-func (w yamlWalk) size(n *yaml.Node, depth int) (int, *Error) {
-	fail := func(at *yaml.Node, format string, args ...any) (int, *Error) {
-		return 0, &Error{Line: at.Line, Column: at.Column, Problem: fmt.Sprintf(format, args...)}
-	}
-	switch {
-	case depth > MaxDepth:
-		return fail(n, "values are nested more than %d deep", MaxDepth)
-	case n.Kind == yaml.AliasNode && w.sizes[n.Alias] == 0:
-		return fail(n, "an alias refers to a value that contains it")
-	case n.Kind == yaml.AliasNode:
-		return w.sizes[n.Alias], nil
-	}
-	type key struct{ tag, text string }
-	total, lines := 1, map[key]int{}
-	for i, child := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 && child.Kind == yaml.ScalarNode && child.Tag != "!!merge" {
-			k := key{child.Tag, child.Value}
-			if first := lines[k]; first != 0 {
-				return fail(child, "duplicate key; it is also in line %d", first)
-			}
-			lines[k] = child.Line
-		}
-		size, err := w.size(child, depth+1)
-		if err != nil {
-			return 0, err
-		}
-		if total += size; total > maxExpanded {
-			return fail(child, "aliases expand to more than %d values", maxExpanded)
-		}
-	}
-	if n.Anchor != "" {
-		w.sizes[n] = total
-	}
-	return total, nil
 }

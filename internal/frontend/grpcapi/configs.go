@@ -93,10 +93,9 @@ func (x *call) configQuery() error {
 	}
 	if found.Version == nil {
 		x.configMissing(q.Tag)
-	} else {
-		x.configFound(found)
+		return nil
 	}
-	return nil
+	return x.refuseConfig(&q.ConfigKey, x.configFound(found))
 }
 
 // queryForbidden answers a query without the permission.
@@ -121,8 +120,14 @@ func (x *call) noteRefusal(key catalog.Key) {
 }
 
 // configFound answers a query with a version. The content is encoded once for all readers.
-func (x *call) configFound(found configs.Answer) {
+func (x *call) configFound(found configs.Answer) error {
 	v := found.Version
+	content, err := configs.EncodedContent(x.ctx, v, "grpc", func(content string) []byte {
+		return grpcv2.AppendConfigContent(make([]byte, 0, len(content)+len(content)/16+32), content)
+	})
+	if err != nil {
+		return err
+	}
 	var sum [2 * md5.Size]byte
 	head := grpcv2.ConfigHead{
 		MD5: text(v.MD5.Append(sum[:0])), ContentType: found.Type, ModifiedMillis: v.At,
@@ -136,9 +141,8 @@ func (x *call) configFound(found configs.Answer) {
 	}
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendConfigHead(x.answer.Buf, &head)
-	x.answer.Tail = v.Encoded("grpc", func() []byte {
-		return grpcv2.AppendConfigContent(make([]byte, 0, len(v.Content)+len(v.Content)/16+32), v.Content)
-	})
+	x.answer.Tail = content
+	return nil
 }
 
 // configMissing answers a query with "not found". SDKs then delete their local copy.

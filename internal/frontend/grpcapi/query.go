@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -76,6 +77,10 @@ func (x *call) list() error {
 	var keys []registry.ServiceKey
 	var total int
 	if group := q.Group.Value; group != "" {
+		const nameBytes = 512 // the key of a service, and its name in a growing answer
+		if err := budget.Reserve(x.ctx, nameBytes*min(int64(q.PageSize), x.client.api.core.Counts().Services)); err != nil {
+			return err
+		}
 		offset := (int64(q.PageNo) - 1) * int64(q.PageSize)
 		keys, total = x.client.api.core.Services(registry.NamespaceID(q.Namespace), group,
 			int(min(max(offset, 0), math.MaxInt32)), int(max(q.PageSize, 0)))

@@ -240,7 +240,9 @@ func (c *conn) answer(st *stream) {
 		return
 	}
 	m := st.newMessage()
-	c.session.Answer(c.server.work, p, &m.Message)
+	st.call = c.server.budget.NewRequest(c.server.work, c)
+	c.session.Answer(&st.call, p, &m.Message)
+	st.call.End()
 	m.encode()
 	st.release()
 	c.mu.Lock()
@@ -306,7 +308,8 @@ func (s *Server) callContext(deadline time.Time) (context.Context, context.Cance
 	return context.WithDeadline(s.work, deadline)
 }
 
-// BeginLargeWork implements [budget.Sender]. The context of a call ends with its stream anyway.
+// BeginLargeWork implements [budget.Sender]. The context of a call in a goroutine ends with its
+// stream. Other calls reserve little, and only their own connection waits with them.
 func (c *conn) BeginLargeWork() (client string) { return c.peer.Addr().String() }
 
 // answerNow answers a call in its goroutine.

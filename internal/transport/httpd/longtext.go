@@ -38,6 +38,14 @@ func (x *Exchange) LongText(text string) string {
 	return fmt.Sprintf("%s%0*d", x.texts.marker, placeDigits, len(x.texts.list)-1)
 }
 
+// TextSize returns the length in an encoded answer of what [Exchange.LongText] returns for a text.
+func TextSize(text string) int64 {
+	if len(text) >= LongTextBytes {
+		return 0
+	}
+	return budget.JSONSize(text)
+}
+
 // WriteJSON writes a part of a streamed answer, with the texts of [Exchange.LongText] in place of
 // their placeholders.
 func (x *Exchange) WriteJSON(w io.Writer, encoded []byte) error {
@@ -74,7 +82,7 @@ func (x *Exchange) streamJSON(body []byte) {
 // answer is a refusal, or is cut if it has begun.
 func (x *Exchange) StreamLarge(contentType string, write func(w io.Writer) error) {
 	err := x.Stream(contentType, func(w io.Writer) error {
-		return budget.Compute(x.Context(), budget.Long, func() error { return write(w) })
+		return x.conn.request.ComputeBetweenSends(func() error { return write(w) })
 	})
 	if err != nil && !x.answer.begun {
 		x.overloaded(err)

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -23,7 +21,7 @@ import (
 
 const (
 	base = "/rollcall/v1"
-	// maxBody limits the JSON of an apply and an archive, and all bodies that are handled at once.
+	// maxBody limits the JSON of an apply.
 	maxBody = configs.MaxWriteSize
 	// maxContents limits the contents or differences in one answer.
 	maxContents = 16 << 20
@@ -34,17 +32,12 @@ type API struct {
 	store *configs.Store
 	log   *slog.Logger
 
-	bodies    *semaphore.Weighted // bytes of the request bodies in memory
-	scanning  *semaphore.Weighted // searches in contents and comparisons, which use a processor
-	following streams.Quota       // readers of the event stream
+	following streams.Quota // readers of the event stream
 }
 
 // New returns the API.
 func New(store *configs.Store, logger *slog.Logger) *API {
-	return &API{
-		store: store, log: logger.With("component", "ops"),
-		bodies: semaphore.NewWeighted(2 * maxBody), scanning: semaphore.NewWeighted(2),
-	}
+	return &API{store: store, log: logger.With("component", "ops")}
 }
 
 // handler returns the answer, or nil if it has answered itself.
@@ -59,25 +52,25 @@ func (a *API) Routes() []httpd.Route {
 	many := func(method, path string, action auth.Action, h handler) httpd.Route {
 		return httpd.Route{Methods: []string{method}, Path: base + path, Resource: httpd.LoggedIn, Action: action, Handler: a.serve(h)}
 	}
-	withBody := func(r httpd.Route) httpd.Route {
-		r.MaxBodyBytes = 1 << 40 // [API.withBody] has the limits, and names them
+	streamed := func(r httpd.Route) httpd.Route {
+		r.MaxBodyBytes = 1 << 40 // [withBody] has the limits, and names them
 		return r
 	}
 	return []httpd.Route{
 		one("GET", "/config", auth.Read, a.get),
-		withBody(one("PUT", "/config", auth.Write, a.publish)),
+		streamed(one("PUT", "/config", auth.Write, a.publish)),
 		one("DELETE", "/config", auth.Write, a.delete),
 		one("GET", "/config/versions", auth.Read, a.versions),
 		one("GET", "/config/diff", auth.Read, a.diff),
 		one("POST", "/config/rollback", auth.Write, a.rollback),
-		withBody(one("PUT", "/config/gray", auth.Write, a.publishGray)),
+		streamed(one("PUT", "/config/gray", auth.Write, a.publishGray)),
 		one("DELETE", "/config/gray", auth.Write, a.abort),
 		one("POST", "/config/promote", auth.Write, a.promote),
 		one("GET", "/config/status", auth.Read, a.status),
 
 		many("GET", "/configs", auth.Read, a.list),
-		withBody(many("POST", "/configs/apply", auth.Write, a.apply)),
-		withBody(many("POST", "/configs/import", auth.Write, a.importArchive)),
+		streamed(many("POST", "/configs/apply", auth.Write, a.apply)),
+		streamed(many("POST", "/configs/import", auth.Write, a.importArchive)),
 		many("GET", "/configs/export", auth.Read, a.export),
 		many("GET", "/configs/listeners", auth.Read, a.listeners),
 		many("GET", "/configs/health", auth.Read, a.health),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -26,7 +27,16 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 			return nil, refuse(400, "%.64s belongs in the JSON body of this call", name)
 		}
 	}
-	return a.withBody(x, "the request", maxBody, func(body string) (any, error) {
+	return withBody(x, "the request", maxBody, func(body string) (any, error) {
+		elements := arrayElements(body)
+		if elements > configs.MaxChanges {
+			return nil, refuse(400, "there are %d changes, and the limit for one request is %d; split them", elements, configs.MaxChanges)
+		}
+		// The decoded request stays while it is stored. The decoder's buffer is free by then.
+		size := int64(len(body))
+		if err := budget.Reserve(x.Context(), size+configs.WriteMemory(elements, size)); err != nil {
+			return nil, err
+		}
 		request, changes, err := decodeApply(body, namespace)
 		if err != nil {
 			return nil, err
@@ -66,9 +76,6 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 	body = strings.TrimPrefix(body, "\ufeff")
 	if !utf8.ValidString(body) {
 		return nil, nil, refuse(400, "the request is not valid UTF-8")
-	}
-	if n := arrayElements(body); n > configs.MaxChanges {
-		return nil, nil, refuse(400, "there are %d changes, and the limit for one request is %d; split them", n, configs.MaxChanges)
 	}
 	var request opsv1.ConfigApply
 	decoder := json.NewDecoder(strings.NewReader(body))

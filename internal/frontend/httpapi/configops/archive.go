@@ -3,9 +3,11 @@ package configops
 import (
 	"io"
 	"strings"
+	"unsafe"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -22,15 +24,14 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 	if p.err != nil || !requireSomeAccess(x, namespace, options.DryRun) {
 		return nil, p.err
 	}
-	return a.withBody(x, "the archive", archive.MaxSize, func(body string) (any, error) {
-		// A small archive can unpack to the size of the largest body.
-		if !a.bodies.TryAcquire(maxBody) {
-			return nil, errBusy()
-		}
-		defer a.bodies.Release(maxBody)
-		unpacked, err := archive.Read([]byte(body), archive.Limits{Content: a.store.Config().MaxContent})
-		if err != nil {
+	return withBody(x, "the archive", archive.MaxSize, func(body string) (any, error) {
+		data := unsafe.Slice(unsafe.StringData(body), len(body)) //nolint:gosec // it is only read, and a copy would not be in the budget
+		unpacked, err := archive.ReadContext(x.Context(), data, archive.Limits{Content: a.store.Config().MaxContent})
+		if archive.IsInvalid(err) {
 			return nil, refuse(400, "%v", err)
+		}
+		if err != nil {
+			return nil, err
 		}
 		changes := make([]catalog.Change, len(unpacked.Configs))
 		for i, c := range unpacked.Configs {
@@ -50,18 +51,21 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 // export answers GET /configs/export.
 func (a *API) export(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	q, text := p.query(x.Caller().Rights())
+	q, _ := p.query(x.Caller().Rights())
 	if q.GrayOnly, q.Deleted = false, false; q.AllNamespaces {
 		p.fail("namespace: an archive holds one namespace")
 	}
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {
 		return nil, p.err
 	}
-	found, err := a.search(x, q, text)
+	found, err := a.store.Search(x.Context(), q)
 	if err != nil {
 		return nil, err
 	} else if found.Stale { // unlike a list, an archive cannot say so
 		return nil, configs.ErrOutdated()
+	}
+	if err := budget.Reserve(x.Context(), archive.WriteMemory(found.Configs)); err != nil {
+		return nil, err
 	}
 	list := make([]archive.Config, len(found.Configs))
 	for i, c := range found.Configs {
@@ -72,7 +76,6 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	}
 	now := x.Received()
 	x.SetHeader("Content-Disposition", "attachment; filename=configs-"+now.UTC().Format("20060102-150405")+".zip")
-	// An error means that the reader has gone.
-	_ = x.Stream("application/zip", func(w io.Writer) error { return archive.Write(w, archive.Current, list, now) })
+	x.StreamLarge("application/zip", func(w io.Writer) error { return archive.Write(w, archive.Current, list, now) })
 	return nil, nil
 }

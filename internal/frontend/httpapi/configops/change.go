@@ -42,13 +42,14 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 	if err != nil {
 		return answer, a.explain(x, err)
 	}
-	room := maxContents
+	var diffs int64 // their length in the answer
 	for i := range outcomes {
 		done := &outcomes[i]
 		outcome := wireOutcome(done)
 		if o.Diff && done.Before.Sum() != done.Version.Sum() && caller.MayRead(done.Key) {
-			a.addDiff(x, &outcome, done, room)
-			room -= len(outcome.Diff)
+			a.addDiff(x, &outcome, done, diffs)
+			diffs += int64(len(outcome.Diff))
+			outcome.Diff = x.LongText(outcome.Diff)
 		}
 		answer.Outcomes = append(answer.Outcomes, outcome)
 		answer.Counts[outcome.Change]++
@@ -56,9 +57,10 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 	return answer, nil
 }
 
-// addDiff gives an outcome the difference that it made, if the answer has room left.
-func (a *API) addDiff(x *httpd.Exchange, outcome *opsv1.ConfigOutcome, done *catalog.Outcome, room int) {
-	if room <= 0 {
+// addDiff gives an outcome the difference that it made, if the answer has room beside the used bytes of
+// other differences.
+func (a *API) addDiff(x *httpd.Exchange, outcome *opsv1.ConfigOutcome, done *catalog.Outcome, used int64) {
+	if used >= maxContents {
 		outcome.DiffOmitted = true
 		return
 	}
@@ -66,7 +68,7 @@ func (a *API) addDiff(x *httpd.Exchange, outcome *opsv1.ConfigOutcome, done *cat
 	if before == nil && outcome.Gray != "" {
 		before = a.store.Peek(done.Key).Live("")
 	}
-	diff, err := a.unified(x, done.Key, before, done.Version)
+	diff, err := unified(x, done.Key, before, done.Version, used)
 	outcome.Diff = diff
 	outcome.DiffOmitted = err != nil
 }
@@ -116,7 +118,7 @@ func (a *API) writeOne(x *httpd.Exchange, p *params, change catalog.Change) (ops
 
 // withContent calls use with a publish of the body and the attributes in the parameters.
 func (a *API) withContent(x *httpd.Exchange, use func(*params, catalog.Change) (any, error)) (any, error) {
-	return a.withBody(x, "the content", a.store.Config().MaxContent, func(content string) (any, error) {
+	return withBody(x, "the content", a.store.Config().MaxContent, func(content string) (any, error) {
 		p := paramsOf(x)
 		return use(p, catalog.Change{Content: content, DataKey: p.text("dataKey"), Patch: catalog.Patch{
 			Type: p.sent("type"), App: p.sent("app"), Description: p.sent("description"), Tags: p.sent("tags"),

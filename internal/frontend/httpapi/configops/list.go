@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -17,26 +18,19 @@ import (
 // query reads the filters of a list. They select only what the caller may read.
 func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 	name, text := newFinder(p.text("search")), newFinder(p.text("text"))
+	if len(p.text("text")) > configs.MaxSearchText {
+		p.fail("text: it has more than %d bytes; search for a part of it", configs.MaxSearchText)
+	}
 	grayOnly := p.boolean("gray")
 	return configs.Query{
 		Namespace: p.scope(), AllNamespaces: p.scope() == "", Group: p.text("group"), DataID: p.text("dataId"), Wildcards: true,
 		App: p.text("app"), Source: p.text("source"), Tags: p.list("tag"), Types: p.list("type"), GrayOnly: true, Deleted: p.boolean("deleted"),
+		FilterReadsContents: text != nil,
 		Filter: func(c *catalog.Config) bool {
 			return (!grayOnly || len(c.Gray) > 0) && (name.in(c.Key.DataID) || name.in(c.Key.Group)) &&
 				rights.Allow(auth.Read, resource(c.Key)) && text.inConfig(c)
 		},
 	}, text
-}
-
-// search limits the number of searches in contents that run at once.
-func (a *API) search(x *httpd.Exchange, q configs.Query, text *finder) (configs.Found, error) {
-	if text != nil {
-		if err := a.scanning.Acquire(x.Context(), 1); err != nil {
-			return configs.Found{}, err
-		}
-		defer a.scanning.Release(1)
-	}
-	return a.store.Search(x.Context(), q)
 }
 
 // list answers GET /configs.
@@ -50,7 +44,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	found, err := a.search(x, q, text)
+	found, err := a.store.Search(x.Context(), q)
 	if err != nil {
 		return nil, err
 	}
@@ -65,24 +59,53 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	}
 	rest = rest[min(offset, len(rest)):]
 
+	listed, size, cost := cutPage(rest, limit, content, text)
 	answer := opsv1.Configs{Configs: []opsv1.Config{}, Total: len(found.Configs), Stale: found.Stale}
-	for i, size := 0, 0; i < len(rest); i++ {
-		if i == limit || size >= maxContents {
-			if order == "name" {
-				answer.Next = rest[i-1].Key.String()
-			}
-			break
+	if len(listed) < len(rest) && order == "name" {
+		answer.Next = listed[len(listed)-1].Key.String()
+	}
+	if err := reserveAnswer(x, size); err != nil {
+		return nil, err
+	}
+	err = budget.Compute(x.Context(), cost, func() error {
+		for _, c := range listed {
+			row := withLongTexts(x, wireConfig(c, c.Latest(), rights, content))
+			row.Matches = text.matches(c)
+			answer.Configs = append(answer.Configs, row)
 		}
-		row := wireConfig(rest[i], rest[i].Latest(), rights, content)
-		row.Matches = text.matches(rest[i])
-		answer.Configs = append(answer.Configs, row)
-		size += len(row.Content) + len(row.Schema)
-		for _, gray := range row.Releases {
-			size += len(gray.Content)
+		return nil
+	})
+	return answer, err
+}
+
+// cutPage returns the first configurations of a list that fit in one answer, about the length of
+// that answer without its long contents, and the cost of finding the lines that have the text.
+func cutPage(list []*catalog.Config, limit int, contents bool, text *finder) (listed []*catalog.Config, size int64, cost budget.Cost) {
+	var texts int64 // the length of contents and long attributes
+	for i, c := range list {
+		if i == limit || texts >= maxContents || size >= 4*maxContents {
+			return list[:i], size, cost
+		}
+		size += configSize(c, c.Latest(), contents)
+		for _, v := range append([]*catalog.Version{c.Latest()}, c.Gray...) {
+			texts += int64(len(v.Attributes().Schema))
+			if contents {
+				texts += int64(len(v.Content))
+			}
+			if text != nil {
+				size += maxMatches * int64(2*matchContext+len(text.text))
+				cost.Input += int64(len(v.Content))
+			}
 		}
 	}
-	return answer, nil
+	return list, size, cost
 }
+
+// A list shows up to maxMatches lines of a version, with matchContext bytes on both sides of the text.
+const (
+	maxMatches   = 3
+	matchContext = 80
+)
 
 // finder looks for a text without regard to the case of ASCII letters. A nil finder finds
 // everything.
@@ -142,7 +165,6 @@ func (f *finder) matches(c *catalog.Config) (found []opsv1.ConfigMatch) {
 
 // lines returns the first lines of v that contain the text.
 func (f *finder) lines(v *catalog.Version) (found []opsv1.ConfigMatch) {
-	const most, around = 3, 80
 	number := 0
 	for line := range strings.Lines(v.Content) {
 		number++
@@ -150,9 +172,9 @@ func (f *finder) lines(v *catalog.Version) (found []opsv1.ConfigMatch) {
 			continue
 		}
 		at := bytes.Index(f.buf, f.text)
-		part := line[max(0, at-around):min(len(line), at+len(f.text)+around)]
+		part := line[max(0, at-matchContext):min(len(line), at+len(f.text)+matchContext)]
 		found = append(found, opsv1.ConfigMatch{Line: number, Text: strings.TrimSpace(strings.ToValidUTF8(part, "")), Gray: v.GrayName()})
-		if len(found) == most {
+		if len(found) == maxMatches {
 			break
 		}
 	}

@@ -2,12 +2,9 @@ package configops
 
 import (
 	"cmp"
-	"io"
 	"math"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -119,35 +116,4 @@ func (p *params) offset() int { return int(p.number("offset", math.MaxInt32)) }
 func page[T any](all []T, offset, limit int) []T {
 	all = all[min(offset, len(all)):]
 	return all[:min(limit, len(all))]
-}
-
-func errBusy() error { return refuse(503, "the server is handling too many large requests; try again") }
-
-// withBody reads a body of up to limit bytes and calls use. what names the body in errors.
-func (a *API) withBody(x *httpd.Exchange, what string, limit int64, use func(body string) (any, error)) (any, error) {
-	if size, err := strconv.ParseInt(x.Header("Content-Length"), 10, 64); err == nil && size > limit {
-		return nil, refuse(413, "%s has %d bytes, and the limit is %d", what, size, limit)
-	}
-	body := meteredBody{budget: a.bodies}
-	defer func() { a.bodies.Release(int64(body.text.Len())) }()
-	if n, err := io.Copy(&body, io.LimitReader(x.BodyReader(), limit+1)); err != nil {
-		return nil, err
-	} else if n > limit {
-		return nil, refuse(413, "%s has more than the limit of %d bytes", what, limit)
-	}
-	return use(body.text.String())
-}
-
-// meteredBody takes bytes from a budget as they arrive, so that a slow sender holds only what it
-// has sent.
-type meteredBody struct {
-	budget *semaphore.Weighted
-	text   strings.Builder
-}
-
-func (b *meteredBody) Write(p []byte) (int, error) {
-	if !b.budget.TryAcquire(int64(len(p))) {
-		return 0, errBusy()
-	}
-	return b.text.Write(p)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -73,10 +74,13 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 		return nil, refuse(404, "%s was deleted with version %d; a rollback brings it back", c.Key, v.Number)
 	}
 	if !raw {
-		return wireConfig(c, v, x.Caller().Rights(), true), nil
+		if err := reserveAnswer(x, configSize(c, v, true)); err != nil {
+			return nil, err
+		}
+		return withLongTexts(x, wireConfig(c, v, x.Caller().Rights(), true)), nil
 	}
 	x.SetHeader("X-Content-Type-Options", "nosniff")
-	x.Answer(200, "text/plain; charset=utf-8", v.Encoded("content", func() []byte { return []byte(v.Content) }))
+	x.AnswerString(200, "text/plain; charset=utf-8", v.Content)
 	return nil, nil
 }
 
@@ -91,7 +95,11 @@ func (a *API) versions(x *httpd.Exchange) (any, error) {
 	newestFirst := slices.Clone(c.Versions)
 	slices.Reverse(newestFirst)
 	answer := opsv1.ConfigVersions{ConfigKey: opsv1.ConfigKey(c.Key), Versions: []opsv1.ConfigVersion{}, Total: len(c.Versions)}
-	for _, v := range page(newestFirst, offset, limit) {
+	listed := page(newestFirst, offset, limit)
+	if err := reserveAnswer(x, versionsSize(c.Key, false, listed...)); err != nil {
+		return nil, err
+	}
+	for _, v := range listed {
 		answer.Versions = append(answer.Versions, wireVersion(c, v, false))
 	}
 	return answer, nil
@@ -121,7 +129,8 @@ func (a *API) diff(x *httpd.Exchange) (any, error) {
 	if from != nil {
 		answer.From = new(wireVersion(c, from, false))
 	}
-	answer.Diff, err = a.unified(x, c.Key, from, to)
+	diff, err := unified(x, c.Key, from, to, 0)
+	answer.Diff = x.LongText(diff)
 	return answer, err
 }
 
@@ -138,11 +147,17 @@ func replacedBy(c *catalog.Config, v *catalog.Version) *catalog.Version {
 	return nil
 }
 
-// maxDiffLines bounds the memory of a comparison, which needs about 100 bytes for each line.
-const maxDiffLines = 1_000_000
+const (
+	// maxDiffLines limits the lines of two versions that are compared.
+	maxDiffLines = 1_000_000
+	// A comparison needs diffLineBytes for each line, and diffCopies of both contents.
+	diffLineBytes = 150
+	diffCopies    = 4
+)
 
-// unified returns the difference between two versions, which may be nil.
-func (a *API) unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Version) (string, error) {
+// unified returns the difference between two versions, which may be nil. used is the length of the
+// differences that the answer has already.
+func unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Version, used int64) (diff string, err error) {
 	side := func(v *catalog.Version) (label, content string) {
 		if v == nil || v.Op == catalog.Deleted {
 			return "/dev/null", ""
@@ -154,12 +169,18 @@ func (a *API) unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Vers
 	if before == after {
 		return "", nil
 	}
-	if lines := strings.Count(before, "\n") + strings.Count(after, "\n"); lines > maxDiffLines {
+	lines := int64(strings.Count(before, "\n") + strings.Count(after, "\n"))
+	if lines > maxDiffLines {
 		return "", refuse(413, "the two versions have %d lines, and the server compares at most %d", lines, maxDiffLines)
 	}
-	if err := a.scanning.Acquire(x.Context(), 1); err != nil {
+	size := int64(len(before) + len(after))
+	if err := reserveAnswer(x, used+size+lines); err != nil {
 		return "", err
 	}
-	defer a.scanning.Release(1)
-	return udiff.ToUnified(fromLabel, toLabel, before, udiff.Lines(before, after), udiff.DefaultContextLines)
+	cost := budget.Cost{Memory: diffLineBytes*lines + diffCopies*size, Input: size}
+	err = budget.Compute(x.Context(), cost, func() (err error) {
+		diff, err = udiff.ToUnified(fromLabel, toLabel, before, udiff.Lines(before, after), udiff.DefaultContextLines)
+		return err
+	})
+	return diff, err
 }

@@ -18,6 +18,9 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
+	if err := a.store.ReserveReport(x.Context(), q); err != nil {
+		return nil, err
+	}
 	answer := wireReport(a.store.Report(x.Context(), q))
 	if c := a.store.Peek(q.Key); c != nil {
 		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), false))
@@ -33,6 +36,9 @@ func (a *API) listeners(x *httpd.Exchange) (any, error) {
 	if p.err != nil || !x.Require(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: p.scope()}) {
 		return nil, p.err
 	}
+	if err := a.store.ReserveReport(x.Context(), q); err != nil {
+		return nil, err
+	}
 	return wireReport(a.store.Report(x.Context(), q)), nil
 }
 
@@ -44,7 +50,7 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	r := a.store.Report(x.Context(), configs.HolderQuery{Looping: true, Refusals: true, Limit: defaultPage})
 	status, stats, cfg := wireReport(r), a.store.Stats(), a.store.Config()
 	answer := opsv1.ConfigHealth{
-		Configs: stats.Configs, MaxConfigs: cfg.MaxCount, Bytes: stats.Bytes, MaxBytes: cfg.MaxTotal, OldBytes: stats.OldBytes, MaxOldBytes: cfg.HistorySize,
+		Configs: stats.Configs, MaxConfigs: cfg.MaxCount, Bytes: stats.Total(), MaxBytes: cfg.MaxTotal, OldBytes: stats.OldBytes + stats.OldTextBytes, MaxOldBytes: cfg.HistorySize,
 		Looping: status.Listeners, LoopingTotal: status.Total, Unanswered: status.Unanswered,
 	}
 	if lost := stats.LostRollbacks; lost.Count > 0 {

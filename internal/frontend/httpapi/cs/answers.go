@@ -62,8 +62,7 @@ func (c call) answerRest(message string, data any) error {
 	return c.send(envelope{200, orNull(message), data})
 }
 
-// sendPage answers with the page of items that the request asks for. Pages can hold many large
-// contents, so they are sent while they are encoded.
+// sendPage answers with the page of items that the request asks for.
 func sendPage[T any](c call, items []T, maxSize int, show func(T) any) error {
 	number, err := c.positive("pageNo", 1)
 	if err != nil {
@@ -76,27 +75,34 @@ func sendPage[T any](c call, items []T, maxSize int, show func(T) any) error {
 	size = min(size, maxSize)
 	total := len(items)
 	items = items[min((number-1)*size, total):min(number*size, total)]
-	begin, end := "", "]}"
+	begin, end := "", "}"
 	if c.version > 1 {
-		begin, end = string(result.Begin(nil)), "]}}"
+		begin, end = string(result.Begin(nil)), "}}"
 	}
-	_ = c.x.Stream(typeJSON, func(w io.Writer) error { // fails only if the connection does
-		_, err := fmt.Fprintf(w, `%s{"totalCount":%d,"pageNumber":%d,"pagesAvailable":%d,"pageItems":[`, begin, total, number, (total+size-1)/size)
+	begin += fmt.Sprintf(`{"totalCount":%d,"pageNumber":%d,"pagesAvailable":%d,"pageItems":`, total, number, (total+size-1)/size)
+	sendList(c, begin, end, items, show)
+	return nil
+}
+
+// sendList answers with an array of items between the texts begin and end. It sends each item when
+// it is encoded.
+func sendList[T any](c call, begin, end string, items []T, show func(T) any) {
+	c.x.StreamLarge(typeJSON, func(w io.Writer) error {
+		_, err := io.WriteString(w, begin+"[")
 		for i := 0; i < len(items) && err == nil; i++ {
 			if i > 0 {
 				_, _ = io.WriteString(w, ",")
 			}
 			var item []byte
 			if item, err = json.Marshal(show(items[i])); err == nil {
-				_, err = w.Write(item)
+				err = c.x.WriteJSON(w, item)
 			}
 		}
 		if err == nil {
-			_, err = io.WriteString(w, end)
+			_, err = io.WriteString(w, "]"+end)
 		}
 		return err
 	})
-	return nil
 }
 
 func (c call) positive(name string, def int) (int, error) {

@@ -37,13 +37,11 @@ type Deps struct {
 type API struct {
 	Deps
 	answers result.Answers
-	// importing lets one archive at a time be unpacked, which bounds the memory of imports.
-	importing chan struct{}
 }
 
 // New returns an API.
 func New(deps Deps) *API {
-	return &API{Deps: deps, answers: result.NewAnswers(deps.Log), importing: make(chan struct{}, 1)}
+	return &API{Deps: deps, answers: result.NewAnswers(deps.Log)}
 }
 
 // dialect is what differs between the versions of the API.

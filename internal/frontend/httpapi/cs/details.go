@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 )
 
 // absent answers that a version does not exist. Only the admin routes call that an error.
@@ -28,12 +29,12 @@ func (c call) details() error {
 	}
 	a := newAttributes(config)
 	if c.version == 3 {
-		return c.answer(detail{newBasic(config, v), v.Content, a.Desc, v.DataKey, a.User, &a.Address, a.Tags})
+		return c.answer(detail{newBasic(config, v), c.x.LongText(v.Content), a.Desc, v.DataKey, a.User, &a.Address, a.Tags})
 	}
 	return c.answer(struct {
 		item
 		attributes
-	}{newItem(config, v), a})
+	}{c.newItem(config, v), a})
 }
 
 // attributes answers with the details of v1 without the content.
@@ -62,14 +63,14 @@ func (c call) beta() error {
 	case v == nil:
 		return c.absent("Config is not in beta.")
 	case c.version == 1:
-		shown := newItem(config, v)
+		shown := c.newItem(config, v)
 		shown.Type = nil
 		return c.answerRest("query beta ok", struct {
 			item
 			Addresses string `json:"betaIps"`
 		}{shown, v.Gray.Addresses})
 	}
-	shown := detail{basic: newBasic(config, v), Content: v.Content, DataKey: v.DataKey}
+	shown := detail{basic: newBasic(config, v), Content: c.x.LongText(v.Content), DataKey: v.DataKey}
 	if shown.Type = nil; c.console && config.Current != nil { // its editor needs the type
 		shown.Type = orNull(config.Current.Attributes().Type)
 	}
@@ -112,7 +113,7 @@ func (c call) search() error {
 		if c.version == 3 {
 			return newBasic(config, config.Current)
 		}
-		return newItem(config, config.Current)
+		return c.newItem(config, config.Current)
 	})
 }
 
@@ -129,20 +130,22 @@ func (c call) keys() error {
 	if err != nil {
 		return err
 	}
-	list := make([]any, len(found.Configs))
-	for i, config := range found.Configs {
+	begin, end := "", ""
+	if c.version > 1 {
+		begin, end = string(result.Begin(nil)), "}"
+	}
+	sendList(c, begin, end, found.Configs, func(config *catalog.Config) any {
 		if c.version == 3 {
 			shown := newBasic(config, config.Current)
 			shown.MD5 = nil
-			list[i] = shown
-			continue
+			return shown
 		}
-		shown := newItem(config, config.Current)
+		shown := c.newItem(config, config.Current)
 		shown.Content, shown.MD5, shown.DataKey = nil, nil, nil
-		list[i] = struct {
+		return struct {
 			item
 			Modified int64 `json:"lastModified"`
 		}{shown, config.Current.At}
-	}
-	return c.answer(list)
+	})
+	return nil
 }

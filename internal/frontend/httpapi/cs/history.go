@@ -111,7 +111,7 @@ func (c call) showRow(r row, whole bool) any {
 	state := stateFields{GrayName: v.GrayName(), ExtInfo: extInfo(r.shown)}
 	var sum *string
 	if whole {
-		state.Content, state.DataKey, sum = &r.shown.Content, &r.shown.DataKey, new(r.shown.MD5.String())
+		state.Content, state.DataKey, sum = new(c.x.LongText(r.shown.Content)), &r.shown.DataKey, new(r.shown.MD5.String())
 	}
 	if c.version == 3 {
 		shown := struct {

@@ -44,6 +44,9 @@ func (c call) listenersAtAddress() error {
 // without a label. If several have one label, a client that is behind takes precedence.
 func (c call) sendListeners(kind string, q configs.HolderQuery, label func(*configs.Holder) string) error {
 	q.Limit = configs.MaxReported
+	if err := c.Store.ReserveReport(c.x.Context(), q); err != nil {
+		return err
+	}
 	var holders []configs.Holder
 	if c.param("aggregation") == "false" {
 		holders = c.Store.Holders(q)

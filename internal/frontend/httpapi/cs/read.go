@@ -53,8 +53,15 @@ func (c call) read() error {
 		return err
 	case v == nil:
 		return c.missing()
-	case c.client:
-		return c.sendV3(found)
+	}
+	var encoded []byte
+	if c.version > 1 {
+		if encoded, err = configs.EncodedContent(c.x.Context(), v, "http", jsonString); err != nil {
+			return err
+		}
+	}
+	if c.client {
+		return c.sendV3(found, encoded)
 	}
 	x := c.x
 	var room [32]byte
@@ -73,7 +80,7 @@ func (c call) read() error {
 	} else {
 		x.Scratch = append(result.Begin(x.Scratch[:0]), '}')
 		last := len(x.Scratch) - 1
-		x.JSONParts(200, x.Scratch[:last], contentJSON(v), x.Scratch[last:])
+		x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
 	}
 	return nil
 }
@@ -84,16 +91,13 @@ func (c call) noCache() {
 	c.x.AddHeaderLines("Pragma: no-cache\r\nCache-Control: no-cache,no-store\r\nExpires: Thu, 01 Jan 1970 00:00:00 GMT\r\n")
 }
 
-// contentJSON returns the content as a JSON string, which all readers share.
-func contentJSON(v *catalog.Version) []byte {
-	return v.Encoded("http", func() []byte {
-		b, _ := json.Marshal(v.Content) // a string always encodes
-		return b
-	})
+func jsonString(content string) []byte {
+	b, _ := json.Marshal(content) // a string always encodes
+	return b
 }
 
-// sendV3 answers a read of /v3/client.
-func (c call) sendV3(found configs.Answer) error {
+// sendV3 answers a read of /v3/client. encoded is the content as JSON.
+func (c call) sendV3(found configs.Answer, encoded []byte) error {
 	v := found.Version
 	rest, err := json.Marshal(struct {
 		ResultCode   int     `json:"resultCode"`
@@ -113,7 +117,7 @@ func (c call) sendV3(found configs.Answer) error {
 	}
 	rest[0] = ',' // the object begins with the shared content
 	c.x.Scratch = append(result.Begin(c.x.Scratch[:0]), `{"content":`...)
-	c.x.JSONParts(200, c.x.Scratch, contentJSON(v), append(rest, '}'))
+	c.x.JSONParts(200, c.x.Scratch, encoded, append(rest, '}'))
 	return nil
 }
 

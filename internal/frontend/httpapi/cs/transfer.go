@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
@@ -23,6 +24,9 @@ import (
 func (c call) export() error {
 	found, err := c.exported()
 	if err != nil {
+		return err
+	}
+	if err := budget.Reserve(c.x.Context(), archive.WriteMemory(found)); err != nil {
 		return err
 	}
 	list, names := make([]archive.Config, len(found)), map[[2]string]bool{}
@@ -41,9 +45,7 @@ func (c call) export() error {
 		format = archive.Old
 	}
 	c.x.SetHeader("Content-Disposition", "attachment;filename=nacos_config_export_"+now.Format("20060102150405")+".zip")
-	_ = c.x.Stream("application/octet-stream", func(w io.Writer) error { // fails only if the connection does
-		return archive.Write(w, format, list, now)
-	})
+	c.x.StreamLarge("application/octet-stream", func(w io.Writer) error { return archive.Write(w, format, list, now) })
 	return nil
 }
 
@@ -155,16 +157,11 @@ type unrecognized struct {
 // store writes the changes with one command. With the policy ABORT, those are the changes before
 // the first key that exists.
 func (c call) store(changes []catalog.Change, policy, message string) (s summary, err error) {
-	size := 0
 	for i := range changes {
 		if err := c.permit(auth.Write, changes[i].Key); err != nil {
 			return s, err
 		}
-		size += len(changes[i].Content)
 		changes[i].KeepExisting = policy != overwrite
-	}
-	if size > configs.MaxWriteSize {
-		return s, result.Invalid(fmt.Sprintf("the configurations have %d bytes, and the limit for one request is %d; split them", size, configs.MaxWriteSize))
 	}
 	var rest []catalog.Change
 	if policy == abort {
@@ -214,12 +211,6 @@ func (c call) importArchive() error {
 	if err != nil {
 		return err
 	}
-	select {
-	case c.importing <- struct{}{}:
-		defer func() { <-c.importing }()
-	case <-c.x.Context().Done():
-		return c.x.Context().Err()
-	}
 	a, err := c.unpack(data)
 	if err != nil {
 		return err
@@ -241,8 +232,10 @@ func (c call) importArchive() error {
 
 // unpack returns an archive with at least one configuration, or answers why there is none.
 func (c call) unpack(data []byte) (*archive.Archive, error) {
-	a, err := archive.Read(data, archive.Limits{Content: c.Store.Config().MaxContent})
+	a, err := archive.ReadContext(c.x.Context(), data, archive.Limits{Content: c.Store.Config().MaxContent})
 	switch {
+	case err != nil && !archive.IsInvalid(err):
+		return nil, err
 	case errors.Is(err, archive.ErrMetadata):
 		return nil, c.refuse(badMetadata, err.Error())
 	case err != nil && !bytes.HasPrefix(data, []byte("PK")):
@@ -282,8 +275,13 @@ type cloneItem struct {
 // cloneItems decodes the body, and returns its items with their IDs.
 func (c call) cloneItems() (items []*cloneItem, ids []int64, err error) {
 	body := c.x.Body()
-	if bytes.Count(body, []byte(",")) > 3*configs.MaxChanges {
+	commas := bytes.Count(body, []byte(","))
+	if commas > 3*configs.MaxChanges {
 		return nil, nil, result.Invalid(fmt.Sprintf("there are more than %d items; split the request", configs.MaxChanges))
+	}
+	// An item has at least one comma, and usually two or three.
+	if err := budget.Reserve(c.x.Context(), configs.WriteMemory(commas/2, int64(len(body)))); err != nil {
+		return nil, nil, err
 	}
 	if json.Unmarshal(body, &items) != nil {
 		return nil, nil, result.Invalid("the body must be a JSON array of objects with the IDs of configurations")

@@ -30,9 +30,9 @@ func tenant(key catalog.Key) string {
 	return key.Namespace
 }
 
-func newItem(config *catalog.Config, v *catalog.Version) item {
+func (c call) newItem(config *catalog.Config, v *catalog.Version) item {
 	key, a := config.Key, v.Attributes()
-	return item{config.ID, key.DataID, key.Group, &v.Content, new(v.MD5.String()), &v.DataKey, tenant(key), a.App, orNull(a.Type)}
+	return item{config.ID, key.DataID, key.Group, new(c.x.LongText(v.Content)), new(v.MD5.String()), &v.DataKey, tenant(key), a.App, orNull(a.Type)}
 }
 
 // attributes is what the details of v1 add to an item.

@@ -1,0 +1,65 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Total is what counts against configs.max-total.
+func (u Usage) Total() int64 { return u.Bytes + u.TextBytes }
+
+// freeText is how many bytes of names and attributes a version has without counting them. They are
+// part of the memory that each version needs, which the limit for the number of keys bounds.
+const freeText = 256
+
+// textSize returns the bytes of the texts of a version that [Version.size] does not count, beyond
+// [freeText].
+func (v *Version) textSize(key Key) int64 {
+	a := v.Attributes()
+	author := v.Author()
+	n := len(key.Namespace) + len(key.Group) + len(key.DataID) + len(v.Message) + len(v.Warning) +
+		len(a.App) + len(a.Description) + len(a.Tags) + len(a.Use) + len(a.Effect) + len(author.Stated) + len(author.Source)
+	if v.Gray != nil {
+		n += len(v.Gray.Label)
+	}
+	return int64(max(n-freeText, 0))
+}
+
+// NamespaceUsage is what one namespace has stored.
+type NamespaceUsage struct {
+	Namespace string
+	Usage
+}
+
+// NamespaceUsage returns the totals of a namespace, whose name must be canonical.
+func (c *Catalog) NamespaceUsage(namespace string) Usage {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.namespaces[namespace]
+}
+
+// LargestNamespaces returns the n namespaces with the highest [Usage.Total], the largest first.
+func (c *Catalog) LargestNamespaces(n int) []NamespaceUsage {
+	var list []NamespaceUsage
+	c.mu.RLock()
+	for namespace, usage := range c.namespaces {
+		if usage.Configs > 0 {
+			list = append(list, NamespaceUsage{namespace, usage})
+		}
+	}
+	c.mu.RUnlock()
+	slices.SortFunc(list, func(a, b NamespaceUsage) int {
+		return cmp.Or(cmp.Compare(b.Total(), a.Total()), cmp.Compare(a.Namespace, b.Namespace))
+	})
+	return list[:min(n, len(list))]
+}
+
+// PlanUsage returns the totals before and after a write, and changes nothing. ok is false if the
+// write would be refused now.
+func (c *Catalog) PlanUsage(w *Write) (before, after Usage, ok bool) {
+	p, err := c.plan(w)
+	if err != nil {
+		return before, after, false
+	}
+	return p.before, p.after, true
+}

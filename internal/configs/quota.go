@@ -1,0 +1,190 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// WriteMemory returns the memory that storing a number of changes with size bytes needs: the encoded
+// command, its staged parts, the new versions, and the outcomes.
+func WriteMemory(changes int, size int64) int64 {
+	const changeBytes, copies = 2 << 10, 3
+	return changeBytes*int64(changes) + copies*size
+}
+
+// reserve checks the limits of one write before anything is copied, and reserves its memory. It
+// returns about the size of the encoded changes.
+func reserve(ctx context.Context, changes []catalog.Change) (size int64, err error) {
+	count := len(changes)
+	for i := range changes {
+		count += len(changes[i].Past)
+	}
+	if count > MaxChanges {
+		return 0, command.Refuse(command.LimitExceeded, "", "", "there are %d changes, and the limit for one request is %d; split them", count, MaxChanges)
+	}
+	var contents, texts int64
+	add := func(c *catalog.Change) {
+		if contents+texts <= MaxWriteSize { // a clone can repeat one long text without end
+			contents += int64(len(c.Content))
+			texts += textSize(c)
+		}
+	}
+	for i := range changes {
+		add(&changes[i])
+		for j := range changes[i].Past {
+			add(&changes[i].Past[j])
+		}
+	}
+	size = contents + texts
+	if size > MaxWriteSize {
+		return 0, errWriteTooLarge()
+	}
+	// Unlike contents, the other texts pass through a growing buffer of JSON.
+	return size, budget.Reserve(ctx, WriteMemory(count, contents+2*texts))
+}
+
+func errWriteTooLarge() error {
+	return command.Refuse(command.LimitExceeded, "", "",
+		"the changes have more than %d bytes with their names and attributes, which is the limit for one request; split them", MaxWriteSize)
+}
+
+// textSize returns the size of the encoded texts of a change, without its content.
+func textSize(c *catalog.Change) int64 {
+	size := budget.JSONSize(c.Key.Namespace, c.Key.Group, c.Key.DataID, c.DataKey, c.GrayName, c.IfMD5, c.IfSource)
+	p := &c.Patch
+	for _, text := range [...]*string{p.Type, p.App, p.Description, p.Tags, p.Use, p.Effect, p.Schema} {
+		if text != nil {
+			size += budget.JSONSize(*text)
+		}
+	}
+	if r := c.Gray; r != nil {
+		size += budget.JSONSize(r.Addresses, r.Tag, r.Label)
+	}
+	if o := c.Original; o != nil {
+		size += budget.JSONSize(o.By, o.Message)
+	}
+	return size
+}
+
+// smallWrite is the size up to which a server that is full still updates configurations, in bytes.
+const smallWrite = 64 << 10
+
+// checkRoom asks whether the memory and the disk have room for a write of size bytes. Deletions,
+// rollbacks and small updates need none, so that operators can get out of a full store.
+func (s *Store) checkRoom(changes []catalog.Change, size int64) error {
+	grows := func(c catalog.Change) bool {
+		return c.Action == catalog.Publish && (size > smallWrite || s.catalog.Get(c.Key).Live(c.Gray.Name()) == nil)
+	}
+	if s.opts.CheckRoom == nil || !slices.ContainsFunc(changes, grows) {
+		return nil
+	}
+	return s.opts.CheckRoom(size)
+}
+
+// A namespace that uses at most 1/smallShare of a limit may grow until all namespaces together exceed
+// the limit by 1/overdraftShare. So one team that fills the store does not stop the others.
+const (
+	smallShare     = 20
+	overdraftShare = 10
+)
+
+// setLimits gives a write of size bytes the limits that all members check when they apply it. It
+// also checks [catalog.Usage.Total], which they cannot: members of earlier versions do not count it.
+// Concurrent writes may therefore exceed that limit a little.
+func (s *Store) setLimits(w *catalog.Write, size int64) error {
+	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
+	limits := catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions}
+	usage := s.catalog.Usage()
+	// A change can also copy a stored content, or keep long attributes.
+	const mostKept = 3 * 4 * maxLongText
+	most := size + int64(len(w.Changes))*mostKept
+	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Action == catalog.Rollback || c.Action == catalog.Promote }) {
+		most += s.cfg.MaxContent * int64(len(w.Changes))
+	}
+	if usage.Total()+most <= limits.Bytes && usage.Configs+len(w.Changes) <= limits.Configs {
+		w.Limits = limits
+		return nil
+	}
+	before, after, planned := s.catalog.PlanUsage(w)
+	if !planned { // the log decides, on a state that may be newer
+		w.Limits = limits
+		return nil
+	}
+	own := s.largestNamespace(w.Changes)
+	if own.Total()+after.Total()-before.Total() <= limits.Bytes/smallShare {
+		limits.Bytes += limits.Bytes / overdraftShare
+	}
+	if own.Configs+after.Configs-before.Configs <= limits.Configs/smallShare {
+		limits.Configs += limits.Configs / overdraftShare
+	}
+	w.Limits = limits
+	if after.Total() > limits.Bytes && after.Total() > before.Total() && !s.behind.Load() {
+		return command.Refuse(command.LimitExceeded, "", "",
+			"all configurations together would have %d bytes, and the limit is %d; namespace %s has %d of them; delete some or raise configs.max-total",
+			after.Total(), s.cfg.MaxTotal, own.Namespace, own.Total())
+	}
+	return nil
+}
+
+// largestNamespace returns the namespace with the most bytes among those of changes, with the most
+// configurations that any of them has.
+func (s *Store) largestNamespace(changes []catalog.Change) (largest catalog.NamespaceUsage) {
+	configs := 0
+	for i := range changes {
+		namespace := changes[i].Key.Canonical().Namespace
+		usage := s.catalog.NamespaceUsage(namespace)
+		configs = max(configs, usage.Configs)
+		if i == 0 || usage.Total() > largest.Total() {
+			largest = catalog.NamespaceUsage{Namespace: namespace, Usage: usage}
+		}
+	}
+	largest.Configs = configs
+	return largest
+}
+
+// LargestNamespaces returns the n namespaces that use the most of configs.max-total.
+func (s *Store) LargestNamespaces(n int) []catalog.NamespaceUsage {
+	return s.catalog.LargestNamespaces(n)
+}
+
+// historyLimit returns the limit for [catalog.Usage.OldBytes] at which the history with its long
+// names and attributes has configs.history-size.
+func (s *State) historyLimit() int64 {
+	usage := s.catalog.Usage()
+	if usage.OldTextBytes == 0 {
+		return s.cfg.HistorySize
+	}
+	counted := float64(usage.OldBytes) / float64(usage.OldBytes+usage.OldTextBytes)
+	return max(int64(counted*float64(s.cfg.HistorySize)), 1)
+}
+
+// ReserveReport reserves the memory for [Store.Report] or [Store.Holders], and for an answer with
+// their result.
+func (s *Store) ReserveReport(ctx context.Context, q HolderQuery) error {
+	const holderBytes = 2 << 10
+	holders := min(cmp.Or(q.Limit, MaxReported), MaxReported)
+	if !s.log.IsClustered() {
+		holders = min(holders, s.Stats().Listens)
+	}
+	return budget.Reserve(ctx, holderBytes*int64(holders))
+}
+
+// EncodedContent returns the content of a version in a format, which all readers share; see
+// [catalog.Version.Encoded]. Only the reader that has to call encode waits for the budget.
+func EncodedContent(ctx context.Context, v *catalog.Version, format string, encode func(content string) []byte) ([]byte, error) {
+	var err error
+	encoded := v.Encoded(format, func() (b []byte) {
+		cost := budget.Cost{Memory: budget.EncodeFactor * budget.JSONSize(v.Content), Input: int64(len(v.Content))}
+		err = budget.Compute(ctx, cost, func() error {
+			b = encode(v.Content)
+			return nil
+		})
+		return b
+	})
+	return encoded, err
+}

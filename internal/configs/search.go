@@ -1,0 +1,171 @@
+package configs
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Query selects configurations. Empty fields select everything, and all others must match.
+type Query struct {
+	// Namespace is ignored if AllNamespaces is set.
+	Namespace     string
+	AllNamespaces bool
+	// Group, DataID and Content must equal the whole text. With Wildcards, a * in them stands for
+	// any text.
+	Group, DataID, Content string
+	Wildcards              bool
+	// App and Source must equal the attribute and [catalog.Config.Source].
+	App, Source string
+	// Tags and Types match if any of their entries does.
+	Tags, Types []string
+	// GrayOnly and Deleted add the keys without a normal version: those that have a gray
+	// release, and those that have only a history. [catalog.Config.LastWithContent] is matched.
+	GrayOnly, Deleted bool
+	// Filter is asked about each configuration that the other fields select, before Content is
+	// compared. Front-ends check permissions with it.
+	Filter func(*catalog.Config) bool
+	// FilterReadsContents makes the search count as one in contents, which takes turns with others.
+	FilterReadsContents bool
+}
+
+// Found is the result of a search.
+type Found struct {
+	// Configs are in key order.
+	Configs []*catalog.Config
+	// Stale is set if the member is behind, so that the list may lack recent changes.
+	Stale bool
+}
+
+// MaxSearchText is the length of the longest text that can be searched for within contents, in
+// bytes. The time of a search may grow with it.
+const MaxSearchText = 1024
+
+// Search returns all configurations that match. Its time does not depend on the length of the
+// query. The error has the code InvalidArgument for a text beyond [MaxSearchText], and Unavailable
+// if the server is overloaded, or if nothing matches and the member is behind. It may be that of ctx.
+func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
+	m := newMatcher(&q)
+	if slices.ContainsFunc(m.content.middle, func(text string) bool { return len(text) > MaxSearchText }) {
+		return Found{}, command.Refuse(command.InvalidArgument, "content", "", "the text to search for has more than %d bytes; search for a part of it", MaxSearchText)
+	}
+	found := Found{Stale: !s.Sync(ctx)}
+	namespace := catalog.Key{Namespace: q.Namespace}.Canonical().Namespace
+	usage := s.catalog.NamespaceUsage(namespace)
+	if q.AllNamespaces {
+		namespace = ""
+		usage = s.catalog.Usage()
+	}
+	dataID := q.DataID
+	if m.dataID.wild {
+		dataID = ""
+	}
+	var listBytes int64
+	var cost budget.Cost
+	if dataID == "" { // otherwise the index leads to a few keys
+		const pointerBytes, keyBytes = 8, 64
+		keys := int64(usage.Configs + usage.OldVersions) // a deleted key has old versions
+		listBytes = pointerBytes * keys
+		cost.Input = keyBytes * keys
+	}
+	if q.Content != "" || q.FilterReadsContents {
+		cost.Input += usage.Bytes + usage.OldBytes
+		cost.Memory = 2 * min(s.cfg.MaxContent, cost.Input) // a filter may copy one content
+	}
+	if err := budget.Reserve(ctx, listBytes); err != nil {
+		return Found{}, err
+	}
+	err := budget.Compute(ctx, cost, func() error {
+		found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
+			return ctx.Err() != nil || !m.matches(c)
+		})
+		return ctx.Err()
+	})
+	if err != nil {
+		return Found{}, err
+	}
+	if found.Stale && len(found.Configs) == 0 {
+		return Found{}, errBehind()
+	}
+	return found, nil
+}
+
+// matcher is a query that is prepared for many comparisons.
+type matcher struct {
+	*Query
+	group, dataID, content pattern
+	tags, types            map[string]bool
+}
+
+func newMatcher(q *Query) *matcher {
+	return &matcher{
+		Query: q, tags: setOf(q.Tags), types: setOf(q.Types),
+		group: newPattern(q.Group, q.Wildcards), dataID: newPattern(q.DataID, q.Wildcards), content: newPattern(q.Content, q.Wildcards),
+	}
+}
+
+func setOf(list []string) map[string]bool {
+	set := map[string]bool{}
+	for _, entry := range list {
+		set[entry] = true
+	}
+	return set
+}
+
+func (m *matcher) matches(c *catalog.Config) bool {
+	if c.Current == nil && !(c.Exists() && m.GrayOnly || !c.Exists() && m.Deleted) {
+		return false
+	}
+	if !m.group.matches(c.Key.Group) || !m.dataID.matches(c.Key.DataID) || m.Source != "" && m.Source != c.Source {
+		return false
+	}
+	v := c.LastWithContent()
+	a := v.Attributes()
+	if m.App != "" && m.App != a.App || len(m.types) > 0 && !m.types[a.Type] || !m.matchesTags(a.Tags) {
+		return false
+	}
+	return (m.Filter == nil || m.Filter(c)) && m.content.matches(v.Content)
+}
+
+func (m *matcher) matchesTags(tags string) bool {
+	for tag := range strings.SplitSeq(tags, ",") {
+		if m.tags[tag] {
+			return true
+		}
+	}
+	return len(m.tags) == 0
+}
+
+// pattern is a text in which each * stands for any text. An empty one matches everything.
+type pattern struct {
+	wild bool
+	// prefix is the text before the first *, suffix that after the last, and middle the texts between.
+	prefix, suffix string
+	middle         []string // none is empty
+}
+
+func newPattern(text string, wildcards bool) pattern {
+	first := strings.IndexByte(text, '*')
+	if first < 0 || !wildcards {
+		return pattern{prefix: text}
+	}
+	last := strings.LastIndexByte(text, '*')
+	middle := strings.FieldsFunc(text[first:last], func(r rune) bool { return r == '*' })
+	return pattern{wild: true, prefix: text[:first], middle: middle, suffix: text[last+1:]}
+}
+
+// matches takes time linear in the length of the text.
+func (p *pattern) matches(text string) bool {
+	if !p.wild {
+		return p.prefix == "" || p.prefix == text
+	}
+	text, ok := strings.CutPrefix(text, p.prefix)
+	for i := 0; ok && i < len(p.middle); i++ {
+		_, text, ok = strings.Cut(text, p.middle[i])
+	}
+	return ok && strings.HasSuffix(text, p.suffix)
+}

@@ -1,0 +1,224 @@
+package syntax
+
+import (
+	"fmt"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	// maxExpanded limits the values of a YAML document after its aliases are replaced. The check
+	// does not replace them, but applications do.
+	maxExpanded = 5_000_000
+	// springDepth is the deepest nesting that SnakeYAML reads by default.
+	springDepth = 50
+)
+
+// yamlWalk finds what the parser accepts and applications refuse or misread.
+type yamlWalk struct {
+	sizes   map[*yaml.Node]int // of the finished nodes with an anchor
+	warning *Error             // the first one
+}
+
+func errorIn(at *yaml.Node, format string, args ...any) *Error {
+	return &Error{Line: at.Line, Column: at.Column, Problem: fmt.Sprintf(format, args...)}
+}
+
+func (w *yamlWalk) warn(at *yaml.Node, format string, args ...any) {
+	if w.warning == nil {
+		w.warning = warningAt(at.Line, at.Column, fmt.Sprintf(format, args...))
+	}
+}
+
+// size checks n and returns the number of values in it, with aliases replaced. inList is set
+// if a list contains n, at any depth.
+func (w *yamlWalk) size(n *yaml.Node, depth int, inList bool) (int, *Error) {
+	switch {
+	case depth > MaxDepth:
+		return 0, errorIn(n, "values are nested more than %d deep", MaxDepth)
+	case n.Kind == yaml.AliasNode && w.sizes[n.Alias] == 0:
+		return 0, errorIn(n, "an alias refers to a value that contains it")
+	case n.Kind == yaml.AliasNode:
+		return w.sizes[n.Alias], nil
+	case depth > springDepth+1: // the document has depth 0
+		w.warn(n, "Spring cannot read values that are nested more than %d deep", springDepth)
+	}
+	w.checkNode(n)
+	if n.Kind == yaml.MappingNode {
+		if err := w.checkKeys(n, inList); err != nil {
+			return 0, err
+		}
+	}
+	total := 1
+	for i, child := range n.Content {
+		if isKey := n.Kind == yaml.MappingNode && i%2 == 0; !isKey && child.Tag == "!!merge" {
+			w.warn(child, "Spring cannot read << as a value; put it in quotes")
+		}
+		size, err := w.size(child, depth+1, inList || n.Kind == yaml.SequenceNode)
+		if err != nil {
+			return 0, err
+		}
+		total += size
+		if total > maxExpanded {
+			return 0, errorIn(child, "aliases expand to more than %d values", maxExpanded)
+		}
+	}
+	if n.Anchor != "" {
+		w.sizes[n] = total
+	}
+	return total, nil
+}
+
+// checkNode warns of a tag or a beginning of a value that Spring cannot read.
+func (w *yamlWalk) checkNode(n *yaml.Node) {
+	switch {
+	case n.Kind == yaml.DocumentNode && len(n.Content) == 1:
+		w.checkMeantKey(n.Content[0])
+	case isPlain(n) && strings.HasPrefix(n.Value, atSign):
+		w.warn(n, "Spring cannot read a value that begins with @, and Maven replaces nothing in a content from the server; put it in quotes")
+	case isPlain(n) && strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "._") && strings.Trim(n.Value, "+-._") == "":
+		w.warn(n, "Spring takes this value for a number and cannot read it; put it in quotes")
+	case n.Style&yaml.TaggedStyle == 0 || tagFits(n):
+	case n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.Tag, "!!"):
+		w.warn(n, "! begins a tag, which Spring does not know; if it is part of the value, put the value in quotes")
+	default:
+		w.warn(n, "Spring cannot read a value with this tag; other programs, such as ShardingSphere, have tags of their own")
+	}
+}
+
+func isPlain(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style == 0 }
+
+// tagFits reports whether the explicit tag of n is a standard one for its value.
+func tagFits(n *yaml.Node) bool {
+	switch n.Tag {
+	case "!!str", "!!bool", "!!binary", "!!timestamp", "!!merge":
+		return n.Kind == yaml.ScalarNode
+	case "!!null":
+		return true
+	case "!!int":
+		return n.Kind == yaml.ScalarNode && resolve(n.Value).tag == n.Tag
+	case "!!float":
+		tag := resolve(n.Value).tag
+		return n.Kind == yaml.ScalarNode && (tag == "!!float" || tag == "!!int")
+	case "!!seq", "!!omap", "!!pairs":
+		return n.Kind == yaml.SequenceNode
+	case "!!map", "!!set":
+		return n.Kind == yaml.MappingNode
+	}
+	return false
+}
+
+var (
+	// meantKey matches a text that begins like a key without ": " after it.
+	meantKey = regexp.MustCompile(`^[\pL_][\pL\pN_.-]*[:：=]`)
+	// address matches texts that begin like that and are values.
+	address = regexp.MustCompile(`^(\w+://|jdbc:|r2dbc:|classpath:|file:|optional:|nacos:|urn:|arn:)`)
+)
+
+// checkMeantKey warns of a text at the beginning of a line that looks like a key with its value.
+func (w *yamlWalk) checkMeantKey(n *yaml.Node) {
+	if isPlain(n) && meantKey.MatchString(n.Value) && !address.MatchString(n.Value) {
+		w.warn(n, `this is read as one text and not as a key with a value; a key ends with an ASCII colon and a space`)
+	}
+}
+
+// checkKeys checks the keys of a mapping.
+func (w *yamlWalk) checkKeys(mapping *yaml.Node, inList bool) *Error {
+	written := map[scalar]int{} // the lines of the keys, as they are written
+	read := map[scalar]int{}    // and as Spring reads them
+	for i := 0; i+1 < len(mapping.Content); i += 2 {
+		key, value := mapping.Content[i], mapping.Content[i+1]
+		if mapping.Style&yaml.FlowStyle == 0 && value.Line > key.Line {
+			w.checkMeantKey(value)
+		}
+		if mapping.Style&yaml.FlowStyle != 0 && isPlain(value) && strings.HasSuffix(value.Value, ":") {
+			w.warn(value, "Spring cannot read a value that ends with a colon here; put it in quotes")
+		}
+		if key.Tag == "!!merge" {
+			w.checkMerge(value)
+			continue
+		}
+		asRead := scalar{followAlias(key).Tag, followAlias(key).Value}
+		if isPlain(followAlias(key)) {
+			asRead = resolve(asRead.text)
+		}
+		if asRead.tag == "!!null" || inList && asRead.tag != "!!str" {
+			w.warn(key, "Spring cannot read this key, because it is not a text; put it in quotes")
+		}
+		if key.Kind != yaml.ScalarNode {
+			continue
+		}
+		asWritten := scalar{asRead.tag, key.Value}
+		if first := written[asWritten]; first != 0 {
+			return errorIn(key, "duplicate key; it is also in line %d", first)
+		}
+		written[asWritten] = key.Line
+		if first := read[asRead]; first != 0 {
+			w.warn(key, "Spring reads this key as the same as the one in line %d, and refuses both; put them in quotes", first)
+		}
+		read[asRead] = key.Line
+	}
+	return nil
+}
+
+// checkMerge warns unless the value of the key << is a mapping or a list of mappings.
+func (w *yamlWalk) checkMerge(value *yaml.Node) {
+	merged := []*yaml.Node{value}
+	if list := followAlias(value); list.Kind == yaml.SequenceNode {
+		merged = list.Content[:min(len(list.Content), MaxDepth)] // many aliases may refer to one long list
+	}
+	for _, n := range merged {
+		if followAlias(n).Kind != yaml.MappingNode {
+			w.warn(value, "Spring cannot read this: << needs a mapping or a list of mappings")
+			return
+		}
+	}
+}
+
+func followAlias(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		return n.Alias
+	}
+	return n
+}
+
+// scalar is a value with its type.
+type scalar struct{ tag, text string }
+
+// maxNumber is the length up to which keys are compared as numbers.
+const maxNumber = 64
+
+var (
+	integer = regexp.MustCompile(`^[-+]?(0b[01_]+|0x[0-9a-fA-F_]+|0[0-7_]*|[1-9][0-9_]*)$`)
+	float   = regexp.MustCompile(`^[-+]?([0-9][0-9_]*\.[0-9_]*([eE][-+]?[0-9]+)?|[0-9][0-9_]*[eE][-+]?[0-9]+|\.[0-9_]+([eE][-+]?[0-9]+)?|\.(inf|Inf|INF|nan|NaN|NAN))$`)
+)
+
+// resolve returns the value of a plain scalar in YAML 1.1.
+func resolve(text string) scalar {
+	switch text {
+	case "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON":
+		return scalar{"!!bool", "true"}
+	case "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF":
+		return scalar{"!!bool", "false"}
+	case "", "~", "null", "Null", "NULL":
+		return scalar{"!!null", ""}
+	}
+	if len(text) > maxNumber || !strings.Contains("0123456789+-.", text[:1]) {
+		return scalar{"!!str", text}
+	}
+	digits := strings.ReplaceAll(text, "_", "")
+	if n, ok := new(big.Int).SetString(digits, 0); ok && integer.MatchString(text) {
+		return scalar{"!!int", n.String()}
+	}
+	if !float.MatchString(text) {
+		return scalar{"!!str", text}
+	}
+	if f, err := strconv.ParseFloat(digits, 64); err == nil {
+		return scalar{"!!float", strconv.FormatFloat(f, 'g', -1, 64)}
+	}
+	return scalar{"!!float", strings.ToLower(digits)}
+}
