@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch generate-check tidy-check
+.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -28,7 +28,7 @@ help: ## list the targets
 # Nothing runs twice: `lint` includes go vet and checks the format, and the tests compare the
 # generated files.
 check: ## everything that CI runs
-	@$(MAKE) --no-print-directory -j 2 -k lint lint-python console-check test-race test-rest arch tidy-check
+	@$(MAKE) --no-print-directory -j 2 -k lint lint-python console-check test-race test-rest arch api-check tidy-check
 	@echo "check: all passed"
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
@@ -170,6 +170,17 @@ generate-check:
 	@set -e; sum() { git ls-files -z | xargs -0 sha256sum 2>/dev/null | sha256sum; }; \
 	before=$$(sum); $(MAKE) --no-print-directory generate; \
 	[ "$$before" = "$$(sum)" ] || { git status --short; echo "generated files were out of date: commit what 'make generate' wrote"; exit 1; }
+
+# The last release. A clone without its history cannot compare with it.
+RELEASED ?= 5ec02d4d
+
+api-check: ## compare the Go API with the last release
+	@set -e; if ! git cat-file -e $(RELEASED) 2>/dev/null; then echo "no commit $(RELEASED): apidiff is skipped"; exit; fi; \
+	old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; apidiff=$$($(TOOL) -n apidiff); module=$$($(GO) list -m); \
+	git archive $(RELEASED) | tar -x -C "$$old"; \
+	(cd "$$old" && "$$apidiff" -m -w api "$$module"); \
+	breaks=$$("$$apidiff" -m -incompatible "$$old/api" "$$module" 2>"$$old/log") || { cat "$$old/log"; exit 1; }; \
+	[ -z "$$breaks" ] || { echo "programs for the last release would no longer compile:"; echo "$$breaks"; exit 1; }
 
 tidy-check:
 	$(GO) mod tidy -diff

@@ -130,5 +130,8 @@ func TestSetPersistentHealth(t *testing.T) {
 	r = newRig(t)
 	r.register(registration(k, persistent).Modern())
 	r.must(r.SetCluster(t.Context(), testCause, orders, "DEFAULT", noProbe))
-	r.refused("a persistent service", set(), command.KindMismatch)
+	r.must(set())
+	if r.instance(orders, k).Healthy {
+		t.Error("health was not set in a persistent service")
+	}
 }

@@ -98,9 +98,8 @@ func (c *Core) SetHealth(_ context.Context, cause command.Cause, key registry.Se
 	})
 }
 
-// SetPersistentHealth is [Core.SetHealth] for persistent instances in 2.x and later. Like
-// Nacos it refuses the change in a service that these versions made persistent, because
-// Nacos handles it as the registration of an ephemeral instance.
+// SetPersistentHealth is [Core.SetHealth] for persistent instances in 2.x and later. It does
+// nothing if the instance is not persistent.
 func (c *Core) SetPersistentHealth(_ context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
 	view := c.store.View(key)
 	var cluster *registry.Cluster
@@ -114,10 +113,6 @@ func (c *Core) SetPersistentHealth(_ context.Context, cause command.Cause, key r
 	instance = c.Locate(key, instance)
 	if !c.store.HasOwner(key, instance, registry.OwnerDurable) {
 		return nil
-	}
-	if view.Info.Kind == registry.KindPersistent {
-		return command.Refuse(command.KindMismatch, "ephemeral", key.Grouped(),
-			"Current service %s is persistent service, can't register ephemeral instance.", key.Grouped())
 	}
 	return c.setHealth(&registry.SetHealth{
 		Meta: c.meta(cause), Service: key, Instance: instance, Healthy: healthy, Kind: registry.OwnerDurable,

@@ -264,7 +264,7 @@ var paramText = regexp.MustCompile(`^(caused: )?Param '([^']+)' is (?:required|i
 // sameText reports whether two texts are equal, or want is an error message of a Java library and
 // got is Rollcall's message about the same parameter. Both or neither must begin with "caused: ".
 func sameText(want, got string) bool {
-	if want == got {
+	if want == got || want == wordsOf2x.ReplaceAllString(got, "") {
 		return true
 	}
 	java, own := javaText.FindStringSubmatch(want), paramText.FindStringSubmatch(got)
@@ -274,6 +274,9 @@ func sameText(want, got string) bool {
 	missing := java[1] + java[2]
 	return missing == "" || missing == own[2]
 }
+
+// wordsOf2x matches what Rollcall adds to the text of 1.4.8 for a missing service.
+var wordsOf2x = regexp.MustCompile(` \(service not found, namespace: [^)]*\)`)
 
 // text returns v as one line of JSON with sorted keys.
 func text(v any) string {

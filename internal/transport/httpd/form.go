@@ -70,16 +70,7 @@ func (c *conn) checkBody() (multipartForm bool, f *requestFault) {
 	if isCompressed(x.head.get("Content-Encoding")) {
 		return false, refused(415, "the request body is compressed, which is not supported: send it uncompressed, without Content-Encoding")
 	}
-	if !x.takesForm() || x.route.MaxBodyBytes > 0 || !isMultipart(x.head.get("Content-Type")) {
-		return false, nil
-	}
-	if x.route.MaxFormBytes > 0 || c.server.router.groupFor(x, x.endpoint).Multipart {
-		return true, nil
-	}
-	if x.query == "" { // the handler names the missing parameter, as in Nacos
-		return false, nil
-	}
-	return false, refused(415, "this API does not read multipart bodies: send the fields as application/x-www-form-urlencoded")
+	return x.takesForm() && x.route.MaxBodyBytes == 0 && isMultipart(x.head.get("Content-Type")), nil
 }
 
 // readParts adds the fields of a multipart body to the parameters, after those of the

@@ -39,7 +39,7 @@ func formServer(t testing.TB, cfg httpd.Config) (address string) {
 	t.Helper()
 	methods := []string{"POST", "PUT", "PATCH", "DELETE"}
 	groups := append(httpapitest.Groups(), httpd.Group{
-		Prefix: "/v2", Multipart: true, NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported,
+		Prefix: "/v2", NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported,
 	})
 	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, groups, []httpd.Route{
 		{Methods: methods, Path: "/v1/ns/echo", Handler: echo, Resource: httpd.Open, Action: httpd.Read},
@@ -55,8 +55,7 @@ func formServer(t testing.TB, cfg httpd.Config) (address string) {
 	return httpapitest.Start(t, server)
 }
 
-// TestMultipart checks that multipart bodies are parsed in the APIs of 2.x and later. In 1.x
-// such a body is refused if there is a query, because its fields would be ignored.
+// TestMultipart checks that multipart bodies are parsed in all APIs, as in Nacos 2.x.
 func TestMultipart(t *testing.T) {
 	cfg := httpd.DefaultConfig()
 	cfg.MaxBodyBytes, cfg.MaxBodyMemory = 256<<10, 512<<10
@@ -83,8 +82,8 @@ func TestMultipart(t *testing.T) {
 		{"no name", "/v2/echo", multipartForm, "--X\r\nContent-Type: text/plain\r\n\r\nx\r\n--X--\r\n", 400, "has no name"},
 		{"a file", "/v2/echo", multipartForm, file, 400, "contains a file"},
 		{"many fields", "/v2/echo", multipartForm, parts(t, many...), 400, "too many parts"},
-		{"1.x with a query", "/v1/ns/echo?a=1", multipartForm, parts(t, [2]string{"b", "1"}), 415, "x-www-form-urlencoded"},
-		{"1.x without a query", "/v1/ns/echo", multipartForm, parts(t, [2]string{"b", "1"}), 200, ""},
+		{"1.x with a query", "/v1/ns/echo?a=1", multipartForm, parts(t, [2]string{"b", "1"}), 200, "a=1\nb=1\n"},
+		{"1.x without a query", "/v1/ns/echo", multipartForm, parts(t, [2]string{"b", "1"}), 200, "b=1\n"},
 	} {
 		for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
 			got := dial(t, address).ask(withBody(method, tt.target, tt.body, tt.contentType))

@@ -33,14 +33,17 @@ type Route struct {
 	// Partial accepts callers who have the permission for only a part of the target. The
 	// handler must leave the rest out of its answer.
 	Partial bool
-	Handler Handler
+	// BasicAuth also accepts user and password in HTTP basic authentication. Other routes ignore
+	// that header, because a proxy before the server may use it.
+	BasicAuth bool
+	Handler   Handler
 	// MaxBodyBytes, if not 0, replaces the server's limit for the request body. The
 	// body is then not kept in memory: the handler reads it from [Exchange.BodyReader]
 	// while it arrives, and Params has only the parameters of the query.
 	MaxBodyBytes int64
 	// MaxFormBytes, if not 0, is for routes whose forms carry documents. It raises the
-	// server's limit for the body, which is kept in memory as usual. The form may be
-	// multipart and have files; see [Params.Exact].
+	// server's limit for the body, which is kept in memory as usual. A multipart form may
+	// then have files; see [Params.Exact].
 	MaxFormBytes int
 }
 
@@ -71,10 +74,6 @@ type Group struct {
 	// method and for CORS preflights. If it is false, HEAD runs the GET handler and
 	// OPTIONS lists the methods.
 	Strict bool
-	// Multipart reads the text fields of a multipart/form-data body as parameters, as
-	// Nacos 2.x and 3.x do. If it is false, such a body is refused when there is a
-	// query, and ignored when there is none.
-	Multipart bool
 	// Private omits the CORS headers, so that web pages of other origins cannot read
 	// the answers, even with Config.CORS.
 	Private bool

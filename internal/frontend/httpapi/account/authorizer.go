@@ -2,6 +2,7 @@ package account
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -96,13 +97,21 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 	if c.Token != "" {
 		return c
 	}
-	if c.Signature = signature(x); c.Signature != nil {
+	c.Signature = signature(x)
+	if c.Signature != nil {
 		return c
 	}
-	if c.User = p.Optional("username", ""); c.User == "" {
+	if user, password, ok := basicAuth(x); ok {
+		c.User = user
+		c.Password = password
+		return c
+	}
+	c.User = p.Optional("username", "")
+	if c.User == "" {
 		// Without a user name, the parameter "password" is not the caller's, but the new
 		// password of an account.
-		if c.Token = cookieToken(x); c.Token != "" {
+		c.Token = cookieToken(x)
+		if c.Token != "" {
 			return c
 		}
 	}
@@ -117,6 +126,15 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 	}
 	c.Password = password(x, "password")
 	return c
+}
+
+// basicAuth reads the user and password of HTTP basic authentication, if the route accepts it.
+func basicAuth(x *httpd.Exchange) (user, password string, ok bool) {
+	if !x.Route().BasicAuth {
+		return "", "", false
+	}
+	r := http.Request{Header: http.Header{"Authorization": {x.Header("Authorization")}}}
+	return r.BasicAuth()
 }
 
 // signature reads the signature of a request, or returns nil. Most SDKs send that of naming in

@@ -14,11 +14,15 @@ const typeDiscovery = "application/json; charset=UTF-8"
 
 // discoveryRoutes returns the routes of http_sd.
 func discoveryRoutes(a *API) []httpd.Route {
-	return httpd.WithTarget(discoveredTarget,
+	routes := httpd.WithTarget(discoveredTarget,
 		httpd.Get("/prometheus", httpd.Naming, a.allTargets),
 		httpd.Get("/prometheus/namespaceId/{namespace}", httpd.Naming, a.namespaceTargets),
 		httpd.Get("/prometheus/namespaceId/{namespace}/service/{service}", httpd.Naming, a.serviceTargets),
 	)
+	for i := range routes {
+		routes[i].BasicAuth = true // jobs of Prometheus that were written for Nacos have basic_auth
+	}
+	return routes
 }
 
 // discoveredTarget returns what the path names: a service, a namespace or everything. A

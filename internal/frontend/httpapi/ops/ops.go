@@ -73,7 +73,7 @@ const base = "/rollcall/v1"
 // of other origins cannot read the answers.
 func (a *API) Groups() []httpd.Group {
 	return []httpd.Group{{
-		Prefix: base, Private: true, Multipart: true, NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported,
+		Prefix: base, Private: true, NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported,
 	}}
 }
 

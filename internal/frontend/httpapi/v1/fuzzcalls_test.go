@@ -56,7 +56,7 @@ func FuzzCalls(f *testing.F) {
 			"/operator/switches", "/nacos/v1/console/namespaces",
 		} {
 			got := s.replay(t, "GET", list, "")
-			gone := got.status == 500 && strings.HasSuffix(got.body, " is not found!;") // the request deleted it
+			gone := got.status == 500 && strings.Contains(got.body, " is not found!") // the request deleted it
 			if !gone && (got.status != 200 || !json.Valid([]byte(got.body)) || !utf8.ValidString(got.body)) {
 				t.Errorf("after %s %s %q, %s: %d %q", route.Methods[0], target, form, list, got.status, got.body)
 			}

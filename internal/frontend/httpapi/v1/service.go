@@ -166,12 +166,13 @@ func (a *API) service(x *httpd.Exchange) {
 	}{plainName(key), key.Namespace, javajson.Float(info.ProtectThreshold), info.Metadata, values.ShowSelector(info.Selector), key.Group, clusters})
 }
 
-// existing returns the view of a service, or the error of 1.4.8 for a service that does
-// not exist.
+// existing returns the view of a service, or an error if the service does not exist. Tools search
+// its text for the words of 1.4.8 or for those of 2.x, so the text has both.
 func (a *API) existing(key registry.ServiceKey) (*registry.View, error) {
 	view := a.core.Service(key)
 	if view == nil {
-		return nil, command.Refuse(command.ServiceNotFound, "serviceName", shown(key), "service %s is not found!", shown(key))
+		return nil, command.Refuse(command.ServiceNotFound, "serviceName", shown(key),
+			"service %s is not found! (service not found, namespace: %s)", shown(key), key.Namespace)
 	}
 	return view, nil
 }

@@ -19,7 +19,7 @@ func New(p modern.Deps) *API { return &API{modern.New(p, "http-v2")} }
 
 // Groups returns how paths below /v2 behave.
 func (a *API) Groups() []httpd.Group {
-	return []httpd.Group{{Prefix: "/v2", Multipart: true, NoRoute: httpd.NotFound, WrongMethod: wrongMethod}}
+	return []httpd.Group{{Prefix: "/v2", NoRoute: httpd.NotFound, WrongMethod: wrongMethod}}
 }
 
 // wrongMethod answers requests whose path exists, but not with that method.

@@ -20,7 +20,7 @@ func New(p modern.Deps) *API { return &API{modern.New(p, "http-v3")} }
 // Groups returns how paths below /v3 behave, including those of the console, which has no
 // port of its own here.
 func (a *API) Groups() []httpd.Group {
-	return []httpd.Group{{Prefix: "/v3", Multipart: true, NoRoute: noRoute, WrongMethod: wrongMethod}}
+	return []httpd.Group{{Prefix: "/v3", NoRoute: noRoute, WrongMethod: wrongMethod}}
 }
 
 func noRoute(x *httpd.Exchange) {
