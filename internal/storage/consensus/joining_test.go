@@ -85,6 +85,10 @@ func eachCopy(t *testing.T, test func(t *testing.T, c *trio, inSnapshot bool)) {
 			bubble(t, func(t *testing.T, c *trio) {
 				c.logger = slog.New(slog.NewTextHandler(t.Output(), nil))
 				test(t, c, inSnapshot)
+				for _, m := range c.members {
+					_ = m.stop()
+				}
+				time.Sleep(time.Minute) // for goroutines of the library that wait for a timeout
 			})
 		})
 	}

@@ -68,7 +68,7 @@ func (c *cluster) problem() Problem {
 	var link, copying Problem
 	if c.contact() == "" {
 		link = c.problems.lasting(&c.problems.link)
-	} else if !c.serving.Load() && time.Since(c.started) >= reportEvery || c.problems.behind.Load() {
+	} else if !c.serving.Load() && c.problems.late.Load() || c.problems.behind.Load() {
 		copying = c.copyingProblem()
 	}
 	_, differs := c.digests.get()
