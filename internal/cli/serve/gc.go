@@ -25,9 +25,11 @@ const (
 
 	gcLeast = 15
 	gcMost  = 800
-	// gcStart applies until the server is ready: while it loads its data the heap only
-	// grows, and most collections would free nothing.
-	gcStart = 200
+	// While the server loads its data the heap only grows, and most collections would free little.
+	// So until it is ready, the heap may grow by gcStartHeadroom, within gcStartLeast and gcStart percent.
+	gcStart         = 200
+	gcStartLeast    = 25
+	gcStartHeadroom = 64 << 20
 )
 
 // Memory that a burst of load has left is returned to the system when the heap has more than
@@ -59,19 +61,17 @@ func nextHeadroom(headroom uint64, after time.Duration) uint64 {
 	return min(2*headroom, gcMostHeadroom)
 }
 
-// tuneGC adapts the garbage collector to the live heap, from ready until ctx ends, and then
+// tuneGC adapts the garbage collector to the live heap until ctx ends, and then
 // restores the previous setting. It is meant for a server process, not for a library.
 func tuneGC(ctx context.Context, ready <-chan struct{}) {
 	before := debug.SetGCPercent(gcStart)
 	defer debug.SetGCPercent(before)
-	select {
-	case <-ctx.Done():
+	heap := newHeapFigures()
+	if !tuneStart(ctx, ready, heap) {
 		return
-	case <-ready:
 	}
 	ticker := time.NewTicker(gcQuiet)
 	defer ticker.Stop()
-	heap := newHeapFigures()
 	headroom, percent := uint64(gcLeastHeadroom), 0
 	adapt := func() {
 		heap.read()
@@ -104,6 +104,27 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 			allocated = heap.allocated()
 		}
 	}
+}
+
+// tuneStart adapts the garbage collector while the server loads its data. It reports whether the
+// server became ready before ctx ended.
+func tuneStart(ctx context.Context, ready <-chan struct{}, heap heapFigures) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-ready:
+			return true
+		case <-budget.NextCollection():
+			heap.read()
+			debug.SetGCPercent(gcStartPercent(heap.live()))
+		}
+	}
+}
+
+// gcStartPercent is like gcPercent, for a server that is not ready yet.
+func gcStartPercent(live uint64) int {
+	return min(max(gcPercent(live, gcStartHeadroom), gcStartLeast), gcStart)
 }
 
 // heapFigures holds metrics of the runtime.

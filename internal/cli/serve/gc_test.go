@@ -74,3 +74,11 @@ func TestTuneGCPutsBack(t *testing.T) {
 		t.Errorf("got GC percentage %d after the end, want %d as before", got, mine)
 	}
 }
+
+func TestStartNeedsLittleMoreThanItsData(t *testing.T) {
+	for live, want := range map[uint64]int{0: 200, 16 << 20: 200, 128 << 20: 50, 350 << 20: 25} {
+		if got := gcStartPercent(live); got != want {
+			t.Errorf("a starting server with %d MiB may grow by %d %%, want %d %%", live>>20, got, want)
+		}
+	}
+}
