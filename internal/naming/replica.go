@@ -67,6 +67,7 @@ type Replica struct {
 	log   ClusterLog
 	slog  *slog.Logger
 	wake  chan struct{} // capacity 1
+	probe Prober        // nil if open connections need no confirmation
 
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 

@@ -138,6 +138,7 @@ func (m *testMember) work() {
 	m.catchUp()
 	m.replica.closeForgotten()
 	next := m.replica.nextProposal()
+	m.replica.sendProbes(next.unconfirmed)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }
 

@@ -66,7 +66,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 		delete(r.ended, endedRegistration{key.Service, key.Instance})
 		c.At.Lease = max(c.At.Lease-r.lateness(at), 0) // a member that catches up has not heard from the client
 	}
-	if p == nil && c.Owner.Run == r.self && key.Kind == registry.OwnerConnection && !r.isOpen(key.Client) {
+	if p == nil && c.Owner.Run == r.self && key.Kind == registry.OwnerConnection && !r.hasClient(key.Client) {
 		p = &pending{meta: c.Meta, asked: time.Now()} // the connection has closed: deregister it
 		r.pending[key] = p
 	}
@@ -97,11 +97,6 @@ func (r *Replica) lateness(at int64) time.Duration {
 		return 0
 	}
 	return time.Duration(max(r.log.LogTime()-at, 0)) * time.Millisecond
-}
-
-func (r *Replica) isOpen(id registry.ClientID) bool {
-	_, ok := r.open[id]
-	return ok
 }
 
 // proposeNow proposes a provisional change at once, because the log has another change of the
@@ -268,11 +263,21 @@ func (r *Replica) dropPending(c *registry.CloseClient) {
 }
 
 // keepOwnInstances keeps the instances of open connections when the leader has declared this
-// member lost, and registers them again.
+// member lost, and registers them again. Connections that have ended are treated as on all other
+// members: their clients may have deregistered elsewhere.
 func (r *Replica) keepOwnInstances(lost *registry.MemberLost) {
+	for _, id := range r.store.ClientsOf(r.self) {
+		if r.hasClient(id) {
+			continue
+		}
+		if lost.State == registry.RunLost {
+			r.dropPending(&registry.CloseClient{Meta: lost.Meta, Client: id})
+		}
+		lost.ApplyTo(r.store, id)
+	}
 	for id, c := range r.open {
 		_, present := slices.BinarySearch(lost.Present, id)
-		if !c.registered || present && lost.State == registry.RunSilent {
+		if !c.registered || c.moved || present && lost.State == registry.RunSilent {
 			continue
 		}
 		for service, instances := range r.store.ClientInstances(id) {

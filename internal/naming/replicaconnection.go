@@ -16,7 +16,10 @@ const registerAgainTime = 5 * time.Second
 type openConnection struct {
 	registered bool // it has registered something
 	proposed   bool // one of its registrations was proposed, so the log may know the connection
-	moved      bool // its client was asked to move to another member
+	moved      bool // it has ended after its client was asked to move to another member
+	// confirmed is when its client last registered something or answered a probe, and probed when the
+	// last probe was sent.
+	confirmed, probed time.Time
 }
 
 // connect records a new connection of a client to this member.
@@ -36,10 +39,9 @@ func (r *Replica) registers(id registry.ClientID) error {
 	if !ok {
 		return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 	}
-	if !c.registered {
-		c.registered = true
-		r.open[id] = c
-	}
+	c.registered = true
+	c.confirmed = time.Now()
+	r.open[id] = c
 	return nil
 }
 

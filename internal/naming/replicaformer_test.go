@@ -128,3 +128,61 @@ func TestAdoptProposesPersistentHealth(t *testing.T) {
 		c.expect(k, -1)
 	})
 }
+
+// TestReturningMemberAssertsNothingThatHasEnded cuts a member off. Its client goes to another member,
+// and deregisters there. The instance must not return when the first member does.
+func TestReturningMemberAssertsNothingThatHasEnded(t *testing.T) {
+	for _, when := range []string{"before", "during"} {
+		for _, connection := range []string{"moved", "silent", "answers"} {
+			for _, catchUp := range []string{"log", "snapshot"} {
+				name := fmt.Sprintf("registered %s the partition/%s/%s", when, connection, catchUp)
+				t.Run(name, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { testReturningMember(t, when == "during", connection, catchUp == "snapshot") })
+				})
+			}
+		}
+	}
+}
+
+func testReturningMember(t *testing.T, provisional bool, connection string, bySnapshot bool) {
+	c := newTestCluster(t, 2)
+	isolated, other := c.members[0], c.members[1]
+	isolated.replica.SetProber(func(_ registry.ClientID, answered func()) {
+		if connection == "answers" {
+			answered()
+		}
+	})
+	i := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
+	isolated.linked = !provisional
+	isolated.connectWith(t, "before", i)
+	other.work()
+	isolated.linked = false
+	time.Sleep(5 * time.Second)
+	other.ProposeAll(t.Context(), []registry.Command{&registry.MemberLost{Meta: other.meta(testCause), Run: isolated.replica.self, State: registry.RunAway}})
+	if connection == "moved" {
+		isolated.Detach(testCause, "before")
+	}
+	other.connectWith(t, "after", i)
+	if err := other.Leave(t.Context(), testCause, orders, "after", i.Key()); err != nil {
+		t.Fatal(err)
+	}
+
+	if bySnapshot {
+		isolated.installFrom(other)
+	}
+	isolated.linked = true
+	for range 3 {
+		time.Sleep(repeatEvery)
+		isolated.work()
+		other.work()
+		if connection != "answers" && other.generation(i.Key()) != 0 {
+			t.Fatal("the deregistered instance has returned")
+		}
+	}
+	switch connection {
+	case "moved":
+		c.expect(i.Key(), 0)
+	case "answers": // another program with the same address
+		c.expect(i.Key(), 1)
+	}
+}

@@ -31,6 +31,7 @@ func (r *Replica) Run(ctx context.Context) error {
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
 			next := r.nextProposal()
+			r.sendProbes(next.unconfirmed)
 			if len(next.commands) == 0 {
 				break
 			}
@@ -59,6 +60,8 @@ type proposal struct {
 	keys     []registry.RegistrationKey // of the provisional changes
 	changes  []*pending
 	checks   map[*pending]bool // the stale ones, for which the command changes nothing
+	// unconfirmed are the connections that must answer a probe before their registrations are proposed.
+	unconfirmed []registry.ClientID
 }
 
 // nextProposal returns the next proposal.
@@ -76,6 +79,9 @@ func (r *Replica) nextProposal() (next proposal) {
 			break
 		}
 		if now.Sub(p.proposed) < repeatEvery {
+			continue
+		}
+		if r.assertsConnection(key, p) && !r.checkConnection(key, p, &next) {
 			continue
 		}
 		p.proposed, p.sent = now, true

@@ -66,7 +66,8 @@ func (r *Replica) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Reg
 		if r.pending[key] != nil || have == nil || next != nil && (next.Instance.Healthy || !have.Instance.Healthy) {
 			continue
 		}
-		if r.open[key.Client].registered || key.Kind == registry.OwnerHTTP && r.isLatest(key, have, next) && r.isAlive(key, &have.Instance) {
+		connected := r.open[key.Client].registered && r.hasClient(key.Client)
+		if connected || key.Kind == registry.OwnerHTTP && r.isLatest(key, have, next) && r.isAlive(key, &have.Instance) {
 			p := keepRegistration(key, have, m)
 			p.committed = next
 			r.pending[key] = p

@@ -28,18 +28,23 @@ type MemberLost struct {
 
 func (c *MemberLost) apply(s *Store) (Result, error) {
 	for _, id := range s.ClientsOf(c.Run) {
-		switch c.State {
-		case RunAway:
-			_, _ = s.Apply(&DetachClient{Meta: c.Meta, Client: id}) // never fails
-		case RunSilent:
-			if _, present := slices.BinarySearch(c.Present, id); !present {
-				_, _ = s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: id}) // never fails
-			}
-		case RunLost:
-			_, _ = s.Apply(&CloseClient{Meta: c.Meta, Client: id}) // never fails
-		}
+		c.ApplyTo(s, id)
 	}
 	return Result{}, nil
+}
+
+// ApplyTo applies the command to one connection of the run.
+func (c *MemberLost) ApplyTo(s *Store, id ClientID) {
+	switch c.State {
+	case RunAway:
+		_, _ = s.Apply(&DetachClient{Meta: c.Meta, Client: id}) // never fails
+	case RunSilent:
+		if _, present := slices.BinarySearch(c.Present, id); !present {
+			_, _ = s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: id}) // never fails
+		}
+	case RunLost:
+		_, _ = s.Apply(&CloseClient{Meta: c.Meta, Client: id}) // never fails
+	}
 }
 
 // ClientsOf returns the connections of a run of a member, sorted.

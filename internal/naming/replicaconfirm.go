@@ -1,0 +1,70 @@
+package naming
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A member that returns from a partition or a pause may have provisional registrations of clients that
+// have left meanwhile and deregistered at another member. It may not even have noticed that their
+// connections have ended. So it proposes a registration only while its client demonstrably is there.
+
+const (
+	// confirmedFor is how long a sign of life confirms a connection. Clients take longer to give one up.
+	confirmedFor = 2 * time.Second
+	// probeEvery is the time between two probes of a connection that does not answer.
+	probeEvery = 3 * time.Second
+)
+
+// Prober sends a request to the client of a connection, and calls answered if the client is still
+// there. It must not block. answered may be called on any goroutine.
+type Prober func(id registry.ClientID, answered func())
+
+// SetProber sets how connections are confirmed. It must be called before [Replica.Run].
+func (r *Replica) SetProber(probe Prober) { r.probe = probe }
+
+// assertsConnection reports whether a provisional change registers an instance for a connection to
+// this run of the member.
+func (r *Replica) assertsConnection(key registry.RegistrationKey, p *pending) bool {
+	return key.Kind == registry.OwnerConnection && p.wanted != nil && p.wanted.Owner.Run == r.self
+}
+
+// checkConnection reports whether a provisional registration of a connection may be proposed now. It
+// drops the change if the connection has ended, and adds the connection to next if it needs a probe.
+// The caller holds mu.
+func (r *Replica) checkConnection(key registry.RegistrationKey, p *pending, next *proposal) bool {
+	if !r.hasClient(key.Client) {
+		delete(r.pending, key)
+		r.revert(key, p)
+		return false
+	}
+	c := r.open[key.Client]
+	if r.probe == nil || time.Since(c.confirmed) < confirmedFor {
+		return true
+	}
+	if c.probed.Before(c.confirmed) || time.Since(c.probed) >= probeEvery {
+		c.probed = time.Now()
+		r.open[key.Client] = c
+		next.unconfirmed = append(next.unconfirmed, key.Client)
+	}
+	return false
+}
+
+// sendProbes probes connections. The caller must not hold mu.
+func (r *Replica) sendProbes(connections []registry.ClientID) {
+	for _, id := range connections {
+		r.probe(id, func() { r.confirm(id) })
+	}
+}
+
+// confirm records that the client of a connection has answered.
+func (r *Replica) confirm(id registry.ClientID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c, ok := r.open[id]; ok {
+		c.confirmed = time.Now()
+		r.open[id] = c
+		r.notify()
+	}
+}
