@@ -152,6 +152,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 		probes := cluster.NewProbeAssignment(dir.ID())
 		c.checker = health.NewChecker(cfg.Health, c.store, c.core, probes.IsOwn, s.log)
 		c.node = s.newNode(c, probes)
+		c.replica.SetProber(c.grpc.Probe)
 		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.log)
 	} else {
 		c.checker = health.NewChecker(cfg.Health, c.store, c.core, nil, s.log)
@@ -239,6 +240,7 @@ func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membersh
 		return configs.New(d.configState, log, opts)
 	}
 	opts.Members = configMembers{members}
+	opts.Cluster = members
 	store := configs.New(d.configState, log, opts)
 	members.Handle(callListeners, store.AnswerReport)
 	return store
@@ -249,6 +251,7 @@ func (s *Server) newNode(c *components, probes *cluster.ProbeAssignment) *cluste
 		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
 		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: c.checker.Reassign,
 		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
+		IsBehind: c.configs.IsBehind, Settings: s.cfg.sharedSettings(),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
 	}, s.log)
 }

@@ -8,12 +8,14 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
@@ -125,7 +127,7 @@ func (s *Server) readiness() error {
 func (s *Server) Run(ctx context.Context) (err error) {
 	dir, err := datadir.Open(s.cfg.DataDir, s.log, historyDir, pushesDir)
 	if err != nil {
-		return err
+		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	restore, err := s.planRestore(ctx, dir)

@@ -59,6 +59,10 @@ const (
 	ProblemVersion     = "version"     // it runs another version than most
 	ProblemClock       = "clock"       // its clock differs from the time of the cluster
 	ProblemDiskSpace   = "disk-space"  // its disk is nearly full
+	ProblemCopying     = "copying"     // it is getting data that it lacks, usually because it is new
+	ProblemBehind      = "behind"      // it has a leader, but cannot confirm that its data is current
+	ProblemDamage      = "damage"      // it has found a damaged file while running
+	ProblemSettings    = "settings"    // its limits for shared data differ from those of most members
 )
 
 // MemberDrained is the answer of POST /rollcall/v1/members/{id}/drain.

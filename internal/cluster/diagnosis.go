@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -52,6 +54,9 @@ func (d *diagnosis) list() opsv1.Members {
 			one.Problems = slices.Concat(d.contactProblems(m), d.ownProblems(m, one.Lag))
 		} else {
 			one.State, one.Problems = "down", []opsv1.MemberProblem{d.whyDown(m)}
+		}
+		if problem, found := d.versionProblem(m); found {
+			one.Problems = append(one.Problems, problem)
 		}
 		if m.Role != consensus.RoleObserver {
 			voters++
@@ -150,6 +155,11 @@ func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.Mem
 			Kind: opsv1.ProblemNoLeader, Text: "it has no contact with a leader: it gets no changes of the others, and nothing expires on it",
 			Advice: "Start the members that are down, with their data directories, and check the network between the members.",
 		})
+	case c.answers() && c.status.HasLeader && c.status.Behind:
+		list = append(list, opsv1.MemberProblem{
+			Kind: opsv1.ProblemBehind, Text: "it cannot confirm in time that it has the latest changes, and sends the clients of configurations to other members",
+			Advice: "Check its disk, its load and its network. It serves again as soon as it has caught up.",
+		})
 	case hasLasted(c.distant):
 		list = append(list, opsv1.MemberProblem{
 			Kind: opsv1.ProblemDistant, Text: fmt.Sprintf("a call to it takes %v, which delays changes", c.trip.Round(10*time.Millisecond)),
@@ -169,7 +179,8 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 		list = append(list, opsv1.MemberProblem{Kind: kind, Text: fmt.Sprintf(format, args...), Advice: advice})
 	}
 	s := &c.status
-	if c.answers() && s.HasLeader && lag > 0 && s.Applied < c.goal && c.answered.Sub(c.goalSet) >= lasting {
+	copying := d.logProblem(m).Kind == consensus.ProblemCopying
+	if !copying && c.answers() && s.HasLeader && lag > 0 && s.Applied < c.goal && c.answered.Sub(c.goalSet) >= lasting {
 		add(opsv1.ProblemLag, "Check its disk, its load and its network.",
 			"it is %d log entries behind, and lacks changes that are %v old", lag, c.answered.Sub(c.goalSet).Round(time.Second))
 	}
@@ -177,9 +188,12 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 		add(opsv1.ProblemAuth, "Restart it with --auth=on.",
 			"authentication is off on it but on for other members, so anybody who reaches it can read and change the data of all")
 	}
-	if usual, ok := d.usualVersion(); ok && s.Version != usual {
-		add(opsv1.ProblemVersion, "Finish the upgrade: run the same version on all members.",
-			"it runs %s, and others run %s", cmp.Or(s.Version, firstRelease), cmp.Or(usual, firstRelease))
+	if s.Damage != "" {
+		add(opsv1.ProblemDamage, "Check its disk, and replace the disk if this happens again. A restart of the member ends this report.", "%s", s.Damage)
+	}
+	if differences := d.settingDifferences(s); len(differences) > 0 {
+		add(opsv1.ProblemSettings, "Give all members the same values. A change is checked against the limits of the member that receives it, "+
+			"and the leader removes old versions and silent instances for all.", "its settings differ from those of other members: %s", strings.Join(differences, "; "))
 	}
 	if s.Offset.Abs() >= warnOffset {
 		direction := "ahead of"
@@ -205,27 +219,58 @@ func (d *diagnosis) any(is func(*status) bool) bool {
 	return false
 }
 
-// usualVersion returns the version that most running members have; of several, the one that sorts
-// last. ok is false if none is known.
-func (d *diagnosis) usualVersion() (version string, ok bool) {
+// versionProblem returns the problem of a member that runs another version than most, or one that
+// keeps the others from using commands. A member that is down does that, too.
+func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (problem opsv1.MemberProblem, found bool) {
+	var facts []string
+	c := d.contacts[m.ID]
+	usual, known := d.usual(func(s *status) (string, bool) { return s.Version, true })
+	if known && d.isUp(m) && !c.answered.IsZero() && c.status.Version != usual {
+		facts = append(facts, fmt.Sprintf("it runs %s, and others run %s", cmp.Or(c.status.Version, firstRelease), cmp.Or(usual, firstRelease)))
+	}
+	if len(m.UnknownCommands) > 0 {
+		facts = append(facts, "all members refuse the changes that its version cannot store ("+strings.Join(m.UnknownCommands, ", ")+")")
+	}
+	return opsv1.MemberProblem{
+		Kind: opsv1.ProblemVersion, Text: strings.Join(facts, "; "), Advice: "Finish the upgrade: run the same version on all members.",
+	}, len(facts) > 0
+}
+
+// settingDifferences describes the settings of a member that differ from those of most others.
+func (d *diagnosis) settingDifferences(own *status) (list []string) {
+	for _, name := range slices.Sorted(maps.Keys(own.Settings)) {
+		usual, known := d.usual(func(s *status) (string, bool) {
+			value, has := s.Settings[name]
+			return value, has
+		})
+		if known && usual != own.Settings[name] {
+			list = append(list, fmt.Sprintf("%s is %s instead of %s", name, own.Settings[name], usual))
+		}
+	}
+	return list
+}
+
+// usual returns the value that most running members have; of several, the one that sorts last. ok is
+// false if no member has one.
+func (d *diagnosis) usual(valueOf func(*status) (value string, has bool)) (usual string, ok bool) {
 	count := map[string]int{}
 	for _, c := range d.contacts {
-		if c.answers() {
-			count[c.status.Version]++
+		if value, has := valueOf(&c.status); has && c.answers() {
+			count[value]++
 		}
 	}
-	for v, n := range count {
-		if !ok || cmp.Or(cmp.Compare(n, count[version]), cmp.Compare(v, version)) > 0 {
-			version, ok = v, true
+	for value, n := range count {
+		if !ok || cmp.Or(cmp.Compare(n, count[usual]), cmp.Compare(value, usual)) > 0 {
+			usual, ok = value, true
 		}
 	}
-	return version, ok
+	return usual, ok
 }
 
 // isLoggedHere reports whether this package logs problems of a kind. Others are logged where they
 // are noticed.
 func isLoggedHere(kind string) bool {
-	return slices.Contains([]string{opsv1.ProblemAuth, opsv1.ProblemVersion, opsv1.ProblemDistant, opsv1.ProblemLag, opsv1.ProblemUnreachable}, kind)
+	return slices.Contains([]string{opsv1.ProblemAuth, opsv1.ProblemVersion, opsv1.ProblemDistant, opsv1.ProblemLag, opsv1.ProblemUnreachable, opsv1.ProblemSettings}, kind)
 }
 
 // readiness returns the state of the member with the given ID for load balancers. Anybody may read
@@ -233,13 +278,13 @@ func isLoggedHere(kind string) bool {
 //
 // A member without a leader stays ready unless others can serve its clients better. Otherwise the
 // loss of the majority would also take the remaining members out of the load balancer.
-func (d *diagnosis) readiness(self string, problem consensus.Problem, drained bool) (ready bool, warning string) {
+func (d *diagnosis) readiness(self string, problem consensus.Problem, behind, drained bool) (ready bool, warning string) {
 	const stale = ": it gets no changes of other members, and persistent data cannot be changed"
 	othersServe := slices.ContainsFunc(d.members, func(m consensus.MemberStatus) bool {
 		c := d.contacts[m.ID]
-		return m.ID != self && c.answers() && c.status.HasLeader && !isDrained(&m)
+		return m.ID != self && c.answers() && c.status.isCurrent() && !isDrained(&m)
 	})
-	replaceable := othersServe && hasLasted(d.contacts[self].leaderless)
+	replaceable := othersServe && (behind || hasLasted(d.contacts[self].leaderless))
 	switch {
 	case problem.Kind == consensus.ProblemJoin && d.leader == "":
 		return false, "this member cannot join its cluster, because the others refuse it; its log has the reason"
@@ -247,8 +292,12 @@ func (d *diagnosis) readiness(self string, problem consensus.Problem, drained bo
 		return !replaceable, "this member cannot write to its disk" + stale
 	case problem.Kind == consensus.ProblemApply:
 		return !replaceable, "this member does not apply the log" + stale
+	case problem.Kind == consensus.ProblemCopying:
+		return !replaceable, "this member is behind, and is copying the changes that it lacks"
 	case d.leader == "":
 		return !replaceable, "this member has no contact with a leader" + stale
+	case behind:
+		return !replaceable, "this member is behind: it cannot confirm that it has the latest changes"
 	case drained && othersServe:
 		return false, "this member is drained; it accepts clients again after a restart, or after ten minutes"
 	case problem.Kind == consensus.ProblemDigest:

@@ -23,6 +23,7 @@ type poll struct {
 	silent  bool              // it does not report to the leader
 	noticed consensus.Problem // by the leader
 	drained bool
+	unknown []string // commands
 }
 
 // diagnoseAfter polls the members a, b and c of a busy cluster for 20 s. fault changes the results
@@ -39,6 +40,7 @@ func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
 		for i, p := range polls {
 			member := &d.members[i]
 			member.ID, member.Self, member.Role, member.Problem = string(rune('a'+i)), i == 0, consensus.RoleVoter, p.noticed
+			member.UnknownCommands = p.unknown
 			member.Info, _ = json.Marshal(memberInfo{Host: member.ID, Port: 1, Drained: p.drained})
 			if !p.silent {
 				member.Seen, member.Applied = time.Now(), p.Applied
@@ -105,6 +107,21 @@ func TestDiagnosis(t *testing.T) {
 		{"cluster time ahead", func(a, b, c *poll) {
 			a.Offset, b.Offset, c.Offset = 4*time.Hour, 4*time.Hour, 4*time.Hour
 		}, "a:clock b:clock c:clock", "4h0m0s ahead", 1, true, ""},
+		{"copying", func(_, _, c *poll) {
+			c.Problem, c.Applied = consensus.Problem{Kind: consensus.ProblemCopying, Text: "41%"}, 100
+		}, "c:copying", "41%", 0, true, ""},
+		{"behind", func(a, _, _ *poll) { a.Behind = true }, "a:behind", "other members", 1, false, "behind"},
+		{"all behind", func(a, b, c *poll) { a.Behind, b.Behind, c.Behind = true, true, true }, "a:behind b:behind c:behind", "", 1, true, "behind"},
+		{"damaged file", func(_, b, _ *poll) { b.Damage = "log.db" }, "b:damage", "log.db", 1, true, ""},
+		{"other limits", func(a, b, c *poll) {
+			a.Settings = map[string]string{"size": "9", "count": "5", "new": "1"}
+			b.Settings = map[string]string{"size": "9", "count": "5"}
+			c.Settings = map[string]string{"size": "1", "count": "5"}
+		}, "c:settings", "members: size is 1 instead of 9 ", 1, true, ""},
+		{"old version that is down", func(_, _, c *poll) {
+			lost(c, syscall.ECONNREFUSED)
+			c.unknown = []string{"publish"}
+		}, "c:down c:version", "cannot store (publish)", 0, true, ""},
 		{"drained", func(a, _, _ *poll) { a.drained = true }, "", "", 1, false, "drained"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -120,9 +137,53 @@ func TestDiagnosis(t *testing.T) {
 				if got := strings.Join(problems, " "); got != tt.problems || !strings.Contains(fmt.Sprint(list), tt.text) || list.Tolerates != tt.tolerates {
 					t.Errorf("got %+v\nwant the problems %q with %q, and %d tolerated failures", list, tt.problems, tt.text, tt.tolerates)
 				}
-				ready, warning := d.readiness("a", d.contacts["a"].status.Problem, isDrained(&d.members[0]))
+				ready, warning := d.readiness("a", d.contacts["a"].status.Problem, d.contacts["a"].status.Behind, isDrained(&d.members[0]))
 				if ready != tt.ready || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
 					t.Errorf("ready is %v with %q, want %v with %q", ready, warning, tt.ready, tt.warning)
+				}
+			})
+		})
+	}
+}
+
+func TestOthersMayBeCurrent(t *testing.T) {
+	const patience = time.Minute
+	refused, silent := syscall.ECONNREFUSED, context.DeadlineExceeded
+	alone := func(errB, errC error) func(a, b, c *poll) {
+		return func(a, b, c *poll) {
+			a.HasLeader, b.HasLeader, c.HasLeader = false, false, false
+			b.err, c.err = errB, errC
+		}
+	}
+	for _, tt := range []struct {
+		name     string
+		fault    func(a, b, c *poll)
+		leads    bool
+		paused   time.Duration // since the last poll
+		patience time.Duration
+		want     bool
+	}{
+		{name: "only late", fault: func(_, _, _ *poll) {}, want: true},
+		{name: "others have a leader", fault: func(a, _, _ *poll) { a.HasLeader = false }, want: true},
+		{name: "nobody has a leader", fault: alone(nil, nil), patience: patience},
+		{name: "the others have stopped", fault: alone(refused, refused), patience: patience},
+		{name: "the silent member is no majority", fault: alone(refused, silent), patience: patience},
+		{name: "a majority is silent", fault: alone(silent, silent), patience: patience, want: true},
+		{name: "a majority is silent for long", fault: alone(silent, silent), patience: 10 * time.Second},
+		{name: "after a pause", fault: alone(refused, refused), paused: time.Hour, patience: patience, want: true},
+		{name: "leader whose followers do not know that they are behind", fault: func(_, _, _ *poll) {}, leads: true, want: true},
+		{name: "leader whose followers are behind", fault: func(_, b, c *poll) { b.Behind, c.Behind = true, true }, leads: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				started := time.Now()
+				d := diagnoseAfter(tt.fault)
+				if tt.leads {
+					d.leader = "a"
+				}
+				time.Sleep(tt.paused)
+				if got := d.othersMayBeCurrent(started, tt.patience); got != tt.want {
+					t.Errorf("got %v, want %v", got, tt.want)
 				}
 			})
 		})

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// RedirectAfter is how long a member is without a leader before it sends its clients to members
-	// that may have one. Most elections are faster.
+	// RedirectAfter is how long a member is without a leader, or behind, before it sends its clients
+	// to members that may be current. Most elections are faster.
 	RedirectAfter = 3 * time.Second
 	// redirectSeconds is how many seconds it takes to ask all gRPC clients, so that they have
 	// registered elsewhere before [unreachableAfter].
@@ -31,7 +31,8 @@ const (
 	maxRedirectPause   = 10 * time.Minute
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
-	// callHasLeader is the path of the call that asks another member whether it has a leader.
+	// callHasLeader is the path of the call that asks another member whether it has a leader and
+	// is not behind.
 	callHasLeader = "led"
 	// hasLeaderTimeout limits that call.
 	hasLeaderTimeout = time.Second
@@ -39,45 +40,45 @@ const (
 
 // answerHasLeader handles [callHasLeader].
 func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
-	return json.Marshal(n.log.HasLeader())
+	return json.Marshal(n.IsCurrent())
 }
 
-// whileLeaderless calls f every second until ctx ends. If this member has had no leader for
+// whileOutdated calls f every second until ctx ends. If this member has not been current for
 // [RedirectAfter], f gets the members to which its clients should go; otherwise none.
-func (n *Node) whileLeaderless(ctx context.Context, f func(servers []string)) {
+func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	for lastLeader := time.Now(); ; {
+	for lastCurrent := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		if n.log.HasLeader() {
-			lastLeader = time.Now()
+		if n.IsCurrent() {
+			lastCurrent = time.Now()
 		}
 		var servers []string
-		if time.Since(lastLeader) >= RedirectAfter {
-			servers = n.membersWithLeader(ctx)
+		if time.Since(lastCurrent) >= RedirectAfter {
+			servers = n.currentMembers(ctx)
 		}
-		if n.log.HasLeader() {
+		if n.IsCurrent() {
 			servers = nil
 		}
 		f(servers)
 	}
 }
 
-// refuseBeats refuses the heartbeats of HTTP clients while this member has no leader but others may
-// have one. The clients then use another member, whose heartbeats the leader can ask for.
+// refuseBeats refuses the heartbeats of HTTP clients while this member is not current but others may
+// be. The clients then use another member, whose heartbeats the leader can ask for.
 func (n *Node) refuseBeats(ctx context.Context) {
-	n.whileLeaderless(ctx, func(servers []string) { n.replica.SendBeatsElsewhere(len(servers) > 0) })
+	n.whileOutdated(ctx, func(servers []string) { n.replica.SendBeatsElsewhere(len(servers) > 0) })
 }
 
-// redirectClients asks gRPC clients to move while this member has no leader but others may have one.
+// redirectClients asks gRPC clients to move while this member is not current but others may be.
 func (n *Node) redirectClients(ctx context.Context) {
 	var asked redirects
-	n.whileLeaderless(ctx, func(servers []string) {
-		if n.log.HasLeader() {
+	n.whileOutdated(ctx, func(servers []string) {
+		if n.IsCurrent() {
 			asked = redirects{}
 		}
 		if len(servers) == 0 {
@@ -138,8 +139,8 @@ func (r *redirects) due(open []naming.Connection) map[registry.ClientID]bool {
 	return due
 }
 
-// handOverWhile asks clients to move, until all were asked or there is a
-// leader again.
+// handOverWhile asks clients to move, until all were asked or this member is
+// current again.
 func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -150,7 +151,7 @@ func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 	watching.Go(func() {
 		ticker := time.NewTicker(time.Second)
 		defer ticker.Stop()
-		for !n.log.HasLeader() {
+		for !n.IsCurrent() {
 			select {
 			case <-done:
 				return
@@ -162,14 +163,14 @@ func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 	n.clients.HandOver(ctx, h)
 }
 
-// membersWithLeader returns the client addresses of the members that have a leader and are not
+// currentMembers returns the client addresses of the members that are current and not
 // drained. If there are none and this member reaches no majority, it returns those of the members
 // that did not answer, because clients may still reach them. Members that refuse connections are
 // left out.
-func (n *Node) membersWithLeader(ctx context.Context) []string {
-	var withLeader, unknown []string
+func (n *Node) currentMembers(ctx context.Context) []string {
+	var current, unknown []string
 	var voters, silent int
-	var mu sync.Mutex // guards withLeader, unknown and silent
+	var mu sync.Mutex // guards current, unknown and silent
 	var asking sync.WaitGroup
 	for _, m := range n.log.Members() {
 		if m.Role != consensus.RoleObserver {
@@ -190,15 +191,15 @@ func (n *Node) membersWithLeader(ctx context.Context) []string {
 			switch address, ok := clientAddress(&m); {
 			case !ok || isDrained(&m):
 			case err == nil && string(text) == "true":
-				withLeader = append(withLeader, address)
+				current = append(current, address)
 			case err != nil && !errors.Is(err, syscall.ECONNREFUSED):
 				unknown = append(unknown, address)
 			}
 		})
 	}
 	asking.Wait()
-	if len(withLeader) > 0 || voters-silent > voters/2 {
-		return withLeader
+	if len(current) > 0 || voters-silent > voters/2 {
+		return current
 	}
 	return unknown
 }
@@ -214,7 +215,7 @@ func (n *Node) Leave() {
 	if clients == 0 {
 		return
 	}
-	if servers := n.membersWithLeader(ctx); len(servers) > 0 {
+	if servers := n.currentMembers(ctx); len(servers) > 0 {
 		n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: 2*clients/int(leaveTime/time.Second) + 1})
 		n.awaitLeaving(ctx)
 	}

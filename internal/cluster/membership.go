@@ -22,6 +22,7 @@ type Membership struct {
 	log       *state.Log
 	started   time.Time
 	drainedAt atomic.Pointer[time.Time] // nil if this member is not drained
+	monitor   monitor                   // filled by the [Node]
 }
 
 // NewMembership returns the members of log. This server has no address for clients before

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -47,6 +48,11 @@ type status struct {
 	Applied   uint64            `json:"applied"`
 	Offset    time.Duration     `json:"offset"` // by which the cluster's time is ahead of the machine's
 	Problem   consensus.Problem `json:"problem,omitzero"`
+	// Behind, Damage and Settings are those of [Deps] and [consensus.Log.Damage]. Earlier versions
+	// do not send them.
+	Behind   bool              `json:"behind,omitempty"`
+	Damage   string            `json:"damage,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // contact is the result of asking a member for its status. The times say since when a state has
@@ -56,8 +62,11 @@ type contact struct {
 	answered time.Time     // when it was received; zero if never
 	trip     time.Duration // how long that took
 	err      error         // of the latest call
+	asked    time.Time     // when that call ended
 
 	failing, distant, leaderless time.Time
+	// silent is like failing, but a refused connection does not count: it shows that nothing runs.
+	silent time.Time
 	// goal is the highest log index that any member had applied at goalSet. It is raised when this
 	// member has reached it.
 	goal    uint64
@@ -78,6 +87,8 @@ func (c *contact) record(s status, trip time.Duration, err error, highest uint64
 		}
 	}
 	track(&c.failing, err != nil)
+	track(&c.silent, err != nil && !errors.Is(err, syscall.ECONNREFUSED))
+	c.asked = now
 	track(&c.distant, err == nil && trip >= distantTrip)
 	track(&c.leaderless, err == nil && !s.HasLeader)
 	if !c.answers() || s.Applied >= c.goal || s.Version == "" {
@@ -136,6 +147,7 @@ func (n *Node) ownStatus() status {
 	return status{
 		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
 		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Problem: n.log.Problem(),
+		Behind: n.isBehind(), Damage: n.log.Damage(), Settings: n.settings,
 	}
 }
 
@@ -191,12 +203,7 @@ func (n *Node) watchMembers(ctx context.Context) {
 	defer ticker.Stop()
 	type memberProblem struct{ id, kind string }
 	var logged map[memberProblem]bool
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for ctx.Err() == nil {
 		n.poll(ctx, answerTime)
 		current := map[memberProblem]bool{}
 		for _, m := range n.Known().Members {
@@ -208,5 +215,9 @@ func (n *Node) watchMembers(ctx context.Context) {
 			}
 		}
 		logged = current
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		}
 	}
 }

@@ -54,6 +54,10 @@ type Deps struct {
 	Auth    bool
 	// HostStats returns the current state of this machine.
 	HostStats func() HostStats
+	// IsBehind reports whether this member has failed to confirm that it has all acknowledged changes.
+	IsBehind func() bool
+	// Settings has the values of the settings that should be equal on all members, by name.
+	Settings map[string]string
 }
 
 // Node does the work of one member of a cluster: it joins, answers the other members, divides the
@@ -73,7 +77,8 @@ type Node struct {
 	version        string
 	auth           bool
 	hostStats      func() HostStats
-	monitor        monitor
+	isBehind       func() bool
+	settings       map[string]string
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
 }
@@ -85,7 +90,7 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
-		probing: d.Probes, logger: logger.With("component", "cluster"),
+		isBehind: d.IsBehind, settings: d.Settings, probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
 	n.Handle(callHeard, n.Tasks.answerHeard)
 	n.Handle(callAway, n.Tasks.answerAway)

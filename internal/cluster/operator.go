@@ -33,18 +33,21 @@ func (n *Node) Known() opsv1.Members {
 	return list
 }
 
-func (n *Node) diagnose() *diagnosis {
-	return &diagnosis{members: n.log.Members(), contacts: n.monitor.all(), leader: n.log.Leader()}
+func (m *Membership) diagnose() *diagnosis {
+	return &diagnosis{members: m.log.Members(), contacts: m.monitor.all(), leader: m.log.Leader()}
 }
 
 // Readiness reports whether load balancers should send clients to this member. warning is empty
 // if nothing is wrong with it.
 func (n *Node) Readiness() (ready bool, warning string) {
-	return n.diagnose().readiness(n.id, n.log.Problem(), n.drainedAt.Load() != nil)
+	return n.diagnose().readiness(n.id, n.log.Problem(), n.isBehind(), n.drainedAt.Load() != nil)
 }
 
 // Leaderless reports whether this member has no contact with a leader.
 func (n *Node) Leaderless() bool { return !n.log.HasLeader() }
+
+// IsCurrent reports whether this member has a leader and is not behind.
+func (n *Node) IsCurrent() bool { return n.log.HasLeader() && !n.isBehind() }
 
 // Remove takes a member out of the cluster for good.
 func (n *Node) Remove(ctx context.Context, id string) error {
@@ -77,7 +80,7 @@ func (n *Node) Drain(ctx context.Context, id string) (drained opsv1.MemberDraine
 
 // drain hands over the leadership, all gRPC clients and the probes to other members.
 func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
-	servers := n.membersWithLeader(ctx)
+	servers := n.currentMembers(ctx)
 	if len(servers) == 0 {
 		return opsv1.MemberDrained{}, errors.New("no other member is available for the clients")
 	}

@@ -33,6 +33,9 @@ func (Standalone) Readiness() (ready bool, warning string) { return true, "" }
 // Leaderless returns false.
 func (Standalone) Leaderless() bool { return false }
 
+// IsCurrent returns true.
+func (Standalone) IsCurrent() bool { return true }
+
 // Remove returns an error.
 func (Standalone) Remove(context.Context, string) error { return errStandalone }
 

@@ -19,7 +19,8 @@
 //
 // A read first syncs: it waits until this member has applied all acknowledged writes. So does a
 // listen that is about to report a difference. If sync fails, the member is behind until sync
-// works again. It then answers reads at once with what it has, but never with "not found",
-// because clients would delete their local copies. It reports no differences to listeners, and
-// compares all of them again when it has caught up.
+// works again. While another member may be current, it then refuses reads and polls, so that clients
+// go there. Otherwise it answers reads at once with what it has, but never with "not found", because
+// clients would delete their local copies. It reports no differences to listeners, and compares all of
+// them again when it has caught up.
 package configs

@@ -37,7 +37,8 @@ type poll struct {
 // there are none, it waits up to hold for a change, and returns nil if there is none or ctx ends.
 // It copies what it keeps of client and keys, and does not refer to keys while it waits.
 //
-// If a limit is reached, Poll waits 2 s and returns an error with the code LimitExceeded.
+// If a limit is reached, Poll waits 2 s and returns an error with the code LimitExceeded. While this
+// member is behind and another one may be current, it waits 1 s and returns the code Unavailable.
 func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, hold time.Duration) ([]catalog.Key, error) {
 	timeout := time.NewTimer(hold)
 	defer timeout.Stop()
@@ -52,6 +53,10 @@ func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, ho
 	for len(changed) == 0 {
 		if changed = l.Take(nil, math.MaxInt); len(changed) > 0 {
 			break
+		}
+		if s.refusesPolls() {
+			sleep(ctx, sendAwayPause)
+			return nil, errAskOthers()
 		}
 		select {
 		case <-l.poll.ready:
@@ -90,6 +95,17 @@ func (s *Store) resumePoll(client catalog.Client, keys []Held) *Listener {
 	defer t.mu.Unlock()
 	l.poll = p
 	return l
+}
+
+// wakePolls makes all waiting polls check whether they must end.
+func (t *table) wakePolls() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for l := range t.listeners {
+		if l.poll != nil {
+			signal(l.poll.ready)
+		}
+	}
 }
 
 // pausePoll keeps the listener for the client's next poll.

@@ -16,11 +16,15 @@ type Answer struct {
 	Type string
 }
 
-// Read returns the version that a client gets. The error has the code Unavailable if there is
-// none and the member is behind. On a standalone server, Read neither blocks nor allocates.
+// Read returns the version that a client gets. On a member that is behind, the error has the code
+// Unavailable if there is no such version or, as for all reads, if another member may be current. On
+// a standalone server, Read neither blocks nor allocates.
 func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Client) (Answer, error) {
 	s.reads.Add(1)
-	current := s.Sync(ctx)
+	current, err := s.syncForRead(ctx)
+	if err != nil {
+		return Answer{}, err
+	}
 	c := s.catalog.Get(key)
 	v := c.Choose(client)
 	if v == nil {
@@ -41,7 +45,10 @@ func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Clien
 // is returned while it has a history; see [catalog.Config.Exists]. The error has the code
 // Unavailable if the configuration does not exist and the member is behind.
 func (s *Store) Get(ctx context.Context, key catalog.Key) (*catalog.Config, error) {
-	current := s.Sync(ctx)
+	current, err := s.syncForRead(ctx)
+	if err != nil {
+		return nil, err
+	}
 	c := s.catalog.Get(key)
 	if !current && !c.Exists() {
 		return nil, errBehind()
@@ -68,7 +75,10 @@ func (s *Store) Peek(key catalog.Key) *catalog.Config { return s.catalog.Get(key
 // ByIDs returns the existing configurations with these IDs, in their order. Unknown IDs are left
 // out, unless the member is behind: then the error has the code Unavailable.
 func (s *Store) ByIDs(ctx context.Context, ids []int64) ([]*catalog.Config, error) {
-	current := s.Sync(ctx)
+	current, err := s.syncForRead(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var found []*catalog.Config
 	for _, id := range ids {
 		if c := s.catalog.ByID(id); c.Exists() && c.ID == id {

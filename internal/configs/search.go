@@ -53,7 +53,11 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if slices.ContainsFunc(m.content.middle, func(text string) bool { return len(text) > MaxSearchText }) {
 		return Found{}, command.Refuse(command.InvalidArgument, "content", "", "the text to search for has more than %d bytes; search for a part of it", MaxSearchText)
 	}
-	found := Found{Stale: !s.Sync(ctx)}
+	current, err := s.syncForRead(ctx)
+	if err != nil {
+		return Found{}, err
+	}
+	found := Found{Stale: !current}
 	namespace := catalog.Key{Namespace: q.Namespace}.Canonical().Namespace
 	usage := s.catalog.NamespaceUsage(namespace)
 	if q.AllNamespaces {
@@ -79,7 +83,7 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if err := budget.Reserve(ctx, listBytes); err != nil {
 		return Found{}, err
 	}
-	err := budget.Compute(ctx, cost, func() error {
+	err = budget.Compute(ctx, cost, func() error {
 		found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
 			return ctx.Err() != nil || !m.matches(c)
 		})

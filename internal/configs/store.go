@@ -43,8 +43,9 @@ type Options struct {
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)
-	// Members is nil on a standalone server.
+	// Members and Cluster are nil on a standalone server.
 	Members Members
+	Cluster Cluster
 	// Now returns the time of new versions. The default is [time.Now].
 	Now    func() time.Time
 	Logger *slog.Logger

@@ -2,6 +2,7 @@ package configs
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -12,7 +13,28 @@ const (
 	syncWait = 2500 * time.Millisecond
 	// syncPause separates attempts to sync.
 	syncPause = 50 * time.Millisecond
+	// lateCheck is how often a member checks whether it has a reason to sync without a request.
+	lateCheck = 500 * time.Millisecond
+	// silencePatience is how long a member that is behind refuses reads while the others do not
+	// answer. After that it assumes that they are lost, so that applications can start.
+	silencePatience = time.Minute
+	// sendAwayPause delays the error for a poll on a member that is behind, since some SDKs poll again
+	// without a pause.
+	sendAwayPause = time.Second
 )
+
+// Cluster tells a member how its data compares to that of the others. Its methods must not block.
+type Cluster interface {
+	// IsLate reports whether this member has a reason to think that it lacks changes.
+	IsLate() bool
+	// OthersMayBeCurrent reports whether another member may have all acknowledged changes. Members
+	// that do not answer count until they have been silent for patience.
+	OthersMayBeCurrent(patience time.Duration) bool
+}
+
+// IsBehind reports whether a sync has failed, and none has succeeded since. Reads, polls and the
+// readiness of the member all follow this state.
+func (s *Store) IsBehind() bool { return s.behind.Load() }
 
 // Sync waits until this member has applied all acknowledged writes, and reports whether it has.
 // It returns false at once while the member is behind. Reads call it themselves.
@@ -25,10 +47,28 @@ func (s *Store) Sync(ctx context.Context) bool {
 	}
 	err := s.syncWithin(ctx)
 	if err != nil && ctx.Err() == nil && s.behind.CompareAndSwap(false, true) {
-		s.opts.Logger.Warn("this member cannot confirm that its configurations are current; it serves those that it has and holds back notifications", "err", err)
+		s.opts.Logger.Warn("this member is behind: it cannot confirm that its configurations are current, and sends their clients to other members if one may be", "err", err)
 		signal(s.resync)
 	}
 	return err == nil
+}
+
+// syncForRead is Sync for a read. If the member is not current but another one may be, it returns an
+// error with the code Unavailable, so that the client asks there.
+func (s *Store) syncForRead(ctx context.Context) (current bool, err error) {
+	if s.Sync(ctx) {
+		return true, nil
+	}
+	if s.opts.Cluster != nil && s.opts.Cluster.OthersMayBeCurrent(silencePatience) {
+		return false, errAskOthers()
+	}
+	return false, nil
+}
+
+// refusesPolls reports whether polls are sent to other members. Silent members count without a time
+// limit: a poll gains nothing from a member that is behind, and its client may reach the others.
+func (s *Store) refusesPolls() bool {
+	return s.behind.Load() && s.opts.Cluster != nil && s.opts.Cluster.OthersMayBeCurrent(math.MaxInt64)
 }
 
 // syncWithin tries to sync for up to syncWait.
@@ -42,23 +82,47 @@ func (s *Store) syncWithin(ctx context.Context) error {
 	}
 }
 
-// catchUp ends each period in which the member is behind.
+// catchUp ends each period in which the member is behind. It also syncs when the member seems late,
+// because no request does that while clients only wait for changes.
 func (s *Store) catchUp(ctx context.Context) {
+	var check <-chan time.Time
+	if s.opts.Cluster != nil {
+		ticker := time.NewTicker(lateCheck)
+		defer ticker.Stop()
+		check = ticker.C
+	}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.resync:
-		}
-		for s.syncWithin(ctx) != nil {
-			if ctx.Err() != nil {
-				return
+		case <-check:
+			if s.opts.Cluster.IsLate() {
+				s.Sync(ctx)
 			}
+		case <-s.resync:
+			s.syncUntilCurrent(ctx)
 		}
-		s.behind.Store(false)
-		s.opts.Logger.Info("this member's configurations are current again")
-		signal(s.table.compareAll)
 	}
+}
+
+// syncUntilCurrent returns when the member is no longer behind, or ctx has ended.
+func (s *Store) syncUntilCurrent(ctx context.Context) {
+	for ctx.Err() == nil {
+		if s.refusesPolls() {
+			s.table.wakePolls()
+		}
+		if s.syncWithin(ctx) == nil {
+			s.behind.Store(false)
+			s.opts.Logger.Info("this member's configurations are current again")
+			signal(s.table.compareAll)
+			return
+		}
+	}
+}
+
+// errAskOthers is the error of a member that is behind while another one may be current.
+func errAskOthers() error {
+	return command.Refuse(command.Unavailable, "", "", "this member is behind, so its configurations may be outdated; ask another member or try again")
 }
 
 // errBehind replaces "not found" while the member is not known to be current.

@@ -117,6 +117,8 @@ func stateOf(m *opsv1.Member) string {
 	switch {
 	case m.State != "up":
 		return m.State
+	case len(m.Problems) > 0 && m.Problems[0].Kind == opsv1.ProblemCopying:
+		return "copying"
 	case len(m.Problems) > 0:
 		return "degraded"
 	case m.Drained:

@@ -14,7 +14,7 @@ func CheckDir(path, raftDir string) (string, error) {
 	report, err := datadir.Check(path)
 	switch {
 	case err != nil:
-		return "", err
+		return "", consensus.WithRoleAdvice(err, filepath.Join(path, raftDir))
 	case !report.Exists:
 		return fmt.Sprintf("the data directory %s does not exist and can be made", path), nil
 	case report.InUse:

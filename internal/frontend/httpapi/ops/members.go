@@ -17,6 +17,8 @@ type Members interface {
 	Readiness() (ready bool, warning string)
 	// Leaderless reports whether this server is a member of a cluster without a leader.
 	Leaderless() bool
+	// IsCurrent reports whether this server is standalone, or has a leader and is not behind.
+	IsCurrent() bool
 	// Remove takes a member out of the cluster for good.
 	Remove(ctx context.Context, id string) error
 	// Drain moves the clients of a member, and the leadership if it has it, to other members.

@@ -174,7 +174,7 @@ func (a *API) readyz(x *httpd.Exchange) {
 	ready, warning := true, ""
 	if a.cfg.Members != nil {
 		ready, warning = a.cfg.Members.Readiness()
-		if _, strict := x.Params().Get("strict"); strict && a.cfg.Members.Leaderless() {
+		if _, strict := x.Params().Get("strict"); strict && !a.cfg.Members.IsCurrent() {
 			ready = false
 		}
 	}

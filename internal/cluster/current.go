@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// contactLifetime is how long the result of a poll counts. It is older only if this member was paused.
+const contactLifetime = pollEvery + answerTime + time.Second
+
+// isCurrent reports whether a member has all acknowledged changes, as far as it knows.
+func (s *status) isCurrent() bool {
+	return s.HasLeader && !s.Behind && s.Problem.Kind != consensus.ProblemCopying
+}
+
+// IsLate reports whether this member has a reason to think that it lacks committed changes.
+func (m *Membership) IsLate() bool { return m.log.IsLate() }
+
+// OthersMayBeCurrent reports whether another member may have all acknowledged changes. It is meant
+// for a member that is behind, and does not block. Members that neither answer nor refuse connections
+// count if they are a majority of the voters, until all have been silent for patience.
+func (m *Membership) OthersMayBeCurrent(patience time.Duration) bool {
+	return m.diagnose().othersMayBeCurrent(m.started, patience)
+}
+
+// othersMayBeCurrent implements [Membership.OthersMayBeCurrent] for a member that runs since started.
+func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration) bool {
+	var leads, otherIsCurrent, recentlySilent bool
+	var voters, silentVoters int
+	leaderExists := d.leader != ""
+	for i := range d.members {
+		m := &d.members[i]
+		votes := m.Role != consensus.RoleObserver
+		if votes {
+			voters++
+		}
+		switch c := d.contacts[m.ID]; {
+		case m.Self:
+			leads = m.ID == d.leader
+		case c.answers() && time.Since(c.asked) <= contactLifetime:
+			leaderExists = leaderExists || c.status.HasLeader
+			otherIsCurrent = otherIsCurrent || c.status.isCurrent()
+		case votes:
+			if silence, mayRun := c.silence(started); mayRun {
+				silentVoters++
+				recentlySilent = recentlySilent || silence < patience
+			}
+		}
+	}
+	// A leader that is behind only commits slowly, and then nobody has newer data. But it may have been
+	// replaced without knowing it, so it relies on what the others say.
+	return otherIsCurrent || leaderExists && !leads || recentlySilent && silentVoters > voters/2
+}
+
+// silence returns for how long a member without a recent answer has been silent. mayRun is false if
+// it refuses connections.
+func (c *contact) silence(started time.Time) (_ time.Duration, mayRun bool) {
+	switch {
+	case c.asked.IsZero():
+		return time.Since(started), true
+	case time.Since(c.asked) > contactLifetime:
+		return 0, true
+	case c.silent.IsZero():
+		return 0, false
+	case c.answered.IsZero():
+		return time.Since(started), true
+	}
+	return time.Since(c.silent), true
+}

@@ -1,0 +1,80 @@
+package configs_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+)
+
+// silentOthers is a cluster whose other members stop answering when cut is set.
+type silentOthers struct{ cut atomic.Pointer[time.Time] }
+
+func (o *silentOthers) IsLate() bool { return o.cut.Load() != nil }
+
+func (o *silentOthers) OthersMayBeCurrent(patience time.Duration) bool {
+	cut := o.cut.Load()
+	return cut == nil || time.Since(*cut) < patience
+}
+
+func TestMemberThatIsBehindSendsClientsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		others, k := &silentOthers{}, key("a")
+		store, log := configstest.Start(t, configs.DefaultConfig(), configs.Options{Cluster: others})
+		log.Clustered.Store(true)
+		configstest.Publish(t, store, k, "1")
+		poll := func(content string) (time.Duration, error) {
+			start := time.Now()
+			_, err := store.Poll(t.Context(), catalog.Client{}, held(k, content), 30*time.Second)
+			return time.Since(start), err
+		}
+		read := func() []error {
+			_, errRead := store.Read(t.Context(), k, &catalog.Client{})
+			_, errGet := store.Get(t.Context(), k)
+			_, errSearch := store.Search(t.Context(), configs.Query{})
+			_, errByID := store.ByIDs(t.Context(), []int64{store.Peek(k).ID})
+			return []error{errRead, errGet, errSearch, errByID}
+		}
+
+		// No request makes the member sync, and the waiting poll ends all the same.
+		time.AfterFunc(time.Second, func() {
+			log.Cut.Store(true)
+			others.cut.Store(new(time.Now()))
+		})
+		if took, err := poll("1"); codeOf(err) != command.Unavailable || took > 5*time.Second || !store.IsBehind() {
+			t.Errorf("the waiting poll ended with %v after %v, want Unavailable within 5 s", err, took)
+		}
+		for _, content := range []string{"1", "2"} {
+			if took, err := poll(content); codeOf(err) != command.Unavailable || took != time.Second {
+				t.Errorf("a poll with content %s ended with %v after %v, want Unavailable after 1 s", content, err, took)
+			}
+		}
+		for n, err := range read() {
+			if codeOf(err) != command.Unavailable {
+				t.Errorf("read %d while others may be current: %v, want Unavailable", n, err)
+			}
+		}
+
+		time.Sleep(time.Minute)
+		for n, err := range read() {
+			if err != nil {
+				t.Errorf("read %d after a minute of silence: %v", n, err)
+			}
+		}
+		if _, err := poll("1"); codeOf(err) != command.Unavailable {
+			t.Errorf("a poll after a minute of silence: %v, want Unavailable", err)
+		}
+
+		log.Cut.Store(false)
+		others.cut.Store(nil)
+		time.Sleep(time.Second)
+		if took, err := poll("1"); err != nil || took != 30*time.Second || store.IsBehind() {
+			t.Errorf("a poll at the current member ended with %v after %v", err, took)
+		}
+	})
+}
