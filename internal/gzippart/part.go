@@ -33,7 +33,7 @@ const (
 
 // level is the compression level. The instances of a list are so similar that higher levels save
 // few bytes.
-const level = 2
+const level = flate.BestSpeed
 
 // compressor is a deflate writer that appends to a slice.
 type compressor struct {

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -46,6 +47,9 @@ func (c *client) rightsOf(caller auth.Caller) *auth.Rights {
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
 		c.recheckListens()
+		if c.rightsAreUnchanged() {
+			continue
+		}
 		suspended, resumed := c.recheckWatches()
 		c.reportSuspended()
 		for _, sub := range resumed {
@@ -71,6 +75,42 @@ func (a *API) recheckAccess() {
 	}
 }
 
+// callerRights is a caller and its permissions at one time. Those are immutable, so a change of
+// permissions changes the pointer.
+type callerRights struct {
+	caller auth.Caller
+	rights *auth.Rights
+}
+
+// rightsAreUnchanged reports whether all subscriptions are still allowed by the same permissions. It
+// saves an idle server the check of each subscription.
+func (c *client) rightsAreUnchanged() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	changed := func(r callerRights) bool { return r.caller.Rights() != r.rights }
+	return c.services.allowedBy != nil && !slices.ContainsFunc(c.services.allowedBy, changed)
+}
+
+// findAllowedBy returns the value for [serviceWatches.allowedBy]. The caller holds the client's mutex.
+func (s *serviceWatches) findAllowedBy() []callerRights {
+	const maxCallers = 8 // a client has a new one after each login
+	list := []callerRights{}
+	for key, w := range s.watches {
+		if w.sub == nil {
+			continue
+		}
+		i := slices.IndexFunc(list, func(r callerRights) bool { return r.caller == w.caller })
+		if i < 0 {
+			i = len(list)
+			list = append(list, callerRights{w.caller, w.caller.Rights()})
+		}
+		if i == maxCallers || w.suspended || !list[i].rights.Allow(auth.Read, serviceResource(key)) {
+			return nil
+		}
+	}
+	return list
+}
+
 // recheckWatches suspends and resumes the client's subscriptions to services, and returns those that
 // it has changed.
 func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
@@ -87,6 +127,7 @@ func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
 			resumed = append(resumed, w.sub)
 		}
 	}
+	c.services.allowedBy = c.services.findAllowedBy()
 	return suspended, resumed
 }
 

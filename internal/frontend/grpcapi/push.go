@@ -13,11 +13,12 @@ import (
 
 // Push implements push.Sender. It queues a push for each subscriber, which is sent with the
 // client's next batch.
-func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
-	n := notification{view: view, key: key, changed: changed, removal: removal, now: a.core.Now()}
+func (a *API) Push(view *registry.View, _ registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
+	n := notification{view: view, changed: changed, removal: removal, now: a.core.Now()}
 	for _, sub := range subs {
-		if c := a.client(sub.Client); c != nil {
-			c.notify(&n)
+		// Without a watch the subscription is just beginning, and its answer will have the state.
+		if w, ok := sub.SenderState.Load().(*watch); ok {
+			w.client.notify(w, &n)
 		}
 	}
 	return time.Duration(len(subs)) * pushCost(hosts.Size(view))
@@ -26,18 +27,16 @@ func (a *API) Push(view *registry.View, key registry.ServiceKey, subs []*registr
 // notification has the arguments of [API.Push], and the time of the call.
 type notification struct {
 	view         *registry.View
-	key          registry.ServiceKey
 	changed, now command.Instant
 	removal      bool
 }
 
 // notify queues a push of a service. If one is queued already, that one will carry the
 // newer state.
-func (c *client) notify(n *notification) {
+func (c *client) notify(w *watch, n *notification) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.services.watches[n.key]
-	if w == nil || w.sub == nil || w.suspended {
+	if c.gone || w.sub == nil || w.suspended {
 		return
 	}
 	w.view = n.view
@@ -211,7 +210,8 @@ func (a *API) since(changed command.Instant) time.Duration {
 // finished implements answerable. A push that failed is repeated after a growing delay,
 // as long as the client is subscribed. finished returns d to its pool.
 func (d *delivery) finished(how outcome) {
-	a, took := d.client.api, d.client.api.since(d.changed)
+	a := d.client.api
+	took := a.since(d.changed)
 	switch how {
 	case accepted:
 		d.acknowledged()

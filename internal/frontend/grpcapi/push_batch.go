@@ -51,12 +51,9 @@ func (p *pushPace) addBatch(now time.Duration) {
 }
 
 // due returns when the queued push of a watch is to be sent, if the client's last batch ended at
-// lastBatch. A removal waits for only half of the pause.
+// lastBatch.
 func (p *pushPace) due(w *watch, lastBatch, now time.Duration) time.Duration {
 	pause := max(time.Duration(p.busyUntil.Load())-now, 0)
-	if w.removal {
-		pause /= 2
-	}
 	due := lastBatch + pause
 	if w.changed.Wall != 0 {
 		due = min(due, w.changed.Lease+p.maxDelay)

@@ -83,13 +83,12 @@ func TestBatches(t *testing.T) {
 		other, _ := r.join()
 		other.registerIn("a", 3)
 		time.Sleep(20 * time.Millisecond)
-		beBusy()
 		deregister("c")
 		time.Sleep(20 * time.Millisecond)
 		third, _ := r.join()
 		third.registerIn("a", 4)
-		time.Sleep(160 * time.Millisecond)
-		expect("after half of the pause, with a removal", "c: a:2 3 4")
+		time.Sleep(400 * time.Millisecond)
+		expect("a removal among additions", "c: a:2 3 4")
 	})
 }
 

@@ -22,6 +22,9 @@ type serviceWatches struct {
 	pushes   []*watch // watches with a push that has not been sent, each once
 	unsorted bool     // a removal may be behind another push
 	batch    pushBatch
+	// allowedBy has the callers of all subscriptions, with the rights that allowed them at the last
+	// recheck. It is nil if that found no such rights, or a subscription was made since.
+	allowedBy []callerRights
 }
 
 // clear drops all watches and their pushes.
@@ -31,8 +34,9 @@ func (s *serviceWatches) clear() {
 }
 
 // watch is a client's subscription to one service and the state of its pushes. The
-// client's mutex guards it.
+// client's mutex guards the fields below client.
 type watch struct {
+	client *client // never changes
 	// sub is the subscription in the store; nil if there is none.
 	sub *registry.Subscriber
 	// held counts the client's calls about the service that have not been answered.
@@ -180,7 +184,7 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 		if len(c.services.watches) >= maxWatches {
 			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
 		}
-		w = &watch{}
+		w = &watch{client: c}
 		if c.services.watches == nil {
 			c.services.watches = map[registry.ServiceKey]*watch{}
 		}
@@ -226,8 +230,16 @@ func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key regist
 func (c *client) setSubscription(w *watch, sub *registry.Subscriber, caller auth.Caller) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.sub, w.caller, w.suspended = sub, caller, false
-	return !c.gone
+	if c.gone {
+		return false
+	}
+	w.sub = sub
+	w.caller = caller
+	w.suspended = false
+	c.services.allowedBy = nil
+	sub.SenderState.Store(w)
+	c.services.watches[sub.Service] = w // replaces the key by one whose memory is shared
+	return true
 }
 
 // dropQueuedPush removes the push of a watch from the queue. The caller holds c.mu.
@@ -260,7 +272,9 @@ func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber
 	sub, unanswered := w.sub, c.pending[w.sent].request
 	c.dropQueuedPush(w)
 	delete(c.pending, w.sent)
-	*w = watch{held: w.held}
+	w.sub = nil
+	w.sent, w.sentChange = 0, command.Instant{}
+	w.failures = 0
 	if w.held == 0 {
 		delete(c.services.watches, key)
 	}

@@ -107,6 +107,7 @@ type shard struct {
 	event        Event // the one being emitted, so that emitting allocates nothing
 
 	mostServices, mostSubs int // see remove
+	udpSubs                int // the number of UDP subscribers in subs
 }
 
 // service is one service with its instances. Its shard's lock guards it, except used and view.

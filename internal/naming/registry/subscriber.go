@@ -32,7 +32,7 @@ type SubscriberKey struct {
 }
 
 // Subscriber is a subscription of a client to one service, which need not exist. It is
-// immutable, except for the time of its last renewal, its [Permit] and its [Receipt].
+// immutable, except for the time of its last renewal, its [Permit], its [Receipt] and SenderState.
 type Subscriber struct {
 	SubscriberKey
 	Service  ServiceKey
@@ -45,6 +45,8 @@ type Subscriber struct {
 	Refused string
 	// Since is when the subscription began.
 	Since command.Instant
+	// SenderState belongs to the front-end that pushes to the subscriber. It saves look-ups for each push.
+	SenderState atomic.Value
 	// lastSeen is lease-clock time in nanoseconds.
 	lastSeen atomic.Int64
 	permit   atomic.Pointer[Permit]
@@ -112,7 +114,7 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	kept := &Subscriber{
 		Protocol: c.Subscriber.Protocol, Form: c.Subscriber.Form, Refused: c.Subscriber.Refused, Since: c.At,
 	}
-	kept.Service, _ = c.Subscriber.Service.clone(sh.interner.intern(c.Subscriber.Service.Namespace))
+	kept.Service = sh.keyForSubscriber(c.Subscriber.Service)
 	kept.SubscriberKey = c.Subscriber.SubscriberKey
 	kept.Agent = sh.interner.intern(c.Subscriber.Agent)
 	kept.Clusters = sh.interner.intern(c.Subscriber.Clusters)
@@ -125,6 +127,11 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	}
 	if old == nil {
 		s.counts.subscribers.Add(1)
+	} else if old.Protocol == ProtocolUDP {
+		sh.udpSubs--
+	}
+	if kept.Protocol == ProtocolUDP {
+		sh.udpSubs++
 	}
 	if subs == nil {
 		subs = subscriptions{}
@@ -133,6 +140,16 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	subs[kept.SubscriberKey] = kept
 	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: kept.describe()})
 	return nil
+}
+
+// keyForSubscriber returns a copy of key that may be kept. The subscribers of a service share its
+// memory. The caller holds sh.mu.
+func (sh *shard) keyForSubscriber(key ServiceKey) ServiceKey {
+	for _, other := range sh.subs[key] {
+		return other.Service
+	}
+	kept, _ := key.clone(sh.interner.intern(key.Namespace))
+	return kept
 }
 
 // Unsubscribe is a local command: it ends a subscription, if there is one.
@@ -159,6 +176,9 @@ func (s *Store) unsubscribe(sh *shard, sub *Subscriber, m Meta) {
 		sh.subs = remove(sh.subs, sub.Service, &sh.mostSubs)
 	}
 	s.counts.subscribers.Add(-1)
+	if sub.Protocol == ProtocolUDP {
+		sh.udpSubs--
+	}
 	if sub.Client != "" {
 		s.clients.unwatch(sub)
 	}
@@ -194,7 +214,7 @@ func (subs subscriptions) matching(match func(*Subscriber) bool) []*Subscriber {
 }
 
 // ExpireSubscribers ends the UDP subscriptions that were not renewed for ttl. It scans
-// all subscribers; call it every few seconds.
+// all subscribers of the shards that have such subscriptions; call it every few seconds.
 func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
 	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry, Detail: "not renewed for " + ttl.String()}}
 	expired := func(sub *Subscriber) bool {
@@ -204,6 +224,9 @@ func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for _, subs := range sh.subs {
+			if sh.udpSubs == 0 {
+				break
+			}
 			s.unsubscribeAll(sh, m, subs.matching(expired))
 		}
 		sh.mu.Unlock()

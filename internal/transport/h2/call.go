@@ -198,6 +198,7 @@ func (c *conn) deliver(st *stream, message []byte) {
 	}
 	st.busy++
 	c.mu.Unlock()
+	c.server.monitor.Arm()
 	st.frames.Received(p)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -234,6 +235,10 @@ func (c *conn) answer(st *stream) {
 	if fault := c.server.checkSize(p.Type, len(st.request)); fault != nil {
 		c.fail(st, *fault)
 		return
+	}
+	// An idle server gets only health checks, which take less time than waking the monitor.
+	if p.Type != grpcv2.HealthCheck {
+		c.server.monitor.Arm()
 	}
 	if len(st.request) > memoryKept || c.session.Blocks(p) { // a large message may have to wait for memory
 		c.answerInGoroutine(st)

@@ -83,7 +83,7 @@ func newReader() *reader {
 
 func newConn(s *Server, nc net.Conn, prefix []byte) *conn {
 	c := &conn{server: s, nc: nc, peer: socket.AddrPort(nc.RemoteAddr())}
-	c.source.Init(nc, prefix, c, &s.monitor)
+	c.source.Init(nc, prefix, c, nil)
 	c.guard = guard{allowanceMax, time.Now()}
 	c.space.L = &c.mu
 	c.window, c.streamWindow = defaultWindow, defaultWindow
@@ -264,6 +264,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if err := c.flush(); err != nil {
 		return 0, err
 	}
+	c.server.monitor.Arm()
 	if c.partial.Load() == 0 {
 		c.partial.Store(c.server.now())
 	}

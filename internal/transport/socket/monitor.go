@@ -21,9 +21,9 @@ type Monitor struct {
 	timer  *time.Timer
 }
 
-// arm ensures that the monitor thread runs within monitorSleep. It does nothing if it was called
+// Arm ensures that the monitor thread runs within monitorSleep. It does nothing if it was called
 // within that time.
-func (m *Monitor) arm() {
+func (m *Monitor) Arm() {
 	if m.armed.Load() || m.armed.Swap(true) {
 		return
 	}

@@ -13,7 +13,7 @@ func TestMonitorRearms(t *testing.T) {
 		var m Monitor
 		for round := range 3 {
 			for _, want := range []bool{true, false} {
-				m.arm()
+				m.Arm()
 				time.Sleep(monitorSleep / 2)
 				synctest.Wait()
 				if got := m.armed.Load(); got != want {
@@ -26,7 +26,7 @@ func TestMonitorRearms(t *testing.T) {
 
 func TestMonitorReusesItsTimer(t *testing.T) {
 	var m Monitor
-	if n := testing.AllocsPerRun(100, func() { m.armed.Store(false); m.arm() }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { m.armed.Store(false); m.Arm() }); n != 0 {
 		t.Errorf("%v allocations to set the timer, want 0", n)
 	}
 }

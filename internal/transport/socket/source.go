@@ -35,7 +35,7 @@ type Source struct {
 }
 
 // Init sets the connection, the bytes that were already read from it, the owner of its
-// buffer and the monitor of its server.
+// buffer and the monitor of its server. If monitor is nil, the owner calls [Monitor.Arm] itself.
 func (s *Source) Init(nc net.Conn, prefix []byte, owner Buffered, monitor *Monitor) {
 	s.nc, s.raw, s.prefix, s.owner, s.monitor = nc, Raw(nc), prefix, owner, monitor
 	if s.raw != nil {
@@ -55,7 +55,9 @@ func (s *Source) Await() error {
 		if err := s.raw.Read(s.try); err != nil {
 			return err
 		}
-		s.monitor.arm()
+		if s.monitor != nil {
+			s.monitor.Arm()
+		}
 		return s.err
 	default:
 		n, err := s.nc.Read(s.first[:])
