@@ -185,20 +185,40 @@ func deleteCommand(p *program.Process) *cobra.Command {
 
 func rollbackCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "rollback NAME [VERSION]",
-		Short: "Go back to an earlier version",
+		Use:   "rollback [NAME [VERSION]]",
+		Short: "Go back to an earlier version, or to an earlier time",
 		Long: `Publish the content of an earlier version as a new one. By default this is the last content that
 differs from the current one, so a second rollback undoes the first. A deleted configuration comes back.
-An unfinished rollout is ended with "config abort" instead.`,
+An unfinished rollout is ended with "config abort" instead.
+
+With --to, undo all changes in the namespace since a time, all together or not at all: changed and
+deleted configurations and gray releases come back, and newer ones are deleted. --group or NAME limits
+that. Configurations that frameworks write stay as they are. So do those whose history does not reach
+back so far; they are named, and the exit code is 1.`,
 		Example: `  rollcall config rollback --dry-run orders.yaml
-  rollcall config rollback --wait orders.yaml 41`,
-		Args: program.Args(1, 2),
+  rollcall config rollback --wait orders.yaml 41
+  rollcall config rollback --namespace prod --to 1h --dry-run`,
+		Args:              program.Args(0, 2),
+		ValidArgsFunction: completeName(p, false),
 	}
 	f := addChangeFlags(cmd)
-	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) (err error) {
+	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. A time without a zone is in UTC.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		switch toTime := cmd.Flags().Changed("to"); {
+		case toTime && len(args) == 2:
+			return program.Usagef("to: give a time or a version, not both")
+		case toTime:
+			return s.rollbackToTime(ctx, f, *to, args)
+		case len(args) == 0:
+			return program.Usagef("config rollback: name a configuration, or give --to TIME for the whole namespace")
+		}
+		key, err := s.key(args[0])
+		if err != nil {
+			return err
+		}
 		var target int64
-		if len(rest) > 0 {
-			if target, err = parseVersion(rest[0]); err != nil {
+		if len(args) > 1 {
+			if target, err = parseVersion(args[1]); err != nil {
 				return err
 			}
 		}

@@ -71,6 +71,7 @@ func (a *API) Routes() []httpd.Route {
 		many("GET", "/configs", auth.Read, a.list),
 		streamed(many("POST", "/configs/apply", auth.Write, a.apply)),
 		streamed(many("POST", "/configs/import", auth.Write, a.importArchive)),
+		many("POST", "/configs/rollback", auth.Write, a.rollbackToTime),
 		many("GET", "/configs/export", auth.Read, a.export),
 		many("GET", "/configs/listeners", auth.Read, a.listeners),
 		many("GET", "/configs/health", auth.Read, a.health),

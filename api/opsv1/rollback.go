@@ -1,0 +1,17 @@
+package opsv1
+
+// ConfigRollback is the answer of POST /rollcall/v1/configs/rollback. Times are in milliseconds since 1970.
+type ConfigRollback struct {
+	ConfigOutcomes
+	// To is the time whose state has come back.
+	To int64 `json:"to"`
+	// Before is a time just before this rollback. A rollback to that time undoes this one.
+	Before int64 `json:"before"`
+	// Frameworks lists changed configurations that stay as they are, because frameworks write them.
+	Frameworks []ConfigKey `json:"frameworks,omitempty"`
+	// Unknown lists changed configurations that stay as they are, because their history does not reach
+	// back so far.
+	Unknown []ConfigKey `json:"unknown,omitempty"`
+	// Horizon is set if it is after To. Configurations that were deleted before it do not come back.
+	Horizon int64 `json:"horizon,omitempty"`
+}

@@ -1,0 +1,80 @@
+package configs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// ErrUndoForbidden is the error for an undo of a configuration whose name the author may not see.
+var ErrUndoForbidden = errors.New("a configuration that you may neither read nor write has changed since then; name a group or a configuration, or ask an administrator")
+
+// earliestYear is before the first version of any server. An earlier time was meant as a version number
+// or as seconds since 1970, and would delete everything.
+const earliestYear = 2000
+
+// UndoRequest selects the changes to undo.
+type UndoRequest struct {
+	Scope
+	// DataID limits the undo to configurations with this data ID, unless it is empty.
+	DataID string
+	// Since is the time whose state comes back.
+	Since       time.Time
+	Permissions Permissions
+}
+
+// Undo says how to return to an earlier state.
+type Undo struct {
+	// Changes are for one [Store.Submit], which fails if one of their keys has changed meanwhile.
+	Changes []catalog.Change
+	// Frameworks and Unknown have changed too, but stay: frameworks write the former, and the history of
+	// the latter does not reach back so far. Both have only keys that the author may read.
+	Frameworks, Unknown []catalog.Key
+	// Horizon is the time before which deleted configurations have left the history.
+	Horizon time.Time
+}
+
+// Now returns the time of the cluster, which new versions get.
+func (s *Store) Now() time.Time { return s.opts.Now() }
+
+// PlanUndo returns the changes that undo all changes in a scope since a time. It stores nothing.
+func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
+	now := s.Now()
+	undo := Undo{Horizon: now.Add(-s.cfg.HistoryAge)}
+	since := r.Since.UTC().Format(time.RFC3339)
+	switch {
+	case r.Namespace == "":
+		return undo, command.Refuse(command.InvalidArgument, "namespace", "", "namespace: name one; a rollback to a time does not cover several")
+	case r.Since.After(now):
+		return undo, command.Refuse(command.InvalidArgument, "to", since, "to: %s is in the future; a time without a zone is in UTC, so add yours, as in +08:00", since)
+	case r.Since.UTC().Year() < earliestYear:
+		return undo, command.Refuse(command.InvalidArgument, "to", since, "to: %s is too long ago; write a time such as 2006-01-02T15:04:05Z or an age such as 1h, not a version", since)
+	case !s.Sync(ctx):
+		return undo, ErrOutdated()
+	}
+	for _, c := range s.catalog.List(r.Namespace, r.DataID) {
+		if r.Group != "" && c.Key.Group != r.Group {
+			continue
+		}
+		changes, known := c.UndoSince(r.Since.UnixMilli())
+		if known && len(changes) == 0 {
+			continue
+		}
+		visible := r.Permissions.MayRead(c.Key) || r.Permissions.MayWrite(c.Key)
+		switch {
+		case c.Key.WrittenByFramework() && !visible:
+		case c.Key.WrittenByFramework():
+			undo.Frameworks = append(undo.Frameworks, c.Key)
+		case !visible:
+			return Undo{}, ErrUndoForbidden
+		case !known:
+			undo.Unknown = append(undo.Unknown, c.Key)
+		default:
+			undo.Changes = append(undo.Changes, changes...)
+		}
+	}
+	return undo, nil
+}

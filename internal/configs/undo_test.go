@@ -1,0 +1,49 @@
+package configs_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+)
+
+// onlyKey permits everything for one data ID, or for all if it is empty.
+type onlyKey string
+
+func (o onlyKey) MayRead(k catalog.Key) bool  { return o == "" || k.DataID == string(o) }
+func (o onlyKey) MayWrite(k catalog.Key) bool { return o.MayRead(k) }
+
+func TestUndoIsRefusedWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
+		publish := func(dataID, content string) {
+			time.Sleep(time.Second)
+			if _, err := store.WriteOne(t.Context(), catalog.Change{Key: key(dataID), Content: content}, catalog.Author{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		publish("a", "1")
+		request := configs.UndoRequest{Scope: configs.Scope{Namespace: key("a").Canonical().Namespace}, Since: time.Now(), Permissions: onlyKey("a")}
+		publish("a", "2")
+		publish("b", "2")
+		if _, err := store.PlanUndo(t.Context(), request); !errors.Is(err, configs.ErrUndoForbidden) {
+			t.Errorf("an undo that includes a hidden key: got %v", err)
+		}
+
+		request.Permissions = onlyKey("")
+		undo, err := store.PlanUndo(t.Context(), request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		publish("b", "3")
+		_, err = store.Submit(t.Context(), configs.Submission{Request: configs.Request{Changes: undo.Changes}, Permissions: request.Permissions})
+		if codeOf(err) != command.ConfigConflict || store.Peek(key("a")).Current.Content != "2" {
+			t.Errorf("an undo after a further change: got %v, and a has %q", err, store.Peek(key("a")).Current.Content)
+		}
+	})
+}

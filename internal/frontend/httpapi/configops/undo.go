@@ -1,0 +1,57 @@
+package configops
+
+import (
+	"errors"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// rollbackToTime answers POST /configs/rollback.
+func (a *API) rollbackToTime(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	options := p.options()
+	if !requireSomeAccess(x, p.scope(), options.DryRun) {
+		return nil, nil
+	}
+	options.Force = true // the contents were stored before
+	now := a.store.Now()
+	to, err := textvalue.ParseTime(p.text("to"), now)
+	if err != nil {
+		p.fail("to: %.64q %v", p.text("to"), err)
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	undo, err := a.store.PlanUndo(x.Context(), configs.UndoRequest{
+		Scope: configs.Scope{Namespace: p.scope(), Group: p.text("group")}, DataID: p.text("dataId"),
+		Since: to, Permissions: permissions{x.Caller().Rights()},
+	})
+	if errors.Is(err, configs.ErrUndoForbidden) {
+		return nil, refuse(403, "%v", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if options.Message == "" {
+		options.Message = "rollback to " + to.UTC().Format("2006-01-02T15:04:05.000Z")
+	}
+	answer := opsv1.ConfigRollback{To: to.UnixMilli(), Frameworks: wireKeys(undo.Frameworks), Unknown: wireKeys(undo.Unknown)}
+	if to.Before(undo.Horizon) {
+		answer.Horizon = undo.Horizon.UnixMilli()
+	}
+	answer.Before = a.store.Now().UnixMilli() - 1
+	answer.ConfigOutcomes, err = a.write(x, options, undo.Changes)
+	return answer, err
+}
+
+func wireKeys(keys []catalog.Key) []opsv1.ConfigKey {
+	var list []opsv1.ConfigKey
+	for _, key := range keys {
+		list = append(list, opsv1.ConfigKey(key))
+	}
+	return list
+}
