@@ -85,6 +85,7 @@ func scenarios() []scenario {
 		{name: "beats", run: beats},
 		{name: "changes", run: changes},
 		{name: "large", run: large},
+		{name: "compressed", run: compressed, needs: func(d *driver) bool { return d.grpc }, without: "does not use gRPC"},
 		{name: "weights", run: weights},
 		{name: "special-characters", run: specialCharacters},
 		{name: "silence", run: silence, needs: func(d *driver) bool { return !d.grpc }, without: "sends no heartbeats"},

@@ -49,6 +49,8 @@ type route struct {
 	open    map[*connection]struct{}
 	dials   int
 	relays  sync.WaitGroup
+
+	fromServer atomic.Int64 // bytes that were read from servers
 }
 
 func newRoute() *route {
@@ -136,6 +138,9 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 		for {
 			b := make([]byte, 32<<10)
 			n, err := from.Read(b)
+			if from == c.server {
+				c.route.fromServer.Add(int64(n))
+			}
 			if n > 0 {
 				select {
 				case chunks <- chunk{b[:n], time.Now().Add(c.latency)}:

@@ -105,6 +105,9 @@ func (p *Proxy) Dials() int {
 	return p.route.dials
 }
 
+// BytesFromServer returns how many bytes the target has sent on all connections.
+func (p *Proxy) BytesFromServer() int64 { return p.route.fromServer.Load() }
+
 func (p *Proxy) accept(l net.Listener) {
 	for {
 		client, err := l.Accept()
