@@ -55,7 +55,7 @@ func errWriteTooLarge() error {
 
 // textSize returns the size of the encoded texts of a change, without its content.
 func textSize(c *catalog.Change) int64 {
-	size := budget.JSONSize(c.Key.Namespace, c.Key.Group, c.Key.DataID, c.DataKey, c.GrayName, c.IfMD5, c.IfSource)
+	size := budget.JSONSize(c.Key.Namespace, c.Key.Group, c.Key.DataID, c.DataKey, c.GrayName, c.IfMD5)
 	p := &c.Patch
 	for _, text := range [...]*string{p.Type, p.App, p.Description, p.Tags, p.Use, p.Effect, p.Schema} {
 		if text != nil {

@@ -145,7 +145,7 @@ func Prunable(key catalog.Key, owner, writer, source string) bool {
 }
 
 // pruneDeletions returns a deletion for each configuration that the source owns and no longer has.
-// Each deletion fails if the configuration has changed, or changed hands, by the time it is applied.
+// Each deletion fails if the configuration has changed by the time it is applied.
 func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.Change, error) {
 	source := sub.Author.Source
 	if source == "" {
@@ -170,7 +170,7 @@ func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.
 		if !sub.Permissions.MayWrite(c.Key) && !sub.Permissions.MayRead(c.Key) {
 			return nil, ErrPruneForbidden
 		}
-		deletion := catalog.Change{Action: catalog.Delete, Key: c.Key, IfSource: source, IfVersion: new(int64(0))}
+		deletion := catalog.Change{Action: catalog.Delete, Key: c.Key, IfVersion: new(int64(0))}
 		if c.Current != nil {
 			deletion.IfVersion = new(c.Current.Number)
 		}

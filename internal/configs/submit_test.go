@@ -44,8 +44,10 @@ func TestFolders(t *testing.T) {
 
 	// A file moves to another folder.
 	check(folder("a", "G/a=1", "G/db=x"), "a created, db created")
-	check(folder("b", "G/db=x"), "db unchanged")
+	check(folder("b", "G/db=x"), "db updated")
 	check(folder("a", "G/a=1"), "a unchanged")
+	check(folder("b"), "db deleted")
+	check(folder("b", "G/db=x"), "db created")
 
 	// The same, while old members keep the key from changing hands.
 	log.OldMember.Store(true)

@@ -118,7 +118,7 @@ func (r *Rule) matches(key Key, client *Client) bool {
 		name, value, _ := strings.Cut(r.Label, "=")
 		return client.Labels["app_"+name] == value || client.Labels[name] == value
 	}
-	return rank(key, client.Address) < cmp.Or(r.Cutoff, r.Percent*ranksPerPercent)
+	return rank(key, client.Address) < r.cutoff()
 }
 
 // sameAddress compares addresses as text, and IPv6 addresses by value, since Java and Go spell
@@ -148,6 +148,17 @@ func ShareOf(key Key, addresses []string, percent int) Rule {
 	selected := max(1, len(ranks)*percent/100)
 	return Rule{Percent: percent, Cutoff: ranks[selected-1] + 1}
 }
+
+// Including returns the percentage r, widened if necessary to select the clients of an earlier one.
+func (r Rule) Including(earlier Rule) Rule {
+	if earlier.cutoff() > r.cutoff() {
+		r.Cutoff = earlier.cutoff()
+	}
+	return r
+}
+
+// cutoff returns the lowest rank that a percentage does not select.
+func (r Rule) cutoff() int { return cmp.Or(r.Cutoff, r.Percent*ranksPerPercent) }
 
 // WithoutCutoff returns the smallest plain percentage that selects all clients of r. Servers that
 // do not know cutoffs need it.

@@ -66,7 +66,7 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 		}
 		p.outcomes = append(p.outcomes, outcome)
 		hasNewVersion := old == nil && next.last > 0 || old != nil && next.last > old.last
-		if !hasNewVersion && !outcome.Adopted {
+		if !hasNewVersion {
 			continue
 		}
 		next.keepNewest(w.Limits.Versions)
@@ -108,7 +108,7 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	if err := change.checkConditions(c.Key, gray, current); err != nil {
 		return Outcome{}, err
 	}
-	if err := p.checkNothingIsLost(c, change, current); err != nil {
+	if err := p.checkPromotion(c, change, current); err != nil {
 		return Outcome{}, err
 	}
 	target := gray
@@ -119,7 +119,6 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	if p.adopts(c, change) {
 		outcome.Adopted = true
 		outcome.FormerSource = c.Source
-		c.Source = p.write.Author.Source
 	}
 	first := len(c.Versions)
 	if first == 0 {
@@ -132,6 +131,9 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	}
 	if err := p.act(c, change, gray); err != nil {
 		return Outcome{}, err
+	}
+	if outcome.Adopted {
+		c.Source = p.write.Author.Source
 	}
 	outcome.Version = c.Live(target)
 	switch {
@@ -156,16 +158,10 @@ func (p *plan) adopts(c *Config, change *Change) bool {
 	return change.Action == Publish && change.Gray == nil && (c.Source != "" || p.write.Adopt)
 }
 
-// checkNothingIsLost refuses a change that would destroy the work of somebody else. current is the
-// version that the change concerns.
-func (p *plan) checkNothingIsLost(c *Config, change *Change, current *Version) error {
-	if p.write.Legacy {
-		return nil
-	}
-	if change.IfSource != "" && c.Exists() && c.Source != change.IfSource {
-		return command.Refuse(command.ConfigConflict, "", c.Key.String(), "%s belongs to another source now; try again", c.Key)
-	}
-	if change.Action != Promote {
+// checkPromotion refuses a promotion that would undo the change of somebody else. current is the
+// current version of the gray release.
+func (p *plan) checkPromotion(c *Config, change *Change, current *Version) error {
+	if change.Action != Promote || p.write.Legacy {
 		return nil
 	}
 	newer := c.Overtaking(current)
@@ -314,7 +310,8 @@ func (v *Version) copyAsNormal(a Attributes) *Version {
 	return &Version{Content: v.Content, MD5: v.MD5, DataKey: v.DataKey, Warning: v.Warning, CopyOf: v.Number, attributes: unique.Make(a)}
 }
 
-// publish adds v, unless it equals the current version of its release.
+// publish adds v, unless it equals the current version of its release. A change of the owner makes
+// a version too, so that the history shows it and conditions notice it.
 func (p *plan) publish(c *Config, change *Change, v *Version) {
 	current := c.Live(v.GrayName())
 	if current == nil {
@@ -326,7 +323,7 @@ func (p *plan) publish(c *Config, change *Change, v *Version) {
 	sameClients := v.Gray == nil || *v.Gray == *current.Gray
 	if sameContent {
 		v.Content = current.Content // share the memory
-		if sameClients && v.DataKey == current.DataKey && v.attributes == current.attributes {
+		if sameClients && v.DataKey == current.DataKey && v.attributes == current.attributes && !p.adopts(c, change) {
 			return
 		}
 	}

@@ -73,25 +73,28 @@ func TestDataKeyBelongsToTheContent(t *testing.T) {
 func TestOwnership(t *testing.T) {
 	c := New()
 	for i, step := range []struct {
-		write Write
-		owner string
+		write   Write
+		owner   string
+		version int64
 	}{
-		{Write{}, ""},
-		{Write{Author: Author{Source: "a"}}, ""},
-		{Write{Author: Author{Source: "a"}, Adopt: true}, "a"},
-		{Write{}, "a"},
-		{Write{Author: Author{Source: "b"}, Legacy: true}, "a"},
-		{Write{Author: Author{Source: "b"}}, "b"},
+		{Write{}, "", 1},
+		{Write{Author: Author{Source: "a"}}, "", 1},
+		{Write{Author: Author{Source: "a"}, Adopt: true}, "a", 2},
+		{Write{Author: Author{Source: "a"}, Adopt: true}, "a", 2},
+		{Write{}, "a", 2},
+		{Write{Author: Author{Source: "b"}, Legacy: true}, "a", 2},
+		{Write{Author: Author{Source: "b"}}, "b", 3},
 	} {
 		step.write.Changes = []Change{{Key: named("db"), Content: "same"}}
-		c.Apply(encode(t, &step.write))
-		c = restored(t, snapshot(t, c))
-		if got := c.Get(named("db")); got.Source != step.owner || len(got.Versions) != 1 {
-			t.Errorf("step %d: owner %q with %d versions, want %q with 1", i, got.Source, len(got.Versions), step.owner)
+		for _, event := range c.Apply(encode(t, &step.write)).Events {
+			if event.Delivered && i > 0 {
+				t.Errorf("step %d: listeners are notified", i)
+			}
 		}
-	}
-	if c.Apply(encode(t, &Write{Changes: []Change{{Action: Delete, Key: named("db"), IfSource: "a"}}})).Err == nil {
-		t.Error("the former owner has deleted the configuration")
+		c = restored(t, snapshot(t, c))
+		if got := c.Get(named("db")); got.Source != step.owner || got.Current.Number != step.version {
+			t.Errorf("step %d: owner %q at version %d, want %q at %d", i, got.Source, got.Current.Number, step.owner, step.version)
+		}
 	}
 }
 

@@ -175,8 +175,8 @@ type Config struct {
 	// Created is the time of the first version with this ID, in milliseconds.
 	Created int64
 	// Source is the folder or mirror that owns the key, and may prune it. At first it is the
-	// [Author.Source] of that version. Another source that publishes the key takes it over, also
-	// without changing the content. A key without an owner gets one only with [Write.Adopt].
+	// [Author.Source] of that version. Another source that publishes the key takes it over, with
+	// a new version even if the content stays. A key without an owner gets one only with [Write.Adopt].
 	Source string
 	// Current is the normal version, or nil if there is none.
 	Current *Version

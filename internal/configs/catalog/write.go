@@ -76,8 +76,6 @@ type Change struct {
 	// holds then only if it is 0.
 	IfMD5     string `json:"ifMd5,omitempty"`
 	IfVersion *int64 `json:"ifVersion,omitempty"`
-	// IfSource refuses the write with ConfigConflict if another source owns the key.
-	IfSource string `json:"ifSource,omitempty"`
 	// KeepExisting skips the change if there is such a version.
 	KeepExisting bool `json:"keepExisting,omitempty"`
 
