@@ -70,15 +70,21 @@ func (c call) beta() error {
 			Addresses string `json:"betaIps"`
 		}{shown, v.Gray.Addresses})
 	}
+	return c.answerRelease(config, v, betaName)
+}
+
+// answerRelease answers with the current version of a gray release, as v3 does.
+func (c call) answerRelease(config *catalog.Config, v *catalog.Version, name string) error {
 	shown := detail{basic: newBasic(config, v), Content: c.x.LongText(v.Content), DataKey: v.DataKey}
-	if shown.Type = nil; c.console && config.Current != nil { // its editor needs the type
+	shown.Type = nil
+	if c.console && config.Current != nil { // its editor needs the type
 		shown.Type = orNull(config.Current.Attributes().Type)
 	}
 	return c.answer(struct {
 		detail
 		Name string `json:"grayName"`
 		Rule string `json:"grayRule"`
-	}{shown, betaName, ruleText(v.Gray, false)})
+	}{shown, name, ruleText(v.Gray, false)})
 }
 
 // find returns the configurations of q.Namespace that match and that the caller may read.

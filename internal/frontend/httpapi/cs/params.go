@@ -88,9 +88,25 @@ func (c call) ids() (ids []int64, err error) {
 }
 
 // key returns the valid, canonical key that the request names.
-func (c call) key() (catalog.Key, error) {
-	key := catalog.Key{Namespace: c.param(c.namespace), Group: c.param(c.group), DataID: c.param("dataId")}.Canonical()
+func (c call) key() (catalog.Key, error) { return c.keyIn(c.param(c.namespace)) }
+
+// keyIn is like key, with another source of the namespace.
+func (c call) keyIn(namespace string) (catalog.Key, error) {
+	key := catalog.Key{Namespace: namespace, Group: c.param(c.group), DataID: c.param("dataId")}.Canonical()
+	// Nacos converts "null" in the other routes, but not here, where it would delete more than it says.
+	if c.version != 1 || c.x.Method() != "DELETE" {
+		key = c.resolveNull(key)
+	}
 	return key, configs.CheckKey(key)
+}
+
+// resolveNull moves a key from the namespace "null" to the default one, as Nacos 2.x does: Java code sends
+// that text for a variable that is not set. A configuration that is stored under "null" stays there.
+func (c call) resolveNull(key catalog.Key) catalog.Key {
+	if c.version < 3 && strings.EqualFold(key.Namespace, "null") && !c.Store.Peek(key).Exists() {
+		key.Namespace = catalog.DefaultNamespace
+	}
+	return key
 }
 
 // permittedKey is like key, and requires a permission.

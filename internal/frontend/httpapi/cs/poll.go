@@ -101,6 +101,7 @@ func (c call) poll() error {
 	}
 	client := c.reader()
 	client.Program = x.UserAgent()
+	asSent := c.resolveNulls(keys)
 	keys = c.dropForbidden(keys, &client)
 
 	var changed []catalog.Key
@@ -121,6 +122,12 @@ func (c call) poll() error {
 	rights := x.Caller().Rights() // they may have ended meanwhile
 	changed = slices.DeleteFunc(changed, func(key catalog.Key) bool { return !rights.Allow(auth.Read, resource(key)) })
 
+	for i, key := range changed {
+		if sent, resolved := asSent[key]; resolved {
+			changed[i] = sent
+		}
+	}
+
 	c.noCache()
 	body := ""
 	if timeout == "" {
@@ -130,6 +137,23 @@ func (c call) poll() error {
 	}
 	x.AnswerString(200, typeJSON, body)
 	return nil
+}
+
+// resolveNulls applies [call.resolveNull] to keys, so that a poll agrees with a read. It returns the
+// original of each key that it has changed.
+func (c call) resolveNulls(keys []configs.Held) (asSent map[catalog.Key]catalog.Key) {
+	for i := range keys {
+		sent := keys[i].Key
+		keys[i].Key = c.resolveNull(sent)
+		if keys[i].Key == sent {
+			continue
+		}
+		if asSent == nil {
+			asSent = map[catalog.Key]catalog.Key{}
+		}
+		asSent[keys[i].Key] = sent
+	}
+	return asSent
 }
 
 // dropForbidden removes the keys that the caller may not read, so that they count as unchanged.

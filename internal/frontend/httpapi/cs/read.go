@@ -23,7 +23,11 @@ func (c call) reader() catalog.Client {
 
 // read answers with the version that the caller gets.
 func (c call) read() error {
-	key, err := c.key()
+	namespace := c.param(c.namespace)
+	if namespace == "" && c.version < 3 { // these reads of Nacos 2.x accept both names
+		namespace = cmp.Or(c.param("tenant"), c.param("namespaceId"))
+	}
+	key, err := c.keyIn(namespace)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func ruleText(r *catalog.Rule, history bool) string {
 	case r.Tag != "":
 		rule.Type, rule.Expr, priority = "tag", r.Tag, priority-1
 	case r.Label != "":
-		rule.Type, rule.Expr, priority = "label", r.Label, priority-2
+		rule.Type, rule.Expr, priority = labelRuleType, r.Label, priority-2
 	default:
 		rule.Type, rule.Expr, priority = "percent", strconv.Itoa(r.Percent), priority-3
 	}

@@ -11,21 +11,52 @@ import (
 // betaName is the name of the gray release that selects clients by address.
 const betaName = "beta"
 
-func (c call) publish() error {
-	key, err := c.permittedKey(auth.Write)
-	if err != nil {
-		return err
-	}
+// publishOf returns the publish of the content and attributes in the parameters.
+func (c call) publishOf(key catalog.Key) catalog.Change {
 	change := catalog.Change{Key: key, IfMD5: strings.TrimSpace(c.x.Header("casMd5")), Patch: catalog.Patch{
 		Type: orNull(c.param("type")), App: c.given("appName"), Description: c.given("desc"), Tags: c.given(c.tags),
 		Use: c.given("use"), Effect: c.given("effect"), Schema: c.given("schema"),
 	}}
 	change.Content, _ = c.x.Params().Exact("content")
 	change.DataKey, _ = c.x.Params().Exact("encryptedDataKey")
+	return change
+}
+
+func (c call) publish() error {
+	key, err := c.permittedKey(auth.Write)
+	if err != nil {
+		return err
+	}
+	change := c.publishOf(key)
 	if addresses := c.x.Header("betaIps"); !isBlank(addresses) {
 		change.Gray = &catalog.Rule{Addresses: addresses}
 	} else if tag := c.param("tag"); tag != "" {
 		change.Gray = &catalog.Rule{Tag: tag}
+	}
+	if _, err := c.Store.WriteOne(c.x.Context(), change, c.author()); err != nil {
+		return err
+	}
+	return c.answer(true)
+}
+
+// updateMetadata changes the description and tags of a configuration. It fails if somebody publishes
+// at the same moment, so that it never brings back an older content.
+func (c call) updateMetadata() error {
+	key, err := c.permittedKey(auth.Write)
+	if err != nil {
+		return err
+	}
+	config, err := c.Store.Get(c.x.Context(), key)
+	if err != nil {
+		return err
+	}
+	current := config.Live("")
+	if current == nil {
+		return notFound("Config not exist, please publish Config first.")
+	}
+	change := catalog.Change{
+		Key: key, Content: current.Content, DataKey: current.DataKey, IfVersion: new(current.Number),
+		Patch: catalog.Patch{Description: c.given("desc"), Tags: c.given(c.tags)},
 	}
 	if _, err := c.Store.WriteOne(c.x.Context(), change, c.author()); err != nil {
 		return err

@@ -1,0 +1,131 @@
+package cs
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+)
+
+// In Nacos 3.2 and later, the publisher of a gray release chooses its name. Rollcall names a release
+// after its rule, so it keeps the chosen name in the message of the version.
+
+// chosenNamePrefix begins the message of a version whose publisher has named the release.
+const chosenNamePrefix = "gray release "
+
+// labelRuleType is Nacos's name for a rule that selects clients by their labels.
+const labelRuleType = "tagv2"
+
+var (
+	grayNamePattern = regexp.MustCompile(`^[\w.:-]{1,128}$`)
+	// singleLabel matches the rules that compare one label with one value.
+	singleLabel = regexp.MustCompile(`^[\w.:-]+=[\w.:-]+$`)
+)
+
+// releaseNamed returns the current version of a gray release by its chosen name or by Rollcall's, or nil.
+func releaseNamed(config *catalog.Config, name string) *catalog.Version {
+	if config == nil {
+		return nil
+	}
+	for _, v := range config.Gray {
+		if v.Message == chosenNamePrefix+name {
+			return v
+		}
+	}
+	return config.Live(name)
+}
+
+// namedRelease returns the key, the parameter grayName and the stored configuration, which may be nil.
+func (c call) namedRelease(action auth.Action) (key catalog.Key, name string, config *catalog.Config, err error) {
+	key, err = c.permittedKey(action)
+	if err != nil {
+		return key, "", nil, err
+	}
+	name = c.param("grayName")
+	if name == "" {
+		return key, "", nil, result.Missing("grayName")
+	}
+	config, err = c.Store.Get(c.x.Context(), key)
+	return key, name, config, err
+}
+
+// gray answers with the gray release that the parameter grayName names.
+func (c call) gray() error {
+	_, name, config, err := c.namedRelease(auth.Read)
+	if err != nil {
+		return err
+	}
+	v := releaseNamed(config, name)
+	if v == nil {
+		return notFound("Config gray version not found.")
+	}
+	return c.answerRelease(config, v, name)
+}
+
+// grayRule returns the rule in the parameters.
+func (c call) grayRule() (*catalog.Rule, error) {
+	expression := strings.TrimSpace(cmp.Or(c.param("grayRuleExp"), c.param("grayMatchRuleExp")))
+	kind := cmp.Or(c.param("grayType"), labelRuleType)
+	switch {
+	case expression == "":
+		return nil, result.Missing("grayRuleExp")
+	case kind == "beta":
+		return &catalog.Rule{Addresses: expression}, nil
+	case kind == "tag":
+		return &catalog.Rule{Tag: expression}, nil
+	case kind != labelRuleType:
+		return nil, result.Invalid(fmt.Sprintf("grayType %.64q is none of beta, tag and tagv2", kind))
+	case !singleLabel.MatchString(expression):
+		return nil, result.Invalid(fmt.Sprintf("grayRuleExp %.64q is not of the form key=value; publish one release for each label and value", expression))
+	}
+	return &catalog.Rule{Label: expression}, nil
+}
+
+// publishGray starts or updates the gray release that the parameter grayName names.
+func (c call) publishGray() error {
+	key, name, config, err := c.namedRelease(auth.Write)
+	if err != nil {
+		return err
+	}
+	if !grayNamePattern.MatchString(name) {
+		return result.Invalid(fmt.Sprintf("grayName %.64q is not valid; use up to 128 letters, digits and the characters _-.:", name))
+	}
+	rule, err := c.grayRule()
+	if err != nil {
+		return err
+	}
+	previous := releaseNamed(config, name)
+	switch sameRule := config.Live(rule.Name()); {
+	case sameRule != nil && sameRule != previous:
+		return result.Invalid(fmt.Sprintf("the gray release %.200q has this rule already; update or delete that release", sameRule.GrayName()))
+	case previous != nil && sameRule == nil:
+		return result.Invalid(fmt.Sprintf("the gray release %.128q is for %.200s; delete it before you give it another rule", name, previous.Gray))
+	}
+	change := c.publishOf(key)
+	change.Gray = rule
+	request := configs.Request{Changes: []catalog.Change{change}, Author: c.author(), Message: chosenNamePrefix + name}
+	if _, err := c.Store.Write(c.x.Context(), request); err != nil {
+		return err
+	}
+	return c.answer(true)
+}
+
+// stopGray ends the gray release that the parameter grayName names, if there is one.
+func (c call) stopGray() error {
+	key, name, config, err := c.namedRelease(auth.Write)
+	if err != nil {
+		return err
+	}
+	if v := releaseNamed(config, name); v != nil {
+		end := catalog.Change{Action: catalog.Delete, Key: key, GrayName: v.GrayName()}
+		if _, err := c.Store.WriteOne(c.x.Context(), end, c.author()); err != nil {
+			return err
+		}
+	}
+	return c.answer(true)
+}
