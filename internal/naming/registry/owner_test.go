@@ -105,6 +105,21 @@ func TestCopiesStayBehindClients(t *testing.T) {
 	check("the client leaves", 4, true)
 }
 
+// An HTTP client that has moved to the other registry stays healthy here, because subscribers that
+// have moved with it may still get pushes.
+func TestCopyOutweighsMissedBeats(t *testing.T) {
+	w := newWorld(t)
+	w.OpenClient("mirror")
+	w.register(httpOwner, first)
+	w.register(connection("mirror"), first, func(i *Instance) { i.Metadata = NewMetadata(map[string]string{mirroredFrom: "old"}) })
+	for second := range 40 {
+		w.pass(time.Second)
+		if i := w.find(first); i == nil || !i.Healthy {
+			t.Fatalf("after %d s: %+v, want a healthy instance", second+1, i)
+		}
+	}
+}
+
 func TestOwnerEvents(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("c1")

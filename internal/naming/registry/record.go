@@ -183,14 +183,16 @@ func (r *record) seen() *ownership {
 	return &r.top
 }
 
-// healthy reports whether at least one owner reports the instance as healthy. Copies count
-// only if all owners are copies; see IsCopy.
+// healthy reports whether at least one owner reports the instance as healthy. Copies of
+// `rollcall mirror` count only if all owners are copies, or if the client uses HTTP. Such a client
+// does not say when it leaves, and a healthy copy shows that the other registry gets its heartbeats.
 func (r *record) healthy() bool {
 	if len(r.below()) == 0 {
 		return r.top.healthy
 	}
-	onlyCopies := r.seen().base.IsCopy()
-	says := func(h ownership) bool { return h.healthy && h.base.IsCopy() == onlyCopies }
+	seen := r.seen()
+	copiesCount := seen.base.IsCopy() || seen.kind == OwnerHTTP
+	says := func(h ownership) bool { return h.healthy && (copiesCount || !h.base.IsCopy()) }
 	return says(r.top) || slices.ContainsFunc(r.below(), says)
 }
 
