@@ -30,7 +30,13 @@ type Self struct {
 	// HidesCopies is true if the server lists an instance as its client has registered it, even
 	// if `rollcall mirror` has registered a copy later. Older servers do not.
 	HidesCopies bool `json:"hidesCopies"`
+	// KeepsCopies is true if the instances of a gRPC connection with [MirrorLabel] stay for a while
+	// after the connection has closed. Older servers remove them at once.
+	KeepsCopies bool `json:"keepsCopies"`
 }
+
+// MirrorLabel is the label of the gRPC connections of `rollcall mirror`.
+const MirrorLabel = "rollcall.mirror"
 
 // Users is the answer of GET /rollcall/v1/users.
 type Users struct {

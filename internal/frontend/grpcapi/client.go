@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -112,7 +113,7 @@ func (c *client) leave(why string) bool {
 	c.api.fuzzies.dropAll(c)
 	c.api.configFuzzies.dropAll(c)
 	if who != nil && who.naming {
-		c.release(command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
+		c.release(who, command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: c.peer.Addr(), Detail: why})
 	}
 	for _, p := range pending {
 		p.request.finished(disconnected)
@@ -121,10 +122,11 @@ func (c *client) leave(why string) bool {
 }
 
 // release removes what the client registered and subscribed to. If it was asked to go to
-// another server, its instances stay until it is back; see [API.Reset].
-func (c *client) release(cause command.Cause) {
+// another server, its instances stay until it is back; see [API.Reset]. So do the copies of a
+// mirror, because their originals go on running while the mirror restarts.
+func (c *client) release(who *identity, cause command.Cause) {
 	now := c.api.core.Now().Lease
-	if until := time.Duration(c.moving.Load()); until > now {
+	if until := time.Duration(c.moving.Load()); until > now || who.isMirror() {
 		c.api.core.Detach(cause, c.id)
 		c.api.awaitReturn(c.id, now+c.api.reconnectTime)
 		return
@@ -135,6 +137,11 @@ func (c *client) release(cause command.Cause) {
 		return
 	}
 	c.api.core.Close(cause, c.id)
+}
+
+// isMirror reports whether the client is `rollcall mirror`.
+func (who *identity) isMirror() bool {
+	return slices.ContainsFunc(who.labels, func(l label) bool { return l.name == "app_"+opsv1.MirrorLabel })
 }
 
 // hasLeft reports whether the client has left.

@@ -109,6 +109,23 @@ func TestInstancesStayWhileTheirClientMoves(t *testing.T) {
 	})
 }
 
+func TestCopiesOutlastTheirMirror(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		mirror := r.connect()
+		mirror.open().say(grpcv2.ConnectionSetup, `{"labels":{"module":"naming","app_rollcall.mirror":"true"}}`)
+		mirror.register(1)
+		mirror.session.Closed(false)
+		time.Sleep(30 * time.Second)
+		if r.listed() != "1" {
+			t.Fatal("the copy was removed with the connection")
+		}
+		time.Sleep(30 * time.Second)
+		if r.listed() != "" {
+			t.Error("the copy stays although no mirror has come back")
+		}
+	})
+}
+
 func TestHandOver(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		var clients []*connection
