@@ -110,3 +110,61 @@ func TestMirrorCommand(t *testing.T) {
 		}
 	}
 }
+
+// statusAddress returns where a mirror that has started serves its state.
+func statusAddress(t *testing.T, output func() string) string {
+	t.Helper()
+	eventually(t, "the mirror has started", func() bool { return strings.Contains(output(), "how far it is") })
+	_, rest, _ := strings.Cut(output(), "status` asks ")
+	address, _, _ := strings.Cut(rest, " ")
+	return address
+}
+
+func TestMirrorAll(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	both := []string{"--from", from.Addr(), "--server", to.Addr()}
+	publish := func(s *servertest.Server, content string) {
+		post(t, s, "/nacos/v1/cs/configs", url.Values{"dataId": {"app"}, "group": {"G"}, "tenant": {"dev"}, "content": {content}})
+	}
+	shows := func(want string, args ...string) {
+		t.Helper()
+		eventually(t, strings.Join(args, " ")+" shows "+want, func() bool { return strings.Contains(run(t, Process{}, args...).stdout, want) })
+	}
+	post(t, from, "/nacos/v1/ns/instance", url.Values{
+		"namespaceId": {"dev"}, "serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "metadata": {"preserved.ip.delete.timeout=600000"},
+	})
+	publish(from, "first")
+	m := start(t, append([]string{"mirror", "all", "--via", "http", "--status-listen", "127.0.0.1:0", "--grace", "1h"}, both...)...)
+	address := statusAddress(t, m.stderr.String)
+	shows("rollcall.mirrored-from", "instances", "orders", "-n", "dev", "-s", to.Addr(), "--via", "http")
+	shows("first", "config", "get", "dev/G/app", "-s", to.Addr())
+
+	publish(to, "edited")
+	shows("`rollcall mirror resolve dev/G/app`", "mirror", "status", "--status-listen", address)
+	resolve := append([]string{"mirror", "resolve", "dev/G/app"}, both...)
+	shows("differs in content; add --keep", resolve...)
+	if got := run(t, Process{}, append(resolve, "--keep", "rollcall")...); got.code != exitOK {
+		t.Errorf("resolve: %+v", got)
+	}
+	shows("edited", "config", "get", "dev/G/app", "-s", from.Addr())
+
+	m.interrupt()
+	got := run(t, Process{}, "instances", "orders", "-n", "dev", "-s", to.Addr(), "--via", "http")
+	if !strings.Contains(got.stdout, "preserved.heart.beat.timeout=3600000") {
+		t.Errorf("after the mirror has stopped: %+v, want a copy that lasts for --grace", got)
+	}
+}
+
+func TestMirrorWaitsForRegistry(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"all", "configs"} {
+		m := start(t, "mirror", command, "--from", "127.0.0.1:1", "--server", servertest.New(t).Addr(), "--via", "http", "--status-listen", "127.0.0.1:0")
+		address := statusAddress(t, m.stderr.String)
+		eventually(t, "the status fails", func() bool {
+			got := run(t, Process{}, "mirror", "status", "--status-listen", address)
+			return got.code == exitFailed && strings.Contains(got.stderr, "cannot reach 127.0.0.1:1")
+		})
+		m.interrupt()
+	}
+}

@@ -36,8 +36,9 @@ func configsCommand(p *program.Process) *cobra.Command {
 --back the direction is reversed. Only one direction may run at a time.
 
 A configuration that somebody edits on the receiving side is not overwritten; the log
-and "rollcall mirror status" report the conflict. Nothing is deleted because a server
-is away or lists nothing for a moment.`,
+and "rollcall mirror status" report the conflict, and "rollcall mirror resolve" ends it.
+What Dubbo writes at run time is merged on both sides. Nothing is deleted because a
+server is away or lists nothing for a moment.`,
 		Example: `  rollcall mirror configs --from nacos://10.0.0.1:8848
   rollcall mirror configs --from nacos://10.0.0.1:8848 --back`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -56,49 +57,84 @@ is away or lists nothing for a moment.`,
 }
 
 func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
-	other, err := f.connect(ctx, c)
-	if err != nil {
-		return err
-	}
 	namespaces, err := f.chosenNamespaces("", nil)
 	if err != nil {
 		return err
 	}
-	remotes := [2]*remote.Client{other, c}
-	if f.back {
-		remotes = [2]*remote.Client{c, other}
-	}
-	var sides [2]mirror.ConfigSide
-	for i, side := range remotes {
-		store, done := side.Admin(0)
-		defer done()
-		// This finds wrong addresses and logins, and the context path for the SDK.
-		if _, err := side.Namespaces(ctx); err != nil {
-			return err
-		}
-		probe := remote.PublicNamespace
-		if namespaces != nil {
-			probe = namespaces[0]
-		}
-		if _, err := store.CountConfigs(ctx, probe); err != nil {
-			return err
-		}
-		sides[i] = mirror.ConfigSide{Name: side.Server().Host, Store: store}
-	}
-	sdk, err := configs.New(f.sdkOptions(remotes[0])...)
+	servers, err := f.open(ctx, c)
 	if err != nil {
-		return &program.UsageError{Err: err}
+		return err
 	}
-	defer sdk.Close()
-	sides[0].Watch = watchConfigs(sdk)
-	m := mirror.NewConfigs(sides[0], sides[1], namespaces, f.grace, slog.New(slog.NewTextHandler(c.Notes, nil)))
+	defer servers.close()
+	m, err := servers.configMirror(ctx, namespaces, f.back, f.grace, slog.New(slog.NewTextHandler(c.Notes, nil)))
+	if err != nil {
+		return err
+	}
 	address, stop, err := serveStatus(f.status, func() status { return status{Configs: new(m.Status())} })
 	if err != nil {
-		return fmt.Errorf("%w; another mirror of configurations may still run", err)
+		return err
 	}
 	defer stop()
-	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s how far it is\n", sides[0].Name, sides[1].Name, address)
+	direction := m.Status()
+	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s how far it is\n", direction.From, direction.To, address)
 	m.Run(ctx)
+	return nil
+}
+
+func (r *registries) configSides() (sides [2]mirror.ConfigSide) {
+	for side, server := range r.admins {
+		sides[side] = mirror.ConfigSide{Name: server.Name, Store: server}
+	}
+	return sides
+}
+
+// configMirror returns a mirror of the configurations in the namespaces; nil means all.
+func (r *registries) configMirror(ctx context.Context, namespaces []string, back bool, grace time.Duration, logger *slog.Logger) (*mirror.Configs, error) {
+	source := 0
+	if back {
+		source = 1
+	}
+	sides := r.configSides()
+	from, to := sides[source], sides[1-source]
+	if err := refuseOppositeMirror(ctx, r.clients[1], from.Name, to.Name); err != nil {
+		return nil, err
+	}
+	for side := range sides {
+		if err := r.unlessAway(ctx, r.checkConfigs(ctx, side, namespaces)); err != nil {
+			return nil, err
+		}
+	}
+	sdk, err := configs.New(r.flags.sdkOptions(r.clients[source])...)
+	if err != nil {
+		return nil, &program.UsageError{Err: err}
+	}
+	r.onClose(sdk.Close)
+	from.Watch = watchConfigs(sdk)
+	return mirror.NewConfigs(from, to, namespaces, grace, logger), nil
+}
+
+// checkConfigs finds a wrong address or login of one side, and the context path for the SDK.
+func (r *registries) checkConfigs(ctx context.Context, side int, namespaces []string) error {
+	if _, err := r.clients[side].Namespaces(ctx); err != nil {
+		return err
+	}
+	probe := remote.PublicNamespace
+	if namespaces != nil {
+		probe = namespaces[0]
+	}
+	_, err := r.admins[side].CountConfigs(ctx, probe)
+	return err
+}
+
+// refuseOppositeMirror returns an error if a mirror at a default status address of this host copies
+// configurations the other way. A mirror elsewhere is noticed by its first copy.
+func refuseOppositeMirror(ctx context.Context, c *remote.Client, from, to string) error {
+	for _, address := range []string{mirrorStatus, configsStatus} {
+		var s status
+		if readStatus(ctx, c, address, &s) == nil && s.Configs != nil && s.Configs.From == to && s.Configs.To == from {
+			return fmt.Errorf("the mirror at %s copies configurations from %s to %s; stop it before you reverse the direction", address, to, from)
+		}
+	}
 	return nil
 }
 

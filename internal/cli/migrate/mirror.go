@@ -45,8 +45,9 @@ Nacos protocol. docs/moving.md describes a whole move.
 
 A copy is removed with its original, but not when the other registry is away or
 restarts. A persistent instance is the same on both sides: changing or removing it on
-one side reaches the other. "rollcall mirror configs" copies configurations, and
-"rollcall mirror status" shows how far running mirrors are.`,
+one side reaches the other. "rollcall mirror configs" copies configurations,
+"rollcall mirror all" does both in one process, and "rollcall mirror status" shows
+how far running mirrors are.`,
 		Example: `  rollcall mirror --from nacos://10.0.0.1:8848 --dry-run
   rollcall mirror --from nacos://10.0.0.1:8848 --both-ways --namespaces '*'
   rollcall mirror status`,
@@ -63,11 +64,13 @@ one side reaches the other. "rollcall mirror configs" copies configurations, and
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be copied, and change nothing.")
 	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
 	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Where the state is served: /status for `rollcall mirror status`, /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile, and as long after the mirror has stopped.")
 	remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runMirror(ctx, c, f) })
 	status := &cobra.Command{
-		Use:     "status",
-		Short:   "Show how far a running mirror is",
+		Use:   "status",
+		Short: "Show how far a running mirror is",
+		Long: `Show how far a running mirror is, and what it cannot copy. The command exits with 1 if
+no mirror answers, or if a mirror cannot reach one of its registries.`,
 		Example: `  rollcall mirror status`,
 		Args:    program.Args(0, 0),
 	}
@@ -79,7 +82,7 @@ one side reaches the other. "rollcall mirror configs" copies configurations, and
 		return showMirrors(ctx, c, mirrorStatus, configsStatus)
 	})
 	program.ShareFlags(program.Subcommands(cmd, status))
-	cmd.AddCommand(configsCommand(p), finishCommand(p)) // they must refuse flags such as --dry-run
+	cmd.AddCommand(allCommand(p), configsCommand(p), resolveCommand(p), finishCommand(p)) // they must refuse flags such as --dry-run
 	return cmd
 }
 
@@ -104,34 +107,18 @@ func finishCommand(p *program.Process) *cobra.Command {
 }
 
 func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
-	from, err := f.connect(ctx, c)
+	namespaces, err := f.chosenNamespaces(c.Namespace, []string{remote.PublicNamespace})
 	if err != nil {
 		return err
 	}
-	remotes := [2]*remote.Client{from, c}
-	var sides [2]mirror.Side
-	for i, side := range remotes {
-		catalog, done := side.Admin(0)
-		defer done()
-		sides[i] = mirror.Side{Name: side.Server().Host, Catalog: catalog, HidesCopies: func(ctx context.Context) (bool, error) { return hidesCopies(ctx, side) }}
-	}
-	cfg := mirror.Config{BothWays: f.bothWays, Grace: f.grace}
-	if cfg.Patterns, err = f.patterns(ctx, c, sides); err != nil {
+	servers, err := f.open(ctx, c)
+	if err != nil {
 		return err
 	}
-	for i, side := range remotes {
-		if err := checkListing(ctx, side, cfg.Patterns); err != nil {
-			if refused := (*remote.AdvisedError)(nil); f.dryRun || ctx.Err() != nil || errors.As(err, &refused) {
-				return err
-			}
-			fmt.Fprintf(c.Notes, "waiting for a registry: %v\n", err)
-		}
-		sdk, err := rollcall.New(append(f.sdkOptions(side), rollcall.WithResync(mirror.Resync))...)
-		if err != nil {
-			return &program.UsageError{Err: err}
-		}
-		defer sdk.Close()
-		sides[i].Client = sdk
+	defer servers.close()
+	sides, cfg, err := f.serviceSides(ctx, servers, namespaces)
+	if err != nil {
+		return err
 	}
 	if f.dryRun {
 		return showDifferences(ctx, c, sides, cfg)
@@ -141,52 +128,64 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 	if err != nil {
 		return err
 	}
-	defer stop()
 	fmt.Fprintf(c.Notes, "mirroring %s to %s; `rollcall mirror status` asks %s how far it is\n", sides[0].Name, sides[1].Name, address)
-	return m.Run(ctx)
+	return runServices(ctx, m, stop)
 }
 
-// patterns returns the patterns of the services to mirror.
-func (f *mirrorFlags) patterns(ctx context.Context, c *remote.Client, sides [2]mirror.Side) (patterns []rollcall.Pattern, err error) {
-	namespaces, err := f.chosenNamespaces(c.Namespace, []string{remote.PublicNamespace})
-	if err != nil {
-		return nil, err
+// serviceSides returns what a mirror of the services in the namespaces needs; nil means all.
+func (f *mirrorFlags) serviceSides(ctx context.Context, servers *registries, namespaces []string) (sides [2]mirror.Side, cfg mirror.Config, err error) {
+	check := func(err error) error {
+		if f.dryRun {
+			return err
+		}
+		return servers.unlessAway(ctx, err)
 	}
-	if namespaces == nil {
-		for _, side := range sides {
-			all, err := side.Catalog.Namespaces(ctx)
-			if err != nil {
-				return nil, fmt.Errorf("list the namespaces: %w", err)
-			}
-			for _, n := range all {
-				if !slices.Contains(namespaces, n.ID) {
-					namespaces = append(namespaces, n.ID)
-				}
-			}
+	cfg = mirror.Config{BothWays: f.bothWays, Grace: f.grace, AllNamespaces: namespaces == nil}
+	if cfg.AllNamespaces {
+		namespaces, err = servers.namespaces(ctx)
+		if err := check(err); err != nil {
+			return sides, cfg, err
 		}
 	}
 	for _, namespace := range namespaces {
 		for _, group := range f.groups {
-			patterns = append(patterns, rollcall.Pattern{Namespace: namespace, Group: group})
+			cfg.Patterns = append(cfg.Patterns, rollcall.Pattern{Namespace: namespace, Group: group})
 		}
 	}
-	return patterns, nil
+	for side, client := range servers.clients {
+		if err := check(checkListing(ctx, client, cfg.Patterns)); err != nil {
+			return sides, cfg, err
+		}
+		sdk, err := rollcall.New(append(f.sdkOptions(client), rollcall.WithResync(mirror.Resync), rollcall.WithLabels(map[string]string{opsv1.MirrorLabel: "true"}))...)
+		if err != nil {
+			return sides, cfg, &program.UsageError{Err: err}
+		}
+		servers.onClose(func() { _ = sdk.Close() }) // the command ends either way
+		server := servers.admins[side]
+		sides[side] = mirror.Side{Name: server.Name, Client: sdk, Catalog: server, Support: func(ctx context.Context) (mirror.Support, error) {
+			self, err := server.Self(ctx)
+			return mirror.Support{HidesCopies: self.HidesCopies, KeepsCopies: self.KeepsCopies}, err
+		}}
+	}
+	return sides, cfg, nil
 }
 
-// hidesCopies reports whether the server lists a copy only while no client has registered the
-// instance itself; see [mirror.Side].
-func hidesCopies(ctx context.Context, c *remote.Client) (bool, error) {
-	own := *c // requests change the order of servers, and the mirror asks about both sides at once
-	if c.Login != nil {
-		login := *c.Login
-		own.Login = &login
+// namespaces returns the namespaces of both registries. With an error it returns those that are
+// known, which include the default one.
+func (r *registries) namespaces(ctx context.Context) ([]string, error) {
+	ids := []string{remote.PublicNamespace}
+	for _, server := range r.admins {
+		all, err := server.Namespaces(ctx)
+		if err != nil {
+			return ids, fmt.Errorf("list the namespaces: %w", err)
+		}
+		for _, n := range all {
+			if !slices.Contains(ids, n.ID) {
+				ids = append(ids, n.ID)
+			}
+		}
 	}
-	var self opsv1.Self
-	err := own.Get(ctx, "/self", nil, &self)
-	if remote.NotRollcall(err) {
-		return false, nil
-	}
-	return self.HidesCopies, err
+	return ids, nil
 }
 
 // checkListing returns an error that says what to do if the registry cannot be reached, or does

@@ -29,11 +29,16 @@ type sourceFlags struct {
 
 // add adds the flags. byDefault describes the default of --namespaces.
 func (f *sourceFlags) add(flags *pflag.FlagSet, byDefault string) {
+	f.addLogin(flags)
+	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "The `IDs` of the namespaces, with commas, or * for all (default "+byDefault+").")
+}
+
+// addLogin adds the flags that name the other registry and its login.
+func (f *sourceFlags) addLogin(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
 	flags.StringVar(&f.user, "from-user", "", "The user to log in there as.")
 	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
-	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "The `IDs` of the namespaces, with commas, or * for all (default "+byDefault+").")
 }
 
 // connect returns the client for the other registry, with a login of its own.

@@ -29,7 +29,7 @@ type status struct {
 func serveStatus(address string, current func() status) (at net.Addr, stop func(), err error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, nil, fmt.Errorf("status-listen: %w", err)
+		return nil, nil, fmt.Errorf("status-listen: %w; another mirror may still run", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
@@ -38,11 +38,7 @@ func serveStatus(address string, current func() status) (at net.Addr, stop func(
 	})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		if s := current(); s.Status != nil {
-			writeMirrorMetrics(w, s.Status)
-		} else {
-			writeConfigMetrics(w, s.Configs)
-		}
+		writeMetrics(w, current())
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
 	done := make(chan struct{})
@@ -53,10 +49,22 @@ func serveStatus(address string, current func() status) (at net.Addr, stop func(
 	return listener.Addr(), func() { _ = server.Close(); <-done }, nil
 }
 
-// writeMirrorMetrics writes the state in the text form of Prometheus.
+// writeMetrics writes the state in the text form of Prometheus.
+func writeMetrics(w io.Writer, s status) {
+	problems := 0
+	if s.Status != nil {
+		writeMirrorMetrics(w, s.Status)
+		problems += len(s.Problems)
+	}
+	if s.Configs != nil {
+		writeConfigMetrics(w, s.Configs)
+		problems += len(s.Configs.Problems)
+	}
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", problems)
+}
+
 func writeMirrorMetrics(w io.Writer, s *mirror.Status) {
 	fmt.Fprintf(w, "# TYPE rollcall_mirror_services gauge\nrollcall_mirror_services %d\n", s.Services)
-	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", len(s.Problems))
 	for _, metric := range []struct {
 		name  string
 		value func(mirror.SideStatus) int64
@@ -84,10 +92,10 @@ func writeConfigMetrics(w io.Writer, s *mirror.ConfigStatus) {
 	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs gauge\nrollcall_mirror_configs %d\n", s.Configs)
 	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs_waiting gauge\nrollcall_mirror_configs_waiting %d\n", s.Waiting)
 	fmt.Fprintf(w, "# TYPE rollcall_mirror_configs_copied_total counter\nrollcall_mirror_configs_copied_total %d\n", s.Copied)
-	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", len(s.Problems))
 }
 
-// showMirrors shows the state of the mirrors at the addresses. At least one must answer.
+// showMirrors shows the state of the mirrors at the addresses. At least one must answer, and
+// each must reach both of its registries.
 func showMirrors(ctx context.Context, c *remote.Client, addresses ...string) error {
 	var s status
 	var failure error
@@ -97,15 +105,42 @@ func showMirrors(ctx context.Context, c *remote.Client, addresses ...string) err
 	if s.Status == nil && s.Configs == nil {
 		return cmp.Or(failure, fmt.Errorf("%s is not the status address of a mirror", addresses[0]))
 	}
-	return c.Show(s, func(w io.Writer) {
-		if s.Status != nil {
-			printServices(w, s.Status)
+	if err := c.Show(s, s.print); err != nil {
+		return err
+	}
+	if name := s.away(); name != "" {
+		return fmt.Errorf("the mirror cannot reach %s", table.Printable(name))
+	}
+	return nil
+}
+
+func (s *status) print(w io.Writer) {
+	if s.Status != nil {
+		printServices(w, s.Status)
+	} else {
+		fmt.Fprintln(w, "no mirror of services answers")
+	}
+	if k := s.Configs; k != nil {
+		fmt.Fprintf(w, "%s from %s to %s: %d waiting, %s copied\n", counted(k.Configs, "configuration"), k.From, k.To, k.Waiting, counted(k.Copied, "change"))
+		printProblems(w, k.Problems)
+	} else {
+		fmt.Fprintln(w, "no mirror of configurations answers")
+	}
+}
+
+// away returns a registry that a mirror cannot reach, or "".
+func (s *status) away() string {
+	if s.Status != nil {
+		for _, side := range s.Sides {
+			if !side.Connected {
+				return side.Name
+			}
 		}
-		if k := s.Configs; k != nil {
-			fmt.Fprintf(w, "%s from %s to %s: %d waiting, %s copied\n", counted(k.Configs, "configuration"), k.From, k.To, k.Waiting, counted(k.Copied, "change"))
-			printProblems(w, k.Problems)
-		}
-	})
+	}
+	if s.Configs != nil {
+		return s.Configs.Away
+	}
+	return ""
 }
 
 // readStatus adds the state of one mirror to s.

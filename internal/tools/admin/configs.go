@@ -196,6 +196,17 @@ type Change struct {
 	Have, Want Config
 	// Past are old versions, oldest first. Rollcall stores them if the key has no versions.
 	Past []Version
+	// ByOperator makes the result an edit, and not a copy; see [Config.Copied]. All changes of one
+	// call of [Server.Write] must agree in it.
+	ByOperator bool
+}
+
+// label returns the source that the server records with the change.
+func (c *Change) label() string {
+	if c.ByOperator {
+		return ""
+	}
+	return copySource
 }
 
 // Write changes configurations. Rollcall makes all changes or none.

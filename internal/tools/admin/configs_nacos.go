@@ -367,7 +367,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 			if had {
 				condition = have.MD5()
 			}
-			err = s.nacosPublish(ctx, d, key, name, &want, condition)
+			err = s.nacosPublish(ctx, d, with(key, "src_user", c.label()), name, &want, condition)
 		case name == "":
 			err = s.submit(ctx, http.MethodDelete, configsV1, key)
 		case have.Gray.Tag != "": // since 2.5 the parameter is the name of the release
@@ -386,7 +386,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 }
 
 func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, name string, v *Version, condition string) error {
-	form := with(key, "content", v.Content, "encryptedDataKey", v.DataKey, "src_user", copySource)
+	form := with(key, "content", v.Content, "encryptedDataKey", v.DataKey)
 	header := http.Header{}
 	switch {
 	case name == "":

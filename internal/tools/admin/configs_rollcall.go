@@ -150,9 +150,10 @@ func (v *Version) change() opsv1.ConfigChange {
 
 func (s *Server) rollcallWrite(ctx context.Context, changes []Change) error {
 	// Clients get a content with syntax errors from the other server as well.
-	request := opsv1.ConfigApply{Source: copySource, Force: true}
+	request := opsv1.ConfigApply{Force: true}
 	for i := range changes {
 		c := &changes[i]
+		request.Source = c.label()
 		for _, name := range Changed(c.Have, c.Want) {
 			have := c.Have.Versions[name]
 			want, wanted := c.Want.Versions[name]

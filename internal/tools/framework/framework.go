@@ -21,24 +21,27 @@ func Writes(key admin.Key) bool {
 }
 
 // Merge returns what both servers should have of a configuration that a framework writes. A list of
-// applications gets the entries of both. Any other configuration describes one application, so
-// preferred is taken if it exists.
-func Merge(key admin.Key, preferred, other admin.Config) admin.Config {
-	list, exists := preferred.Versions[""]
-	if !exists {
-		return other
-	}
-	if key.Group != mappingGroup {
-		return preferred
+// applications gets the entries of both servers. Any other configuration describes one application,
+// so the receiver's is taken if it was edited, and the source's otherwise.
+func Merge(key admin.Key, source, receiver admin.Config, edited bool) admin.Config {
+	list, received := receiver.Versions[""]
+	switch {
+	case !received:
+		return source
+	case key.Group == mappingGroup:
+	case edited || !source.Exists():
+		return receiver
+	default:
+		return source
 	}
 	known := applications(list.Content)
-	for _, name := range applications(other.Versions[""].Content) {
+	for _, name := range applications(source.Versions[""].Content) {
 		if !slices.Contains(known, name) {
 			known = append(known, name)
 			list.Content = strings.Join(known, ",")
 		}
 	}
-	merged := admin.Config{Versions: maps.Clone(preferred.Versions)}
+	merged := admin.Config{Versions: maps.Clone(receiver.Versions)}
 	merged.Versions[""] = list
 	return merged
 }

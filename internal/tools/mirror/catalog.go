@@ -191,7 +191,8 @@ func (m *Mirror) survey(ctx context.Context) {
 
 func (m *Mirror) surveySide(ctx context.Context, side int) error {
 	catalog := m.sides[side].Catalog
-	for _, namespace := range m.cfg.namespaces() {
+	cfg := m.current()
+	for _, namespace := range cfg.namespaces() {
 		counts, err := catalog.Counts(ctx, namespace)
 		if err != nil {
 			return err
@@ -202,10 +203,10 @@ func (m *Mirror) surveySide(ctx context.Context, side int) error {
 			}
 		}
 	}
-	if side != 0 {
+	if side != 0 || cfg.AllNamespaces {
 		return nil
 	}
-	others, err := OtherNamespaces(ctx, catalog, m.cfg)
+	others, err := OtherNamespaces(ctx, catalog, cfg)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.otherNamespaces = others

@@ -1,12 +1,10 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -38,7 +36,7 @@ const (
 	// stay the same.
 	listPeriod = 5 * time.Second
 	// sweepSize is how many configurations are compared each countPeriod without a cause. No
-	// server pushes changes of attributes and gray releases, and the receiver is not watched.
+	// server pushes changes of attributes and gray releases, and no list shows them.
 	sweepSize = 10
 	// retryPause is the time until a failed comparison is repeated.
 	retryPause = 2 * time.Second
@@ -46,6 +44,7 @@ const (
 
 // Configs copies configurations from one server to another. It replaces or deletes only what the
 // receiver has not edited since both agreed; everything else is a conflict, which it reports.
+// Configurations that a framework writes on both sides are merged instead.
 type Configs struct {
 	from, to   ConfigSide
 	namespaces []string // nil for all
@@ -59,14 +58,16 @@ type Configs struct {
 	entries map[admin.Key]*entry
 	failed  time.Time // the start, or when the source failed last
 	listed  bool      // both sides were listed once
+	away    string    // the side that the last listing could not reach
 	copied  int
 }
 
 // entry is a configuration that either side has.
 type entry struct {
 	unwatch context.CancelFunc
-	listed  [2]bool // by the source and the receiver; guarded by Configs.mu
-	agreed  bool    // guarded by Configs.mu
+	listed  [2]bool   // by the source and the receiver; guarded by Configs.mu
+	stamps  [2]string // in these lists; guarded by Configs.mu
+	agreed  bool      // written under Configs.mu, by the worker that has the key
 
 	// The rest belongs to the worker that has the key.
 	source, receiver admin.Config // when both agreed last
@@ -98,15 +99,10 @@ func (m *Configs) Run(ctx context.Context) {
 	defer ticker.Stop()
 	for {
 		side, err := l.poll(ctx, m)
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return
-		case err != nil:
-			m.noteFailure(side)
-			m.problems.set(topic{kind: topicSurvey}, Problem{Registry: side.Name, Text: "cannot list the configurations: " + err.Error()})
-		default:
-			m.problems.set(topic{kind: topicSurvey})
 		}
+		m.noteListing(side, err)
 		if len(sweep) == 0 {
 			m.mu.Lock()
 			sweep = slices.Collect(maps.Keys(m.entries))
@@ -122,6 +118,21 @@ func (m *Configs) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// noteListing records the result of a listing, and the side that failed.
+func (m *Configs) noteListing(side *ConfigSide, err error) {
+	away := ""
+	if err == nil {
+		m.problems.set(topic{kind: topicSurvey})
+	} else {
+		away = side.Name
+		m.noteFailure(side)
+		m.problems.set(topic{kind: topicSurvey}, Problem{Registry: side.Name, Text: "cannot list the configurations: " + err.Error()})
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.away = away
 }
 
 func (m *Configs) noteFailure(side *ConfigSide) {
@@ -148,7 +159,8 @@ func (l *lister) poll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 		n, err := m.from.Store.CountConfigs(ctx, namespace)
 		if err == nil && n != before {
 			var keys []admin.Listed
-			if keys, err = m.from.Store.Configs(ctx, []string{namespace}, false); err == nil {
+			keys, err = m.from.Store.Configs(ctx, []string{namespace}, false)
+			if err == nil {
 				l.counts[namespace] = n
 				m.setListed(ctx, 0, namespace, keys)
 			}
@@ -188,32 +200,37 @@ func (l *lister) listAll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 			}
 		}
 	}
-	l.counts, l.due = counts, time.Now().Add(max(listPeriod, 20*time.Since(began)))
+	l.counts = counts
+	l.due = time.Now().Add(max(listPeriod, 20*time.Since(began)))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listed = true
 	return nil, nil
 }
 
-// setListed records the keys that a side lists in a namespace, or in all if that is empty.
+// setListed records the keys that a side lists in a namespace, or in all if that is empty. It
+// queues the keys that are new, gone or changed.
 func (m *Configs) setListed(ctx context.Context, side int, namespace string, keys []admin.Listed) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	listed := make(map[admin.Key]bool, len(keys))
+	stamps := make(map[admin.Key]string, len(keys))
 	for _, key := range keys {
-		listed[key.Key] = true
+		stamps[key.Key] = key.Stamp
 		if m.entries[key.Key] == nil {
 			m.entries[key.Key] = &entry{unwatch: m.watch(ctx, key.Key)}
 		}
 	}
 	for key, e := range m.entries {
-		if (namespace == "" || key.Namespace == namespace) && e.listed[side] != listed[key] {
-			e.listed[side] = listed[key]
-			if m.listed {
-				m.queue.addFirst(key)
-			} else {
-				m.queue.add(key)
-			}
+		stamp, listed := stamps[key]
+		if namespace != "" && key.Namespace != namespace || e.listed[side] == listed && e.stamps[side] == stamp {
+			continue
+		}
+		e.listed[side] = listed
+		e.stamps[side] = stamp
+		if m.listed {
+			m.queue.addFirst(key)
+		} else {
+			m.queue.add(key)
 		}
 	}
 }
@@ -234,187 +251,6 @@ func (m *Configs) watch(ctx context.Context, key admin.Key) context.CancelFunc {
 	return cancel
 }
 
-// compare brings one configuration in line.
-func (m *Configs) compare(ctx context.Context, key admin.Key) {
-	m.mu.Lock()
-	e := m.entries[key]
-	m.mu.Unlock()
-	if e == nil {
-		return
-	}
-	side, conflict, err := m.copy(ctx, key, e)
-	t := topic{topicConfig, key.String()}
-	switch {
-	case ctx.Err() != nil:
-	case admin.Refused(err):
-		m.problems.set(t, Problem{Name: key.String(), Registry: side.Name, Text: err.Error()})
-		m.queue.addAfter(key, listPeriod)
-	case err != nil: // the listing reports that a server is away
-		m.noteFailure(side)
-		m.queue.addAfter(key, retryPause)
-	case conflict != "":
-		m.problems.set(t, Problem{Name: key.String(), Registry: side.Name, Text: conflict})
-	default:
-		m.problems.set(t)
-	}
-}
-
-func equal(a, b admin.Config) bool { return len(admin.Differences(a, b)) == 0 }
-
-// union returns a hint with the gray releases of two configurations.
-func union(a, b admin.Config) admin.Config {
-	all := make(map[string]admin.Version)
-	maps.Copy(all, a.Versions)
-	maps.Copy(all, b.Versions)
-	return admin.Config{Versions: all}
-}
-
-// copy copies a configuration if it has changed. It returns a conflict or an error with its side.
-func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *ConfigSide, conflict string, err error) {
-	listed := admin.Listed{Key: key}
-	want, err := m.from.Store.Config(ctx, listed, e.source)
-	if err != nil {
-		return &m.from, "", err
-	}
-	have, err := m.to.Store.Config(ctx, listed, union(want, e.source))
-	if err != nil {
-		return &m.to, "", err
-	}
-	if !equal(want, have) && len(have.Versions) > 1 { // the source may have gray releases that it does not list
-		if want, err = m.from.Store.Config(ctx, listed, have); err != nil {
-			return &m.from, "", err
-		}
-	}
-	if want.Exists() {
-		e.missingSince = time.Time{}
-	} else {
-		e.missingSince = cmp.Or(e.missingSince, time.Now())
-	}
-	if equal(want, have) {
-		m.agree(key, e, want, have)
-		return nil, "", nil
-	}
-	switch edited, side, err := m.isEdited(ctx, key, e, want, have); {
-	case err != nil:
-		return side, "", err
-	case edited:
-		return &m.to, describeConflict(want, have), nil
-	}
-	if !want.Exists() {
-		if rest, mass := m.deletionWaits(e); mass {
-			return &m.from, "it is not deleted, because half of the configurations are missing here; restore them, or delete them on both sides", nil
-		} else if rest > 0 {
-			m.queue.addAfter(key, rest)
-			return nil, "", nil
-		}
-	}
-	return m.write(ctx, e, admin.Change{Key: key, Have: have, Want: want})
-}
-
-func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *ConfigSide, conflict string, err error) {
-	failure := m.to.Store.Write(ctx, c)
-	now, err := m.to.Store.Config(ctx, admin.Listed{Key: c.Key}, union(c.Want, c.Have))
-	if err != nil {
-		return &m.to, "", cmp.Or(failure, err)
-	}
-	if equal(now, c.Want) {
-		m.log.Info("copied a configuration", "name", c.String(), "registry", m.to.Name, "deleted", !now.Exists())
-		m.mu.Lock()
-		m.copied++
-		m.mu.Unlock()
-		m.agree(c.Key, e, c.Want, now)
-		return nil, "", nil
-	}
-	if isBetween(now, c.Have, c.Want) { // a part was written, which is no edit of the receiver
-		m.agree(c.Key, e, c.Want, now)
-	}
-	m.queue.addAfter(c.Key, retryPause)
-	return &m.to, "it does not show the written " + strings.Join(admin.Differences(c.Want, now), ", "), failure
-}
-
-// isBetween reports whether each version of c is as in a or as in b. Nacos writes one version after
-// another, and shows tagged ones with a delay.
-func isBetween(c, a, b admin.Config) bool {
-	fromB := admin.Changed(c, b)
-	return !slices.ContainsFunc(admin.Changed(c, a), func(name string) bool { return slices.Contains(fromB, name) })
-}
-
-// agree records that the receiver has what it can take of the source.
-func (m *Configs) agree(key admin.Key, e *entry, source, receiver admin.Config) {
-	e.source, e.receiver = source, receiver
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if e.agreed = true; !source.Exists() && !receiver.Exists() {
-		e.unwatch()
-		delete(m.entries, key)
-	}
-}
-
-// isEdited reports whether somebody has changed the receiver's configuration. If the mirror has not
-// seen both sides agree, the servers tell: by the author of the last change, or by their histories.
-// A copy that the source never had counts as edited, since it was imported from another server.
-// With an error it returns the side that failed.
-func (m *Configs) isEdited(ctx context.Context, key admin.Key, e *entry, want, have admin.Config) (bool, *ConfigSide, error) {
-	m.mu.Lock()
-	agreed := e.agreed
-	m.mu.Unlock()
-	switch {
-	case agreed:
-		return !isBetween(have, e.receiver, e.source), nil, nil
-	case have.Copied && want.Exists():
-		return false, nil, nil
-	}
-	ours, err := m.to.Store.History(ctx, key)
-	switch {
-	case admin.Refused(err):
-		return have.Exists() || have.Edited, nil, nil
-	case err != nil || !have.Exists() && len(ours) == 0:
-		return false, &m.to, err
-	}
-	theirs, err := m.from.Store.History(ctx, key)
-	switch {
-	case admin.Refused(err):
-		return true, nil, nil
-	case have.Copied:
-		return len(theirs) == 0, &m.from, err
-	default:
-		return !isBehind(have, ours, want, theirs), &m.from, err
-	}
-}
-
-// isBehind reports whether a receiver has only missed changes of the source: the source had its
-// content, and the receiver never had one of those that followed. After a rollback, only the first
-// is true. ours and theirs are the histories, in which a deletion is an empty content. They do not
-// tell who has changed attributes or gray releases.
-func isBehind(have admin.Config, ours []admin.Version, want admin.Config, theirs []admin.Version) bool {
-	content := have.Versions[""].Content
-	if content == want.Versions[""].Content || slices.ContainsFunc(admin.Changed(have, want), func(name string) bool { return name != "" }) {
-		return false
-	}
-	later := map[string]bool{want.Versions[""].Content: true}
-	for _, v := range slices.Backward(theirs) {
-		if v.Content == content {
-			return !slices.ContainsFunc(ours, func(v admin.Version) bool { return later[v.Content] })
-		}
-		later[v.Content] = true
-	}
-	return false
-}
-
-func describeConflict(want, have admin.Config) string {
-	const advice = "; make both sides equal, and it is mirrored again"
-	switch {
-	case !have.Exists():
-		return "conflict: it was deleted here" + advice
-	case !want.Exists() && have.Copied:
-		return "conflict: it was imported, and the source has neither it nor its history" + advice
-	case !want.Exists():
-		return "conflict: it was created or edited here, and the source does not have it" + advice
-	default:
-		return "conflict: it was edited here, and differs in " + strings.Join(admin.Differences(want, have), ", ") + advice
-	}
-}
-
 // deletionWaits returns how long a configuration that the source lacks must stay. mass is true if
 // the source lacks so many that it has probably lost its database.
 func (m *Configs) deletionWaits(e *entry) (rest time.Duration, mass bool) {
@@ -423,7 +259,8 @@ func (m *Configs) deletionWaits(e *entry) (rest time.Duration, mass bool) {
 	lacking, total := 0, 0
 	for _, other := range m.entries {
 		if other.agreed || other.listed[1] {
-			if total++; !other.listed[0] {
+			total++
+			if !other.listed[0] {
 				lacking++
 			}
 		}
@@ -445,6 +282,8 @@ type ConfigStatus struct {
 	Waiting  int       `json:"waiting"`
 	Copied   int       `json:"copied"`
 	Problems []Problem `json:"problems,omitempty"`
+	// Away is the server whose configurations cannot be listed, if there is one.
+	Away string `json:"away,omitempty"`
 }
 
 // Status returns the present state.
@@ -456,7 +295,9 @@ func (m *Configs) Status() ConfigStatus {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	status.Configs, status.Copied = len(m.entries), m.copied
+	status.Configs = len(m.entries)
+	status.Copied = m.copied
+	status.Away = m.away
 	for key, e := range m.entries {
 		if (!e.agreed || !e.listed[0]) && !reported[key.String()] {
 			status.Waiting++

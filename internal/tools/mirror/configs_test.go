@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,19 +23,22 @@ type memoryStore struct {
 	contents map[string]string
 	past     map[string][]admin.Version
 	away     bool
-	imported bool // all contents were written by an import
+	imported bool            // all contents were written by an import
+	copied   map[string]bool // the contents that a mirror has written
 	watchers map[string]func()
 }
 
 // newStore returns a store with entries of the form name=content.
 func newStore(entries string) *memoryStore {
-	s := &memoryStore{contents: map[string]string{}, past: map[string][]admin.Version{}, watchers: map[string]func(){}}
+	s := &memoryStore{contents: map[string]string{}, past: map[string][]admin.Version{}, watchers: map[string]func(){}, copied: map[string]bool{}}
 	s.set(entries)
 	return s
 }
 
 // set changes entries; an empty content deletes.
-func (s *memoryStore) set(entries string) {
+func (s *memoryStore) set(entries string) { s.store(entries, false) }
+
+func (s *memoryStore) store(entries string, copied bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for entry := range strings.FieldsSeq(entries) {
@@ -45,6 +49,7 @@ func (s *memoryStore) set(entries string) {
 		if s.contents[name] = content; content == "" {
 			delete(s.contents, name)
 		}
+		s.copied[name] = copied
 		if changed := s.watchers[name]; changed != nil {
 			changed()
 		}
@@ -72,10 +77,21 @@ func (s *memoryStore) Namespaces(context.Context) ([]admin.Namespace, error) {
 
 func (s *memoryStore) Configs(context.Context, []string, bool) (keys []admin.Listed, err error) {
 	all, err := s.read()
-	for name := range all {
-		keys = append(keys, admin.Listed{Key: admin.Key{Namespace: admin.Public, DataID: name}})
+	for name, content := range all {
+		keys = append(keys, admin.Listed{Key: keyOf(name), Stamp: content})
 	}
 	return keys, err
+}
+
+// keyOf returns the key of a name. Names of Java interfaces are in Dubbo's groups.
+func keyOf(name string) admin.Key {
+	key := admin.Key{Namespace: admin.Public, DataID: name}
+	if strings.Contains(name, ":provider:") {
+		key.Group = "dubbo"
+	} else if strings.HasPrefix(name, "com.") {
+		key.Group = "mapping"
+	}
+	return key
 }
 
 func (s *memoryStore) CountConfigs(context.Context, string) (int, error) {
@@ -87,7 +103,10 @@ func (s *memoryStore) Config(_ context.Context, key admin.Listed, _ admin.Config
 	all, err := s.read()
 	if content := all[key.DataID]; content != "" {
 		c.Versions = map[string]admin.Version{"": {Content: content}}
-		c.Copied = s.imported
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		c.Copied = s.imported || s.copied[key.DataID]
+		c.Revision = int64(len(s.past[key.DataID]))
 	}
 	return c, err
 }
@@ -99,7 +118,7 @@ func (s *memoryStore) History(_ context.Context, key admin.Key) ([]admin.Version
 }
 
 func (s *memoryStore) Write(_ context.Context, changes ...admin.Change) error {
-	s.set(changes[0].DataID + "=" + changes[0].Want.Versions[""].Content)
+	s.store(changes[0].DataID+"="+changes[0].Want.Versions[""].Content, !changes[0].ByOperator)
 	return nil
 }
 
@@ -233,4 +252,77 @@ func TestConfigsKeepRollbacksAfterRestart(t *testing.T) {
 			testConfigs(t, c.source, c.receiver, func(r *configRig) { r.after(time.Minute, c.want, strings.Fields(c.conflict)...) })
 		})
 	}
+}
+
+// A change of the receiver and its undoing are an edit, although the content is the same again.
+func TestConfigsNoticeUndoneEdit(t *testing.T) {
+	testConfigs(t, "a=1", "a=1", func(r *configRig) {
+		r.after(configGrace+time.Millisecond, "a=1")
+		r.receiver.set("a=mine a=1")
+		r.source.set("a=2")
+		r.after(time.Minute, "a=1", "a")
+	})
+}
+
+// A mirror in the opposite direction has copied "on" to the source, and has not copied the rollback
+// yet.
+func TestConfigsNeverCopyACopyBack(t *testing.T) {
+	testConfigs(t, "flag=off", "flag=off", func(r *configRig) {
+		r.after(configGrace, "flag=off")
+		r.receiver.set("flag=on flag=off")
+		r.source.store("flag=on", true)
+		r.after(time.Minute, "flag=off", "flag")
+		r.source.store("flag=off", true)
+		r.after(time.Minute, "flag=off", "")
+		if text := r.Status().Problems[0].Text; !strings.Contains(text, "opposite direction") {
+			r.t.Errorf("the problem is %q, want the other mirror", text)
+		}
+	})
+}
+
+func TestConflictIsResolved(t *testing.T) {
+	testConfigs(t, "a=1 b=1", "a=1 b=1", func(r *configRig) {
+		r.after(configGrace, "a=1 b=1")
+		r.receiver.set("a=mine b=mine")
+		r.after(time.Minute, "a=mine b=mine", "a", "b")
+		for keep, name := range []string{"a", "b"} {
+			conflict, err := ReadConflict(r.t.Context(), keyOf(name), [2]ConfigSide{r.from, r.to})
+			if err := cmp.Or(err, conflict.Resolve(r.t.Context(), keep)); err != nil {
+				r.t.Fatal(err)
+			}
+		}
+		r.after(time.Minute, "a=1 b=mine")
+		r.source.set("a=2 b=2")
+		r.after(time.Second, "a=2 b=2")
+	})
+}
+
+func TestConfigsMergeWhatDubboWrites(t *testing.T) {
+	testConfigs(t, "com.Svc=a com.Svc:provider:a=1", "com.Svc=a", func(r *configRig) {
+		bothHave := func(want string) {
+			r.t.Helper()
+			r.after(listPeriod+time.Second, want)
+			if got, _ := r.source.read(); !maps.Equal(got, newStore(want).contents) {
+				r.t.Fatalf("the source has %v, want %s", got, want)
+			}
+		}
+		bothHave("com.Svc=a com.Svc:provider:a=1")
+		r.receiver.set("com.Svc=a,b com.New=b com.Svc:provider:a=2")
+		r.source.set("com.Svc=a,c")
+		bothHave("com.Svc=a,b,c com.New=b com.Svc:provider:a=2")
+		r.source.set("com.Svc=b,c") // an operator removes an application
+		bothHave("com.Svc=b,c com.New=b com.Svc:provider:a=2")
+	})
+}
+
+// An import marks a merged list as a copy, but the source does not have all its entries.
+func TestConfigsKeepMergedImport(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := &configRig{t: t, source: newStore("com.Svc=a"), receiver: newStore("com.Svc=b,a")}
+		r.receiver.imported = true
+		r.Configs = NewConfigs(ConfigSide{"old", r.source, r.source.watch}, ConfigSide{"new", r.receiver, nil}, nil, configGrace, slog.New(slog.DiscardHandler))
+		go r.Run(t.Context())
+		r.after(time.Minute, "com.Svc=b,a")
+	})
 }

@@ -1,15 +1,15 @@
 // Package mirror keeps the services and configurations of two registries the same while clients
 // move from one to the other.
 //
-// It follows one rule: the mirror changes only what is as it left it. What anybody else has
-// changed is right.
+// It follows one rule: the mirror never overwrites a change that somebody else has made.
 //
 //   - An ephemeral instance belongs to its client. The other registry gets a copy, which names its
 //     origin in the metadata entry [rollcall.MirroredFrom] and is never copied again. A copy is the
 //     mirror's as long as it is listed with this mark. It is removed with its original, but not when
-//     the origin cannot be reached, restarts, or loses many services at once.
+//     the origin cannot be reached, restarts, or loses many services at once. It outlasts a restart
+//     of the mirror; see [Mirror.HandOver].
 //   - What an operator has set in the old registry becomes an override in the new one when the client
-//     moves; see hold and echo.
+//     moves; see outage and echo.
 //   - A persistent instance is the same instance on both sides. Its last change on either side is
 //     repeated on the other one; see record.
 //   - A configuration is copied in one direction, so a change on the receiving side is a conflict;
@@ -57,10 +57,17 @@ type Side struct {
 	Client *rollcall.Client
 	// Catalog may be nil. Then only enabled ephemeral instances are mirrored.
 	Catalog Catalog
-	// HidesCopies reports whether the registry lists a copy only while no client has registered
-	// the instance itself. The mirror asks after each new connection; after an error it assumes
-	// what it knew before. nil means that the registry lists both.
-	HidesCopies func(ctx context.Context) (bool, error)
+	// Support reports what the registry does for copies. The mirror asks after each new connection;
+	// after an error it assumes what it knew before. nil means that the registry does nothing.
+	Support func(ctx context.Context) (Support, error)
+}
+
+// Support is what Rollcall does for the copies that a mirror registers over gRPC.
+type Support struct {
+	// HidesCopies is true if a copy is listed only while no client has registered the instance.
+	HidesCopies bool
+	// KeepsCopies is true if copies stay for a while after the mirror's connection has closed.
+	KeepsCopies bool
 }
 
 // Config says what is mirrored.
@@ -69,6 +76,8 @@ type Config struct {
 	BothWays bool
 	// Patterns select the services.
 	Patterns []rollcall.Pattern
+	// AllNamespaces applies the groups of Patterns to all namespaces, including later ones.
+	AllNamespaces bool
 	// Grace is how long the clients of a registry may take to register again after it has
 	// started or was away. Copies are not removed meanwhile.
 	Grace time.Duration
@@ -97,9 +106,11 @@ type Mirror struct {
 	beats    *queue[rollcall.Service] // services with instances that move over HTTP
 	log      *slog.Logger
 	problems problems
+	running  sync.WaitGroup // the goroutines of Run
 
 	mu              sync.Mutex
 	pairs           map[rollcall.Service]*pair
+	watched         []rollcall.Pattern
 	otherNamespaces []string
 }
 
@@ -110,8 +121,8 @@ type side struct {
 	// overHTTP is true if the mirror uses HTTP. The registry then stores one record for the
 	// registrations of a client and of the mirror.
 	overHTTP atomic.Bool
-	// hidesCopies is the last answer of Side.HidesCopies. It is false over HTTP.
-	hidesCopies atomic.Bool
+	// hidesCopies and keepsCopies are the last answer of Side.Support. They are false over HTTP.
+	hidesCopies, keepsCopies atomic.Bool
 
 	mu        sync.Mutex
 	connected time.Time                      // zero while it is not
@@ -141,22 +152,19 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 // Run mirrors until ctx ends. Ephemeral copies stay until the clients of both sides are
 // closed, which the caller does.
 func (m *Mirror) Run(ctx context.Context) error {
-	var group sync.WaitGroup
+	group := &m.running
 	defer m.queue.close()
 	defer m.reads.close()
 	defer m.beats.close()
 	defer group.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for i, s := range m.sides {
+	for _, s := range m.sides {
 		group.Go(func() { m.followConnection(ctx, s) })
-		for _, pattern := range m.cfg.Patterns {
-			services, err := s.Client.WatchServices(ctx, pattern, rollcall.WithAsync(), rollcall.WithServiceCount(countPeriod))
-			if err != nil {
-				return err
-			}
-			defer services.Close()
-			defer services.OnUpdate(func(u rollcall.ServicesUpdate) { m.follow(ctx, i, u) })()
+	}
+	for _, pattern := range m.cfg.Patterns {
+		if err := m.watchServices(ctx, pattern); err != nil {
+			return err
 		}
 	}
 	for range workers {
@@ -170,11 +178,14 @@ func (m *Mirror) Run(ctx context.Context) error {
 	if m.hasCatalogs() {
 		group.Go(func() { m.survey(ctx) })
 	}
+	if m.hasCatalogs() && m.cfg.AllNamespaces {
+		group.Go(func() { m.followNamespaces(ctx) })
+	}
 	<-ctx.Done()
 	return nil
 }
 
-// followConnection notes since when a registry is connected, and whether it hides copies.
+// followConnection notes since when a registry is connected, and what it does for copies.
 func (m *Mirror) followConnection(ctx context.Context, s *side) {
 	for status := range s.Client.StatusChanges(ctx) {
 		s.mu.Lock()
@@ -191,12 +202,18 @@ func (m *Mirror) followConnection(ctx context.Context, s *side) {
 			continue
 		}
 		m.readStored()
-		if s.HidesCopies == nil {
+		if s.Support == nil {
 			continue
 		}
-		hides, err := s.HidesCopies(ctx)
-		hides = hides && !s.overHTTP.Load()
-		if err == nil && s.hidesCopies.Swap(hides) != hides {
+		support, err := s.Support(ctx)
+		if err != nil {
+			continue
+		}
+		if s.overHTTP.Load() {
+			support = Support{}
+		}
+		s.keepsCopies.Store(support.KeepsCopies)
+		if s.hidesCopies.Swap(support.HidesCopies) != support.HidesCopies {
 			m.compareAll()
 		}
 	}

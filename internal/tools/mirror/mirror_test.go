@@ -131,15 +131,15 @@ func TestCopiesFollowTheirOriginals(t *testing.T) {
 // mirrored: it is always listed once on each side, and in the end its copy is on the old one.
 func TestClientsMove(t *testing.T) {
 	t.Parallel()
-	for name, hides := range map[string]func(context.Context) (bool, error){
+	for name, hides := range map[string]func(context.Context) (mirror.Support, error){
 		"copies are listed beside clients": nil,
-		"the new registry hides them":      func(context.Context) (bool, error) { return true, nil },
+		"the new registry hides them":      func(context.Context) (mirror.Support, error) { return mirror.Support{HidesCopies: true}, nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			from, to := servertest.New(t), servertest.New(t)
 			old, fresh := client(t, from), client(t, to)
-			m := startSides(t, mirror.Side{Name: "old", Client: client(t, from)}, mirror.Side{Name: "new", Client: client(t, to), HidesCopies: hides},
+			m := startSides(t, mirror.Side{Name: "old", Client: client(t, from)}, mirror.Side{Name: "new", Client: client(t, to), Support: hides},
 				mirror.Config{BothWays: true, MoveTime: time.Millisecond})
 			provider := register(t, old, "orders", 1)
 			register(t, fresh, "orders", 2)
@@ -204,9 +204,9 @@ func TestMovingClientsStayListed(t *testing.T) {
 // may see it removed before it has left both.
 func TestClientsMoveBack(t *testing.T) {
 	t.Parallel()
-	hides := func(context.Context) (bool, error) { return true, nil }
+	hides := func(context.Context) (mirror.Support, error) { return mirror.Support{HidesCopies: true}, nil }
 	for name, c := range map[string]struct {
-		from, to func(context.Context) (bool, error)
+		from, to func(context.Context) (mirror.Support, error)
 	}{
 		"the new registry hides copies": {nil, hides},
 		"both registries do":            {hides, hides},
@@ -215,8 +215,8 @@ func TestClientsMoveBack(t *testing.T) {
 			t.Parallel()
 			servers := [2]*servertest.Server{servertest.New(t), servertest.New(t)}
 			clients := [2]*rollcall.Client{client(t, servers[0]), client(t, servers[1])}
-			m := startSides(t, mirror.Side{Name: "old", Client: client(t, servers[0]), HidesCopies: c.from},
-				mirror.Side{Name: "new", Client: client(t, servers[1]), HidesCopies: c.to}, mirror.Config{BothWays: true, MoveTime: time.Hour})
+			m := startSides(t, mirror.Side{Name: "old", Client: client(t, servers[0]), Support: c.from},
+				mirror.Side{Name: "new", Client: client(t, servers[1]), Support: c.to}, mirror.Config{BothWays: true, MoveTime: time.Hour})
 			provider := register(t, clients[0], "orders", 1)
 			await(t, clients[1], "orders", "1 1 old")
 			var removed atomic.Int32

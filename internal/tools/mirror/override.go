@@ -48,7 +48,9 @@ func (m *Mirror) updateHolds(ctx context.Context, p *pair, lists [2]listing) (pr
 		if err != nil {
 			problems = append(problems, Problem{p.service.String(), h.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
 		}
-		if holds[a] = h; !keep {
+		if keep {
+			holds[a] = h
+		} else {
 			delete(holds, a)
 		}
 	}
@@ -76,7 +78,9 @@ func (m *Mirror) updateHold(ctx context.Context, service rollcall.Service, h *ho
 		}
 		return err != nil, err
 	default:
-		h.instance, h.left, h.lasting = *old, time.Time{}, now.Sub(h.since) >= m.cfg.MoveTime
+		h.instance = *old
+		h.left = time.Time{}
+		h.lasting = now.Sub(h.since) >= m.cfg.MoveTime
 	}
 	if moved == nil {
 		h.overridden = false // it has ended with the copy
@@ -123,7 +127,11 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 	listed := make(listing)
 	for n := range old {
 		i, a := &old[n], addressOf(&old[n])
-		if c := sent[a]; c != nil && admin.IsCopy(i) == admin.IsCopy(&c.instance) && (listed[a] == nil || admin.OverrideOf(&c.instance, i).IsZero()) {
+		c := sent[a]
+		if c == nil || admin.IsCopy(i) != admin.IsCopy(&c.instance) || isHandedOver(&c.instance, i) {
+			continue
+		}
+		if listed[a] == nil || admin.OverrideOf(&c.instance, i).IsZero() {
 			listed[a] = i
 		}
 	}
@@ -154,7 +162,8 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *echo, c *copied, listed *rollcall.Instance) error {
 	now, target := time.Now(), m.sides[1]
 	if listed == nil || c.registration.State().Phase != rollcall.Registered {
-		if e.differs = (time.Time{}); now.Sub(c.since) < overrideMemory {
+		e.differs = time.Time{}
+		if now.Sub(c.since) < overrideMemory {
 			m.reads.addAfter(service, time.Second)
 		}
 		return nil

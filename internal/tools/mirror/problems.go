@@ -34,6 +34,8 @@ const (
 	topicRefused
 	topicInvalid
 	topicConfig
+	topicDirection
+	topicNamespaces
 )
 
 func (p *pair) topic(kind topicKind) topic { return topic{kind, p.service.String()} }

@@ -120,7 +120,7 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 	change = &admin.Change{Key: key.Key, Have: ours, Want: theirs}
 	merged := framework.Writes(key.Key) && ours.Exists()
 	if merged {
-		change.Want = framework.Merge(key.Key, ours, theirs)
+		change.Want = framework.Merge(key.Key, theirs, ours, ours.Edited)
 	}
 	switch {
 	case len(admin.Differences(change.Want, ours)) == 0:

@@ -1,0 +1,89 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
+)
+
+func allCommand(p *program.Process) *cobra.Command {
+	f := &mirrorFlags{bothWays: true, groups: []string{"*"}}
+	var back bool
+	cmd := &cobra.Command{
+		Use:   "all --from SERVER",
+		Short: "Mirror services and configurations in one process",
+		Long: `Mirror the services in both directions, and the configurations from --from to --server,
+until interrupted. With --back, configurations are copied from --server to --from. All
+namespaces are mirrored, including new ones.
+
+The copies of instances outlast a restart of the mirror that takes less than --grace.
+docs/moving.md describes a whole move.`,
+		Example: `  rollcall mirror all --from nacos://10.0.0.1:8848
+  rollcall mirror all --from nacos://10.0.0.1:8848 --back`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 || f.from == "" {
+				return errors.New("mirror all: name the other registry with --from")
+			}
+			return nil
+		},
+	}
+	flags := cmd.Flags()
+	f.add(flags, "all")
+	flags.BoolVar(&back, "back", false, "Copy configurations from --server to --from.")
+	flags.StringVar(&f.status, "status-listen", mirrorStatus, "The `address` of the state: /status for \"rollcall mirror status\", /metrics for Prometheus.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long nothing is removed after a registry was away, and after the mirror has stopped.")
+	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runAll(ctx, c, f, back) })
+}
+
+func runAll(ctx context.Context, c *remote.Client, f *mirrorFlags, back bool) error {
+	namespaces, err := f.chosenNamespaces("", nil)
+	if err != nil {
+		return err
+	}
+	servers, err := f.open(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer servers.close()
+	logger := slog.New(slog.NewTextHandler(c.Notes, nil))
+	configs, err := servers.configMirror(ctx, namespaces, back, f.grace, logger)
+	if err != nil {
+		return err
+	}
+	sides, cfg, err := f.serviceSides(ctx, servers, namespaces)
+	if err != nil {
+		return err
+	}
+	services := mirror.New(sides[0], sides[1], cfg, logger)
+	address, stop, err := serveStatus(f.status, func() status { return status{new(services.Status()), new(configs.Status())} })
+	if err != nil {
+		return err
+	}
+	direction := configs.Status()
+	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` asks %s how far it is\n",
+		direction.From, direction.To, address)
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() { configs.Run(ctx) })
+	return runServices(ctx, services, stop)
+}
+
+// runServices runs a mirror of services until ctx ends, and then hands its copies over to the next
+// one. It calls stopStatus before that, because the next mirror needs the status address.
+func runServices(ctx context.Context, m *mirror.Mirror, stopStatus func()) error {
+	err := m.Run(ctx)
+	stopStatus()
+	m.HandOver(context.WithoutCancel(ctx))
+	return err
+}
