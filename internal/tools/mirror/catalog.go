@@ -62,7 +62,6 @@ func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
 		ask = ask || !i.Ephemeral || !admin.InService(i)
 	}
 	m.queue.add(p.service)
-	isOriginal := func(i *rollcall.Instance) bool { return !admin.IsCopy(i) }
 	arrived := side == 1 && (slices.ContainsFunc(u.Added, isOriginal) || slices.ContainsFunc(u.Changed, isOriginal))
 	if ask || arrived { // the old registry may have an instance that has arrived as disabled
 		m.reads.add(p.service)
@@ -100,7 +99,7 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 		}
 	}
 	problems := m.syncPersistent(ctx, p, lists, began)
-	problems = append(problems, m.updateHolds(ctx, p, lists)...)
+	problems = append(problems, m.updateOutages(ctx, p, lists)...)
 	problems = append(problems, m.carryOverrides(ctx, p, old, lists[1])...)
 	m.problems.set(p.topic(topicCatalog), problems...)
 	if pause := p.keepCatalogs(m, lists, began); pause > 0 {
@@ -114,7 +113,7 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hidden, late := len(p.holds) > 0, false
+	hidden, late := len(p.outages) > 0, false
 	for side, list := range lists {
 		overHTTP := m.sides[side].overHTTP.Load()
 		hidden = hidden || len(p.records) > 0 && overHTTP
@@ -133,7 +132,8 @@ func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause
 		}
 		late = late || overHTTP && enabled != len(watched)
 	}
-	p.catalog, p.catalogRead = [2]listing{}, began
+	p.catalog = [2]listing{}
+	p.catalogRead = began
 	if hidden || late {
 		p.catalog = lists
 	}
@@ -163,7 +163,7 @@ func (p *pair) complete(side int, originals listing, overHTTP bool) {
 		}
 	}
 	if side == 0 {
-		p.addHolds(originals)
+		p.addOutages(originals)
 	}
 }
 

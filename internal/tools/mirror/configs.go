@@ -265,7 +265,7 @@ func (m *Configs) deletionWaits(e *entry) (rest time.Duration, mass bool) {
 			}
 		}
 	}
-	rest = max(m.grace-time.Since(m.failed), min(emptyHold, m.grace)-time.Since(e.missingSince))
+	rest = max(m.grace-time.Since(m.failed), min(emptyGrace, m.grace)-time.Since(e.missingSince))
 	if e.listed[0] || !m.listed { // the next list tells whether others are missing, too
 		rest = max(rest, countPeriod)
 	}

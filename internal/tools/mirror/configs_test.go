@@ -175,7 +175,7 @@ func TestConfigsFollow(t *testing.T) {
 		r.source.set("a=2 c=1")
 		r.after(time.Second, "a=2 b=1 c=1"+many.String())
 		r.source.set("b=")
-		r.after(emptyHold+time.Second, "a=2 c=1"+many.String())
+		r.after(emptyGrace+time.Second, "a=2 c=1"+many.String())
 		if s := r.Status(); s.Configs != 202 || s.Waiting != 0 {
 			r.t.Errorf("status = %+v", s)
 		}
@@ -220,7 +220,7 @@ func TestConfigsOutliveFaultsOfTheSource(t *testing.T) {
 	testConfigs(t, all, "", func(r *configRig) {
 		r.after(configGrace, all)
 		r.source.set("a=") // for a moment
-		r.after(emptyHold-time.Second, all)
+		r.after(emptyGrace-time.Second, all)
 		r.source.set("a=1")
 
 		r.source.setAway(true)

@@ -30,7 +30,8 @@ type duplicate struct {
 
 // set changes the registration. It does not wait for the server.
 func (d *duplicate) set(instance rollcall.Instance) {
-	d.instance, d.since = instance, time.Now()
+	d.instance = instance
+	d.since = time.Now()
 	_ = d.registration.Update(ended(), valuesOf(&instance)) // the error says that it goes on in the background
 }
 
@@ -101,7 +102,8 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 		return
 	}
 	if p.duplicates[side] == nil {
-		p.duplicates[side], p.unsettled[side] = make(map[address]*duplicate), make(map[address]time.Time)
+		p.duplicates[side] = make(map[address]*duplicate)
+		p.unsettled[side] = make(map[address]time.Time)
 		p.resident[side] = make(map[address]bool)
 	}
 	delete(p.copies[side], a) // the new registration has replaced it
@@ -115,7 +117,7 @@ func (p *pair) updateDuplicate(m *Mirror, side int, a address, s *duplicate, her
 	now, other := time.Now(), m.sides[1-side]
 	switch {
 	case there == nil: // the client has left the new registry
-		if rest := other.allHeldFor(now, m.cfg.Grace); rest > 0 {
+		if rest := other.allRemovalsWait(now, m.cfg.Grace); rest > 0 {
 			m.queue.addAfter(p.service, rest)
 			return
 		}

@@ -41,10 +41,10 @@ const (
 	// massLoss is how many services must lose all instances at the same time, and be at
 	// least half of those with copies, to count as a fault of the registry.
 	massLoss = 3
-	// emptyHold is how long the copies of a service stay after it has lost all instances.
+	// emptyGrace is how long the copies of a service stay after it has lost all instances.
 	// Registries show empty lists for a moment while they restart or synchronize. Callers
 	// lose nothing, since there is no other instance that they could use.
-	emptyHold = 5 * time.Second
+	emptyGrace = 5 * time.Second
 	// countPeriod is how often a registry that does not push new services is asked how many it
 	// has. Changes are to follow within a second.
 	countPeriod = 500 * time.Millisecond
@@ -349,22 +349,22 @@ func (s *side) track(service rollcall.Service, copied, empty bool) {
 	}
 }
 
-// heldFor returns how much longer the copies of a service stay although their originals are
+// removalWaits returns how much longer the copies of a service stay although their originals are
 // no longer listed here; 0 or less if they can be removed.
-func (s *side) heldFor(service rollcall.Service, grace time.Duration) time.Duration {
+func (s *side) removalWaits(service rollcall.Service, grace time.Duration) time.Duration {
 	now := time.Now()
-	rest := s.allHeldFor(now, grace)
+	rest := s.allRemovalsWait(now, grace)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if since, empty := s.emptied[service]; empty {
-		rest = max(rest, min(emptyHold, grace)-now.Sub(since))
+		rest = max(rest, min(emptyGrace, grace)-now.Sub(since))
 	}
 	return rest
 }
 
-// allHeldFor returns how much longer no copies are removed: until the registry has been
+// allRemovalsWait returns how much longer no copies are removed: until the registry has been
 // connected for the grace time, or has had it to recover from losing many services.
-func (s *side) allHeldFor(now time.Time, grace time.Duration) time.Duration {
+func (s *side) allRemovalsWait(now time.Time, grace time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.connected.IsZero() {

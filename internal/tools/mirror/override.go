@@ -12,10 +12,10 @@ import (
 // overrideMemory is how long Nacos keeps an override after its instance has left.
 const overrideMemory = time.Minute
 
-// hold is an ephemeral instance that is out of service in the old registry. The mirror gives its
+// outage is an ephemeral instance that is out of service in the old registry. The mirror gives its
 // copy an override, so that its client is out of service from the moment when it arrives. It does
 // so once, so an operator can undo it in the new registry.
-type hold struct {
+type outage struct {
 	instance rollcall.Instance
 	since    time.Time // when it went out of service; zero if that was before the mirror started
 	left     time.Time // when the old registry stopped listing it
@@ -26,86 +26,86 @@ type hold struct {
 	arrived    bool // its client is in the new registry, and was out of service there
 }
 
-// updateHolds keeps instances out of service when their clients move. Only one goroutine calls it
+// updateOutages keeps instances out of service when their clients move. Only one goroutine calls it
 // for a service.
-func (m *Mirror) updateHolds(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
+func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
 	now := time.Now()
 	p.mu.Lock()
-	holds := make(map[address]hold, len(p.holds))
-	maps.Copy(holds, p.holds)
+	outages := make(map[address]outage, len(p.outages))
+	maps.Copy(outages, p.outages)
 	for a, i := range lists[0] {
-		if _, known := holds[a]; !known && i.Ephemeral && !admin.InService(i) && !admin.IsCopy(i) && p.duplicates[0][a] == nil {
-			h := hold{instance: *i}
+		if _, known := outages[a]; !known && i.Ephemeral && !admin.InService(i) && !admin.IsCopy(i) && p.duplicates[0][a] == nil {
+			out := outage{instance: *i}
 			if now.Sub(m.started) > surveyPeriod {
-				h.since = now
+				out.since = now
 			}
-			holds[a] = h
+			outages[a] = out
 		}
 	}
 	p.mu.Unlock()
-	for a, h := range holds {
-		keep, err := m.updateHold(ctx, p.service, &h, lists[0][a], lists[1][a])
+	for a, out := range outages {
+		keep, err := m.updateOutage(ctx, p.service, &out, lists[0][a], lists[1][a])
 		if err != nil {
-			problems = append(problems, Problem{p.service.String(), h.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			problems = append(problems, Problem{p.service.String(), out.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
 		}
 		if keep {
-			holds[a] = h
+			outages[a] = out
 		} else {
-			delete(holds, a)
+			delete(outages, a)
 		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.holds = holds
+	p.outages = outages
 	return problems
 }
 
-// updateHold reports whether the hold goes on. old and moved are the instances that the registries
+// updateOutage reports whether the outage goes on. old and moved are the instances that the registries
 // list at its address; nil for none.
-func (m *Mirror) updateHold(ctx context.Context, service rollcall.Service, h *hold, old, moved *rollcall.Instance) (keep bool, err error) {
+func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out *outage, old, moved *rollcall.Instance) (keep bool, err error) {
 	now, target := time.Now(), m.sides[1]
 	switch {
 	case old == nil || admin.IsCopy(old):
-		if h.left.IsZero() {
-			h.left = now
+		if out.left.IsZero() {
+			out.left = now
 		}
-		if !h.lasting || h.arrived || now.Sub(h.left) >= overrideMemory {
+		if !out.lasting || out.arrived || now.Sub(out.left) >= overrideMemory {
 			return false, nil
 		}
 	case admin.InService(old):
-		if h.overridden && moved != nil && !admin.InService(moved) {
+		if out.overridden && moved != nil && !admin.InService(moved) {
 			err = target.Catalog.EndOverride(ctx, service, *old)
 		}
 		return err != nil, err
 	default:
-		h.instance = *old
-		h.left = time.Time{}
-		h.lasting = now.Sub(h.since) >= m.cfg.MoveTime
+		out.instance = *old
+		out.left = time.Time{}
+		out.lasting = now.Sub(out.since) >= m.cfg.MoveTime
 	}
 	if moved == nil {
-		h.overridden = false // it has ended with the copy
+		out.overridden = false // it has ended with the copy
 		m.reads.addAfter(service, time.Second)
 		return true, nil
 	}
 	isCopy := admin.IsCopy(moved)
-	if isCopy && !h.overridden || !isCopy && !h.arrived && admin.InService(moved) {
-		if err := target.Catalog.Override(ctx, service, h.instance, admin.OutOfService(&h.instance)); err != nil {
+	if isCopy && !out.overridden || !isCopy && !out.arrived && admin.InService(moved) {
+		if err := target.Catalog.Override(ctx, service, out.instance, admin.OutOfService(&out.instance)); err != nil {
 			return true, err
 		}
 		m.log.Info("an instance that is out of service stays so", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
-		h.overridden = true
+		out.overridden = true
 	}
-	h.arrived = !isCopy
+	out.arrived = !isCopy
 	return true, nil
 }
 
-// addHolds adds the instances whose copies stay although they have left the old registry. They are
+// addOutages adds the instances whose copies stay although they have left the old registry. They are
 // disabled, so that no subscriber gets them. The caller holds mu.
-func (p *pair) addHolds(originals listing) {
-	for a, h := range p.holds {
-		if originals[a] == nil && h.lasting && !h.arrived {
-			h.instance.Enabled = false
-			originals[a] = &h.instance
+func (p *pair) addOutages(originals listing) {
+	for a, out := range p.outages {
+		if originals[a] == nil && out.lasting && !out.arrived {
+			out.instance.Enabled = false
+			originals[a] = &out.instance
 		}
 	}
 }

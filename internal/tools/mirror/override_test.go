@@ -128,7 +128,7 @@ func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) stri
 				originals[side].add(&list[0])
 			}
 		}
-		f.pair.addHolds(originals[0])
+		f.pair.addOutages(originals[0])
 		f.reconcile(f.t.Context(), f.pair, originals)
 		time.Sleep(countPeriod)
 	}

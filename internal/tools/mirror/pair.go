@@ -33,7 +33,7 @@ type pair struct {
 	movesUntil   time.Time           // until when an instance that is on both sides counts as moving
 	records      map[address]*record // persistent instances
 	storedCopies [2]int              // those of them that are marked as copies
-	holds        map[address]hold
+	outages      map[address]outage
 	echoes       map[address]echo
 }
 
@@ -42,6 +42,12 @@ type address struct {
 	ip      string
 	port    uint16
 	cluster string
+}
+
+// String returns the IP address and the port.
+func (a address) String() string {
+	instance := rollcall.Instance{IP: a.ip, Port: a.port}
+	return instance.Addr()
 }
 
 func addressOf(i *rollcall.Instance) address { return address{i.IP, i.Port, i.Cluster} }
@@ -89,7 +95,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 		if len(lost) == 0 {
 			continue
 		}
-		if rest := source.heldFor(service, m.cfg.Grace); rest > 0 {
+		if rest := source.removalWaits(service, m.cfg.Grace); rest > 0 {
 			m.queue.addAfter(service, rest)
 			continue
 		}
@@ -106,7 +112,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 func (p *pair) isEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records)+len(p.holds) == 0
+	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records)+len(p.outages) == 0
 }
 
 // close ends the watches.
@@ -177,7 +183,8 @@ func wanted(originals, here listing, origin string, hidesCopies bool) map[addres
 // copyOf returns the copy of an instance, which names its origin.
 func copyOf(original *rollcall.Instance, origin string) rollcall.Instance {
 	instance := *original
-	instance.ID, instance.Healthy = "", true
+	instance.ID = ""
+	instance.Healthy = true
 	instance.Metadata = maps.Clone(original.Metadata)
 	if instance.Metadata == nil {
 		instance.Metadata = make(map[string]string)
@@ -217,7 +224,10 @@ func ended() context.Context {
 // valuesOf returns a function that gives a registration the values of an instance.
 func valuesOf(from *rollcall.Instance) func(*rollcall.Instance) {
 	return func(i *rollcall.Instance) {
-		i.Weight, i.Enabled, i.Healthy, i.Metadata = from.Weight, from.Enabled, from.Healthy, maps.Clone(from.Metadata)
+		i.Weight = from.Weight
+		i.Enabled = from.Enabled
+		i.Healthy = from.Healthy
+		i.Metadata = maps.Clone(from.Metadata)
 	}
 }
 
@@ -230,7 +240,8 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 		if p.copies[side] == nil {
 			p.copies[side] = make(map[address]*copied)
 		}
-		c, hasDuplicate := p.copies[side][a], p.duplicates[side][a] != nil
+		c := p.copies[side][a]
+		hasDuplicate := p.duplicates[side][a] != nil
 		p.mu.Unlock()
 		if hasDuplicate || c != nil && c.instance.Equal(&instance) {
 			continue

@@ -1,9 +1,7 @@
 package mirror
 
 import (
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
@@ -71,8 +69,8 @@ func (m *Mirror) Status() Status {
 			}
 			if i == 0 {
 				status.Shared += p.shared
-				for a := range p.holds {
-					status.OutOfService = append(status.OutOfService, p.service.String()+" "+net.JoinHostPort(a.ip, strconv.Itoa(int(a.port))))
+				for a := range p.outages {
+					status.OutOfService = append(status.OutOfService, p.service.String()+" "+a.String())
 				}
 			}
 			p.mu.Unlock()
@@ -89,6 +87,6 @@ func (s *side) status(now time.Time, grace time.Duration) SideStatus {
 	if connection.LastError != nil && !at.Connected {
 		at.Error = connection.LastError.Error()
 	}
-	at.Held = s.allHeldFor(now, grace) > 0
+	at.Held = s.allRemovalsWait(now, grace) > 0
 	return at
 }

@@ -9,8 +9,8 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 )
 
-// TestHeldFor checks how long copies stay after their originals are no longer listed.
-func TestHeldFor(t *testing.T) {
+// TestRemovalWaits checks how long copies stay after their originals are no longer listed.
+func TestRemovalWaits(t *testing.T) {
 	const grace = 30 * time.Second
 	service := func(n int) rollcall.Service { return rollcall.Service{Name: fmt.Sprint("s", n)} }
 	for name, c := range map[string]struct {
@@ -19,10 +19,10 @@ func TestHeldFor(t *testing.T) {
 		want          time.Duration
 	}{
 		"an instance of several":                  {time.Hour, 10, 0, 0},
-		"the only instance of a service":          {time.Hour, 10, 1, emptyHold},
-		"some services at once":                   {time.Hour, 10, 4, emptyHold},
+		"the only instance of a service":          {time.Hour, 10, 1, emptyGrace},
+		"some services at once":                   {time.Hour, 10, 4, emptyGrace},
 		"half of the services at once":            {time.Hour, 10, 5, grace},
-		"two services, which is no mass":          {time.Hour, 2, 2, emptyHold},
+		"two services, which is no mass":          {time.Hour, 2, 2, emptyGrace},
 		"the registry has just connected":         {10 * time.Second, 10, 0, 20 * time.Second},
 		"it has just connected and lists nothing": {10 * time.Second, 10, 10, grace},
 		"the registry is away":                    {0, 10, 0, grace},
@@ -37,20 +37,20 @@ func TestHeldFor(t *testing.T) {
 					s.track(service(n), true, n < c.empty)
 				}
 				s.track(service(-1), false, true) // it has no copies, so it does not count
-				if got := max(0, s.heldFor(service(0), grace)); got != c.want {
+				if got := max(0, s.removalWaits(service(0), grace)); got != c.want {
 					t.Errorf("copies stay for %v, want %v", got, c.want)
 				}
 				if c.connected == 0 {
 					return
 				}
 				time.Sleep(c.want)
-				if got := s.heldFor(service(0), grace); got > 0 {
+				if got := s.removalWaits(service(0), grace); got > 0 {
 					t.Errorf("after %v, copies stay for another %v", c.want, got)
 				}
 				for n := range c.copied {
 					s.track(service(n), true, false)
 				}
-				if got := s.heldFor(service(0), grace); got > 0 {
+				if got := s.removalWaits(service(0), grace); got > 0 {
 					t.Errorf("after the instances are back, copies stay for %v", got)
 				}
 			})
