@@ -27,7 +27,9 @@ func (a *API) OpenRoutes(nacos []httpd.Route) []httpd.Route {
 		case countPath:
 		case selfPath:
 			r.Resource = httpd.Open
-			r.Handler = func(x *httpd.Exchange) { answerJSON(x, 200, opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true}) }
+			r.Handler = func(x *httpd.Exchange) {
+				answerJSON(x, 200, opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true})
+			}
 		default:
 			r.Resource = httpd.Open
 			r.Handler = func(x *httpd.Exchange) {
