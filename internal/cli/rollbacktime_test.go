@@ -20,7 +20,7 @@ func moment(t *testing.T) string {
 
 func TestRollbackToTime(t *testing.T) {
 	t.Parallel()
-	w := newWorkplace(t, func(c *server.Config) { c.Configs.HistoryVersions = 3 })
+	w := newWorkplace(t, func(c *server.Config) { c.Configs.HistoryVersions = 6 })
 	for _, name := range []string{"changed.yaml", "deleted.yaml", "quiet.yaml", "mapping/com.example.Orders"} {
 		w.pipe("a: 1", "config publish "+name, exitOK)
 	}
@@ -49,17 +49,17 @@ func TestRollbackToTime(t *testing.T) {
 	w.run("config rollback --to "+bad, exitOK, "3 changes")
 	w.wantContent("OTHER/new.yaml", "a: 2")
 
-	for i := range 4 {
+	for i := range 7 {
 		w.pipe("b: "+strconv.Itoa(i), "config publish quiet.yaml", exitOK)
 	}
 	w.run("config rollback --to "+good, 1, "not rolled back: quiet.yaml", "3 changes")
-	w.wantContent("quiet.yaml", "b: 3")
+	w.wantContent("quiet.yaml", "b: 6")
 
 	w.run("config rollback --to 41", 1, "not a version")
 	w.run("config rollback --to 2999-01-01T08:00", 1, "in the future", "UTC")
 	w.run("config rollback --to=", 1, "is no time")
 	w.run("config rollback", 2, "--to TIME")
-	if got := w.run("config rollback --to 400d --dry-run --json", 1).stdout; !strings.Contains(got, `"horizon"`) {
+	if got := w.run("config rollback --to 400d --dry-run --json", 3).stdout; !strings.Contains(got, `"horizon"`) {
 		t.Errorf("a time before the history's age has no horizon: %s", got)
 	}
 }
