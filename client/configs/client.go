@@ -137,6 +137,10 @@ func WithType(name string) PublishOption {
 // IfMD5 makes Publish fail with rollcall.ErrConflict if the configuration exists and has another
 // checksum. With an empty md5, Publish only creates. Nacos 1.x cannot check this atomically, so
 // it misses a change at the same moment.
+//
+// ErrConflict always means that the content was not stored. If an answer is lost and the repeated
+// request meets a conflict, possibly with its own first attempt, the error is
+// rollcall.ErrNotConnected instead: read the configuration to find out.
 func IfMD5(md5 string) PublishOption {
 	return func(p *configwire.Publication) { p.IfMD5 = cmp.Or(md5, "0") } // no content has the checksum 0
 }

@@ -47,6 +47,8 @@ type Publication struct {
 	Text, Type string
 	// IfMD5, if not empty, is the checksum that an existing configuration must have.
 	IfMD5 string
+	// Doubt, if it is not nil, is told of each attempt that failed but may have been stored.
+	Doubt func(error)
 }
 
 // Conflict returns the error for a publication whose IfMD5 does not match.

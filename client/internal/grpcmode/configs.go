@@ -71,6 +71,11 @@ func (t *Configs) connection(ctx context.Context) (*conn, error) {
 			return c, nil
 		}
 	}
+	if failure, ok := errors.AsType[*wire.Error](err); ok {
+		unsent := *failure
+		unsent.Unsent = true
+		return nil, &unsent
+	}
 	return nil, err
 }
 
@@ -119,8 +124,8 @@ func (t *Configs) Close() {
 }
 
 // call sends a request about one key. If the server is lost or cannot answer now, it sends the
-// request once more, over a new connection.
-func (t *Configs) call(ctx context.Context, kind string, key configwire.Key, request any) (answer grpcv2.Payload, err error) {
+// request once more, over a new connection. doubt, which may be nil, is told of a lost answer.
+func (t *Configs) call(ctx context.Context, kind string, key configwire.Key, request any, doubt func(error)) (answer grpcv2.Payload, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return answer, err
@@ -142,6 +147,9 @@ func (t *Configs) call(ctx context.Context, kind string, key configwire.Key, req
 		case wire.ContentChanged(e.Message):
 			e.Kind = wire.Conflict
 		}
+		if e.Kind == wire.NotConnected && doubt != nil {
+			doubt(e)
+		}
 		if e.Kind != wire.NotConnected && e.Kind != wire.Unregistered && e.Kind != wire.NotReady {
 			break
 		}
@@ -152,7 +160,7 @@ func (t *Configs) call(ctx context.Context, kind string, key configwire.Key, req
 
 // Get implements [configwire.Transport].
 func (t *Configs) Get(ctx context.Context, key configwire.Key) (content configwire.Content, err error) {
-	answer, err := t.call(ctx, grpcv2.ConfigQuery, key, key)
+	answer, err := t.call(ctx, grpcv2.ConfigQuery, key, key, nil)
 	switch {
 	case err == nil:
 		return content, decodeAnswer(answer.Body, &content)
@@ -180,13 +188,13 @@ func (t *Configs) Publish(ctx context.Context, key configwire.Key, p configwire.
 	if p.Type != "" {
 		request.Additions["type"] = p.Type
 	}
-	_, err := t.call(ctx, grpcv2.ConfigPublish, key, request)
+	_, err := t.call(ctx, grpcv2.ConfigPublish, key, request, p.Doubt)
 	return err
 }
 
 // Delete implements [configwire.Transport].
 func (t *Configs) Delete(ctx context.Context, key configwire.Key) error {
-	_, err := t.call(ctx, grpcv2.ConfigRemove, key, key)
+	_, err := t.call(ctx, grpcv2.ConfigRemove, key, key, nil)
 	return err
 }
 

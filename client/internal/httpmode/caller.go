@@ -52,6 +52,9 @@ type request struct {
 	// header is nil in requests about services. Others also send their signatures in headers.
 	header http.Header
 	hold   time.Duration // how long the server may wait before it answers
+	// doubt is set for a request that is not idempotent. It is told of each attempt that failed but
+	// may have had an effect.
+	doubt func(error)
 }
 
 // answer is an answer with status 200.
@@ -178,6 +181,9 @@ func (c *caller) do(ctx context.Context, r *request) (answer, error) {
 		if ctx.Err() != nil {
 			return answer{}, context.Cause(ctx)
 		}
+		if r.doubt != nil && elsewhere(err) && !err.Unsent && err.Kind != wire.NotReady {
+			r.doubt(err)
+		}
 		if failure == nil || worse(failure, err) {
 			failure = err
 		}
@@ -236,8 +242,12 @@ func (c *caller) once(ctx context.Context, server servers.Server, r *request, fi
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout+r.hold, fmt.Errorf("no answer within %v", c.timeout+r.hold))
 	defer cancel()
 	var from netip.Addr
+	connected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(got httptrace.GotConnInfo) { from = ipOf(got.Conn.RemoteAddr()) },
+		GotConn: func(got httptrace.GotConnInfo) {
+			connected = true
+			from = ipOf(got.Conn.RemoteAddr())
+		},
 	})
 	req, err := c.build(ctx, server, r, fields)
 	if err != nil {
@@ -245,7 +255,7 @@ func (c *caller) once(ctx context.Context, server servers.Server, r *request, fi
 	}
 	response, err := c.client.Do(req)
 	if err != nil {
-		return answer{}, &wire.Error{Kind: wire.NotConnected, Server: server.HTTP(), Err: cause(ctx, err)}
+		return answer{}, &wire.Error{Kind: wire.NotConnected, Server: server.HTTP(), Err: cause(ctx, err), Unsent: !connected}
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))
@@ -331,9 +341,11 @@ func (c *caller) build(ctx context.Context, server servers.Server, r *request, f
 		req.Header.Set("app", c.appName)
 		req.Header.Set("Client-AppName", c.appName)
 	}
-	// All requests are idempotent. This header lets net/http repeat a request if the server
-	// closed the idle connection at the same moment. A nil value is not sent.
-	req.Header["X-Idempotency-Key"] = nil
+	if r.doubt == nil {
+		// This header lets net/http repeat a request if the server closed the idle connection at
+		// the same moment. A nil value is not sent.
+		req.Header["X-Idempotency-Key"] = nil
+	}
 	return req, nil
 }
 

@@ -73,6 +73,7 @@ func (t *Configs) Publish(ctx context.Context, key configwire.Key, p configwire.
 			return configwire.Conflict(t.caller.preferred.Load().HTTP())
 		}
 		r.header["casMd5"] = []string{p.IfMD5}
+		r.doubt = p.Doubt
 	}
 	return t.change(ctx, r)
 }

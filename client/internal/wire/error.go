@@ -53,6 +53,8 @@ type Error struct {
 	RequestID string
 	// Attempts is the number of requests sent.
 	Attempts int
+	// Unsent is set with NotConnected if there was no connection, so that no server got the request.
+	Unsent bool
 	// Err is the cause if there was no valid answer.
 	Err error
 }
