@@ -32,6 +32,8 @@ type simClient struct {
 	site   int // or outside
 	state  atomic.Pointer[clientState]
 	steady since // it has registered, lives and reaches a majority
+	// deregistered holds once its deregistration over gRPC is committed, until it starts again.
+	deregistered since
 	// registered is set when the first registration of this generation is acknowledged.
 	registered atomic.Bool
 	// lingering counts its former connections that a running server takes for open.
@@ -92,6 +94,7 @@ func (c *simClient) mayBeOutdated() bool {
 func (c *simClient) begin(generation int) {
 	c.due = time.Now()
 	c.provisionalAt.Store(nil)
+	c.deregistered.set(false)
 	c.state.Store(&clientState{alive: true, generation: generation, since: time.Now()})
 }
 
@@ -103,7 +106,11 @@ func (c *simClient) step() (pause time.Duration) {
 	if c.number%3 == 0 {
 		lifetime, absence = 25, 110*time.Second
 	}
-	switch {
+	switch shutDown := c.usesGRPC() && c.world.shutdowns.Load() > 0; {
+	case shutDown:
+		if state.alive {
+			c.end(true)
+		}
 	case !state.alive:
 		if !busy || time.Since(state.since) > absence {
 			c.begin(state.generation + 1)
@@ -135,6 +142,8 @@ func (c *simClient) end(orderly bool) {
 	if conn := c.conn; conn != nil {
 		if orderly && conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Deregister)) {
 			checkGone(conn.run)
+			replica := conn.run.components.replica
+			c.deregistered.set(replica != nil && replica.Pending() == 0 && conn.run.healthy.lasts(simCatchUp))
 		}
 		c.conn = nil
 		conn.abandon(orderly)

@@ -30,7 +30,7 @@ type configWorkload struct {
 	random *rand.Rand // for the goroutine of the test
 	large  int        // large writes so far
 
-	stale, missing, unordered, sentBack, loops breach
+	stale, outdated, missing, unordered, sentBack, loops breach
 
 	mu           sync.Mutex
 	serial       int              // makes contents unique
@@ -63,7 +63,13 @@ func runConfigs(w *world, random *rand.Rand) []invariant {
 	listeners := []*simListener{newSimListener(c, 0, fork(random)), newSimListener(c, 1, fork(random))}
 	w.spawn(listeners[0].connect)
 	w.spawn(listeners[1].poll)
+	loyal := &simPoller{configWorkload: c, client: catalog.Client{Address: "10.2.1.1"}, next: random.IntN(len(w.sites))}
+	rotating := &simPoller{configWorkload: c, client: catalog.Client{Address: "10.2.1.2"}, inTurn: true}
+	w.spawn(loyal.step)
+	w.spawn(rotating.step)
 	return []invariant{
+		{name: "a member serves outdated content only as a last resort", always: c.outdated.err},
+		{name: "changes reach HTTP listeners", always: func() error { return errors.Join(loyal.getsChanges(), rotating.getsChanges()) }},
 		{name: "no acknowledged publish is lost", settled: c.allHaveAll},
 		{name: "a change of several keys is whole or absent", always: c.setsAreWhole},
 		{name: "a read that syncs sees every acknowledged write", always: c.stale.err, finally: c.wasUsed},
@@ -133,6 +139,9 @@ func (c *configWorkload) read(run *simRun, key catalog.Key, client *catalog.Clie
 	case v == nil && least > 0:
 		c.missing.reportf("site %d does not find %s", run.site.number, key)
 	case wasBehind || store.Stats().Behind:
+		if numberOf(v) < least {
+			c.checkOutdated(run, numberOf(v), least)
+		}
 	case numberOf(v) < least:
 		c.stale.reportf("site %d returns version %d of %s after %d was acknowledged", run.site.number, v.Number, key, least)
 	default:

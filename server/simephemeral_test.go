@@ -30,10 +30,10 @@ const (
 
 // ephemeral is the workload of programs that register themselves, end and start again.
 type ephemeral struct {
-	world                     *world
-	clients                   []*simClient
-	removed, unhealthy, stays breach
-	revision                  int64 // the highest that any member has shown
+	world                              *world
+	clients                            []*simClient
+	removed, unhealthy, stays, returns breach
+	revision                           int64 // the highest that any member has shown
 }
 
 func runEphemeral(w *world, random *rand.Rand) []invariant {
@@ -48,6 +48,7 @@ func runEphemeral(w *world, random *rand.Rand) []invariant {
 		{name: "a live instance stays listed while its client reaches a majority", always: e.liveAreListed},
 		{name: "a live instance stays healthy while its client reaches a majority", always: e.unhealthy.err},
 		{name: "a deregistered instance is gone", always: e.stays.err},
+		{name: "a deregistered instance does not return", always: e.returns.err},
 		{name: "a dead instance expires in time", always: e.deadExpire},
 		{name: "members list exactly the live instances", settled: e.viewsAreExact},
 		{name: "revisions do not fall", always: e.noteRevisions, finally: e.revisionsContinue},
@@ -83,6 +84,9 @@ func (e *ephemeral) checkEvent(run *simRun, event *registry.Event) {
 		return
 	}
 	c := e.clients[event.Instance.Port-1]
+	if event.Kind == registry.InstanceRegistered && c.deregistered.lasts(simCatchUp) && run.healthy.lasts(simSteady) {
+		e.returns.reportf("site %d added %v: %+v", run.site.number, c, event.Cause)
+	}
 	if !c.steady.lasts(simSteady) || !run.healthy.lasts(simCatchUp) {
 		return
 	}

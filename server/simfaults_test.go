@@ -33,11 +33,14 @@ func simFaults() []fault {
 		{name: "broken links", begin: breakLinks},
 		{name: "closed port", begin: closePort},
 		{name: "delay", begin: delay},
+		{name: "slow link", begin: slowLink},
+		{name: "shutdowns in a partition", begin: shutDownInPartition},
 
 		{name: "full disk", begin: fillDisk},
 		{name: "hung disk", begin: hangDisk},
 		{name: "wiped disk", begin: wipeDisk, losesDisk: true},
 		{name: "wiped disk in an outage", begin: outage(true), losesDisk: true},
+		{name: "interrupted join", begin: interruptJoin, losesDisk: true},
 		{name: "old copy of a disk", begin: restoreOldCopy, losesDisk: true},
 	}
 }
@@ -278,6 +281,7 @@ func wipeDisk(_ *world, s *site, _ *rand.Rand) (end func()) {
 func (s *site) wipe() {
 	s.world.logf("site %d loses its disk", s.number)
 	s.dir, s.outdated = s.world.newDir(), false
+	s.wiped = true
 }
 
 // restoreOldCopy copies the directory of a running member, and puts the copy back later. In half of

@@ -63,7 +63,7 @@ func (l *simListener) poll() (pause time.Duration) {
 	if run == nil {
 		return time.Second
 	}
-	changed, _ := run.components.configs.Poll(l.world.ctx, l.client, l.holdings(), 5*time.Second) // no limit is reached
+	changed, _ := run.components.configs.Poll(l.world.ctx, l.client, l.holdings(), 5*time.Second) // after an error it tries another member
 	for _, key := range changed {
 		l.fetch(run, key)
 	}

@@ -15,6 +15,7 @@ import (
 func watchMembers(w *world, _ *rand.Rand) []invariant {
 	return []invariant{
 		{name: "no member stops by itself", always: w.replaceRefused},
+		{name: "a new member votes only with the data", always: w.votersHaveData},
 		{name: "all members become healthy voters", settled: w.allAreVoters},
 		{name: "members have the same durable data", settled: w.exportsAgree},
 	}

@@ -34,12 +34,14 @@ type site struct {
 	run        atomic.Pointer[simRun] // nil while the server is down or starts
 	skew       atomic.Int64           // error of the machine's clock, in nanoseconds
 	inMajority atomic.Bool            // see [world.majority]
+	cutOff     since                  // see [site.isCutOff]
 
 	dir      string
 	cluster  ClusterConfig // for the next start
 	process  *simRun       // nil while the server is down
 	holds    int           // number of faults that keep it down
 	outdated bool          // dir is an old copy, which the cluster may refuse
+	wiped    bool          // it has lost its disk at least once
 }
 
 // The hosts of the network are named after their site. Members use the port 1. Clients of no site

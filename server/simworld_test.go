@@ -22,6 +22,8 @@ type world struct {
 	net   *peertest.Network
 	sites []*site
 	busy  atomic.Bool // clients make changes
+	// While shutdowns is positive, gRPC clients end in order and stay away.
+	shutdowns atomic.Int32
 	// majority is since when most voters have worked and reached each other quickly.
 	majority since
 	// Workloads set these before the first server starts.
@@ -148,6 +150,7 @@ func (w *world) serving() (runs []*simRun) {
 // observe updates what the invariants need to know about the members.
 func (w *world) observe() {
 	for _, s := range w.sites {
+		s.cutOff.set(s.isCutOff())
 		if run := s.run.Load(); run != nil {
 			run.healthy.set(!run.paused.isClosed() && run.get("/readyz") == "ok")
 		}
