@@ -16,12 +16,14 @@ import (
 //
 // Each collection reads the whole live heap. While many instances register, collections
 // with the least headroom would take a third of the processor time. So the headroom is
-// doubled when a collection follows another within gcSpacing. It is halved when collections
-// are more than gcRest apart, and is at its least again when the memory is returned to the system.
+// doubled when a collection follows another within gcSpacing for each gcSpacedBytes of live heap.
+// It is halved when collections are more than gcRest apart, and is at its least again when the
+// memory is returned to the system.
 const (
 	gcLeastHeadroom = 8 << 20
 	gcMostHeadroom  = 32 << 20
 	gcSpacing       = time.Second
+	gcSpacedBytes   = 32 << 20
 
 	gcLeast = 15
 	gcMost  = 800
@@ -50,12 +52,12 @@ func gcPercent(live, headroom uint64) int {
 }
 
 // nextHeadroom returns the headroom after a collection that followed the one before it
-// after the given time.
-func nextHeadroom(headroom uint64, after time.Duration) uint64 {
+// after the given time, with a live heap of the given size.
+func nextHeadroom(headroom, live uint64, after time.Duration) uint64 {
 	if after > gcRest {
 		return max(headroom/2, gcLeastHeadroom)
 	}
-	if after >= gcSpacing {
+	if after >= gcSpacing*time.Duration(max(live/gcSpacedBytes, 1)) {
 		return headroom
 	}
 	return min(2*headroom, gcMostHeadroom)
@@ -90,7 +92,7 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 			return
 		case <-collected:
 			now := time.Now()
-			headroom = nextHeadroom(headroom, now.Sub(last))
+			headroom = nextHeadroom(headroom, heap.live(), now.Sub(last))
 			last = now
 			adapt()
 			collected = budget.NextCollection()

@@ -32,17 +32,20 @@ func TestGCPercent(t *testing.T) {
 
 func TestHeadroomGrowsWhileCollectionsAreFrequent(t *testing.T) {
 	headroom := uint64(gcLeastHeadroom)
-	if headroom = nextHeadroom(headroom, gcSpacing); headroom != gcLeastHeadroom {
+	if headroom = nextHeadroom(headroom, gcSpacedBytes, gcSpacing); headroom != gcLeastHeadroom {
 		t.Errorf("a second after the last collection: got %d, want %d", headroom, gcLeastHeadroom)
 	}
+	if got := nextHeadroom(headroom, 3*gcSpacedBytes, 2*gcSpacing); got != 2*headroom {
+		t.Errorf("two seconds after the last collection of a large heap: got %d, want %d", got, 2*headroom)
+	}
 	for range 10 {
-		headroom = nextHeadroom(headroom, gcSpacing/2)
+		headroom = nextHeadroom(headroom, gcSpacedBytes, gcSpacing/2)
 	}
 	if headroom != gcMostHeadroom {
 		t.Errorf("after ten frequent collections: got %d, want %d", headroom, gcMostHeadroom)
 	}
 	for range 10 {
-		headroom = nextHeadroom(headroom, 2*gcRest)
+		headroom = nextHeadroom(headroom, gcSpacedBytes, 2*gcRest)
 	}
 	if headroom != gcLeastHeadroom {
 		t.Errorf("after ten rare collections: got %d, want %d", headroom, gcLeastHeadroom)
