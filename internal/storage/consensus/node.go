@@ -59,6 +59,8 @@ type node struct {
 	sole       bool // this member is the only voter
 	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
 	stagger float64
+	// refused is set when [Log.CheckRoom] has refused growth, until the next snapshot for that reason.
+	refused atomic.Bool
 
 	// commits stores which entries are committed; nil on a standalone server.
 	commits *commitFile
@@ -102,6 +104,7 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 	} else {
 		n.stagger = staggerOf(cfg.ID)
 	}
+	n.logs.covered = n.coveredWithinSpace(n.logs.covered)
 	n.logs.recent.Store(&found.log.recent)
 	n.logs.bytes.Store(int64(found.log.recent.bytes))
 	n.committed = found.log.committed
@@ -367,7 +370,7 @@ func (n *node) coveredStandalone(keep uint64) (uint64, error) {
 }
 
 // snapshotDue reports whether the log since the last snapshot is long enough and at least as
-// large as that snapshot.
+// large as that snapshot, or whether the disk needs a snapshot.
 func (n *node) snapshotDue(every uint64) bool {
 	var last snapshotInfo
 	if info := n.snaps.last.Load(); info != nil {
@@ -376,7 +379,7 @@ func (n *node) snapshotDue(every uint64) bool {
 	entries := float64(n.raft.AppliedIndex()-last.index) / (1 + n.stagger)
 	bytes := float64(n.logs.bytes.Load()) / (1 + n.stagger)
 	long := entries >= float64(every) || bytes >= snapshotBytes
-	return long && bytes >= float64(last.size)
+	return long && bytes >= float64(last.size) || n.spaceNeedsSnapshot(last)
 }
 
 // staggerOf returns a number from 0 to 0.5 for a member. Members take snapshots at different

@@ -170,12 +170,15 @@ func (s *snapshotStore) checkRoom() error {
 	if last == nil {
 		return nil
 	}
-	space, err := datadir.SpaceOf(s.dir)
-	if err != nil {
-		return err
+	need := roomFor(last.size)
+	free, ok := s.free()
+	// Without room for a state that has doubled, the older snapshot goes first.
+	if ok && free < 2*need && free+s.olderSize() >= need {
+		s.removeOlder()
+		free, ok = s.free()
 	}
-	if need := uint64(last.size + last.size/4 + snapshotMargin); space.Free < need {
-		return fmt.Errorf("no space for a snapshot, so the log keeps growing: %s has %d bytes free and needs %d", s.dir, space.Free, need)
+	if ok && free < need {
+		return fmt.Errorf("no space for a snapshot, so the log keeps growing: %s has %d bytes free and needs %d", s.dir, free, need)
 	}
 	return nil
 }
