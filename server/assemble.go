@@ -133,7 +133,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 		c.core = naming.New(cfg.Limits, c.store, c.log, c.clock, s.log)
 	}
 	c.pusher = push.New(cfg.Push, c.store, c.clock, c.observer, s.log)
-	c.configs = s.newConfigs(c.domains, c.log, c.members, c.clock)
+	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
 	if c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock); err != nil {
 		return nil, err
 	}
@@ -177,6 +177,9 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	}
 	c.http.UseBudget(c.budget)
 	c.metricSources().Register(c.observer.Metrics)
+	capacity := monitoring.Capacity{Budget: c.budget, Log: c.log}
+	capacity.Register(c.observer.Metrics)
+	c.reportProblems(capacity.Problems)
 	return c, nil
 }
 
@@ -229,12 +232,16 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 }
 
 // newConfigs returns the store of configurations. Its versions get the time of the cluster.
-func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, clock *health.Clock) *configs.Store {
+func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, h host) *configs.Store {
 	opts := configs.Options{
-		Now:         func() time.Time { return time.UnixMilli(clock.Now().Wall) },
-		Logger:      s.log,
-		CheckSyntax: syntax.Check,
-		Fetched:     d.audit.ConfigFetched,
+		Now:          func() time.Time { return time.UnixMilli(h.clock.Now().Wall) },
+		Logger:       s.log,
+		CheckSyntax:  syntax.Check,
+		SyntaxCost:   syntax.Cost,
+		CheckMemory:  h.budget.CheckGrowth,
+		CheckListens: h.budget.CheckGrowth,
+		CheckDisk:    log.CheckRoom,
+		Fetched:      d.audit.ConfigFetched,
 	}
 	if !log.IsClustered() {
 		return configs.New(d.configState, log, opts)

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/cs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/legacy"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lists"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
@@ -117,7 +118,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	hooks := httpd.Hooks{Authorize: httpd.LimitRate(c.rate, authorize), Observe: c.observer.HTTP()}
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
-		a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes(),
+		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
 		nacosConfigs.Routes(), configops.New(c.configs, s.log).Routes(), pages.Routes(), loginRoutes)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
@@ -34,6 +35,9 @@ var kinds = [kindCount]struct{ name, overload, setting string }{
 
 // String returns the name of the kind in metrics.
 func (k Kind) String() string { return kinds[k].name }
+
+// Setting returns the name of the setting that limits the kind.
+func (k Kind) Setting() string { return kinds[k].setting }
 
 // DefaultWork is the default of [Limits.Work].
 const DefaultWork = 512 << 20
@@ -66,6 +70,7 @@ type pool struct {
 	users, maxUsers int
 	queue           queue
 	refused         uint64
+	lastRefusal     time.Time
 }
 
 // New returns a budget. It starts nothing.
@@ -120,6 +125,7 @@ func (b *Budget) add(kind Kind, size int64) {
 // refuse counts a refusal of size bytes, and returns its error. The caller holds b.mu.
 func (b *Budget) refuse(kind Kind, size int64) error {
 	b.pools[kind].refused++
+	b.pools[kind].lastRefusal = time.Now()
 	if size > b.room {
 		return unavailable("the request needs about %s of memory, and the server has %s left; split the request, or give the server more memory",
 			mebibytes(size), mebibytes(b.room))
@@ -139,6 +145,7 @@ type Usage struct {
 	Used, Limit int64 // bytes
 	Waiting     int   // requests that wait now
 	Refused     uint64
+	LastRefusal time.Time
 }
 
 // Usage returns the figures of all kinds, indexed by [Kind].
@@ -148,7 +155,7 @@ func (b *Budget) Usage() []Usage {
 	list := make([]Usage, kindCount)
 	for kind := range kindCount {
 		p := &b.pools[kind]
-		list[kind] = Usage{Kind: kind, Used: p.used, Limit: p.limit, Waiting: len(p.queue.waiters), Refused: p.refused}
+		list[kind] = Usage{Kind: kind, Used: p.used, Limit: p.limit, Waiting: len(p.queue.waiters), Refused: p.refused, LastRefusal: p.lastRefusal}
 	}
 	return list
 }

@@ -80,10 +80,18 @@ func (s *Store) checkRoom(changes []catalog.Change, size int64) error {
 	grows := func(c catalog.Change) bool {
 		return c.Action == catalog.Publish && (size > smallWrite || s.catalog.Get(c.Key).Live(c.Gray.Name()) == nil)
 	}
-	if s.opts.CheckRoom == nil || !slices.ContainsFunc(changes, grows) {
+	if !slices.ContainsFunc(changes, grows) {
 		return nil
 	}
-	return s.opts.CheckRoom(size)
+	if s.opts.CheckMemory != nil {
+		if err := s.opts.CheckMemory(); err != nil {
+			return err
+		}
+	}
+	if s.opts.CheckDisk == nil {
+		return nil
+	}
+	return s.opts.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size+catalog.SnapshotGrowth(changes))
 }
 
 // A namespace that uses at most 1/smallShare of a limit may grow until all namespaces together exceed

@@ -36,9 +36,12 @@ type Options struct {
 	CheckSyntax func(typ, dataID, content string) error
 	// SyntaxCost returns what CheckSyntax needs for its arguments.
 	SyntaxCost func(typ, dataID, content string) budget.Cost
-	// CheckRoom returns an error if the memory or the disk has no room for size more bytes.
-	CheckRoom func(size int64) error
-	// CheckListens returns an error if the memory has no room for more listens. It must not block.
+	// CheckMemory returns an error if the memory has no room for more data. It must not block.
+	CheckMemory func() error
+	// CheckDisk returns an error if the disk has no room for a write of size bytes after which a
+	// snapshot has snapshotSize bytes.
+	CheckDisk func(size, snapshotSize int64) error
+	// CheckListens is CheckMemory for listens.
 	CheckListens func() error
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.

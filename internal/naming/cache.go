@@ -30,6 +30,9 @@ type Encoder struct {
 	budget  int
 	pinned  atomic.Int64 // bytes of pinned forms that the garbage collector has not freed
 	scratch sync.Pool    // of *[]byte: where forms are built
+	// building has a token for each large form that is being built. Clients can ask for many forms of
+	// one service at once. A push has no request that could wait for the server's budget instead.
+	building chan struct{}
 
 	mu      sync.Mutex
 	kept    []*wireForm // in the order of the clock hand
@@ -98,9 +101,17 @@ const formOverhead = 160
 // shared when it is too large for the cache. Smaller forms are quickly built again.
 const largeBytes = 64 << 10
 
+// At most maxLargeBuilds forms of views with a [ListSize] above largeList are built at a time.
+const (
+	maxLargeBuilds = 4
+	largeList      = 1 << 20
+)
+
 // NewEncoder returns an encoder that keeps at most budget bytes, besides pinned forms.
 func NewEncoder(budget int) *Encoder {
-	return &Encoder{budget: budget, pending: map[formID]*pendingForm{}, large: map[formID]largeForm{}}
+	return &Encoder{
+		budget: budget, pending: map[formID]*pendingForm{}, large: map[formID]largeForm{}, building: make(chan struct{}, maxLargeBuilds),
+	}
 }
 
 // Encode returns a form of view and builds it when it is not cached. key names the form
@@ -172,6 +183,10 @@ func (e *Encoder) claim(id formID) (bytes []byte, p *pendingForm, mustBuild bool
 func (e *Encoder) build(id formID, p *pendingForm, build func([]byte) []byte) []byte {
 	defer e.finish(id, p)
 	p.subscribed = e.HasSubscribers != nil && e.HasSubscribers(id.view.Key)
+	if ListSize(id.view) > largeList {
+		e.building <- struct{}{}
+		defer func() { <-e.building }()
+	}
 	buf, _ := e.scratch.Get().(*[]byte)
 	if buf == nil {
 		buf = new([]byte)

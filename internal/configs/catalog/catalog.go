@@ -19,6 +19,8 @@ type Usage struct {
 	// TextBytes and OldTextBytes are what long names and attributes add to Bytes and OldBytes. No
 	// command depends on them.
 	TextBytes, OldTextBytes int64
+	// SnapshotBytes is about the size of a snapshot.
+	SnapshotBytes int64
 	// Unencrypted counts the normal versions for which [Key.LacksDataKey] is true.
 	Unencrypted int
 }
@@ -36,6 +38,7 @@ func (u *Usage) add(c *Config, sign int) {
 	}
 	u.Gray += sign * len(c.Gray)
 	for _, v := range c.Versions {
+		u.SnapshotBytes += int64(sign) * v.snapshotSize(c.Key)
 		if c.isOld(v) {
 			u.OldVersions += sign
 			u.OldBytes += int64(sign) * v.oldSize()

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Total is what counts against configs.max-total.
@@ -23,6 +24,38 @@ func (v *Version) textSize(key Key) int64 {
 		n += len(v.Gray.Label)
 	}
 	return int64(max(n-freeText, 0))
+}
+
+// recordBytes is the length of a version in a snapshot without its large fields.
+const recordBytes = 400
+
+// snapshotSize returns about the length of a version in a snapshot.
+func (v *Version) snapshotSize(key Key) int64 {
+	if v.escapes.Load() == 0 {
+		v.escapes.Store(1 + escapeBytes(v.Content) + escapeBytes(v.DataKey) + escapeBytes(v.Attributes().Schema))
+	}
+	return recordBytes + v.size() + v.textSize(key) + v.escapes.Load() - 1
+}
+
+// SnapshotGrowth returns how much more the changes need in a snapshot than in the log.
+func SnapshotGrowth(changes []Change) (size int64) {
+	for i := range changes {
+		size += recordBytes + escapeBytes(changes[i].Content) + SnapshotGrowth(changes[i].Past)
+	}
+	return size
+}
+
+// escapeBytes returns how many bytes longer a text is in a snapshot, which has it as JSON.
+func escapeBytes(text string) (size int64) {
+	for i := range len(text) {
+		switch c := text[i]; {
+		case c == '"', c == '\\', c == '\n', c == '\r', c == '\t':
+			size++
+		case c < ' ':
+			size += int64(len(`\u0000`)) - 1
+		}
+	}
+	return size + 3*int64(strings.Count(text, "\u2028")+strings.Count(text, "\u2029"))
 }
 
 // NamespaceUsage is what one namespace has stored.

@@ -88,6 +88,7 @@ type Version struct {
 	attributes unique.Handle[Attributes]
 	author     unique.Handle[Author]
 	answers    atomic.Pointer[answers]
+	escapes    atomic.Int64 // see snapshotSize; one more than their length, or 0 until it is known
 }
 
 // Attributes returns the attributes of the version.

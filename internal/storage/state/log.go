@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -31,6 +32,8 @@ type Log struct {
 	*consensus.Log
 	cfg    Config
 	logger *slog.Logger
+
+	refusedGrowth atomic.Pointer[refusedGrowth]
 
 	restoring sync.Mutex // held during a restore
 	restored  Restored   // the result of that restore so far; guarded by restoring

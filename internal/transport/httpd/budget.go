@@ -24,6 +24,18 @@ func (x *Exchange) Reserve(size int64) bool {
 	return err == nil
 }
 
+// Compute runs a handler within [budget.Compute]. If the handler cannot run, Compute answers the
+// request.
+func (x *Exchange) Compute(cost budget.Cost, handler Handler) {
+	err := budget.Compute(x.Context(), cost, func() error {
+		handler(x)
+		return nil
+	})
+	if err != nil {
+		x.overloaded(err)
+	}
+}
+
 // overloaded replaces the answer by a refusal of the budget.
 func (x *Exchange) overloaded(err error) {
 	x.answer.reset()

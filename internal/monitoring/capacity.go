@@ -1,0 +1,68 @@
+package monitoring
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
+)
+
+// refusalMemory is how long a refusal counts as a problem.
+const refusalMemory = 5 * time.Minute
+
+// Capacity watches the memory and the disk of a server.
+type Capacity struct {
+	Budget *budget.Budget
+	Log    *state.Log
+}
+
+// Register registers the metrics of the budget.
+func (c Capacity) Register(m *metrics.Metrics) {
+	m.Gauge("stored_memory_bytes", "Memory of the stored data and the connections, after the latest garbage collection.",
+		func() float64 { return float64(c.Budget.Stored()) })
+	for _, first := range c.Budget.Usage() {
+		usage := func() budget.Usage { return c.Budget.Usage()[first.Kind] }
+		kind := label("kind", first.Kind.String())
+		m.Gauge("request_memory_bytes", "Memory that large requests have reserved.", func() float64 { return float64(usage().Used) }, kind)
+		m.Gauge("requests_waiting", "Requests that wait for memory or a processor.", func() float64 { return float64(usage().Waiting) }, kind)
+		m.Counter("requests_overloaded_total", "Requests that were refused for lack of memory or a processor.",
+			func() float64 { return float64(usage().Refused) }, kind)
+	}
+}
+
+// Problems implements [problem.Source].
+func (c Capacity) Problems() (found []problem.Problem) {
+	if c.Budget.CheckGrowth() != nil {
+		found = append(found, problem.Problem{
+			Kind: opsv1.ProblemMemoryFull, Subject: "memory", Local: true, Severity: problem.Critical,
+			Summary: problem.Textf("The memory is full: new instances, subscriptions and configurations are refused.", "内存已满：新的实例、订阅和配置会被拒绝。"),
+			Cause:   problem.Textf("The stored data takes %d MiB, more than 70 %% of the memory limit.", "已存数据占用 %d MiB，超过内存上限的 70%%。", c.Budget.Stored()>>20),
+			Advice:  problem.Textf("Remove data, or give the server more memory.", "请删除数据，或为服务器分配更多内存。"),
+		})
+	}
+	if noRoom := c.Log.RefusedGrowth(refusalMemory); noRoom != nil {
+		found = append(found, problem.Problem{
+			Kind: opsv1.ProblemStorageFull, Subject: "disk", Local: true, Severity: problem.Warning,
+			Summary: problem.Textf("A new or large configuration was refused, because the disk is too small.", "磁盘空间不足，新的或较大的配置已被拒绝。"),
+			Cause: problem.Textf("The disk has %d MiB left, and needs %d MiB for the next snapshots.", "磁盘剩余 %d MiB，而后续快照需要 %d MiB。",
+				noRoom.Available>>20, noRoom.Needed>>20),
+			Advice: problem.Textf("Delete configurations, lower configs.history-size, or give the server a larger disk.",
+				"请删除配置、调低 configs.history-size，或为服务器分配更大的磁盘。"),
+		})
+	}
+	for _, usage := range c.Budget.Usage() {
+		if usage.Refused == 0 || time.Since(usage.LastRefusal) >= refusalMemory {
+			continue
+		}
+		found = append(found, problem.Problem{
+			Kind: opsv1.ProblemOverloaded, Subject: usage.Kind.String(), Local: true, Severity: problem.Warning,
+			Summary: problem.Textf("Large requests were refused for lack of memory (%s).", "内存不足，较大的请求已被拒绝（%s）。", usage.Kind),
+			Advice: problem.Textf("Send fewer large requests at once, or give the server more memory and raise %s.",
+				"请减少同时发送的大请求，或为服务器分配更多内存并调高 %s。", usage.Kind.Setting()),
+		})
+	}
+	return found
+}

@@ -1,0 +1,34 @@
+package state
+
+import (
+	"errors"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// refusedGrowth is the latest refusal of [Log.CheckRoom].
+type refusedGrowth struct {
+	*consensus.NoRoomError
+	at time.Time
+}
+
+// CheckRoom returns an error with the code Unavailable if the disk has no room for a command of size
+// bytes that lets the state grow to stateSize bytes; see [consensus.Log.CheckRoom].
+func (l *Log) CheckRoom(size, stateSize int64) error {
+	noRoom, ok := errors.AsType[*consensus.NoRoomError](l.Log.CheckRoom(size, stateSize))
+	if !ok {
+		return nil
+	}
+	l.refusedGrowth.Store(&refusedGrowth{noRoom, time.Now()})
+	return command.Refuse(command.Unavailable, "", "", "the server stores nothing new, because %v; delete configurations, or give it a larger disk", noRoom)
+}
+
+// RefusedGrowth returns the latest refusal of [Log.CheckRoom] if it came within a time, or nil.
+func (l *Log) RefusedGrowth(within time.Duration) *consensus.NoRoomError {
+	if refused := l.refusedGrowth.Load(); refused != nil && time.Since(refused.at) < within {
+		return refused.NoRoomError
+	}
+	return nil
+}
