@@ -54,6 +54,12 @@ func TestMissingServiceHasTheWordsOfBothVersions(t *testing.T) {
 	}
 }
 
+func TestMetricsHaveTheFailedHeartbeatsOfNacos(t *testing.T) {
+	t.Parallel()
+	req := httptest.NewRequest(http.MethodGet, servertest.New(t).URL()+"/nacos/actuator/prometheus", nil)
+	expectAnswer(t, req, 200, `nacos_exception_total{module="naming",name="leaderSendBeatFailed"} 0`)
+}
+
 func TestV1ReadsMultipartForms(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)

@@ -38,6 +38,7 @@ var rows = []row{
 	{"internal/naming/push", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{"internal/cluster", []string{"internal/command", "internal/naming", "internal/storage/state", "internal/storage/consensus", "internal/transport/peer", "api"}, "it reaches front-ends through interfaces of its own"},
 	{"internal/configs/catalog", []string{"internal/command"}, "the core depends on nothing that does I/O"},
+	{"internal/configs/sqldump", []string{"internal/configs", "internal/textfile"}, "it reads a file as people save it, and checks names by the domain's rules"},
 	{"internal/configs", []string{"internal/command"}, "domains do not know each other, storage or front-ends"},
 	{"internal/auth", []string{"internal/command"}, "components around the core do not know each other"},
 	{"internal/identity", []string{"internal/auth", "internal/textfile", "internal/transport/certs", "api"}, "a provider verifies people; package auth decides what they may do"},

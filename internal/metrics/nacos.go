@@ -21,6 +21,16 @@ func (m *Metrics) Legacy(module, name string, read func() float64) {
 	}, read))
 }
 
+const exceptionName, exceptionHelp = "nacos_exception_total", "Invalid and failed requests, under the names of Nacos."
+
+// LegacyException adds a counter of failures under the name that dashboards for Nacos use.
+func (m *Metrics) LegacyException(module, name string, read func() float64) {
+	m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: exceptionName, Help: exceptionHelp,
+		ConstLabels: prometheus.Labels{"module": module, "name": name},
+	}, read))
+}
+
 // System adds the load of the machine under the names that Spring Boot gives it.
 func (m *Metrics) System(load func() Load) {
 	for name, read := range map[string]func(Load) float64{
@@ -125,7 +135,7 @@ func collectExceptions(out chan<- prometheus.Metric, requests map[requestKey]req
 			failed += r.times.count.Load()
 		}
 	}
-	desc := prometheus.NewDesc("nacos_exception_total", "Invalid and failed requests, under the names of Nacos.", []string{"module", "name"}, nil)
+	desc := prometheus.NewDesc(exceptionName, exceptionHelp, []string{"module", "name"}, nil)
 	out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(invalid), "naming", "illegalArgument")
 	out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(failed), "naming", "nacos")
 }

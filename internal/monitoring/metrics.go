@@ -151,6 +151,7 @@ func (s *Sources) registerStorage(m *metrics.Metrics) {
 		m.Gauge("push_history_disk_bytes", "Size of the files of the history of pushes.", func() float64 { return float64(s.Pushes.Stats().DiskBytes) })
 		m.Counter("push_history_lost_total", "Entries of the push history lost because the disk could not be written.", func() float64 { return float64(s.Pushes.Stats().Lost) })
 	}
+	m.LegacyException("naming", "leaderSendBeatFailed", func() float64 { return float64(s.Log.Stats().FailedHeartbeats) })
 	m.Gauge("durable_log_bytes", "Size of the durable log file.", func() float64 { return float64(s.Log.Stats().LogBytes) })
 	m.Gauge("durable_log_entries", "Entries in the durable log.", func() float64 { return float64(s.Log.Stats().LogEntries) })
 	m.Gauge("durable_snapshot_bytes", "Size of the newest snapshot of durable data.", func() float64 { return float64(s.Log.Stats().SnapshotBytes) })

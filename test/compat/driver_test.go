@@ -125,6 +125,10 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
+			name: "java-3.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.2.4", "v2"), labels: true,
+			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
+		},
+		{
 			name: "rust-0.8", tools: []string{"cargo"}, prepare: prepareRust, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
 			redo: 30 * time.Second,

@@ -60,6 +60,8 @@ type cluster struct {
 	fatal   chan error // the error that stops the member; capacity 1
 	// forwarded counts the commands that were sent to another member, which leads.
 	forwarded atomic.Uint64
+	// failedHeartbeats counts the heartbeats of this member, as the leader, that got no answer.
+	failedHeartbeats atomic.Uint64
 	// invited receives the ID of a cluster whose member has connected to this server before it
 	// belonged to one. Capacity 1.
 	invited chan string

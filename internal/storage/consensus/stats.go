@@ -31,6 +31,7 @@ type Stats struct {
 	Interrupted uint64 // connections to that port that ended during their handshake
 
 	DigestMismatches uint64 // comparisons in which this member's state differed from that of the others
+	FailedHeartbeats uint64 // heartbeats of this member, as the leader, that got no answer
 }
 
 // Stats returns the current values. It reads from the log file, so it is meant for
@@ -54,6 +55,7 @@ func (l *Log) Stats() Stats {
 	}
 	if c := l.runningCluster(); c != nil {
 		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
+		s.FailedHeartbeats = c.failedHeartbeats.Load()
 		s.DigestMismatches = c.digests.mismatches.Load()
 		s.Refused, s.Interrupted = c.peers.FailedHandshakes()
 	}

@@ -94,6 +94,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		part = withVerifiedCommit(part)
 		sent := time.Now()
 		err := t.NetworkTransport.AppendEntries(id, target, part, resp)
+		if err != nil && heartbeat {
+			t.cluster.failedHeartbeats.Add(1)
+		}
 		size = smallMessage
 		if err == nil && resp.Success {
 			t.notices.acknowledged(id, part)
