@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -33,7 +33,7 @@ func TestImportGoesOn(t *testing.T) {
 func TestDescriptionIsKept(t *testing.T) {
 	t.Parallel()
 	from, to := servertest.New(t), servertest.New(t)
-	post(t, from, remote.NamespacesV1, url.Values{"customNamespaceId": {"dev"}, "namespaceName": {"d"}, "namespaceDesc": {"for trials"}})
+	post(t, from, admin.NamespacesV1, url.Values{"customNamespaceId": {"dev"}, "namespaceName": {"d"}, "namespaceDesc": {"for trials"}})
 	for _, step := range []struct {
 		server *servertest.Server
 		args   string
@@ -44,7 +44,7 @@ func TestDescriptionIsKept(t *testing.T) {
 		if got := run(t, Process{}, append(strings.Fields(step.args), "-s", step.server.Addr())...); got.code != exitOK {
 			t.Fatalf("%s: %+v", step.args, got)
 		}
-		resp, err := http.Get(step.server.URL() + remote.NamespacesV1 + "?show=all&namespaceId=dev")
+		resp, err := http.Get(step.server.URL() + admin.NamespacesV1 + "?show=all&namespaceId=dev")
 		if err != nil {
 			t.Fatal(err)
 		}

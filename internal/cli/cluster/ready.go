@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -37,8 +36,5 @@ func ReadyCommand(p *program.Process) *cobra.Command {
 
 // checkReady returns the answer of the readiness check, or an error if the server is not ready.
 func checkReady(ctx context.Context, c *remote.Client) ([]byte, error) {
-	return c.CallNacos(ctx, "health checks",
-		remote.Call{Method: http.MethodGet, Path: "/readyz"},
-		remote.Call{Method: http.MethodGet, Path: "/nacos/v1/console/health/readiness"},
-		remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/core/state/readiness"})
+	return c.Nacos().Readiness(ctx)
 }

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,12 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
-)
-
-// The paths for switches, of Nacos 1.x and 2.x and of 3.x.
-const (
-	switchesV1 = "/nacos/v1/ns/operator/switches"
-	switchesV3 = "/nacos/v3/admin/ns/ops/switches"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // SwitchesCommand returns `rollcall switches`.
@@ -99,12 +92,12 @@ func setSwitch(ctx context.Context, c *remote.Client, name, value string) error 
 	if value, err = switchValue(was, value); err != nil {
 		return program.Usagef("%s: %q %w", name, value, err)
 	}
-	q := url.Values{"entry": {cmp.Or(switchEntries[name], name)}, "value": {value}}
+	entry, text := cmp.Or(switchEntries[name], name), value
 	if kind := pushVersions[name]; kind != "" {
-		q = url.Values{"entry": {"pushVersion"}, "value": {kind + ":" + value}}
+		entry = "pushVersion"
+		text = kind + ":" + value
 	}
-	_, err = c.CallNacos(ctx, "switches", remote.Call{Method: http.MethodPut, Path: switchesV1, Query: q}, remote.Call{Method: http.MethodPut, Path: switchesV3, Query: q})
-	if err != nil {
+	if err := c.Nacos().PutSwitchEntry(ctx, entry, text); err != nil {
 		return err
 	}
 	var now json.RawMessage
@@ -130,7 +123,7 @@ func whyKept(name string) string {
 	case "enableStandalone", "pushCSharpVersion", "healthCheckWhiteList", "name", "checksum":
 		return ": " + name + " is read-only"
 	case "httpHealthParams", "tcpHealthParams", "mysqlHealthParams", "adWeightMap", "incrementalList":
-		return ": it can be set only together with all other switches, by PUT " + switchesV1 + "?entry=batch"
+		return ": it can be set only together with all other switches, by PUT " + admin.SwitchesV1 + "?entry=batch"
 	default:
 		return ""
 	}
@@ -163,7 +156,7 @@ func isSwitched(now, was json.RawMessage, value string) bool {
 
 // showSwitches prints all switches, or the one in only.
 func showSwitches(ctx context.Context, c *remote.Client, only []string) error {
-	all, err := readSwitches(ctx, c)
+	all, err := c.Nacos().AllSwitches(ctx)
 	if err != nil {
 		return err
 	}
@@ -192,19 +185,8 @@ func shownSwitch(name string, value json.RawMessage) string {
 	return table.Plain(value)
 }
 
-func readSwitches(ctx context.Context, c *remote.Client) (all map[string]json.RawMessage, err error) {
-	answer, err := c.CallNacos(ctx, "switches", remote.Call{Method: http.MethodGet, Path: switchesV1, Query: nil}, remote.Call{Method: http.MethodGet, Path: switchesV3, Query: nil})
-	if err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(answer, &all); err != nil {
-		return nil, c.ReadError(ctx, err)
-	}
-	return all, nil
-}
-
 func readSwitch(ctx context.Context, c *remote.Client, name string) (json.RawMessage, error) {
-	all, err := readSwitches(ctx, c)
+	all, err := c.Nacos().AllSwitches(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +207,7 @@ func completeSwitches(p *program.Process, cmd *cobra.Command, args []string, typ
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	return remote.Complete(p, cmd, typed, func(ctx context.Context, c *remote.Client) ([]string, error) {
-		all, err := readSwitches(ctx, c)
+		all, err := c.Nacos().AllSwitches(ctx)
 		return slices.Sorted(maps.Keys(all)), err
 	})
 }

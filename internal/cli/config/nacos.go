@@ -3,14 +3,10 @@ package config
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,15 +17,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // The functions in this file do with Nacos what the others do with the operator API. Contents go
-// through the SDK. Lists and attributes need the routes of the Nacos console.
-const (
-	configsV1 = "/nacos/v1/cs/configs"
-	configsV3 = "/nacos/v3/admin/cs/config"
-)
+// through the SDK, and lists and attributes through package admin.
 
 // isNacos reports whether err says that the server lacks the operator API, and remembers that.
 func (s *session) isNacos(err error) bool {
@@ -55,46 +47,13 @@ func (s *session) close() {
 	}
 }
 
-// nacosConfig is a configuration in the answers of 1.x and 2.x, or of 3.x.
-type nacosConfig struct {
-	DataID, Group, GroupName, Content, Type, AppName        string
-	Desc, ConfigTags, Use, Effect, Schema, EncryptedDataKey string
-}
-
-func (n *nacosConfig) config(namespace string) opsv1.Config {
-	c := opsv1.Config{ConfigKey: opsv1.ConfigKey{Namespace: namespace, Group: cmp.Or(n.Group, n.GroupName), DataID: n.DataID}, Writable: true}
-	c.ConfigAttributes = opsv1.ConfigAttributes{
-		Type: n.Type, App: n.AppName, Description: n.Desc, Tags: n.ConfigTags, Use: n.Use, Effect: n.Effect, Schema: n.Schema,
-	}
-	if c.Content, c.Size, c.DataKey = n.Content, len(n.Content), n.EncryptedDataKey; c.Content != "" {
-		c.MD5 = catalog.Sum(c.Content).String()
-	}
-	return c
-}
-
-// tenant returns a namespace as the routes of 1.x name it.
-func tenant(namespace string) string {
-	if namespace == remote.PublicNamespace {
-		return ""
-	}
-	return namespace
-}
-
 // nacosDetail returns a configuration with all attributes. It has no MD5 if it does not exist.
 func (s *session) nacosDetail(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Config, error) {
-	answer, err := s.CallNacos(ctx, "configurations",
-		remote.Call{Method: http.MethodGet, Path: configsV1, Query: remote.Query("show", "all", "tenant", tenant(key.Namespace), "group", key.Group, "dataId", key.DataID)},
-		remote.Call{Method: http.MethodGet, Path: configsV3, Query: remote.Query("namespaceId", key.Namespace, "groupName", key.Group, "dataId", key.DataID)})
+	c, err := s.Nacos().ConfigDetail(ctx, key)
 	if err != nil && !isNotFound(err) {
 		return nil, err
 	}
-	n := nacosConfig{Group: key.Group, DataID: key.DataID}
-	if len(answer) > 0 {
-		if err := json.Unmarshal(answer, &n); err != nil {
-			return nil, s.ReadError(ctx, err)
-		}
-	}
-	return new(n.config(key.Namespace)), nil
+	return &c, nil
 }
 
 func (s *session) nacosGet(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Config, error) {
@@ -103,7 +62,9 @@ func (s *session) nacosGet(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Con
 		// 3.x shows attributes only after a login, even if clients need none.
 		err = s.withSDK(ctx, func(ctx context.Context, client *sdk.Client) error {
 			found, err := client.Get(ctx, sdk.Key(key))
-			c = new((&nacosConfig{Group: key.Group, DataID: key.DataID, Content: found.Content, Type: found.Type}).config(key.Namespace))
+			c = &opsv1.Config{ConfigKey: key, Writable: true}
+			c.ConfigVersion = opsv1.ConfigVersion{Content: found.Content, Size: len(found.Content), MD5: found.MD5}
+			c.Type = found.Type
 			return err
 		})
 	}
@@ -113,41 +74,17 @@ func (s *session) nacosGet(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Con
 	return c, err
 }
 
-// nacosList returns the configurations that f selects. Nacos has no order for its pages, so a list
-// that changes while it is read is refused.
+// nacosList returns the configurations that f selects.
 func (s *session) nacosList(ctx context.Context, f filter) ([]opsv1.Config, error) {
 	if f.gray || f.deleted || s.Namespace == "*" {
 		return nil, fmt.Errorf("%s is Nacos, which lists one namespace at a time, and neither gray nor deleted configurations", s.Server())
 	}
-	all, total := snapshot{}, 0
-	for number := 1; ; number++ {
-		v1 := remote.Query("search", "blur", "tenant", tenant(s.NamespaceID()), "appName", f.app, "config_tags", f.tag, "pageNo", strconv.Itoa(number), "pageSize", "500")
-		v1["dataId"], v1["group"] = []string{f.dataID}, []string{f.group}
-		v3 := remote.Query("search", "blur", "namespaceId", s.NamespaceID(), "appName", f.app, "configTags", f.tag, "pageNo", strconv.Itoa(number), "pageSize", "500")
-		v3["dataId"], v3["groupName"], v3["configDetail"] = v1["dataId"], v1["group"], []string{""}
-		answer, err := s.CallNacos(ctx, "configurations", remote.Call{Method: http.MethodGet, Path: configsV1, Query: v1}, remote.Call{Method: http.MethodGet, Path: configsV3 + "/list", Query: v3})
-		if err != nil {
-			return nil, err
-		}
-		var page struct {
-			TotalCount int
-			PageItems  []nacosConfig
-		}
-		if err := json.Unmarshal(answer, &page); err != nil {
-			return nil, s.ReadError(ctx, err)
-		}
-		before := len(all)
-		for i := range page.PageItems {
-			c := page.PageItems[i].config(s.NamespaceID())
-			all[c.ConfigKey] = &c
-		}
-		if number > 1 && page.TotalCount != total || len(all) == before && len(all) < page.TotalCount {
-			return nil, fmt.Errorf("the configurations of %s changed while they were listed; try again", s.Server())
-		}
-		if total = page.TotalCount; len(all) >= total {
-			return s.nacosSelect(ctx, all.sorted(), f)
-		}
+	pattern := opsv1.ConfigKey{Namespace: s.NamespaceID(), Group: f.group, DataID: f.dataID}
+	all, err := s.Nacos().SearchConfigs(ctx, admin.Search{Key: pattern, App: f.app, Tag: f.tag})
+	if err != nil {
+		return nil, err
 	}
+	return s.nacosSelect(ctx, snapshot(all).sorted(), f)
 }
 
 // nacosSelect applies the filters that Nacos lacks, and adds what its lists leave out.
@@ -224,9 +161,12 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 	// Nacos clears the attributes that a publish does not send, and the SDK sends only the type.
 	keep := func(sent *string, old string) string { return *cmp.Or(sent, &old) }
 	typ := keep(d.Type, cmp.Or(current.Type, configs.TypeByEnding(d.DataID)))
-	form := remote.Query("appName", keep(d.App, current.App), "desc", keep(d.Description, current.Description), "config_tags", keep(d.Tags, current.Tags),
-		"use", keep(d.Use, current.Use), "effect", keep(d.Effect, current.Effect), "schema", keep(d.Schema, current.Schema), "encryptedDataKey", d.DataKey)
-	if len(form) == 0 {
+	version := admin.Version{Content: d.Content, DataKey: d.DataKey}
+	version.ConfigAttributes = opsv1.ConfigAttributes{
+		App: keep(d.App, current.App), Description: keep(d.Description, current.Description), Tags: keep(d.Tags, current.Tags),
+		Use: keep(d.Use, current.Use), Effect: keep(d.Effect, current.Effect), Schema: keep(d.Schema, current.Schema),
+	}
+	if version.ConfigAttributes == (opsv1.ConfigAttributes{}) && d.DataKey == "" {
 		options := []sdk.PublishOption{sdk.WithType(typ)}
 		if d.ifUnchanged {
 			options = append(options, sdk.IfMD5(current.MD5))
@@ -240,12 +180,8 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 			return nil, cmp.Or(err, fmt.Errorf("%s has changed meanwhile", s.name(d.ConfigKey)))
 		}
 	}
-	maps.Copy(form, remote.Query("tenant", tenant(d.Namespace), "group", d.Group, "dataId", d.DataID, "content", d.Content, "type", typ))
-	answer, err := s.PostForm(ctx, configsV1, form)
-	if err == nil && strings.TrimSpace(string(answer)) != "true" {
-		err = fmt.Errorf("%s answered %.200q, so %s was not published", s.Server(), answer, s.name(d.ConfigKey))
-	}
-	return &o, err
+	version.Type = typ
+	return &o, s.Nacos().PublishConfig(ctx, d.ConfigKey, &version)
 }
 
 func (s *session) nacosPublishAll(ctx context.Context, f *changeFlags, drafts []*draft, current snapshot) (outcomes []opsv1.ConfigOutcome, err error) {
@@ -272,9 +208,11 @@ func (s *session) nacosDelete(ctx context.Context, key opsv1.ConfigKey, f *chang
 	if err != nil {
 		return o, err
 	}
-	if o = compare(current, nil); f.dryRun {
+	o = compare(current, nil)
+	if f.dryRun {
 		return o, nil
-	} else if !f.diff {
+	}
+	if !f.diff {
 		o.Diff = ""
 	}
 	return o, s.withSDK(ctx, func(ctx context.Context, client *sdk.Client) error { return client.Delete(ctx, sdk.Key(key)) })
@@ -308,7 +246,8 @@ func (w *watcher) nacosWatch(ctx context.Context) error {
 			if w.diff {
 				e.Diff = unified("before", "now", last.Content, now.Content)
 			}
-			if last = now; w.printEvent(&e) != nil {
+			last = now
+			if w.printEvent(&e) != nil {
 				return w.outErr
 			}
 		}

@@ -4,19 +4,16 @@ package namespaces
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // Command returns `rollcall namespaces`.
@@ -63,23 +60,6 @@ be registered in namespaces that were not created.`,
 	}, "List the namespaces", listNamespaces, add, rename, remove))
 }
 
-// Description returns the description of a listed namespace. It asks the server if the list
-// does not have it, as with 1.x.
-func Description(ctx context.Context, c *remote.Client, n remote.Namespace) (string, error) {
-	if n.Described || n.ID == remote.PublicNamespace {
-		return n.Description, nil
-	}
-	answer, err := c.Read(ctx, http.MethodGet, remote.NamespacesV1, remote.Query("show", "all", "namespaceId", n.ID))
-	if err != nil {
-		return "", fmt.Errorf("read the description of namespace %s: %w", n.ID, err)
-	}
-	var detail struct{ NamespaceDesc string }
-	if err := json.Unmarshal(answer, &detail); err != nil {
-		return "", c.ReadError(ctx, err)
-	}
-	return detail.NamespaceDesc, nil
-}
-
 func listNamespaces(ctx context.Context, c *remote.Client) error {
 	list, err := c.Namespaces(ctx)
 	if err != nil {
@@ -103,13 +83,10 @@ func Create(ctx context.Context, c *remote.Client, id, name, description string)
 	if there {
 		return fmt.Errorf("%s has a namespace %s already", c.Server(), id)
 	}
-	parts := func(key string) url.Values {
-		return remote.Query(key, id, "namespaceName", name, "namespaceDesc", description)
+	if err := c.Nacos().CreateNamespace(ctx, admin.Namespace{ID: id, Name: name, Description: description}); err != nil {
+		return err
 	}
-	return changeNamespaces(ctx, c, "created", id,
-		remote.Call{Method: http.MethodPost, Path: remote.NamespacesV1, Query: parts("customNamespaceId")},
-		remote.Call{Method: http.MethodPost, Path: remote.NamespaceAdminV3, Query: parts("namespaceId")},
-		remote.Call{Method: http.MethodPost, Path: remote.NamespaceConsoleV3, Query: parts("customNamespaceId")})
+	return showDone(c, "created", id)
 }
 
 // deleteNamespace deletes a namespace. It first checks that the namespace exists, because
@@ -128,11 +105,10 @@ func deleteNamespace(ctx context.Context, c *remote.Client, id string) error {
 	if err := checkNoConfigs(ctx, c, id); err != nil {
 		return err
 	}
-	q := remote.Query("namespaceId", id)
-	return changeNamespaces(ctx, c, "deleted", id,
-		remote.Call{Method: http.MethodDelete, Path: remote.NamespacesV1, Query: q},
-		remote.Call{Method: http.MethodDelete, Path: remote.NamespaceAdminV3, Query: q},
-		remote.Call{Method: http.MethodDelete, Path: remote.NamespaceConsoleV3, Query: q})
+	if err := c.Nacos().DeleteNamespace(ctx, id); err != nil {
+		return err
+	}
+	return showDone(c, "deleted", id)
 }
 
 // checkNoConfigs returns an error if a namespace has configurations. The routes of Nacos would
@@ -152,15 +128,7 @@ func Exists(ctx context.Context, c *remote.Client, id string) (bool, error) {
 	return slices.ContainsFunc(list, func(n remote.Namespace) bool { return n.ID == id }), err
 }
 
-// changeNamespaces creates or deletes a namespace. The answer is true or false.
-func changeNamespaces(ctx context.Context, c *remote.Client, done, id string, calls ...remote.Call) error {
-	answer, err := c.CallNacos(ctx, "namespaces", calls...)
-	if err != nil {
-		return err
-	}
-	if text := strings.TrimSpace(string(answer)); text != "true" {
-		return fmt.Errorf("%s answered %q: namespace %s was not %s; an ID has letters, digits, - and _", c.Server(), text, id, done)
-	}
+func showDone(c *remote.Client, done, id string) error {
 	return c.Show(map[string]string{"done": done, "namespace": id}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s namespace %s\n", done, id)
 	})
@@ -182,13 +150,12 @@ func renameNamespace(ctx context.Context, c *remote.Client, id, name, descriptio
 		return fmt.Errorf("%s has no namespace %s", c.Server(), id)
 	}
 	if description == "" {
-		if description, err = Description(ctx, c, list[n]); err != nil {
+		if description, err = c.Nacos().NamespaceDescription(ctx, list[n]); err != nil {
 			return err
 		}
 	}
-	v3 := remote.Query("namespaceId", id, "namespaceName", name, "namespaceDesc", description)
-	return changeNamespaces(ctx, c, "renamed", id,
-		remote.Call{Method: http.MethodPut, Path: remote.NamespacesV1, Query: remote.Query("namespace", id, "namespaceShowName", name, "namespaceDesc", description)},
-		remote.Call{Method: http.MethodPut, Path: remote.NamespaceAdminV3, Query: v3},
-		remote.Call{Method: http.MethodPut, Path: remote.NamespaceConsoleV3, Query: v3})
+	if err := c.Nacos().RenameNamespace(ctx, admin.Namespace{ID: id, Name: name, Description: description}); err != nil {
+		return err
+	}
+	return showDone(c, "renamed", id)
 }

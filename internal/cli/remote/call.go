@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
@@ -68,26 +66,6 @@ func StoredSession(p *program.Process, servers []*url.URL) (*Login, error) {
 		return &Login{Token: session.Token, SessionUser: session.User}, nil
 	}
 	return nil, err
-}
-
-// PostForm sends a form to a route of the Nacos API, and returns the answer.
-func (c *Client) PostForm(ctx context.Context, path string, form url.Values) ([]byte, error) {
-	if err := c.Authenticate(ctx); err != nil {
-		return nil, err
-	}
-	body, err := c.tryServers(ctx, func(server *url.URL) (io.ReadCloser, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, server.JoinPath(path).String(), strings.NewReader(form.Encode()))
-		if err != nil {
-			return nil, err
-		}
-		req.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=UTF-8")
-		return c.exchange(server, req, path)
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return io.ReadAll(io.LimitReader(body, MaxErrorText))
 }
 
 // ConfigOptions returns the options for a client of package configs.

@@ -75,7 +75,7 @@ func (s *shared) call(ctx context.Context, r admin.Request) ([]byte, error) {
 					renewed = true
 					continue
 				}
-				return nil, &admin.Refusal{Status: refused.Status, UnknownPath: refused.UnknownPath(), Err: err}
+				return nil, refused.asRefusal(err)
 			}
 		}
 		s.mu.Lock()

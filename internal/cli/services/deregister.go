@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // DeregisterCommand returns `rollcall deregister`.
@@ -48,8 +49,8 @@ func deregister(ctx context.Context, c *remote.Client, r *registration) error {
 	if err == nil && !gone && !r.persistent {
 		persistent := *r
 		persistent.persistent = true
-		var refused *remote.StatusError
-		if gone, err = removeInstance(ctx, c, &persistent); errors.As(err, &refused) {
+		gone, err = removeInstance(ctx, c, &persistent)
+		if admin.Refused(err) {
 			err = nil // servers of 2.x and 3.x return an error if the instance is ephemeral
 		}
 		if gone {
@@ -83,31 +84,19 @@ func (e *keptError) Error() string {
 
 // removeInstance deregisters an instance of one kind, and reports whether it is gone.
 func removeInstance(ctx context.Context, c *remote.Client, r *registration) (gone bool, err error) {
-	_, err = c.CallNacos(ctx, "instances",
-		remote.Call{Method: http.MethodDelete, Path: instanceV1, Query: r.target()},
-		remote.Call{Method: http.MethodDelete, Path: instanceV3, Query: r.plainTarget()})
-	if err != nil {
+	if err := c.Nacos().DeleteInstance(ctx, r.target()); err != nil {
 		return false, err
 	}
 	there, err := isRegistered(ctx, c, r)
 	return !there, err
 }
 
-// The calls for one instance.
-const (
-	instanceV1      = "/nacos/v1/ns/instance"
-	instanceV3      = "/nacos/v3/client/ns/instance"
-	instanceAdminV3 = "/nacos/v3/admin/ns/instance"
-)
-
 // isRegistered reports whether an instance is registered. Servers of 1.x answer 500 for one
 // that is not, and tell it from other failures by their text alone; later ones answer
 // 404. Where the text says nothing, or 3.x wants a login for this call alone, what clients
 // see decides.
 func isRegistered(ctx context.Context, c *remote.Client, r *registration) (bool, error) {
-	_, err := c.CallNacos(ctx, "instances",
-		remote.Call{Method: http.MethodGet, Path: instanceV1, Query: r.target()},
-		remote.Call{Method: http.MethodGet, Path: instanceAdminV3, Query: r.plainTarget()})
+	_, err := c.Nacos().InstanceHealth(ctx, r.target())
 	refused, ok := errors.AsType[*remote.StatusError](err)
 	switch {
 	case ok && refused.NotFound():

@@ -113,7 +113,7 @@ func deregisterDrained(ctx context.Context, c *remote.Client, r *registration) e
 	if _, kept := errors.AsType[*keptError](err); !kept {
 		return err
 	}
-	if again := putInstance(ctx, c, r); again != nil {
+	if again := c.Nacos().PutInstance(ctx, r.target(), r.values()); again != nil {
 		return fmt.Errorf("%w; it has its own weight again (%w)", err, again)
 	}
 	return fmt.Errorf("%w; it stays drained", err)

@@ -2,11 +2,8 @@ package services
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -15,7 +12,7 @@ import (
 )
 
 // maxNamesakes is the maximum number of services with the same name that are requested.
-const maxNamesakes = "20"
+const maxNamesakes = 20
 
 // namesakeHint returns a hint to append to an error about a missing or empty service: the
 // other groups and namespaces that have a service of this name. It returns "" if there are
@@ -62,28 +59,10 @@ func namesakes(ctx context.Context, c *remote.Client, s serviceName) (names []st
 // otherGroups is the equivalent of namesakes for a Nacos server, which lists only the
 // groups of one namespace.
 func otherGroups(ctx context.Context, c *remote.Client, s serviceName) (names []string) {
-	q := remote.Query("namespaceId", c.Namespace, "serviceNameParam", s.name, "pageNo", "1", "pageSize", maxNamesakes)
-	q.Set("groupNameParam", "")
-	answer, err := c.CallNacos(ctx, "list of services",
-		remote.Call{Method: http.MethodGet, Path: "/nacos/v1/ns/catalog/services", Query: q},
-		remote.Call{Method: http.MethodGet, Path: "/nacos/v3/admin/ns/service/list", Query: q})
-	if err != nil {
-		return nil
-	}
-	type service struct {
-		Name  string `json:"name"`
-		Group string `json:"groupName"`
-	}
-	var page struct {
-		V1 []service `json:"serviceList"`
-		V3 []service `json:"pageItems"`
-	}
-	if json.Unmarshal(answer, &page) != nil {
-		return nil
-	}
-	for _, found := range slices.Concat(page.V1, page.V3) {
-		if found.Name == s.name && found.Group != s.group { // the call also finds names that contain s.name
-			names = append(names, serviceName{found.Group, found.Name}.String())
+	groups, _ := c.Nacos().GroupsOf(ctx, c.Namespace, s.name, maxNamesakes) // they are only a hint
+	for _, group := range groups {
+		if group != s.group {
+			names = append(names, serviceName{group, s.name}.String())
 		}
 	}
 	return names

@@ -2,12 +2,8 @@ package services
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // registration describes the instance that a command works on.
@@ -179,14 +176,9 @@ func replacedCluster(ctx context.Context, c *remote.Client, r *registration) str
 // not tell: they show unhealthy instances as healthy when the protect threshold of the
 // service is reached.
 func isUnhealthy(ctx context.Context, c *remote.Client, r *registration) bool {
-	answer, err := c.CallNacos(ctx, "instances",
-		remote.Call{Method: http.MethodGet, Path: instanceV1, Query: r.target()},
-		remote.Call{Method: http.MethodGet, Path: instanceAdminV3, Query: r.plainTarget()})
-	var in struct {
-		Healthy *bool `json:"healthy"`
-	}
-	if err == nil && json.Unmarshal(answer, &in) == nil && in.Healthy != nil {
-		return !*in.Healthy
+	healthy, err := c.Nacos().InstanceHealth(ctx, r.target())
+	if err == nil && healthy != nil {
+		return !*healthy
 	}
 	found, err := lookUpInstance(ctx, c, r)
 	return err == nil && found != nil && !found.Healthy
@@ -201,21 +193,7 @@ func registerOnce(ctx context.Context, c *remote.Client, r *registration) error 
 			return err
 		})
 	}
-	metadata, err := json.Marshal(r.metadata)
-	if err != nil {
-		return err
-	}
-	with := func(q url.Values) url.Values {
-		q.Set("weight", weight(r.weight))
-		q.Set("enabled", strconv.FormatBool(!r.disabled))
-		q.Set("healthy", "true")
-		q.Set("metadata", string(metadata))
-		return q
-	}
-	_, err = c.CallNacos(ctx, "registration",
-		remote.Call{Method: http.MethodPost, Path: instanceV1, Query: with(r.target())},
-		remote.Call{Method: http.MethodPost, Path: instanceV3, Query: with(r.plainTarget())})
-	return err
+	return c.Nacos().PostInstance(ctx, r.target(), r.values())
 }
 
 // registerBy registers an instance through the SDK.
@@ -225,23 +203,13 @@ func registerBy(ctx context.Context, c *remote.Client, sdk *rollcall.Client, r *
 	return sdk.Register(ctx, r.service.sdk(r.namespace), r.sdk())
 }
 
-// target returns the parameters that identify the instance in HTTP requests.
-func (r *registration) target() url.Values {
-	q := remote.Query("namespaceId", r.namespace)
-	q.Set("serviceName", r.service.grouped())
-	q.Set("groupName", r.service.group)
-	q.Set("ip", r.instance.host)
-	q.Set("port", r.instance.port)
-	q.Set("clusterName", r.cluster)
-	q.Set("ephemeral", strconv.FormatBool(!r.persistent))
-	return q
+// target returns the name of the instance in requests.
+func (r *registration) target() admin.Target {
+	return admin.Target{Service: r.service.sdk(r.namespace), IP: r.instance.host, Port: r.instance.port, Cluster: r.cluster, Persistent: r.persistent}
 }
 
-// plainTarget is target for 3.x, where service names do not include the group.
-func (r *registration) plainTarget() url.Values {
-	q := r.target()
-	q.Set("serviceName", r.service.name)
-	return q
+func (r *registration) values() admin.Values {
+	return admin.Values{Weight: r.weight, Enabled: !r.disabled, Metadata: r.metadata}
 }
 
 // printDone prints what was done with an instance.

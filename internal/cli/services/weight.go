@@ -3,10 +3,7 @@ package services
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -90,7 +87,7 @@ if the server does not know that one, as Nacos does not. Other changes by operat
 // setWeight gives the instance in the weight of r, and waits until look-ups show it.
 func setWeight(ctx context.Context, c *remote.Client, r *registration, in *rollcall.Instance) error {
 	r.metadata, r.disabled, r.persistent = in.Metadata, !in.Enabled, !in.Ephemeral
-	if err := putInstance(ctx, c, r); err != nil {
+	if err := c.Nacos().PutInstance(ctx, r.target(), r.values()); err != nil {
 		return err
 	}
 	_, err := remote.Poll(ctx, func() (bool, error) {
@@ -111,26 +108,4 @@ func noteNoTraffic(c *remote.Client, r *registration, enabled bool, weight float
 	case weight == 0:
 		fmt.Fprintf(c.Notes, "it has weight 0 and gets no requests; to end the drain: %s\n", r.hint(c, "undrain"))
 	}
-}
-
-// putInstance changes the weight of an instance. The API replaces all changeable fields, so it
-// sends them all.
-func putInstance(ctx context.Context, c *remote.Client, r *registration) error {
-	metadata, err := json.Marshal(r.metadata)
-	if err != nil {
-		return err
-	}
-	if r.metadata == nil {
-		metadata = []byte("{}")
-	}
-	with := func(q url.Values) url.Values {
-		q.Set("weight", weight(r.weight))
-		q.Set("enabled", strconv.FormatBool(!r.disabled))
-		q.Set("metadata", string(metadata))
-		return q
-	}
-	_, err = c.CallNacos(ctx, "changes of instances",
-		remote.Call{Method: http.MethodPut, Path: instanceV1, Query: with(r.target())},
-		remote.Call{Method: http.MethodPut, Path: instanceAdminV3, Query: with(r.plainTarget())})
-	return err
 }

@@ -149,13 +149,13 @@ func (s *Server) PermissionSyntax(ctx context.Context) (PermissionSyntax, error)
 	if d != nacos1 {
 		return syntax, err
 	}
-	var state struct{ Version string }
-	if err := s.get(ctx, "/nacos/v1/console/server/state", nil, &state); err != nil && !unknownPath(err) {
+	version, err := s.versionAt(ctx, stateV1)
+	if err != nil && !unknownPath(err) {
 		return syntax, err
 	}
 	var major, minor int
-	_, _ = fmt.Sscanf(state.Version, "%d.%d", &major, &minor) // an unknown version counts as old
-	if major == 2 && minor >= 3 {                             // these versions replace "public" in a request by the empty ID
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unknown version counts as old
+	if major == 2 && minor >= 3 {                       // these versions replace "public" in a request by the empty ID
 		syntax.PublicNames = []string{""}
 	}
 	return syntax, nil

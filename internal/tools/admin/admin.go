@@ -125,7 +125,7 @@ func (s *Server) dialect(ctx context.Context) (dialect, error) {
 		path, text string
 	}{
 		{rollcall, operatorAPI + "/self", `"admin"`},
-		{nacos3, "/nacos/v3/admin/core/state", `"version"`},
+		{nacos3, stateV3, `"version"`},
 		{rnacos, "/nacos/health", "success"},
 		{nacos1, "/nacos/v1/ns/operator/metrics", `"status"`},
 	} {
@@ -169,19 +169,9 @@ func with(q url.Values, pairs ...string) url.Values {
 // call sends a request and decodes the answer into v, unless v is nil or the answer is empty. It
 // removes the envelope of the v3 API.
 func (s *Server) call(ctx context.Context, r Request, v any) error {
-	answer, err := s.send(ctx, r)
+	answer, err := s.exchange(ctx, r)
 	if err != nil {
 		return err
-	}
-	if strings.HasPrefix(r.Path, "/nacos/v3/") {
-		var envelope struct {
-			Code int
-			Data json.RawMessage
-		}
-		if json.Unmarshal(answer, &envelope) != nil || envelope.Code != 0 {
-			return &Refusal{Status: http.StatusOK, Err: fmt.Errorf("%s answered %.200q to %s", s.Name, answer, r.Path)}
-		}
-		answer = envelope.Data
 	}
 	if v == nil || len(answer) == 0 {
 		return nil

@@ -23,6 +23,7 @@ const (
 	// of Nacos.
 	maxHistory = 500
 	tagPrefix  = "tag_"
+	utf8Form   = "application/x-www-form-urlencoded; charset=UTF-8"
 )
 
 // tenantsOf returns the tenants under which Nacos may store the configurations of a namespace, the
@@ -66,17 +67,27 @@ type row struct {
 
 // version returns the normal version in a row.
 func (r *row) version(d dialect) Version {
-	return Version{
-		Content: r.Content, DataKey: r.EncryptedDataKey, Partial: d != nacos1, Original: r.original(), storedSum: r.decryptedSum(),
-		ConfigAttributes: opsv1.ConfigAttributes{
-			Type: knownType(r.Type), App: r.AppName, Description: r.Desc, Tags: r.ConfigTags, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
-		},
+	v := Version{
+		Content: r.Content, DataKey: r.EncryptedDataKey, ConfigAttributes: r.attributes(),
+		Partial: d != nacos1, Original: r.original(), storedSum: r.decryptedSum(),
 	}
+	v.Type = knownType(r.Type)
+	return v
+}
+
+func (r *row) attributes() opsv1.ConfigAttributes {
+	return opsv1.ConfigAttributes{Type: r.Type, App: r.AppName, Description: r.Desc, Tags: r.ConfigTags, Use: r.Use, Effect: r.Effect, Schema: r.Schema}
+}
+
+// attributeFields returns the names and values with which a publish sends attributes.
+func attributeFields(a *opsv1.ConfigAttributes) []string {
+	return []string{"type", a.Type, "appName", a.App, "desc", a.Description, "config_tags", a.Tags, "use", a.Use, "effect", a.Effect, "schema", a.Schema}
 }
 
 // knownType returns the type as a publish would store it. Imports into Nacos store any text.
 func knownType(name string) string {
-	switch name = strings.ToLower(name); name {
+	name = strings.ToLower(name)
+	switch name {
 	case "json", "xml", "yaml", "html", "properties", "toml", "unset":
 		return name
 	case "yml":
@@ -244,7 +255,7 @@ func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string
 	case err != nil && !absent(err):
 		return err
 	case answer.Code != http.StatusOK:
-		return refuse("%s answered code %d for the beta release", s.Name, answer.Code)
+		return refuse("%s cannot read its beta release (code %d); promote or stop that release there", s.Name, answer.Code)
 	case answer.Data != nil:
 		r := answer.Data
 		var rule struct{ Expr string }
@@ -324,8 +335,10 @@ func (s *Server) nacosHistory(ctx context.Context, d dialect, key Key) (past []V
 	rows = slices.DeleteFunc(rows, func(r row) bool { return r.PublishType == "gray" })
 	var previous opsv1.ConfigOriginal
 	for _, listed := range slices.Backward(rows[:min(len(rows), maxHistory)]) {
-		written, op := previous, strings.TrimSpace(listed.OpType)
-		if previous = listed.original(); op == "I" {
+		written := previous
+		previous = listed.original()
+		op := strings.TrimSpace(listed.OpType)
+		if op == "I" {
 			continue
 		}
 		r, err := s.historyRow(ctx, d, key, tenant, listed.ID)
@@ -342,7 +355,8 @@ func (s *Server) nacosHistory(ctx context.Context, d dialect, key Key) (past []V
 		v := r.version(d)
 		v.Original = written
 		v.Original.Time = cmp.Or(written.Time, previous.Time) // the previous row has expired
-		if past = append(past, v); op == "D" {
+		past = append(past, v)
+		if op == "D" {
 			past = append(past, Version{Deleted: true, Original: previous})
 		}
 	}
@@ -390,7 +404,7 @@ func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, na
 	header := http.Header{}
 	switch {
 	case name == "":
-		form = with(form, "type", v.Type, "appName", v.App, "desc", v.Description, "config_tags", v.Tags, "use", v.Use, "effect", v.Effect, "schema", v.Schema)
+		form = with(form, attributeFields(&v.ConfigAttributes)...)
 		header.Set("casMd5", condition)
 	case d != rnacos && v.Gray.Addresses != "":
 		header.Set("betaIps", sortedList(v.Gray.Addresses))
@@ -403,7 +417,7 @@ func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, na
 	maps.Copy(r.Header, header)
 	if len(r.Body) > maxForm {
 		r.Body = compactForm(form)
-		r.Header.Set("Content-Type", "application/x-www-form-urlencoded; charset=UTF-8")
+		r.Header.Set("Content-Type", utf8Form)
 	}
 	err := s.call(ctx, r, nil)
 	switch {

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
@@ -17,6 +19,70 @@ type Namespace struct {
 	ID, Name, Description string
 	// Listed is false for a namespace that nobody has created. Clients can use it all the same.
 	Listed bool
+}
+
+// The paths for namespaces: of Nacos 1.x and 2.x, of the 3.x server, and of the 3.x console, which
+// has its own port and no /nacos prefix.
+const (
+	NamespacesV1       = "/nacos/v1/console/namespaces"
+	namespaceAdminV3   = "/nacos/v3/admin/core/namespace"
+	namespaceConsoleV3 = "/v3/console/core/namespace"
+)
+
+// ListedNamespace is an entry in the list of namespaces that consoles show.
+type ListedNamespace struct {
+	ID          string `json:"id"`
+	Name        string `json:"name"`
+	Description string `json:"description,omitempty"`
+	Configs     int    `json:"-"`
+
+	described bool // the list has descriptions; that of 1.x has none
+}
+
+// namespaceRow is a namespace in the answers of Nacos.
+type namespaceRow struct {
+	Namespace, NamespaceShowName string
+	NamespaceDesc                json.RawMessage // absent, null or a string
+	ConfigCount                  int
+}
+
+func (r *namespaceRow) listed() ListedNamespace {
+	n := ListedNamespace{ID: cmp.Or(r.Namespace, Public), Name: r.NamespaceShowName, Configs: r.ConfigCount, described: r.NamespaceDesc != nil}
+	_ = json.Unmarshal(r.NamespaceDesc, &n.Description) // it may be missing
+	return n
+}
+
+// ListedNamespaces returns the namespaces that were created, in the server's order.
+func (s *Server) ListedNamespaces(ctx context.Context) ([]ListedNamespace, error) {
+	answer, err := s.first(ctx, "namespaces",
+		request(http.MethodGet, NamespacesV1, nil),
+		request(http.MethodGet, namespaceAdminV3+"/list", nil),
+		request(http.MethodGet, namespaceConsoleV3+"/list", nil))
+	if err != nil {
+		return nil, err
+	}
+	var whole struct{ Data []namespaceRow }
+	if json.Unmarshal(answer, &whole.Data) != nil { // 1.x returns an object with the list in data
+		err = s.decode(answer, &whole)
+	}
+	all := []ListedNamespace{}
+	for _, row := range whole.Data {
+		all = append(all, row.listed())
+	}
+	return all, err
+}
+
+// NamespaceDescription returns the description of a namespace. It asks the server if the list does
+// not have it.
+func (s *Server) NamespaceDescription(ctx context.Context, n ListedNamespace) (string, error) {
+	if n.described || n.ID == Public {
+		return n.Description, nil
+	}
+	var detail namespaceRow
+	if err := s.get(ctx, NamespacesV1, values("show", "all", "namespaceId", n.ID), &detail); err != nil {
+		return "", fmt.Errorf("read the description of namespace %s: %w", n.ID, err)
+	}
+	return detail.listed().Description, nil
 }
 
 // Namespaces returns the namespaces, including the unlisted ones with services if the server names
@@ -35,30 +101,25 @@ func (s *Server) Namespaces(ctx context.Context) ([]Namespace, error) {
 		}
 		return all, err
 	}
-	type entry struct {
-		Namespace, NamespaceShowName string
-		NamespaceDesc                json.RawMessage // 1.x has it only in the details
-	}
-	const v1 = "/nacos/v1/console/namespaces"
-	var answer struct{ Data []entry }
+	var answer struct{ Data []namespaceRow }
 	if d == nacos3 {
-		err = s.get(ctx, "/nacos/v3/admin/core/namespace/list", nil, &answer.Data)
+		err = s.get(ctx, namespaceAdminV3+"/list", nil, &answer.Data)
 	} else {
-		err = s.get(ctx, v1, nil, &answer)
+		err = s.get(ctx, NamespacesV1, nil, &answer)
 	}
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]Namespace{Public: {ID: Public, Name: Public, Listed: true}}
-	for _, e := range answer.Data {
-		n := Namespace{ID: cmp.Or(e.Namespace, Public), Name: e.NamespaceShowName, Listed: true}
-		if e.NamespaceDesc == nil && d == nacos1 && n.ID != Public {
-			if err := s.get(ctx, v1, values("show", "all", "namespaceId", n.ID), &e); err != nil {
+	for _, row := range answer.Data {
+		n := row.listed()
+		if d == nacos1 {
+			n.Description, err = s.NamespaceDescription(ctx, n)
+			if err != nil {
 				return nil, err
 			}
 		}
-		_ = json.Unmarshal(e.NamespaceDesc, &n.Description) // it may be missing
-		all[n.ID] = n
+		all[n.ID] = Namespace{n.ID, n.Name, n.Description, true}
 	}
 	if d == nacos1 {
 		var names struct {
@@ -86,44 +147,43 @@ func (s *Server) PutNamespace(ctx context.Context, n Namespace, exists bool) err
 	return s.submit(ctx, http.MethodPost, operatorAPI+"/namespaces", with(form, "id", n.ID))
 }
 
-// DefaultSwitches returns the switches that affect clients or probes, with Rollcall's defaults as
-// JSON.
-func DefaultSwitches() map[string]string {
-	return map[string]string{
-		"clientBeatInterval": "5000", "defaultCacheMillis": "3000", "defaultPushCacheMillis": "10000", "checkTimes": "3",
-		"healthCheckEnabled": "true", "pushEnabled": "true", "lightBeatEnabled": "true", "defaultInstanceEphemeral": "true",
-		"httpHealthParams":  `{"factor":0.85,"max":5000,"min":500}`,
-		"tcpHealthParams":   `{"factor":0.75,"max":5000,"min":1000}`,
-		"mysqlHealthParams": `{"factor":0.65,"max":3000,"min":2000}`,
+// CreateNamespace creates a namespace.
+func (s *Server) CreateNamespace(ctx context.Context, n Namespace) error {
+	query := func(id string) url.Values {
+		return nonEmpty(id, n.ID, "namespaceName", n.Name, "namespaceDesc", n.Description)
 	}
+	return s.changeNamespace(ctx, n.ID, "created",
+		request(http.MethodPost, NamespacesV1, query("customNamespaceId")),
+		request(http.MethodPost, namespaceAdminV3, query("namespaceId")),
+		request(http.MethodPost, namespaceConsoleV3, query("customNamespaceId")))
 }
 
-// Switches returns the current values of the switches in [DefaultSwitches]. r-nacos has none.
-func (s *Server) Switches(ctx context.Context) (map[string]string, error) {
-	d, err := s.dialect(ctx)
-	if err != nil || d == rnacos {
-		return nil, err
-	}
-	path := "/nacos/v1/ns/operator/switches"
-	if d == nacos3 {
-		path = "/nacos/v3/admin/ns/ops/switches"
-	}
-	var all map[string]any
-	if err := s.get(ctx, path, nil, &all); err != nil {
-		return nil, err
-	}
-	switches := make(map[string]string)
-	for name := range DefaultSwitches() {
-		if value, ok := all[name]; ok {
-			switches[name] = asJSON(value)
-		}
-	}
-	return switches, nil
+// RenameNamespace replaces the name and the description of a namespace. Servers report success even
+// if there is no such namespace.
+func (s *Server) RenameNamespace(ctx context.Context, n Namespace) error {
+	v3 := nonEmpty("namespaceId", n.ID, "namespaceName", n.Name, "namespaceDesc", n.Description)
+	return s.changeNamespace(ctx, n.ID, "renamed",
+		request(http.MethodPut, NamespacesV1, nonEmpty("namespace", n.ID, "namespaceShowName", n.Name, "namespaceDesc", n.Description)),
+		request(http.MethodPut, namespaceAdminV3, v3),
+		request(http.MethodPut, namespaceConsoleV3, v3))
 }
 
-// SetSwitch changes a switch in Rollcall.
-func (s *Server) SetSwitch(ctx context.Context, name, value string) error {
-	return s.submit(ctx, http.MethodPut, operatorAPI+"/switches/"+name, values("value", value))
+// DeleteNamespace deletes a namespace. Servers report success even if there is no such namespace.
+func (s *Server) DeleteNamespace(ctx context.Context, id string) error {
+	query := values("namespaceId", id)
+	return s.changeNamespace(ctx, id, "deleted",
+		request(http.MethodDelete, NamespacesV1, query),
+		request(http.MethodDelete, namespaceAdminV3, query),
+		request(http.MethodDelete, namespaceConsoleV3, query))
+}
+
+// changeNamespace sends a change whose answer is true or false.
+func (s *Server) changeNamespace(ctx context.Context, id, done string, requests ...Request) error {
+	answer, err := s.first(ctx, "namespaces", requests...)
+	if text := strings.TrimSpace(string(answer)); err == nil && text != "true" {
+		return fmt.Errorf("%s answered %q: namespace %s was not %s; an ID has letters, digits, - and _", s.Name, text, id, done)
+	}
+	return err
 }
 
 // asJSON encodes a value that was decoded from JSON, or consists of strings. Keys are sorted.

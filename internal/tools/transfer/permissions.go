@@ -144,14 +144,14 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 // there is nothing.
 func (c *permissionComparison) excess(p opsv1.Permission, glob, original pattern) string {
 	if !c.theirs.allow(p.Role, p.Action, samples(glob.text)...) {
-		return fmt.Sprintf("%s is not imported, because it has no effect in %s and would have one here", glob.text, c.from.Name)
+		return fmt.Sprintf("not imported, because %s has no effect in %s and would have one here", glob.text, c.from.Name)
 	}
 	if original.isPlain() {
 		return ""
 	}
 	for _, object := range c.objects {
 		if glob.allows(object) && !c.theirs.allow(p.Role, p.Action, object) {
-			return fmt.Sprintf("%s is not imported, because it would also allow %s", glob.text, object)
+			return fmt.Sprintf("not imported, because %s would also allow %s", glob.text, object)
 		}
 	}
 	return ""
