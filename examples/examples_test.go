@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -123,8 +125,11 @@ func java(t *testing.T, folder string) []string {
 
 func testGit(t *testing.T, binary string) {
 	s := newServer(t, binary)
-	token := strings.TrimSpace(s.rollcall("tokens", "add", "pipeline", "--allow", "rw demo:*:config/*", "--ttl", "1h"))
-	env := append(s.anonymous(), "ROLLCALL_TOKEN="+token, "PATH="+s.path())
+	s.rollcall("namespaces", "add", "prod")
+	env := append(s.anonymous(), "ROLLCALL_NAMESPACE=prod", "PATH="+s.path())
+	tokens := readmeTokens(t, s)
+	reviewer := append(slices.Clone(env), "ROLLCALL_TOKEN="+tokens["review"])
+	applier := append(slices.Clone(env), "ROLLCALL_TOKEN="+tokens["apply"])
 	repo := t.TempDir()
 	if err := os.CopyFS(repo, os.DirFS("git")); err != nil {
 		t.Fatal(err)
@@ -137,23 +142,46 @@ func testGit(t *testing.T, binary string) {
 	git("add", ".")
 	git("commit", "-m", "Add the greetings")
 
-	if got := run(t, env, pipeline, "review"); !strings.Contains(got, "+greeting: Hello") {
+	if got := run(t, reviewer, pipeline, "review"); !strings.Contains(got, "+greeting: Hello") {
 		t.Errorf("the review does not show the new content:\n%s", got)
 	}
-	run(t, env, pipeline, "apply")
-	if got := s.rollcall("config", "history", "greeter.yaml"); !strings.Contains(got, "Add the greetings") {
+	if got, err := output(t, reviewer, pipeline, "apply"); err == nil {
+		t.Errorf("the token of the review can apply:\n%s", got)
+	}
+	run(t, applier, pipeline, "apply")
+	if got := s.rollcall("config", "history", "-n", "prod", "greeter.yaml"); !strings.Contains(got, "Add the greetings") {
 		t.Errorf("the history does not name the commit:\n%s", got)
 	}
 
 	git("rm", "configs/DEFAULT_GROUP/greeter.json")
 	git("commit", "-m", "Remove a greeting")
-	run(t, env, pipeline, "apply")
-	if got := s.rollcall("config", "list"); strings.Contains(got, "greeter.json") || !strings.Contains(got, "greeter.yaml") {
+	if got := run(t, reviewer, pipeline, "review"); !strings.Contains(got, "would be deleted: greeter.json") {
+		t.Errorf("the review does not show the deletion:\n%s", got)
+	}
+	run(t, applier, pipeline, "apply")
+	if got := s.rollcall("config", "list", "-n", "prod"); strings.Contains(got, "greeter.json") || !strings.Contains(got, "greeter.yaml") {
 		t.Errorf("want only greeter.yaml, got:\n%s", got)
 	}
 
 	write(t, filepath.Join(repo, "configs/DEFAULT_GROUP/greeter.yaml"), "greeting: [")
-	if got, err := output(t, env, pipeline, "review"); err == nil {
-		t.Errorf("the review accepts broken YAML:\n%s", got)
+	if got, err := output(t, reviewer, pipeline, "review"); err == nil || !strings.Contains(got, "invalid YAML") {
+		t.Errorf("the review does not fail because of broken YAML:\n%s", got)
 	}
+}
+
+// readmeTokens creates the tokens that the README of the git example names, and returns them by name.
+func readmeTokens(t *testing.T, s *server) map[string]string {
+	t.Helper()
+	readme, err := os.ReadFile("git/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tokens := map[string]string{}
+	for _, m := range regexp.MustCompile(`(?m)^rollcall tokens add (\w+) --allow '(.+)' --ttl (\w+)$`).FindAllStringSubmatch(string(readme), -1) {
+		tokens[m[1]] = strings.TrimSpace(s.rollcall("tokens", "add", m[1], "--allow", m[2], "--ttl", m[3]))
+	}
+	if len(tokens) != 2 {
+		t.Fatalf("the README creates %d tokens, want 2", len(tokens))
+	}
+	return tokens
 }

@@ -5,251 +5,167 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/config/folder"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 func applyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply DIR",
-		Short: "Make a namespace equal to a folder, in one atomic change",
-		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes such a folder. Files
-that equal their configuration make no version. Hidden files and backups of editors are left out.
+		Short: "Publish the files of a folder, in one atomic change",
+		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes such a folder. With
+--group, the files may also be directly in DIR, as in a mounted ConfigMap. Files that equal their
+configuration make no version. Hidden files and backups of editors are left out. Data that Dubbo
+writes at run time is never overwritten, unless --framework-data is given.
 
---prune also deletes the configurations that an earlier apply of this folder created and that it no
-longer has. It never deletes what was published in another way.`,
-		Example: `  rollcall config apply -n prod --dry-run --prune ./prod
+The folder owns the configurations that it creates, and takes over those of other folders that it
+contains. With --adopt, it also takes over those that were published in another way. --prune deletes
+the configurations that the folder owns and no longer has.
+
+--dry-run needs only the permission to read.`,
+		Example: `  rollcall config apply -n prod --adopt ./prod               # once, after an export
+  rollcall config apply -n prod --dry-run --prune ./prod
   rollcall config apply -n prod --prune --wait -m "$(git log -1 --format='%h %s')" ./prod`,
 		Args:              program.Args(1, 1),
 		ValidArgsFunction: completeFolder,
 	}
-	f, source := addChangeFlags(cmd).addForce(cmd), addSourceFlag(cmd)
-	prune := cmd.Flags().Bool("prune", false, "Delete what an earlier apply of this folder created, if its file is gone.")
-	return command(p, cmd, func(ctx context.Context, s *session, args []string) (err error) {
-		dir, r := args[0], f.request()
-		if r.Prune = *prune; r.Prune && s.group != "" {
-			return program.Usagef("prune: it cannot be combined with --group, because it covers the whole folder")
-		}
-		b, err := s.readFolder(ctx, dir)
-		if err != nil {
-			return err
-		}
-		if r.Source, err = sourceOf(dir, *source); err != nil {
-			return err
-		}
-		current, err := s.currentByKey(ctx, false)
-		if err != nil {
-			return err
-		}
-		if s.nacos {
-			return fmt.Errorf("%s is Nacos, which has no atomic changes; `%s` publishes the files one by one", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
-		}
-		s.noteNewNamespace(ctx, current)
-		if err := b.check(current, true); err != nil {
-			return err
-		}
-		done, err := s.write(ctx, r, b.drafts...)
-		if errors.Is(err, errSyntax) {
-			err = cmp.Or(b.check(current, false), err) // the server names only the first file
-		}
-		if err != nil {
-			return err
-		}
-		own, unmanaged := b.missing(current, r.Source)
-		if len(own) > 0 && !r.Prune {
-			s.note("note: --prune would delete %s whose file is gone: %s", count(len(own), "configuration"), s.names(own))
-		}
-		s.noteUnmanaged(unmanaged, dir)
-		for i := range done.Outcomes {
-			if o := &done.Outcomes[i]; o.Change == opsv1.ConfigUpdated {
-				s.noteReleases(current.of(o.ConfigKey))
-			}
-		}
-		return s.finishAll(ctx, f, done.Outcomes, b.leftOut)
+	f := addChangeFlags(cmd).addForce(cmd)
+	options := addFolderFlags(cmd)
+	cmd.Flags().BoolVar(&options.prune, "prune", false, "Delete the configurations that the folder owns, if their files are gone.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		return s.applyFolder(ctx, args[0], options, f)
 	})
 }
 
-func addSourceFlag(cmd *cobra.Command) *string {
-	return cmd.Flags().String("source", "", "The `label` by which pruning knows the folder. By default, its git repository and its path there.")
+// folderFlags are the flags that say how a folder is applied.
+type folderFlags struct {
+	source                      string
+	prune, adopt, frameworkData bool
 }
 
-func sourceOf(dir, given string) (string, error) {
-	if given != "" {
-		return given, nil
-	}
-	return folder.Source(dir)
+// addFolderFlags adds the flags that apply and diff share.
+func addFolderFlags(cmd *cobra.Command) *folderFlags {
+	f := new(folderFlags)
+	cmd.Flags().StringVar(&f.source, "source", "", "The `label` by which pruning knows the folder. By default, its git repository and its path there.")
+	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "Make the folder the owner of all configurations that it contains, so that pruning covers them.")
+	cmd.Flags().BoolVar(&f.frameworkData, "framework-data", false, "Also overwrite the data that Dubbo writes at run time.")
+	return f
 }
 
-// snapshot has the normal versions of configurations.
-type snapshot map[opsv1.ConfigKey]*opsv1.Config
-
-// of returns a configuration, which has no MD5 if it does not exist.
-func (all snapshot) of(key opsv1.ConfigKey) *opsv1.Config {
-	if c := all[key]; c != nil {
-		return c
-	}
-	return &opsv1.Config{ConfigKey: key}
-}
-
-// sorted returns the configurations in the order of their keys.
-func (all snapshot) sorted() []*opsv1.Config {
-	return slices.SortedFunc(maps.Values(all), func(a, b *opsv1.Config) int { return catalog.Key(a.ConfigKey).Compare(catalog.Key(b.ConfigKey)) })
-}
-
-// currentByKey returns the configurations of the namespace, or of its group if --group is given.
-func (s *session) currentByKey(ctx context.Context, content bool) (snapshot, error) {
-	if err := configs.CheckKey(catalog.Key{Namespace: s.Namespace, Group: cmp.Or(s.group, "any"), DataID: "any"}); err != nil {
-		return nil, &program.UsageError{Err: err}
-	}
-	found, err := s.list(ctx, filter{content: content, current: true})
-	all := make(snapshot, len(found))
-	for i := range found {
-		if c := &found[i]; c.Gray == nil {
-			all[c.ConfigKey] = c
-		} else {
-			s.note("note: %s has only a gray release, which is left out", s.name(c.ConfigKey))
-		}
-	}
-	return all, err
-}
-
-// batch has the configurations of a folder or an archive.
-type batch struct {
-	drafts  []*draft
-	leftOut []opsv1.LeftOut
-}
-
-// add adds a draft to a batch, unless --group excludes it.
-func (s *session) add(b *batch, d *draft) {
-	if d.Namespace = s.NamespaceID(); s.group == "" || s.group == d.Group {
-		b.drafts = append(b.drafts, d)
-	}
-}
-
-// finishReading names the entries that were left out, and refuses an empty batch: it is more likely
-// a wrong path than the wish to delete everything.
-func (s *session) finishReading(b *batch, path string) error {
-	for _, l := range b.leftOut {
-		if !l.Harmless {
-			s.note("left out %s: %s", l.Name, l.Reason)
-		}
-	}
-	if len(b.drafts) == 0 {
-		return fmt.Errorf("%s has no configurations; they are files such as %s/orders.yaml", fileName(path), cmp.Or(s.group, remote.DefaultGroup))
-	}
-	return nil
-}
-
-// noteNewNamespace warns before the first configurations go to a namespace that may be mistyped.
-func (s *session) noteNewNamespace(ctx context.Context, current snapshot) {
-	if len(current) > 0 {
-		return
-	}
-	switch problem, unknown := s.NamespaceProblem(ctx, s.Namespace); {
-	case problem != "":
-		s.note("note: %s", problem)
-	case unknown:
-		s.note("note: nobody has created a namespace %s; `rollcall namespaces` lists them", s.Namespace)
-	}
-}
-
-func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
-	if isFile(dir) {
-		return nil, program.Usagef("%s is a file, not a folder; `rollcall config publish` takes one file, and `rollcall config import` an archive", fileName(dir))
-	}
-	found, err := folder.Read(ctx, dir, s.progress("read %d files"))
+// applyFolder publishes the files of dir, or with f.dryRun shows what that would change.
+func (s *session) applyFolder(ctx context.Context, dir string, options *folderFlags, f *changeFlags) error {
+	b, err := s.readFolder(ctx, dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	b := &batch{leftOut: found.LeftOut}
-	for i := range found.Files {
-		f := &found.Files[i]
-		s.add(b, &draft{file: f.Path, ConfigChange: opsv1.ConfigChange{
-			ConfigKey: opsv1.ConfigKey{Group: f.Group, DataID: f.DataID}, Content: f.Content, DataKey: f.DataKey,
-			Type: f.Type, App: f.App, Description: f.Description, Tags: f.Tags, Use: f.Use, Effect: f.Effect, Schema: f.Schema,
-		}})
+	r, err := s.folderRequest(dir, options, f)
+	if err != nil {
+		return err
 	}
-	return b, s.finishReading(b, dir)
+	current, err := s.currentByKey(ctx, false)
+	if err != nil {
+		return err
+	}
+	if s.nacos && !f.dryRun {
+		return fmt.Errorf("%s is Nacos, which has no atomic changes; `%s` publishes the files one by one", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
+	}
+	if len(current) == 0 {
+		if err := s.checkNamespace(ctx, s.Namespace); err != nil {
+			return err
+		}
+	}
+	s.protectFrameworkData(b, current, options.frameworkData)
+	if err := b.check(current, true); err != nil {
+		return err
+	}
+	if f.dryRun {
+		s.noteOwnership(b, current, r)
+		return s.review(ctx, r, b, current)
+	}
+	done, err := s.write(ctx, r, b.drafts...)
+	if errors.Is(err, errSyntax) {
+		err = cmp.Or(b.check(current, false), err) // the server names only the first file
+	}
+	if err != nil {
+		return err
+	}
+	s.noteOwnership(b, current, r)
+	for i := range done.Outcomes {
+		if o := &done.Outcomes[i]; o.Change == opsv1.ConfigUpdated {
+			s.noteReleases(current.of(o.ConfigKey))
+		}
+	}
+	return s.finishAll(ctx, f, b.withoutProtected(done.Outcomes), b.leftOut)
 }
 
-// check returns the problems of all drafts.
-func (b *batch) check(current snapshot, force bool) error {
-	var problems []error
+// folderRequest returns the options of the apply of dir.
+func (s *session) folderRequest(dir string, options *folderFlags, f *changeFlags) (r *opsv1.ConfigApply, err error) {
+	r = f.request()
+	r.Adopt = options.adopt
+	r.Prune = options.prune
+	if r.Prune {
+		r.PruneGroup = s.group
+	}
+	r.Source = options.source
+	if r.Source == "" {
+		r.Source, err = folder.Source(dir)
+	}
+	return r, err
+}
+
+// protectFrameworkData keeps the drafts from replacing what frameworks have written, and says so.
+// With overwrite, it gives them the condition that the server requires for that instead.
+func (s *session) protectFrameworkData(b *batch, current snapshot, overwrite bool) {
+	var kept []*opsv1.Config
+	b.protected = map[opsv1.ConfigKey]bool{}
 	for _, d := range b.drafts {
-		if err := d.check(current.of(d.ConfigKey), force); err != nil {
-			problems = append(problems, err)
+		c := current.of(d.ConfigKey)
+		switch {
+		case !isFrameworkData(c) || c.MD5 == "":
+		case overwrite:
+			d.IfVersion = &c.Version
+		default:
+			d.KeepExisting = true
+			b.protected[d.ConfigKey] = true
+			kept = append(kept, c)
 		}
 	}
-	return folder.Problems(problems)
+	if len(kept) > 0 {
+		s.note("note: left out %s that Dubbo writes at run time: %s. Remove the files, or add --framework-data", count(len(kept), "configuration"), s.names(kept))
+	}
 }
 
-// missing returns the configurations that b lacks: those that source has created, and the others.
-func (b *batch) missing(current snapshot, source string) (own, unmanaged []*opsv1.Config) {
-	rest := maps.Clone(current)
+func isFrameworkData(c *opsv1.Config) bool { return catalog.Key(c.ConfigKey).WrittenByFramework() }
+
+// withoutProtected removes the outcomes of the drafts that were left out.
+func (b *batch) withoutProtected(outcomes []opsv1.ConfigOutcome) []opsv1.ConfigOutcome {
+	return slices.DeleteFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return b.protected[o.ConfigKey] })
+}
+
+// noteOwnership says where the namespace differs from the folder after the request r, or will once
+// a file is removed.
+func (s *session) noteOwnership(b *batch, current snapshot, r *opsv1.ConfigApply) {
+	own, others := b.missing(current, r.Source)
+	if len(own) > 0 && !r.Prune {
+		s.note("note: --prune would delete %s whose file is gone: %s", count(len(own), "configuration"), s.names(own))
+	}
+	if len(others) > 0 {
+		s.note("note: the server also has %s that the folder does not own, and that --prune keeps: %s", count(len(others), "configuration"), s.names(others))
+	}
+	var ownerless []*opsv1.Config
 	for _, d := range b.drafts {
-		delete(rest, d.ConfigKey)
-	}
-	for _, c := range rest.sorted() {
-		if c.Source == source {
-			own = append(own, c)
-		} else {
-			unmanaged = append(unmanaged, c)
+		if c := current.of(d.ConfigKey); c.MD5 != "" && c.Source == "" && !isFrameworkData(c) {
+			ownerless = append(ownerless, c)
 		}
 	}
-	return own, unmanaged
-}
-
-func (s *session) noteUnmanaged(unmanaged []*opsv1.Config, dir string) {
-	if len(unmanaged) > 0 {
-		s.note("note: the server also has %s that no apply of %s created, and that only `config delete` removes: %s", count(len(unmanaged), "configuration"), dir, s.names(unmanaged))
+	if len(ownerless) > 0 && !r.Adopt && !s.nacos {
+		s.note("note: the folder does not own %s that it contains, so removing their files will not delete them: %s. To change that, apply it once with --adopt",
+			count(len(ownerless), "configuration"), s.names(ownerless))
 	}
-}
-
-func (s *session) names(list []*opsv1.Config) string {
-	names := make([]string, len(list))
-	for i, c := range list {
-		names[i] = s.name(c.ConfigKey)
-	}
-	return someOf(names)
-}
-
-// finishAll is like [session.finish] for many configurations. It leaves out those that are
-// unchanged, and adds the counts.
-func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv1.ConfigOutcome, leftOut []opsv1.LeftOut) error {
-	result := &struct {
-		opsv1.ConfigOutcomes
-		delivery
-	}{ConfigOutcomes: opsv1.ConfigOutcomes{Outcomes: append([]opsv1.ConfigOutcome{}, outcomes...), Counts: map[string]int{}, DryRun: f.dryRun, LeftOut: leftOut}}
-	var text strings.Builder
-	var awaited []opsv1.ConfigOutcome
-	for i := range outcomes {
-		o := &outcomes[i]
-		if result.Counts[o.Change]++; o.Change != opsv1.ConfigUnchanged {
-			text.WriteString(s.formatOutcome(o, f.dryRun))
-		}
-		// Unchanged ones count too, so that a repeated run does not succeed while clients are behind.
-		if o.Change != opsv1.ConfigSkipped {
-			awaited = append(awaited, *o)
-		}
-	}
-	var counts []string
-	for _, change := range []string{opsv1.ConfigCreated, opsv1.ConfigUpdated, opsv1.ConfigDeleted, opsv1.ConfigSkipped, opsv1.ConfigUnchanged} {
-		if n := result.Counts[change]; n > 0 && f.dryRun && change != opsv1.ConfigUnchanged {
-			counts = append(counts, fmt.Sprintf("%d would be %s", n, change))
-		} else if n > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", n, change))
-		}
-	}
-	fmt.Fprintf(&text, "namespace %s: %s\n", s.NamespaceID(), cmp.Or(strings.Join(counts, ", "), "no configurations"))
-	return s.conclude(ctx, f, result, &result.delivery, text.String(), awaited)
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -87,9 +88,14 @@ func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*dr
 		err = fmt.Errorf("%w (version %d is by %s, at %s)", err, v.Version, table.Printable(formatAuthor(v.Author)), table.Stamp(v.Time))
 	case problem.Syntax && i >= 0:
 		err = fmt.Errorf("%s: %w; %w", drafts[i].file, err, errSyntax)
+	case status == http.StatusBadRequest && strings.Contains(err.Error(), "json: unknown field"):
+		err = fmt.Errorf("%s %w (%w)", s.Server(), errTooOld, err)
 	}
 	return done, err
 }
+
+// errTooOld is matched by the errors for requests that need a newer server.
+var errTooOld = errors.New("is too old for this request; upgrade it")
 
 // change sends a request without a content for one configuration. pairs are further parameters.
 func (s *session) change(ctx context.Context, method, path string, key opsv1.ConfigKey, f *changeFlags, pairs ...string) (done opsv1.ConfigOutcome, err error) {
@@ -119,6 +125,11 @@ func (s *session) formatOutcome(o *opsv1.ConfigOutcome, dryRun bool) string {
 	}
 	if len(o.Attributes) > 0 {
 		line += " (other " + strings.Join(o.Attributes, ", ") + ")"
+	}
+	if o.FormerSource != "" {
+		line += " (taken over from " + table.Printable(o.FormerSource) + ")"
+	} else if o.Adopted {
+		line += " (adopted)"
 	}
 	if o.DiffOmitted {
 		line += " (the difference is too large to show)"

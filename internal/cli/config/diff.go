@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aymanbagabas/go-udiff"
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -34,7 +33,7 @@ func diffCommand(p *program.Process) *cobra.Command {
   diff [NAME] --from-namespace ID  what copying from that namespace would change
   diff [NAME] --from SERVER        what copying from that Rollcall or Nacos server would change
 
-Except between versions, the exit code is 3 if something differs.`,
+Except between versions, the exit code is 3 if something differs. It is 1 if a file does not parse.`,
 		Example: `  rollcall config diff orders.yaml
   rollcall config diff -n prod ./prod
   rollcall config diff -n prod --from-namespace staging
@@ -48,7 +47,7 @@ Except between versions, the exit code is 3 if something differs.`,
 	flags.StringVar(&other.user, "from-user", "", "The `name` to log in with at that server.")
 	flags.StringVar(&other.passwordFile, "from-password-file", "", "The `file` with that password.")
 	flags.StringVar(&other.tokenFile, "from-token-file", "", "The `file` with a token for that server.")
-	source := addSourceFlag(cmd)
+	folderFlags := addFolderFlags(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("from-namespace", program.Completer(p, remote.CompleteNamespaces)) // fails only for an unknown flag
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		switch {
@@ -57,7 +56,8 @@ Except between versions, the exit code is 3 if something differs.`,
 		case len(args) == 0:
 			return program.Usagef("config diff: name a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
 		case len(args) == 1 && isDir(args[0]):
-			return s.diffFolder(ctx, args[0], *source)
+			folderFlags.prune = true
+			return s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true})
 		case len(args) == 1 && strings.HasPrefix(args[0], "./") && !isFile(args[0]):
 			return fmt.Errorf("there is no folder %s", fileName(args[0]))
 		}
@@ -103,40 +103,14 @@ func (s *session) diffFile(ctx context.Context, key opsv1.ConfigKey, file string
 	if err := d.check(current, true); err != nil {
 		return err
 	}
-	d.DataKey = current.DataKey
-	return s.showDifferences(ctx, []opsv1.ConfigOutcome{compare(current, d)}, nil)
-}
-
-func (s *session) diffFolder(ctx context.Context, dir, source string) error {
-	b, err := s.readFolder(ctx, dir)
-	if err != nil {
-		return err
-	}
-	if source, err = sourceOf(dir, source); err != nil {
-		return err
-	}
-	current, err := s.currentByKey(ctx, true)
-	if err != nil {
-		return err
-	}
-	if err := b.check(current, true); err != nil {
-		return err
-	}
-	var outcomes []opsv1.ConfigOutcome
-	for _, d := range b.drafts {
-		outcomes = append(outcomes, compare(current.of(d.ConfigKey), d))
-	}
-	own, unmanaged := b.missing(current, source)
-	for _, c := range own {
-		outcomes = append(outcomes, compare(c, nil))
-	}
-	s.noteUnmanaged(unmanaged, dir)
-	if err := b.check(current, false); err != nil {
-		for line := range strings.Lines(err.Error()) {
-			s.note("warning: %s", strings.TrimSuffix(strings.TrimSpace(line), "; "+errSyntax.Error()))
+	if current.MD5 == "" {
+		if err := s.checkNamespace(ctx, key.Namespace); err != nil {
+			return err
 		}
+		d.guessType()
 	}
-	return s.showDifferences(ctx, outcomes, b)
+	s.Namespace = key.Namespace
+	return s.review(ctx, new(opsv1.ConfigApply), &batch{drafts: []*draft{d}}, snapshot{key: current})
 }
 
 // open returns a session for the other side.
@@ -225,7 +199,8 @@ func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) er
 	for _, c := range sides[0] {
 		outcomes = append(outcomes, compare(c, nil))
 	}
-	return s.showDifferences(ctx, outcomes, nil)
+	slices.SortFunc(outcomes, func(x, y opsv1.ConfigOutcome) int { return catalog.Key(x.ConfigKey).Compare(catalog.Key(y.ConfigKey)) })
+	return s.finishAll(ctx, &changeFlags{dryRun: true}, outcomes, nil)
 }
 
 // seemsEmpty reports whether the server lists no configuration in the namespace.
@@ -253,59 +228,4 @@ func copyOf(c *opsv1.Config) *draft {
 		ConfigKey: c.ConfigKey, Content: c.Content, DataKey: c.DataKey,
 		Type: &c.Type, App: &c.App, Description: &c.Description, Tags: &c.Tags, Use: &c.Use, Effect: &c.Effect, Schema: &c.Schema,
 	}}
-}
-
-// noFile is the label of a side of a difference that does not exist.
-const noFile = "/dev/null"
-
-// compare returns what d would do to current, which has no MD5 if it does not exist. A nil d
-// deletes.
-func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
-	o := opsv1.ConfigOutcome{ConfigKey: current.ConfigKey, Change: opsv1.ConfigUnchanged, Before: current.Version}
-	label := strings.TrimSuffix(current.String()+" version "+number(current.Version), " version ")
-	switch {
-	case d == nil:
-		o.Change, o.Diff = opsv1.ConfigDeleted, unified(label, noFile, current.Content, "")
-		return o
-	case current.MD5 == "":
-		o.Change, o.Diff = opsv1.ConfigCreated, unified(noFile, d.file, "", d.Content)
-		return o
-	}
-	for _, a := range []struct {
-		name string
-		was  string
-		is   *string
-	}{
-		{"type", current.Type, d.Type},
-		{"app", current.App, d.App},
-		{"description", current.Description, d.Description},
-		{"tags", current.Tags, d.Tags},
-		{"use", current.Use, d.Use},
-		{"effect", current.Effect, d.Effect},
-		{"schema", current.Schema, d.Schema},
-		{"dataKey", current.DataKey, &d.DataKey},
-	} {
-		if a.is != nil && *a.is != a.was {
-			o.Attributes = append(o.Attributes, a.name)
-		}
-	}
-	if current.Content != d.Content || len(o.Attributes) > 0 {
-		o.Change, o.Diff = opsv1.ConfigUpdated, unified(label, d.file, current.Content, d.Content)
-	}
-	return o
-}
-
-// unified returns the difference of two texts by lines.
-func unified(fromLabel, toLabel, from, to string) string {
-	if from == to {
-		return ""
-	}
-	diff, _ := udiff.ToUnified(fromLabel, toLabel, from, udiff.Lines(from, to), udiff.DefaultContextLines) // fails only for edits of another text
-	return diff
-}
-
-// showDifferences prints outcomes as those of a dry run. b is where they come from, or nil.
-func (s *session) showDifferences(ctx context.Context, outcomes []opsv1.ConfigOutcome, b *batch) error {
-	slices.SortFunc(outcomes, func(x, y opsv1.ConfigOutcome) int { return catalog.Key(x.ConfigKey).Compare(catalog.Key(y.ConfigKey)) })
-	return s.finishAll(ctx, &changeFlags{dryRun: true}, outcomes, cmp.Or(b, new(batch)).leftOut)
 }

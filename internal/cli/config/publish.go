@@ -59,7 +59,9 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 		} else if err != nil {
 			return err
 		} else if current.MD5 == "" {
-			s.NoteNamespace(ctx)
+			if err := s.checkNamespace(ctx, key.Namespace); err != nil {
+				return err
+			}
 			d.guessType()
 		}
 		done, err := s.publish(ctx, f, d, current)

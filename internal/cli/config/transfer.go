@@ -27,12 +27,15 @@ func exportCommand(p *program.Process) *cobra.Command {
 		Short: "Write the configurations of a namespace to a folder or a ZIP file",
 		Long: `Write the current configurations of a namespace as files DIR/GROUP/DATAID, or as a ZIP file in the
 format of Nacos. Their attributes go to .metadata.yml. Old versions and gray releases are not written;
-"rollcall backup" saves everything. Contents are written in the clear, including passwords.`,
+"rollcall backup" saves everything. Contents are written in the clear, including passwords.
+
+Data that Dubbo writes at run time is left out, because an import or apply would later set it back.`,
 		Example: `  rollcall config export -n prod ./prod
   rollcall config export -s nacos.internal:8848 -g SHOP shop.zip`,
 		Args: program.Args(1, 1),
 	}
 	overwrite := cmd.Flags().Bool("overwrite", false, "Replace existing files that differ.")
+	frameworkData := cmd.Flags().Bool("framework-data", false, "Also export the data that Dubbo writes at run time.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		path := args[0]
 		if path == "-" {
@@ -43,6 +46,10 @@ format of Nacos. Their attributes go to .metadata.yml. Old versions and gray rel
 			return err
 		}
 		list := current.sorted()
+		if written := selected(list, isFrameworkData); len(written) > 0 && !*frameworkData {
+			s.note("note: left out %s that Dubbo writes at run time: %s. --framework-data exports them too", count(len(written), "configuration"), s.names(written))
+			list = slices.DeleteFunc(list, isFrameworkData)
+		}
 		if len(list) == 0 {
 			s.NoteNamespace(ctx)
 			return s.errEmptyNamespace()
@@ -51,6 +58,7 @@ format of Nacos. Their attributes go to .metadata.yml. Old versions and gray rel
 			s.note("note: the gray releases of %s are not exported", s.names(gray))
 		}
 		if strings.EqualFold(filepath.Ext(path), ".zip") {
+			list = s.withoutDotNames(list)
 			err = s.exportArchive(path, list, *overwrite)
 		} else {
 			err = s.exportFolder(ctx, path, list, *overwrite)
@@ -108,20 +116,29 @@ func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Co
 	return err
 }
 
+// withoutDotNames removes the configurations that no ZIP file can have, and names them.
+func (s *session) withoutDotNames(list []*opsv1.Config) []*opsv1.Config {
+	isUnfit := func(c *opsv1.Config) bool { return !archive.CanHave(c.Group, c.DataID) }
+	if unfit := selected(list, isUnfit); len(unfit) > 0 {
+		s.note("note: left out %s, because . and .. cannot be names in a ZIP file; a folder keeps them", s.names(unfit))
+	}
+	return slices.DeleteFunc(list, isUnfit)
+}
+
 func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite bool) error {
 	if isFile(file) && !overwrite {
 		return fmt.Errorf("%s exists; --overwrite replaces it", fileName(file))
 	}
 	entries := make([]archive.Config, len(list))
 	for i, c := range list {
-		entries[i] = archive.Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.App, Description: c.Description, DataKey: c.DataKey}
+		entries[i] = archive.Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.App, Description: c.Description, Tags: c.Tags, DataKey: c.DataKey}
 	}
 	var b bytes.Buffer
 	if err := archive.Write(&b, archive.Current, entries, time.Now()); err != nil {
-		return fmt.Errorf("%w, or export to a folder", err)
+		return err
 	}
-	if more := selected(list, func(c *opsv1.Config) bool { return c.Tags+c.Use+c.Effect+c.Schema != "" }); len(more) > 0 {
-		s.note("note: a ZIP file has no place for the tags and schemas of %s; a folder keeps them", s.names(more))
+	if more := selected(list, func(c *opsv1.Config) bool { return c.Use+c.Effect+c.Schema != "" }); len(more) > 0 {
+		s.note("note: a ZIP file has no place for the attributes use, effect and schema of %s; a folder keeps them", s.names(more))
 	}
 	return program.ReplaceFile(file, &b)
 }
@@ -132,7 +149,8 @@ func importCommand(p *program.Process) *cobra.Command {
 		Short: "Publish the configurations of a folder or of a ZIP file of Nacos",
 		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If one
 exists with another content, nothing is imported, unless a flag decides. On Rollcall the import is one
-atomic change. Unlike "config apply", it does not make the folder the source of what it creates.`,
+atomic change. Unlike "config apply", it does not make the folder the owner of what it creates.
+With --group, the files may also be directly in DIR, as in a mounted ConfigMap.`,
 		Example: `  rollcall config import -n prod --dry-run nacos_config_export.zip
   rollcall config import -n staging --overwrite ./prod`,
 		Args: program.Args(1, 1),
@@ -156,7 +174,11 @@ atomic change. Unlike "config apply", it does not make the folder the source of 
 		if err != nil {
 			return err
 		}
-		s.noteNewNamespace(ctx, current)
+		if len(current) == 0 {
+			if err := s.checkNamespace(ctx, s.Namespace); err != nil {
+				return err
+			}
+		}
 		var conflicts []*opsv1.Config
 		for _, d := range b.drafts {
 			c := current.of(d.ConfigKey)
@@ -205,7 +227,7 @@ func (s *session) readArchive(ctx context.Context, file string) (*batch, error) 
 	for _, c := range found.Configs {
 		s.add(b, &draft{file: fileName(file) + ":" + c.Group + "/" + c.DataID, ConfigChange: opsv1.ConfigChange{
 			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, DataKey: c.DataKey,
-			Type: given(c.Type), App: given(c.App), Description: given(c.Description),
+			Type: given(c.Type), App: given(c.App), Description: given(c.Description), Tags: given(c.Tags),
 		}})
 	}
 	return b, s.finishReading(b, file)

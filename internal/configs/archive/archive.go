@@ -2,7 +2,7 @@
 //
 // Each configuration is an entry GROUP/DATAID. The current format describes them in the entry
 // .metadata.yml. The old one has .meta.yml, which holds only application names and is optional.
-// Neither carries namespaces, tags, gray versions or history.
+// Neither carries namespaces, gray versions or history.
 //
 // [Read] also accepts archives that people have unpacked and packed again: with an enclosing
 // folder, files of macOS and Windows, backslashes, GBK names, or text saved as UTF-16.
@@ -22,7 +22,7 @@ type Format uint8
 
 // The formats.
 const (
-	// Current has type, application and description. All Nacos versions since 1.4.2 read it.
+	// Current has type, application, description and tags. All Nacos versions since 1.4.2 read it.
 	Current Format = iota
 	// Old has only the application. Nacos 3 does not read it.
 	Old
@@ -42,6 +42,8 @@ type Config struct {
 	// Type comes from the metadata, or else from the ending of DataID. It is empty if neither
 	// tells, so that an import keeps the stored type.
 	Type, App, Description string
+	// Tags are separated by commas. Nacos reads them from version 3 on, and ignores them before.
+	Tags string
 	// DataKey is the encryptedDataKey of the content. The metadata of Nacos has no place for it, so
 	// it is in the comment of the entry, which Nacos ignores.
 	DataKey string
@@ -53,7 +55,7 @@ const dataKeyPrefix = "encryptedDataKey="
 // FromVersion returns what an archive holds of a version.
 func FromVersion(key catalog.Key, v *catalog.Version) Config {
 	a := v.Attributes()
-	return Config{Group: key.Group, DataID: key.DataID, Content: v.Content, Type: a.Type, App: a.App, Description: a.Description, DataKey: v.DataKey}
+	return Config{Group: key.Group, DataID: key.DataID, Content: v.Content, Type: a.Type, App: a.App, Description: a.Description, Tags: a.Tags, DataKey: v.DataKey}
 }
 
 // Change returns the publish of c in a namespace. Attributes that c lacks keep their values.
@@ -68,21 +70,34 @@ func (c Config) Change(namespace string) catalog.Change {
 		Key:     catalog.Key{Namespace: namespace, Group: c.Group, DataID: c.DataID},
 		Content: c.Content,
 		DataKey: c.DataKey,
-		Patch:   catalog.Patch{Type: given(c.Type), App: given(c.App), Description: given(c.Description)},
+		Patch:   catalog.Patch{Type: given(c.Type), App: given(c.App), Description: given(c.Description), Tags: given(c.Tags)},
 	}
 }
 
 func (c Config) entryName() string { return c.Group + "/" + c.DataID }
 
-// Check returns the error that [Write] would return before it writes anything. The names "." and
-// ".." are valid in Nacos, but an entry with them would be unpacked in another folder.
-func Check(list []Config) error {
-	for _, c := range list {
-		if c.Group == "." || c.Group == ".." || c.DataID == "." || c.DataID == ".." {
-			return fmt.Errorf("%q cannot be a path in a ZIP file; rename the configuration or leave it out", c.entryName())
+// CanHave reports whether an archive can have a configuration. The names "." and ".." are valid in
+// Nacos, but an entry with them would be unpacked in another folder.
+func CanHave(group, dataID string) bool {
+	return group != "." && group != ".." && dataID != "." && dataID != ".."
+}
+
+// FromConfigs returns the entries for the normal versions of configurations. If it leaves some out,
+// note says which and why.
+func FromConfigs(found []*catalog.Config) (list []Config, note string) {
+	var leftOut []catalog.Key
+	list = make([]Config, 0, len(found))
+	for _, c := range found {
+		if CanHave(c.Key.Group, c.Key.DataID) {
+			list = append(list, FromVersion(c.Key, c.Current))
+		} else {
+			leftOut = append(leftOut, c.Key)
 		}
 	}
-	return nil
+	if len(leftOut) > 0 {
+		note = fmt.Sprintf("%d configurations, such as %s, were left out, because . and .. cannot be names in a ZIP file", len(leftOut), leftOut[0])
+	}
+	return list, note
 }
 
 // WriteMemory returns the memory that an export of the normal versions of a list needs. Names and
@@ -92,15 +107,18 @@ func WriteMemory(list []*catalog.Config) int64 {
 	size := int64(compressorBytes)
 	for _, c := range list {
 		a := c.Current.Attributes()
-		size += entryBytes + 2*nameCopies*int64(len(c.Key.Group)+len(c.Key.DataID)+len(a.App)+len(a.Description)) + int64(len(c.Current.DataKey))
+		size += entryBytes + 2*nameCopies*int64(len(c.Key.Group)+len(c.Key.DataID)+len(a.App)+len(a.Description)+len(a.Tags)) + int64(len(c.Current.DataKey))
 	}
 	return size
 }
 
-// Write writes an archive. Its entries get the time modified.
+// Write writes an archive. Its entries get the time modified. It writes nothing if [CanHave] is
+// false for one of them.
 func Write(w io.Writer, format Format, list []Config, modified time.Time) error {
-	if err := Check(list); err != nil {
-		return err
+	for _, c := range list {
+		if !CanHave(c.Group, c.DataID) {
+			return fmt.Errorf("%q cannot be a path in a ZIP file", c.entryName())
+		}
 	}
 	z := zip.NewWriter(w)
 	add := func(name, content, dataKey string) error {

@@ -70,7 +70,7 @@ func TestExportsOfNacos(t *testing.T) {
 			case strings.HasSuffix(name, "-meta.zip"):
 				c.Type, c.Desc = strings.TrimPrefix(configs.TypeByEnding(c.DataID), "text"), ""
 			}
-			want = append(want, Config{c.Group, c.DataID, c.Content, c.Type, c.AppName, c.Desc, ""})
+			want = append(want, Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.AppName, Description: c.Desc})
 		}
 		if !slices.Equal(got.Configs, want) {
 			t.Errorf("%s:\n got %q\nwant %q", name, got.Configs, want)
@@ -87,7 +87,7 @@ func TestArchiveMadeByHand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Config{{"G", "x.yml", "x: 1", "yaml", "", "", ""}, {"G", "wide", "a", "", "", "", ""}}; !slices.Equal(got.Configs, want) {
+	if want := []Config{{Group: "G", DataID: "x.yml", Content: "x: 1", Type: "yaml"}, {Group: "G", DataID: "wide", Content: "a"}}; !slices.Equal(got.Configs, want) {
 		t.Errorf("got %q, want %q", got.Configs, want)
 	}
 	if len(got.Skipped) != 7 {
@@ -137,7 +137,7 @@ func TestRefusals(t *testing.T) {
 // roundTrip checks that what was read is written and read again without a change.
 func roundTrip(t *testing.T, data []byte) {
 	first, err := Read(data, Limits{Total: 1 << 20})
-	if err != nil || Check(first.Configs) != nil {
+	if err != nil || slices.ContainsFunc(first.Configs, func(c Config) bool { return !CanHave(c.Group, c.DataID) }) {
 		return
 	}
 	var b bytes.Buffer
@@ -178,7 +178,7 @@ func TestAliasesInMetadata(t *testing.T) {
 // An encrypted content is useless without its key.
 func TestDataKeySurvives(t *testing.T) {
 	var b bytes.Buffer
-	want := Config{Group: "G", DataID: "cipher-aes-db", Content: "c2VjcmV0", Type: "text", DataKey: "a2V5"}
+	want := Config{Group: "G", DataID: "cipher-aes-db", Content: "c2VjcmV0", Type: "text", Tags: "pci,eu", DataKey: "a2V5"}
 	if err := Write(&b, Current, []Config{want}, time.Now()); err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,11 @@ func encodeMetadata(format Format, list []Config) string {
 	}
 	b.WriteString("metadata:\n")
 	for _, c := range list {
-		fmt.Fprintf(&b, "- appName: %s\n  dataId: %s\n", scalar(c.App), scalar(c.DataID))
+		fmt.Fprintf(&b, "- appName: %s\n", scalar(c.App))
+		if c.Tags != "" {
+			fmt.Fprintf(&b, "  configTags: %s\n", scalar(c.Tags))
+		}
+		fmt.Fprintf(&b, "  dataId: %s\n", scalar(c.DataID))
 		if c.Description != "" {
 			fmt.Fprintf(&b, "  desc: %s\n", scalar(c.Description))
 		}
@@ -110,7 +114,7 @@ func decodeCurrent(text string) ([]Config, error) {
 			}
 			return ""
 		}
-		c := Config{Group: text("group"), DataID: text("dataId"), Type: text("type"), App: text("appName"), Description: text("desc")}
+		c := Config{Group: text("group"), DataID: text("dataId"), Type: text("type"), App: text("appName"), Description: text("desc"), Tags: text("configTags")}
 		if c.Group == "" || c.DataID == "" || c.Type == "" {
 			return fail("the item in line %d needs dataId, group and type", item.Line)
 		}

@@ -90,7 +90,7 @@ func TestNamesSurviveAFolder(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got, err := Read(t.Context(), filepath.Join(dir, "in"), quiet)
+		got, err := Read(t.Context(), filepath.Join(dir, "in"), "", quiet)
 		if beside, _ := os.ReadDir(dir); err != nil || len(got.Files) != len(names) || len(got.LeftOut) > 0 || len(beside) != 1 {
 			t.Fatalf("read %+v, %v; beside the folder: %v", got, err, beside)
 		}
@@ -139,7 +139,7 @@ func TestReadLeavesOut(t *testing.T) {
 		"g/a.yaml.orig": "", ".git/HEAD": "", "g/.DS_Store": "", "README.md": "", "stray.yaml": "",
 		MetadataFile: "\ufeffmetadata:\r\n- {group: g, dataId: a.yaml, appName: 7}\r\n- {group: g, dataId: gone}\r\n",
 	})
-	got, err := Read(t.Context(), dir, quiet)
+	got, err := Read(t.Context(), dir, "", quiet)
 	if err != nil || len(got.Files) != 2 || got.Files[1].Content != "\ufeffa: 1\r\n" || *got.Files[0].App != "7" {
 		t.Fatalf("got %+v, %v", got, err)
 	}
@@ -171,7 +171,7 @@ func TestReadRefuses(t *testing.T) {
 		if entries, _ := os.ReadDir(filepath.Join(dir, "g")); files["in/g/A"] != "" && len(entries) == 1 {
 			continue // the file system ignores case
 		}
-		if _, err := Read(t.Context(), dir, quiet); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\x1b") {
+		if _, err := Read(t.Context(), dir, "", quiet); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\x1b") {
 			t.Errorf("%q: got %v, want %q", files, err, want)
 		}
 	}
@@ -208,5 +208,22 @@ func TestSource(t *testing.T) {
 	b, _ := Source(filepath.Join(dir, long, "b"))
 	if a == b || len(a) > maxSource {
 		t.Errorf("two folders have the sources %q and %q", a, b)
+	}
+}
+
+// Kubernetes mounts a ConfigMap as links into a hidden folder.
+func TestReadFilesOfOneGroup(t *testing.T) {
+	dir := build(t, map[string]string{
+		"..2026_01_02/shop.yaml": "a: 1", "..data": "->..2026_01_02", "shop.yaml": "->..data/shop.yaml", "README.md": "", "other/b": "2",
+		MetadataFile: "metadata:\n- {group: G, dataId: shop.yaml, appName: shop}\n",
+	})
+	got, err := Read(t.Context(), dir, "G", quiet)
+	if err != nil || len(got.Files) != 1 || got.Files[0].Name != (Name{"G", "shop.yaml"}) || *got.Files[0].App != "shop" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	// Beside the folder of the group, files such as scripts are no configurations.
+	got, err = Read(t.Context(), dir, "other", quiet)
+	if err != nil || len(got.Files) != 1 || got.Files[0].Name != (Name{"other", "b"}) {
+		t.Errorf("with a folder for the group: %+v, %v", got, err)
 	}
 }

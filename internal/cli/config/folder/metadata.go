@@ -3,12 +3,14 @@ package folder
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
@@ -75,8 +77,10 @@ func (r *reader) addMetadata() {
 		if _, twice := byName[name]; twice {
 			r.refuse(MetadataFile, "it has two entries for %q", name)
 		}
-		if byName[name] = e.Attributes; r.paths[name] == "" {
-			r.leaveOut(MetadataFile, "its entry for "+name.String()+" has no file", false)
+		byName[name] = e.Attributes
+		if r.paths[name] == "" {
+			entry := fmt.Sprintf("the entry for %q in %s", name, r.shown(MetadataFile))
+			r.LeftOut = append(r.LeftOut, opsv1.LeftOut{Name: entry, Reason: "it has no file, so you can remove it"})
 		}
 	}
 	for i := range r.Files {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -52,26 +53,46 @@ type reader struct {
 	entries  int
 	room     int64 // bytes that may still be read
 	paths    map[Name]string
+	// flatGroup is the group of the files directly in the folder. It is empty if the folder has a
+	// folder for each group.
+	flatGroup string
 }
 
 // Read reads all configurations in dir, and calls progress after each. If files cannot be stored
 // as they are, the error lists them.
-func Read(ctx context.Context, dir string, progress func(files int)) (*Folder, error) {
+//
+// If group is not empty and dir has no folder for it, the files directly in dir belong to that
+// group. Many repositories and every mounted ConfigMap look like this.
+func Read(ctx context.Context, dir, group string, progress func(files int)) (*Folder, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer root.Close()
-	r, err := scan(ctx, root, progress)
+	if group != "" && hasFolderFor(root, group) {
+		group = ""
+	}
+	r, err := scan(ctx, root, group, progress)
 	if err != nil {
 		return nil, err
 	}
 	return &r.Folder, nil
 }
 
-func scan(ctx context.Context, root *os.Root, progress func(files int)) (*reader, error) {
-	r := &reader{root: root, progress: progress, room: configs.MaxWriteSize, paths: map[Name]string{}}
-	if err := r.walk(ctx, ".", false); err != nil {
+// hasFolderFor reports whether root has the folder of a group, in either spelling of [Paths].
+func hasFolderFor(root *os.Root, group string) bool {
+	first := split(group)[0]
+	for _, caseless := range []bool{false, true} {
+		if info, err := root.Stat(escape(first, caseless)); err == nil && info.IsDir() {
+			return true
+		}
+	}
+	return false
+}
+
+func scan(ctx context.Context, root *os.Root, flatGroup string, progress func(files int)) (*reader, error) {
+	r := &reader{root: root, progress: progress, room: configs.MaxWriteSize, paths: map[Name]string{}, flatGroup: flatGroup}
+	if err := r.walk(ctx, ".", flatGroup != ""); err != nil {
 		return nil, err
 	}
 	r.addMetadata()
@@ -122,8 +143,16 @@ func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
 			continue
 		}
 		info, err := r.root.Stat(entry)
-		if !inGroup && (err == nil && !info.IsDir() || err != nil && isProse(name)) {
-			r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP", isProse(name))
+		isDir := err == nil && info.IsDir()
+		switch atTop := !inGroup || dir == "."; {
+		case atTop && !isDir && isProse(name):
+			r.leaveOut(entry, "it is documentation", true)
+			continue
+		case !inGroup && !isDir && err == nil:
+			r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP; -g GROUP takes the files of a folder that has none for GROUP", false)
+			continue
+		case inGroup && atTop && isDir:
+			r.leaveOut(entry, "it is the folder of another group", false)
 			continue
 		}
 		if other := spellings[fold(name)]; other != "" {
@@ -179,8 +208,16 @@ func isProse(name string) bool {
 	return path.Ext(name) == ".md" || strings.HasPrefix(name, "readme") || strings.HasPrefix(name, "license") || name == "codeowners"
 }
 
+// nameOf returns the name of the configuration in a file.
+func (r *reader) nameOf(entry string) (Name, error) {
+	if r.flatGroup == "" {
+		return NameOf(entry)
+	}
+	return NameOf(path.Join(url.PathEscape(r.flatGroup), entry))
+}
+
 func (r *reader) readFile(entry string) {
-	name, err := NameOf(entry)
+	name, err := r.nameOf(entry)
 	if err == nil {
 		err = configs.CheckKey(catalog.Key{Group: name.Group, DataID: name.DataID})
 	}

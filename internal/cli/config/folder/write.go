@@ -32,7 +32,7 @@ func Write(ctx context.Context, dir string, files []File, overwrite bool, progre
 		return nil, err
 	}
 	defer root.Close()
-	before, err := scan(ctx, root, func(int) {})
+	before, err := scan(ctx, root, "", func(int) {})
 	if err != nil {
 		return nil, err
 	}

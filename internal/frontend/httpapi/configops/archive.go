@@ -67,12 +67,9 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	if err := budget.Reserve(x.Context(), archive.WriteMemory(found.Configs)); err != nil {
 		return nil, err
 	}
-	list := make([]archive.Config, len(found.Configs))
-	for i, c := range found.Configs {
-		list[i] = archive.FromVersion(c.Key, c.Current)
-	}
-	if err := archive.Check(list); err != nil {
-		return nil, refuse(400, "%v", err)
+	list, note := archive.FromConfigs(found.Configs)
+	if note != "" {
+		x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}
 	now := x.Received()
 	x.SetHeader("Content-Disposition", "attachment; filename=configs-"+now.UTC().Format("20060102-150405")+".zip")

@@ -29,16 +29,17 @@ func (c call) export() error {
 	if err := budget.Reserve(c.x.Context(), archive.WriteMemory(found)); err != nil {
 		return err
 	}
-	list, names := make([]archive.Config, len(found)), map[[2]string]bool{}
-	for i, config := range found {
+	names := map[[2]string]bool{}
+	for _, config := range found {
 		name := [2]string{config.Key.Group, config.Key.DataID}
 		if names[name] {
 			return result.Invalid(fmt.Sprintf("the ids select %s/%s in several namespaces; export each namespace separately", name[0], name[1]))
 		}
-		list[i], names[name] = archive.FromVersion(config.Key, config.Current), true
+		names[name] = true
 	}
-	if err := archive.Check(list); err != nil {
-		return result.Invalid(err.Error())
+	list, note := archive.FromConfigs(found)
+	if note != "" {
+		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}
 	format, now := archive.Current, time.Now()
 	if c.version == 1 && c.param("exportV2") != "true" {
@@ -205,6 +206,7 @@ func (c call) importArchive() error {
 	}
 	data, sent := c.x.Params().File("file")
 	if !sent {
+		c.x.SetHeader("X-Rollcall-Reason", "send the archive as the part named file of a multipart form, as with curl -F file=@configs.zip")
 		return c.refuseWith(noData, struct{}{})
 	}
 	namespace, err := c.target(param)
@@ -315,6 +317,10 @@ func (c call) clone() error {
 	if c.console {
 		param = "targetNamespaceId"
 	}
+	// The three routes have three names for the target. A wrong one must not stand for public.
+	if _, sent := c.x.Params().Raw(param); !sent {
+		return &result.Fault{Status: 400, Code: result.ParameterMissing, Data: "Required parameter '" + param + "' type String is not present; it names the namespace to copy to"}
+	}
 	namespace, err := c.target(param)
 	if err != nil {
 		return err
@@ -334,9 +340,8 @@ func (c call) clone() error {
 	for i, item := range items {
 		if source := sources[ids[i]]; source != nil {
 			key := catalog.Key{Group: cmp.Or(item.TargetGroup, item.Group, source.Key.Group), DataID: cmp.Or(item.TargetDataID, item.DataID, source.Key.DataID)}
-			change := archive.FromVersion(key, source.Current).Change(namespace)
-			change.DataKey = source.Current.DataKey
-			changes = append(changes, change)
+			key.Namespace = namespace
+			changes = append(changes, source.Current.CopyTo(key))
 		}
 	}
 	if len(changes) == 0 {

@@ -1,0 +1,146 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+)
+
+// review prints what the request r would do with the drafts of b, and changes nothing. It needs only
+// the permission to read. If files do not parse, it prints the differences too, and then fails.
+func (s *session) review(ctx context.Context, r *opsv1.ConfigApply, b *batch, current snapshot) error {
+	r.DryRun = true
+	r.Diff = true
+	outcomes, err := s.preview(ctx, r, b, current)
+	var broken error
+	if errors.Is(err, errSyntax) {
+		broken = cmp.Or(b.check(current, false), err) // the server names only the first file
+		r.Force = true
+		outcomes, err = s.preview(ctx, r, b, current)
+	}
+	if err != nil {
+		return err
+	}
+	err = s.finishAll(ctx, &changeFlags{dryRun: true}, b.withoutProtected(outcomes), b.leftOut)
+	if broken != nil && (err == nil || errors.Is(err, program.ErrDiffers)) {
+		return broken
+	}
+	return err
+}
+
+// preview returns the outcomes of a dry run. The server computes them, unless it cannot: Nacos has
+// no dry runs, and older versions of Rollcall require the permission to write.
+func (s *session) preview(ctx context.Context, r *opsv1.ConfigApply, b *batch, current snapshot) ([]opsv1.ConfigOutcome, error) {
+	if !s.nacos {
+		done, err := s.write(ctx, r, b.drafts...)
+		tooOld := errors.Is(err, errTooOld) && !r.Adopt
+		if !tooOld && !(isForbidden(err) && s.refusesEveryDryRun(ctx, b.drafts[0].ConfigKey)) {
+			return done.Outcomes, err
+		}
+	}
+	if err := b.check(current, r.Force); err != nil {
+		return nil, err
+	}
+	return s.previewLocally(ctx, r, b)
+}
+
+func isForbidden(err error) bool {
+	status, _ := remote.ConfigProblem(err)
+	return status == http.StatusForbidden
+}
+
+// refusesEveryDryRun reports whether the server refuses an empty dry run to a user who may read key.
+func (s *session) refusesEveryDryRun(ctx context.Context, key opsv1.ConfigKey) bool {
+	if _, err := s.lookUp(ctx, key); err != nil {
+		return false
+	}
+	_, err := s.write(ctx, &opsv1.ConfigApply{DryRun: true})
+	return isForbidden(err)
+}
+
+// previewLocally reads the contents from the server and compares them with the drafts.
+func (s *session) previewLocally(ctx context.Context, r *opsv1.ConfigApply, b *batch) (outcomes []opsv1.ConfigOutcome, err error) {
+	var only opsv1.ConfigKey
+	if len(b.drafts) == 1 && !r.Prune {
+		only = b.drafts[0].ConfigKey
+	}
+	current, err := s.snapshotOf(ctx, only)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range b.drafts {
+		c := current.of(d.ConfigKey)
+		published := *d
+		if d.DataKey == "" && d.Content == c.Content {
+			published.DataKey = c.DataKey
+		}
+		if d.Type != nil && *d.Type == "yml" {
+			published.Type = new("yaml")
+		}
+		outcomes = append(outcomes, compare(c, &published))
+	}
+	if r.Prune {
+		own, _ := b.missing(current, r.Source)
+		for _, c := range own {
+			outcomes = append(outcomes, compare(c, nil))
+		}
+	}
+	return outcomes, nil
+}
+
+// noFile is the label of a side of a difference that does not exist.
+const noFile = "/dev/null"
+
+// compare returns what d would do to current, which has no MD5 if it does not exist. A nil d
+// deletes.
+func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
+	o := opsv1.ConfigOutcome{ConfigKey: current.ConfigKey, Change: opsv1.ConfigUnchanged, Before: current.Version}
+	label := strings.TrimSuffix(current.String()+" version "+number(current.Version), " version ")
+	switch {
+	case d == nil:
+		o.Change, o.Diff = opsv1.ConfigDeleted, unified(label, noFile, current.Content, "")
+		return o
+	case current.MD5 == "":
+		o.Change, o.Diff = opsv1.ConfigCreated, unified(noFile, d.file, "", d.Content)
+		return o
+	}
+	for _, a := range []struct {
+		name string
+		was  string
+		is   *string
+	}{
+		{"type", current.Type, d.Type},
+		{"app", current.App, d.App},
+		{"description", current.Description, d.Description},
+		{"tags", current.Tags, d.Tags},
+		{"use", current.Use, d.Use},
+		{"effect", current.Effect, d.Effect},
+		{"schema", current.Schema, d.Schema},
+		{"dataKey", current.DataKey, &d.DataKey},
+	} {
+		if a.is != nil && *a.is != a.was {
+			o.Attributes = append(o.Attributes, a.name)
+		}
+	}
+	if current.Content != d.Content || len(o.Attributes) > 0 {
+		o.Change, o.Diff = opsv1.ConfigUpdated, unified(label, d.file, current.Content, d.Content)
+	}
+	return o
+}
+
+// unified returns the difference of two texts by lines.
+func unified(fromLabel, toLabel, from, to string) string {
+	if from == to {
+		return ""
+	}
+	diff, _ := udiff.ToUnified(fromLabel, toLabel, from, udiff.Lines(from, to), udiff.DefaultContextLines) // fails only for edits of another text
+	return diff
+}
