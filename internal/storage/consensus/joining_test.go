@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -356,4 +357,26 @@ func TestUsedCommandsOfSnapshotsWithoutList(t *testing.T) {
 			t.Errorf("%s: got %v, want admitted = %v", tt.name, err, tt.admitted)
 		}
 	}
+}
+
+// TestAbandonedChangeIsNotRepeatedAfterPartition cuts off a leader that has not noticed it yet. What it
+// proposes then must not overwrite later changes when it returns.
+func TestAbandonedChangeIsNotRepeatedAfterPartition(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.form()
+		leader := c.leader()
+		own := at(leader.cfg.ID)
+		heal := c.net.Drop(func(from, to string) bool { return from == own || to == own })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := leader.Propose(ctx, []byte("abandoned")); !errors.Is(err, ErrUncertain) {
+			t.Fatalf("got %v, want an uncertain result", err)
+		}
+		time.Sleep(10 * time.Second)
+		heal()
+		until(t, "the member follows the new leader", func() bool { return leader.Leader() != "" })
+		leader.propose(t, "later")
+		c.agree("later", 1)
+		c.agree("abandoned", 0)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,6 +28,9 @@ const (
 	// takes less than 2 s; if there is no leader for longer, a majority of the members
 	// is missing.
 	electionTime = 3 * time.Second
+	// obsoleteAfter is the age from which a batch is sent without its commands if no caller waits for
+	// them any more. After a partition they could undo what clients have done at other members.
+	obsoleteAfter = 3 * time.Second
 )
 
 // leadership is the ID and the term of a leader. The zero value means that there is
@@ -76,6 +80,8 @@ type sending struct {
 type proposal struct {
 	command []byte
 	done    chan proposed // capacity 1
+	// abandoned is set when the caller has given up with an uncertain result.
+	abandoned atomic.Bool
 }
 
 // proposed is the outcome of a proposal.
@@ -198,6 +204,7 @@ func (p *proposer) wait(ctx context.Context, w *proposal) (any, error) {
 		case <-ctx.Done():
 			switch {
 			case !p.withdraw(w):
+				w.abandoned.Store(true)
 				return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
 			case p.leader().id == "":
 				return nil, ErrNoLeader
@@ -338,8 +345,19 @@ func (p *proposer) next(to leadership) *openBatch {
 	if i == 0 {
 		p.since = time.Now()
 	}
+	p.dropObsolete(p.open[i])
 	p.open[i].sent = to
 	return p.open[i]
+}
+
+// dropObsolete removes the commands from an old batch for which no caller waits. The batch keeps its
+// number, so either an earlier copy of it is applied or the empty one. The caller holds mu.
+func (p *proposer) dropObsolete(b *openBatch) {
+	awaited := slices.ContainsFunc(b.proposals, func(w *proposal) bool { return !w.abandoned.Load() })
+	if !awaited && time.Since(b.made) >= obsoleteAfter {
+		b.proposals = nil
+		b.data = appendBatch(nil, batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, nil)
+	}
 }
 
 // fill moves waiting commands into a new batch. The caller holds mu.
