@@ -117,6 +117,7 @@ func scenarios() []scenario {
 		{name: "config-forbidden", run: configForbidden, needs: func(d *driver) bool { return hasConfigCommands(d) && d.logsIn }, without: "has no login, or " + noConfigCommands},
 		{name: "config-burst", run: configBurst, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-idle", run: configIdle, needs: hasConfigCommands, without: noConfigCommands},
+		{name: "config-cut-off", run: configCutOff, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-members", run: configMembers, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-fuzzy", run: configFuzzy, needs: func(d *driver) bool { return strings.HasPrefix(d.name, "java-3") }, without: "has no fuzzy watch"},
 	}

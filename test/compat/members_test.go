@@ -43,7 +43,14 @@ func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs st
 		cluster = append(cluster, serveWith(t, s))
 		list = append(list, s.addr)
 	}
-	// A new member serves clients before it votes. Until then, the cluster cannot lose a member.
+	awaitVoters(t, cluster)
+	return cluster, strings.Join(list[:n], ",")
+}
+
+// awaitVoters waits until all members vote. A new member serves clients before it votes, and until
+// then the cluster cannot lose a member.
+func awaitVoters(t *testing.T, cluster []*server) {
+	t.Helper()
 	for _, s := range cluster {
 		eventually(t, pollWait, "three voters at "+s.addr, func() bool {
 			var all opsv1.Members
@@ -52,7 +59,6 @@ func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs st
 			return len(voters) == len(cluster)
 		})
 	}
-	return cluster, strings.Join(list[:n], ",")
 }
 
 // members kills and restarts the three members of a cluster one after another. The other members
