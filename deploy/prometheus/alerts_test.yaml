@@ -61,6 +61,20 @@ tests:
           - {labels: '{alertname="RollcallMemberRefused"}', value: 1}
           - {labels: '{alertname="RollcallClockDiffers"}', value: 1}
 
+  - name: one member is behind with a leader, and another without
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_config_behind{job="rollcall", instance="a:8848"}', values: '1x5'}
+      - {series: 'rollcall_cluster_leader_known{job="rollcall", instance="a:8848"}', values: '1x5'}
+      - {series: 'rollcall_config_behind{job="rollcall", instance="b:8848"}', values: '1x5'}
+      - {series: 'rollcall_cluster_leader_known{job="rollcall", instance="b:8848"}', values: '0x5'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname=~"RollcallMember.*"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="RollcallMemberBehind", instance="a:8848"}', value: 1}
+          - {labels: '{alertname="RollcallMemberCutOff", instance="b:8848"}', value: 1}
+
   - name: two members report the problems of a third
     interval: 1m
     input_series:

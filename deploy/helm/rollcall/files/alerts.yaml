@@ -138,6 +138,14 @@ groups:
           summary: '{{ $labels.instance }} has no contact with a leader'
           description: 'The member refuses changes of persistent data, and its lists lack the changes of other members.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallmembercutoff
+      - alert: RollcallMemberBehind
+        expr: 'rollcall_config_behind == 1 unless rollcall_cluster_leader_known == 0'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot confirm that its configurations are current'
+          description: 'The member has a leader, but gets changes late. It sends the clients of configurations to other members.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallmemberbehind
       - alert: RollcallMemberBroken
         expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"auth|digest|other-cluster|replaced|log|apply|disk|join"}) == 1'
         for: 1m
@@ -147,7 +155,7 @@ groups:
           description: 'The member endangers data or serves outdated data. `rollcall members` has the cause and the remedy.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallmemberbroken
       - alert: RollcallMemberDegraded
-        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"down|link|unreachable|distant|lag"}) == 1'
+        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"down|link|unreachable|distant|lag|copying|damage|settings"}) == 1'
         for: 5m
         labels: {severity: warning}
         annotations:
