@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -93,6 +94,7 @@ type workers struct {
 	checker     *health.Checker
 	expirer     *health.Expirer
 	snapshotter *recovery.Snapshotter
+	problems    *detect.Monitor
 	backups     *backups.Scheduler
 }
 
@@ -163,6 +165,8 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 		return nil, err
 	}
 
+	c.problems = s.newProblemMonitor(c)
+
 	// The other front-ends. HTTP and the metrics come last, because they show all the rest.
 	if cfg.DNS.Enabled() {
 		c.dns = dnsapi.New(cfg.DNS, dnsRegistry{c.core}, s.log)
@@ -177,6 +181,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	}
 	c.http.UseBudget(c.budget)
 	c.metricSources().Register(c.observer.Metrics)
+	monitoring.RegisterProblems(c.observer.Metrics, c.problems)
 	capacity := monitoring.Capacity{Budget: c.budget, Log: c.log}
 	capacity.Register(c.observer.Metrics)
 	c.reportProblems(capacity.Problems)
@@ -186,7 +191,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 // openEvents connects the domains to the receivers of their events. Until then events are dropped,
 // because a starting server replays old changes.
 func (c *components) openEvents(more ...registry.Sink) {
-	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed}
+	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems}
 	if c.dns != nil {
 		sinks = append(sinks, c.dns)
 	}

@@ -21,10 +21,8 @@ import (
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
-	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -110,6 +108,8 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		return ok
 	}
 	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.log})
+	configOps := configops.New(c.configs, s.log)
+	configOps.Verdicts = c.problems.Verdicts
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
 	loginRoutes, authorize := logins.Routes(), account.Authorize(c.users.authorizer)
 	if !s.cfg.Auth.Enabled {
@@ -119,7 +119,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
 		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
-		nacosConfigs.Routes(), configops.New(c.configs, s.log).Routes(), pages.Routes(), loginRoutes)
+		nacosConfigs.Routes(), configOps.Routes(), pages.Routes(), loginRoutes)
 	if err != nil {
 		return nil, err
 	}
@@ -149,11 +149,9 @@ func newInspector(c *components) *inspect.Inspector {
 		}
 		return c.grpc.Waiting(sub)
 	}
-	warner := monitoring.Warner{Dir: c.dir, Log: c.log, Configs: c.configs, Node: c.node, Certs: c.certs, Authorizer: c.users.required}
-	warner.Sources = func() []problem.Source { return c.problemSources }
 	cfg := inspect.Config{
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
-		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, Warnings: warner.Warnings,
+		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, Warnings: c.warner().Warnings, Problems: c.problems.List,
 		Members: func() int { return len(c.members.Members()) },
 		Self:    func() inspect.PeerName { return inspect.PeerName{ID: c.dir.ID(), Server: c.members.Self().Address()} },
 	}

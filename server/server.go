@@ -273,6 +273,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	add(always, "push", func(ctx context.Context) error {
 		return c.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: c.grpc}, push.Route{Protocol: registry.ProtocolUDP, Sender: c.udp})
 	})
+	add(always, "problems", c.problems.Run)
 	// Requests stop before everything that they use.
 	tasks = append(tasks, clients...)
 	add(clustered, "cluster", c.node.Run)

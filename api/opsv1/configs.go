@@ -321,6 +321,9 @@ type ConfigStatus struct {
 	// stands for unnamed applications, and for the normal version.
 	Apps     map[string]ConfigCount `json:"apps,omitempty"`
 	Releases map[string]ConfigCount `json:"releases,omitempty"`
+	// Verdicts says what became of the clients that recently changed to a current version, the newest
+	// version first. It is missing in a list of listeners of several keys.
+	Verdicts []VersionVerdict `json:"verdicts,omitempty"`
 	// Unanswered lists the members whose listeners are missing. A change has reached everybody if
 	// this is empty and Current equals Total.
 	Unanswered []Unanswered `json:"unanswered,omitempty"`

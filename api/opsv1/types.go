@@ -58,6 +58,8 @@ type ServiceSummary struct {
 	// Problems are the instances that get no traffic: unhealthy, disabled or drained.
 	Problems int   `json:"problems"`
 	Changed  int64 `json:"changed"` // when the service last changed
+	// OpenProblem is the kind of the service's most severe open [Problem], or empty.
+	OpenProblem string `json:"openProblem,omitempty"`
 }
 
 // Services is the answer of GET /rollcall/v1/services.
@@ -173,6 +175,8 @@ type Instances struct {
 	// Summary counts all instances of the service, not only the requested ones.
 	Summary  ServiceSummary `json:"summary"`
 	Clusters []string       `json:"clusters"` // that the service has
+	// Problem is the most severe open problem of the service.
+	Problem *Problem `json:"problem,omitempty"`
 	// Unanswered members may have received later heartbeats than those in this answer.
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
 }
@@ -229,6 +233,8 @@ type Explanation struct {
 	// Subscribers are the subscribers of the service, and those that have unsubscribed since
 	// Change was pushed to them.
 	Subscribers []Subscriber `json:"subscribers"`
+	// Problem is the most severe open problem of the service.
+	Problem *Problem `json:"problem,omitempty"`
 	// Summary answers the question in a few sentences.
 	Summary    string       `json:"summary"`
 	Unanswered []Unanswered `json:"unanswered,omitempty"`

@@ -116,7 +116,7 @@ func (l *Listener) register(keys []Held) (differs bool, err error) {
 			}
 			e = t.add(l, k.Key)
 		}
-		e.hold(k.MD5, now)
+		t.setContent(e, k.MD5, now)
 		if s.wanted(e) == e.held {
 			e.settle()
 			t.setReports(e, 0)
@@ -236,7 +236,7 @@ func (l *Listener) Fetched(key catalog.Key, v *catalog.Version) {
 	e := l.entries[t.topic(key)]
 	wake := false
 	if e != nil {
-		e.hold(v.Sum(), s.opts.Now())
+		t.setContent(e, v.Sum(), s.opts.Now())
 		if s.wanted(e) == e.held {
 			e.settle()
 		} else if e.tries == 0 {

@@ -27,10 +27,21 @@ func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog
 	if s.opts.Fetched == nil {
 		return
 	}
-	h := maphash.String(s.seed, client.Address) ^ maphash.Comparable(s.seed, v.ID)
-	if seen, mark := &s.fetches[h%uint64(len(s.fetches))], uint32(h>>32); seen.Load() != mark && seen.Swap(mark) != mark {
+	if seen, mark := s.fetchSlot(client.Address, v.ID); seen.Load() != mark && seen.Swap(mark) != mark {
 		s.opts.Fetched(Fetch{Key: c.Key, Number: v.Number, Gray: v.GrayName(), Address: strings.Clone(client.Address), App: strings.Clone(client.App)})
 	}
+}
+
+// fetchSlot returns the place of a pair in the filter, and the value that it has there.
+func (s *Store) fetchSlot(address string, version int64) (slot *atomic.Uint32, mark uint32) {
+	h := maphash.String(s.seed, address) ^ maphash.Comparable(s.seed, version)
+	return &s.fetches[h%uint64(len(s.fetches))], uint32(h >> 32)
+}
+
+// hasFetched reports whether an address has recently read the version with an ID.
+func (s *Store) hasFetched(address string, version int64) bool {
+	slot, mark := s.fetchSlot(address, version)
+	return slot.Load() == mark
 }
 
 // Refusal is a read or listen that a user had no permission for. Most SDKs do not report it, and

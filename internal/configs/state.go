@@ -30,7 +30,7 @@ func NewState(cfg Config) *State {
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	applied := s.catalog.Apply(data)
 	if len(applied.Events) > 0 {
-		s.table.markChanged(applied.Events)
+		s.table.markChanged(applied.Events, s.catalog)
 		s.eachSubscriber(func(sub *Subscriber) {
 			if sub.Changed != nil {
 				sub.Changed(applied.Events)

@@ -25,6 +25,9 @@ type table struct {
 	// busy has the topics that were compared just now, and when they may be again.
 	busy map[*topic]time.Time
 
+	// trials follows the listeners of recently published contents, by canonical key.
+	trials map[catalog.Key][]*trial
+
 	listens, looping int
 	longNames        int // what the names of the topics count; see nameUnit
 	notices          int64
@@ -36,6 +39,7 @@ func newTable() table {
 	return table{
 		topics: map[string]*topic{}, listeners: map[*Listener]struct{}{}, timed: map[*Listener]struct{}{}, idle: map[pollID][]*Listener{},
 		changed: map[*topic]struct{}{}, busy: map[*topic]time.Time{}, work: make(chan struct{}, 1), compareAll: make(chan struct{}, 1),
+		trials: map[catalog.Key][]*trial{},
 	}
 }
 
@@ -92,6 +96,10 @@ const (
 	// queued and watched: the entry is in Listener.queue and Listener.watched.
 	queued
 	watched
+	// onTrial: the client has changed to the content of a [trial]. failedTrial: its instances have
+	// failed since.
+	onTrial
+	failedTrial
 )
 
 // loopReports is the number of reports of one difference from which a client counts as looping.
@@ -131,6 +139,7 @@ func (t *table) add(l *Listener, key catalog.Key) *entry {
 }
 
 func (t *table) remove(e *entry) {
+	t.noteDeparture(e)
 	t.setReports(e, 0)
 	if e.next != nil {
 		e.next.prev = e.prev
@@ -156,11 +165,12 @@ func (t *table) setReports(e *entry, n uint8) {
 	}
 }
 
-// markChanged queues the topics of new versions for [Store.deliver].
-func (t *table) markChanged(events []catalog.Event) {
+// markChanged queues the topics of new versions for [Store.deliver], and begins their trials.
+func (t *table) markChanged(events []catalog.Event, all *catalog.Catalog) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range events {
+		t.updateTrials(all, &events[i])
 		if !events[i].Delivered {
 			continue
 		}
@@ -170,13 +180,6 @@ func (t *table) markChanged(events []catalog.Event) {
 				signal(t.work)
 			}
 		}
-	}
-}
-
-// hold records the content that the client has.
-func (e *entry) hold(sum catalog.MD5, now time.Time) {
-	if e.held != sum || e.since == 0 {
-		e.held, e.since = sum, now.UnixMilli()
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
@@ -27,25 +26,11 @@ type Warner struct {
 	Node       *cluster.Node    // nil on a standalone server
 	Certs      *certs.Files     // nil without TLS
 	Authorizer *auth.Authorizer // nil if clients need not log in
-	// Sources returns the other components that report problems; may be nil.
-	Sources func() []problem.Source
 }
 
-// Warnings returns the current problems.
+// Warnings returns the current problems in the form of the overview. See also [Warner.Problems].
 func (w Warner) Warnings() []opsv1.Warning {
-	return slices.Concat(w.storageWarnings(), w.memberWarnings(), w.configWarnings(), w.certificateWarnings(), w.loginWarnings(), w.reportedWarnings())
-}
-
-func (w Warner) reportedWarnings() (list []opsv1.Warning) {
-	if w.Sources == nil {
-		return nil
-	}
-	for _, source := range w.Sources() {
-		for _, p := range source() {
-			list = append(list, opsv1.Warning{Kind: p.Kind, Text: p.Summary.EN})
-		}
-	}
-	return list
+	return slices.Concat(w.storageWarnings(), w.memberWarnings(), w.configWarnings(), w.certificateWarnings(), w.loginWarnings())
 }
 
 func (w Warner) storageWarnings() []opsv1.Warning {
@@ -97,17 +82,30 @@ func (w Warner) memberWarnings() (list []opsv1.Warning) {
 	return list
 }
 
-// configWarnings warns from 80 % of the limits for configurations.
-func (w Warner) configWarnings() (list []opsv1.Warning) {
+// nearLimit is a limit for configurations of which 80 % or more is used.
+type nearLimit struct {
+	setting string
+	percent int64
+}
+
+func (w Warner) nearLimits() (list []nearLimit) {
 	stats, cfg := w.Configs.Stats(), w.Configs.Config()
-	warn := func(setting string, used, limit int64) {
+	check := func(setting string, used, limit int64) {
 		if percent := 100 * used / limit; percent >= 80 {
-			list = append(list, opsv1.Warning{
-				Kind: opsv1.WarnConfigLimit, Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, publishes that add to it are refused", percent, setting),
-			})
+			list = append(list, nearLimit{setting, percent})
 		}
 	}
-	warn("configs.max-total", stats.Bytes, cfg.MaxTotal)
-	warn("configs.max-count", int64(stats.Configs), int64(cfg.MaxCount))
+	check("configs.max-total", stats.Total(), cfg.MaxTotal)
+	check("configs.max-count", int64(stats.Configs), int64(cfg.MaxCount))
+	check("configs.max-listens", int64(stats.ListenQuota), int64(cfg.MaxListens))
+	return list
+}
+
+func (w Warner) configWarnings() (list []opsv1.Warning) {
+	for _, l := range w.nearLimits() {
+		list = append(list, opsv1.Warning{
+			Kind: opsv1.WarnConfigLimit, Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, requests that add to it are refused", l.percent, l.setting),
+		})
+	}
 	return list
 }

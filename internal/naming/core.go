@@ -64,13 +64,14 @@ type Core struct {
 	// checkNamespace refuses changes of namespaces; see [Core.GuardNamespaces].
 	checkNamespace func(id string) error
 
-	warned atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
+	lookups *recentLookups
+	warned  atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
 }
 
 // New returns a core that changes store directly, and through log if the change is
 // durable.
 func New(cfg Config, store *registry.Store, log Log, clock Clock, logger *slog.Logger) *Core {
-	return &Core{cfg: cfg, store: store, log: log, clock: clock, slog: logger.With("component", "naming"), checkNamespace: func(string) error { return nil }}
+	return &Core{cfg: cfg, store: store, log: log, clock: clock, lookups: newRecentLookups(), slog: logger.With("component", "naming"), checkNamespace: func(string) error { return nil }}
 }
 
 // NewClustered is [New] for a member of a cluster.

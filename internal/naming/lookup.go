@@ -22,6 +22,7 @@ func (c *Core) View(key registry.ServiceKey) (*registry.View, error) {
 // Lookup returns the instances of a service. view is nil when the service does not exist.
 // It refuses disabled services with ServiceDisabled.
 func (c *Core) Lookup(key registry.ServiceKey, q registry.Query) (view *registry.View, sel registry.Selection, err error) {
+	c.NoteLookup(key, "")
 	view, err = c.View(key)
 	if view == nil || err != nil {
 		return view, sel, err

@@ -49,7 +49,56 @@ type Problem struct {
 	// AdminOnly hides the problem from users who are not administrators. Other problems of the
 	// server are shown to users who may read all services.
 	AdminOnly bool `json:"adminOnly,omitempty"`
+
+	// Service is the service that has the problem. Config is the version of a configuration that has
+	// the problem or may have caused it. A user sees the problem who may read Service, or Config if
+	// there is no Service.
+	Service *Service `json:"service,omitempty"`
+	Config  *Config  `json:"config,omitempty"`
+	// WithoutConfig is the problem as those see it who may read Service but not Config.
+	WithoutConfig *Problem `json:"-"`
+
+	// Opened is when the problem entered the list of this member. Sources leave it zero.
+	Opened time.Time `json:"-"`
 }
+
+// ID identifies the problem while it is open.
+func (p *Problem) ID() string { return p.Kind + ":" + p.Subject }
+
+// Namespace returns the namespace that the problem belongs to, or "" for a problem of the server.
+func (p *Problem) Namespace() string {
+	switch {
+	case p.Service != nil:
+		return p.Service.Namespace
+	case p.Config != nil:
+		return p.Config.Namespace
+	}
+	return ""
+}
+
+// Service names a service.
+type Service struct {
+	Namespace string `json:"namespace"`
+	Group     string `json:"group"`
+	Name      string `json:"name"`
+}
+
+// Config names a version of a configuration.
+type Config struct {
+	Namespace string `json:"namespace"`
+	Group     string `json:"group"`
+	DataID    string `json:"dataId"`
+	Version   int64  `json:"version"`
+	// Gray is the name of the version's gray release, or empty.
+	Gray string `json:"gray,omitempty"`
+	// RollbackTo is the last version with other content. It is 0 for a gray release, and if the
+	// history has no such version.
+	RollbackTo int64 `json:"rollbackTo,omitempty"`
+}
+
+// ToolApp is the application name of Rollcall's own commands. Their look-ups and listens say nothing
+// about applications, so they open no problem.
+const ToolApp = "rollcall-cli"
 
 // Severity says how urgent a problem is.
 type Severity string
@@ -89,3 +138,35 @@ func Textf(en, zh string, args ...any) Text {
 
 // Untranslated returns a text that is the same in both languages, such as the message of an error.
 func Untranslated(text string) Text { return Text{EN: text, ZH: text} }
+
+// Join returns the texts that are not empty, one after the other.
+func Join(texts ...Text) Text {
+	var joined Text
+	for _, text := range texts {
+		if joined.EN != "" && text.EN != "" {
+			joined.EN += " "
+		}
+		joined.EN += text.EN
+		joined.ZH += text.ZH
+	}
+	return joined
+}
+
+// ServiceName returns the name of a service as texts show it.
+func ServiceName(s Service) Text { return qualified(s.Name, s.Group, s.Namespace) }
+
+// ConfigName returns the name of a configuration as texts show it.
+func ConfigName(c Config) Text { return qualified(c.DataID, c.Group, c.Namespace) }
+
+// qualified adds the namespace and the group to a name, unless they are the defaults.
+func qualified(name, group, namespace string) Text {
+	switch defaultGroup, defaultNamespace := group == "DEFAULT_GROUP", namespace == "public"; {
+	case defaultGroup && defaultNamespace:
+		return Untranslated(name)
+	case defaultGroup:
+		return Textf("%s (namespace %s)", "%s（命名空间 %s）", name, namespace)
+	case defaultNamespace:
+		return Textf("%s (group %s)", "%s（分组 %s）", name, group)
+	}
+	return Textf("%s (namespace %s, group %s)", "%s（命名空间 %s，分组 %s）", name, namespace, group)
+}

@@ -27,6 +27,7 @@ func (x *call) query() error {
 	if err := checkLookup(&q.Service, q.Clusters.Value); err != nil {
 		return err
 	}
+	x.client.api.core.NoteLookup(keyOf(&q.Service), x.who.app)
 	if err := x.lookup(keyOf(&q.Service), hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly}); err != nil {
 		return err
 	}

@@ -121,6 +121,7 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 		addOverview(&out, &answers[i].answer, answers[i].Server)
 	}
 	out.Unanswered = missing
+	out.Warnings = append(out.Warnings, in.problemWarnings()...)
 	if !in.isAdmin() { // they name users and their permissions
 		out.Warnings = slices.DeleteFunc(out.Warnings, func(w opsv1.Warning) bool { return w.Kind == opsv1.WarnLogin })
 	}

@@ -69,13 +69,17 @@ func (in *Inspector) hasAddress(key registry.ServiceKey, q *Question) bool {
 func (in *Inspector) namesakes(key registry.ServiceKey) []registry.ServiceKey {
 	var found []registry.ServiceKey
 	visible := in.visibility()
-	for _, namespace := range in.cfg.Naming.ServiceNamespaces() {
-		keys, _ := in.cfg.Naming.Services(namespace, "", 0, maxNamesakes)
+	add := func(keys []registry.ServiceKey) {
 		for _, k := range keys {
 			if strings.EqualFold(k.Name, key.Name) && k != key && visible(k) {
 				found = append(found, k)
 			}
 		}
+	}
+	add(in.vanishedServices())
+	for _, namespace := range in.cfg.Naming.ServiceNamespaces() {
+		keys, _ := in.cfg.Naming.Services(namespace, "", 0, maxNamesakes)
+		add(keys)
 	}
 	return found
 }

@@ -29,7 +29,8 @@ func (in *Inspector) Explain(ctx context.Context, q Question) (opsv1.Explanation
 	}
 	in.explainInCluster(ctx, &q, &out)
 	out.Summary = summarize(&q, &out) + whyOverdue(out.Candidates, in.warnings)
-	in.addFetches(ctx, &out)
+	in.addFetches(ctx, &out, in.addLastInstance(ctx, &q, &out))
+	out.Problem = in.ProblemOf(q.Service)
 	return out, nil
 }
 

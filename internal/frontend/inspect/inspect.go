@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -43,6 +44,8 @@ type Config struct {
 	// Warnings returns what needs attention of the server itself, such as a full disk; may
 	// be nil.
 	Warnings func() []opsv1.Warning
+	// Problems returns the open problems of the cluster; may be nil.
+	Problems func() *detect.List
 	// Ask sends a question to all other members of the cluster at the same time, except those
 	// with the IDs in except, and returns their replies, sorted by server. It returns within
 	// seconds even if members do not answer. They answer with [Inspector.Answer]. Ask is nil

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -26,7 +27,7 @@ type ServiceQuery struct {
 	Namespace, Group string
 	// Search is a part of the name or the group, in any case.
 	Search string
-	// Problems leaves out services whose instances all get traffic.
+	// Problems leaves out services that have no open problem and whose instances all get traffic.
 	Problems bool
 	// Order is one of the orders, [ByName] if empty. All but that begin with the greatest.
 	Order string
@@ -40,7 +41,11 @@ type ServiceQuery struct {
 // all members.
 func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Services {
 	byName := q.Order == "" || q.Order == ByName
-	if q.Search == "" && !q.Problems && byName && !q.Reverse && in.visibility()(registry.ServiceKey{Namespace: q.Namespace, Group: q.Group}) {
+	problems := in.problems()
+	vanished := slices.DeleteFunc(in.vanishedServices(), func(key registry.ServiceKey) bool {
+		return q.Namespace != "" && key.Namespace != q.Namespace || q.Group != "" && key.Group != q.Group
+	})
+	if len(vanished) == 0 && q.Search == "" && !q.Problems && byName && !q.Reverse && in.visibility()(registry.ServiceKey{Namespace: q.Namespace, Group: q.Group}) {
 		keys, total := in.servicesByName(q)
 		return in.servicePage(ctx, in.summaries(keys), total)
 	}
@@ -49,10 +54,15 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 	for _, namespace := range in.namespacesOf(q.Namespace) {
 		keys, _ := in.cfg.Naming.Services(namespace, q.Group, 0, -1)
 		for _, key := range keys {
-			if selected(key) && (!q.Problems || in.hasProblems(key)) {
+			if selected(key) && (!q.Problems || problems.OfService(key) != nil || in.hasProblems(key)) {
 				found = append(found, key)
 			}
 		}
+	}
+	if len(vanished) > 0 {
+		found = append(found, slices.DeleteFunc(vanished, func(key registry.ServiceKey) bool { return !selected(key) })...)
+		slices.SortFunc(found, compareKeys)
+		found = slices.Compact(found)
 	}
 	if q.Reverse {
 		slices.Reverse(found)
@@ -95,8 +105,8 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 		return int64(s.Instances)
 	case ByProblems:
 		// Services without a usable instance come first, then failures before what operators did.
-		down := s.Instances > 0 && s.Problems == s.Instances
-		return int64(btoi(down))<<60 | int64(s.Instances-s.Healthy)<<30 | int64(s.Problems)
+		down := s.Instances > 0 && s.Problems == s.Instances || s.OpenProblem == opsv1.KindServiceDown
+		return int64(btoi(down))<<61 | int64(btoi(s.OpenProblem != ""))<<60 | int64(s.Instances-s.Healthy)<<30 | int64(s.Problems)
 	case BySubscribers:
 		return int64(s.Subscribers)
 	case ByChange:
@@ -109,18 +119,22 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 // summaries leaves out services that were removed meanwhile.
 func (in *Inspector) summaries(keys []registry.ServiceKey) []opsv1.ServiceSummary {
 	list := make([]opsv1.ServiceSummary, 0, len(keys))
+	problems := in.problems()
 	for _, key := range keys {
-		if view := in.cfg.Naming.Service(key); view != nil {
-			list = append(list, in.summary(key, view))
+		if view := in.listedService(key, problems); view != nil {
+			list = append(list, in.summary(key, view, problems))
 		}
 	}
 	return list
 }
 
-func (in *Inspector) summary(key registry.ServiceKey, view *registry.View) opsv1.ServiceSummary {
+func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, problems *detect.List) opsv1.ServiceSummary {
 	s := opsv1.ServiceSummary{
 		Service: wireService(key), Instances: len(view.Instances), Healthy: countHealthy(view.Instances),
 		Subscribers: in.cfg.Naming.CountSubscribers(key), Threshold: view.Info.ProtectThreshold, Held: in.cfg.Naming.IsExpiryHeld(key), Changed: view.Revision,
+	}
+	if p := problems.OfService(key); p != nil {
+		s.OpenProblem = p.Kind
 	}
 	for _, i := range view.Instances {
 		if !i.Enabled {
@@ -182,13 +196,14 @@ func (q *InstanceQuery) matches(i *registry.Instance) bool {
 // Instances returns a page of the instances of a service. ok is false when there is no
 // such service.
 func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q InstanceQuery) (out opsv1.Instances, ok bool) {
-	view := in.cfg.Naming.Service(key)
+	problems := in.problems()
+	view := in.listedService(key, problems)
 	if view == nil {
 		return opsv1.Instances{}, false
 	}
 	out = opsv1.Instances{
 		Service: wireService(key), Instances: []opsv1.InstanceState{}, Clusters: []string{},
-		Summary: in.summary(key, view),
+		Summary: in.summary(key, view, problems), Problem: in.ProblemOf(key),
 	}
 	out.ExpiryHeld = out.Summary.Held
 	for _, c := range view.Clusters {

@@ -12,7 +12,7 @@ import (
 
 // Settings returns the settings of a service; ok is false when there is no such service.
 func (in *Inspector) Settings(key registry.ServiceKey) (out opsv1.ServiceSettings, ok bool) {
-	view := in.cfg.Naming.Service(key)
+	view := in.listedService(key, in.problems())
 	if view == nil {
 		return out, false
 	}

@@ -191,5 +191,6 @@ func (in *Inspector) partialOverview(ctx context.Context, visible visibility) op
 		out.Subscribers += int64(s.Subscribers)
 	}
 	out.Warnings = slices.DeleteFunc(in.warnings(), func(w opsv1.Warning) bool { return w.Service == nil || visible.hides(*w.Service) })
+	out.Warnings = append(out.Warnings, in.problemWarnings()...)
 	return out
 }

@@ -29,6 +29,10 @@ const (
 
 // API serves /rollcall/v1/config and /rollcall/v1/configs.
 type API struct {
+	// Verdicts says what became of the clients of the current versions of a key. It may be nil, and must
+	// be set before the first request.
+	Verdicts func(context.Context, catalog.Key) []opsv1.VersionVerdict
+
 	store *configs.Store
 	log   *slog.Logger
 

@@ -25,6 +25,9 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	if c := a.store.Peek(q.Key); c != nil {
 		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), false))
 	}
+	if a.Verdicts != nil {
+		answer.Verdicts = a.Verdicts(x.Context(), q.Key)
+	}
 	return answer, nil
 }
 

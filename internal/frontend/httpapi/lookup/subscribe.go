@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 
@@ -62,6 +63,19 @@ const maxSubscriber = 8 << 10
 // need not exist. form is the [registry.Subscriber.Form] of its packets. It must be
 // called before the instances are read, so that no change is missed in between.
 func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (Outcome, error) {
+	outcome, err := q.subscribe(x, core, admit, form, cause)
+	if outcome == Polls {
+		Note(x, core, q.Key)
+	}
+	return outcome, err
+}
+
+// Note records the look-up of a client that does not subscribe; see [naming.Core.NoteLookup].
+func Note(x *httpd.Exchange, core *naming.Core, key registry.ServiceKey) {
+	core.NoteLookup(key, cmp.Or(x.Header("app"), x.UserAgent()))
+}
+
+func (q *Query) subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (Outcome, error) {
 	if q.UDPPort <= 0 || q.size(x.UserAgent()) > maxSubscriber {
 		return Polls, nil
 	}

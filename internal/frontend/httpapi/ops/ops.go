@@ -107,6 +107,7 @@ func (a *API) routes() []httpd.Route {
 		on(serviceTarget, httpd.Get(base+"/instances", httpd.Naming, a.instances)),
 		on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.instanceCounts)),
 		listOf(groupTarget, "/addresses", a.addresses),
+		httpd.Get(base+"/problems", httpd.LoggedIn, a.problems),
 		httpd.Get(base+"/about", httpd.LoggedIn, a.about),
 		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.changeInstances)),
 		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.deregister)),

@@ -81,7 +81,17 @@ func (a *API) updateService(x *httpd.Exchange, cause command.Cause, key registry
 	return a.cfg.Naming.UpdateService(x.Context(), cause, key, change)
 }
 
+// deleteService answers DELETE /rollcall/v1/service. A service that is down is still listed after the
+// registry has removed it. It is created again first, so that all members see the deletion and end
+// its problem.
 func (a *API) deleteService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
+	if a.cfg.Naming.Service(key) == nil && a.cfg.Inspector.ProblemOf(key) != nil {
+		info := registry.ServiceInfo{Selector: registry.Selector{Type: registry.SelectorNone}}
+		wasAccepted := func(registry.ServiceKey) error { return nil }
+		if err := a.cfg.Naming.CreateService(x.Context(), cause, key, info, wasAccepted); err != nil {
+			return err
+		}
+	}
 	return a.cfg.Naming.DeleteService(x.Context(), cause, key)
 }
 

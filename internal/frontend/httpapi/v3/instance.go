@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -92,6 +93,7 @@ func (a *API) list(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
+	lookup.Note(x, a.Core, l.key)
 	view, err := a.Core.View(l.key)
 	if err != nil {
 		a.Fail(x, err)

@@ -1,0 +1,141 @@
+package opsv1
+
+// Problems is the answer of GET /rollcall/v1/problems. It has what the user may read.
+type Problems struct {
+	Time int64 `json:"time"`
+	// Problems are the open problems, the critical ones first, and then the newest first.
+	Problems []Problem `json:"problems"`
+	// Notes are states that may be intended, such as a subscription to a service that never had an
+	// instance. They are sent to nobody.
+	Notes []Problem `json:"notes"`
+	// Total and TotalNotes count both lists before the limit was applied.
+	Total      int `json:"total"`
+	TotalNotes int `json:"totalNotes"`
+	// Unanswered lists the members whose problems may be missing.
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
+}
+
+// Problem is a present state that needs somebody's attention.
+type Problem struct {
+	// ID is the kind and the subject. It stays the same while the problem is open.
+	ID string `json:"id"`
+	// Kind is for example service-down, service-degraded, harmful-version or member-down. Later
+	// versions may add others.
+	Kind    string `json:"kind"`
+	Subject string `json:"subject"`
+	// Severity is critical, warning or note.
+	Severity string `json:"severity"`
+	Since    int64  `json:"since"`
+	ProblemTexts
+	// Chinese has the same texts in Chinese.
+	Chinese ProblemTexts `json:"zh"`
+	// Command is a command line that mends or explains the problem.
+	Command string `json:"command,omitempty"`
+	// Service is the service that has the problem.
+	Service *Service `json:"service,omitempty"`
+	// Config is the version that has the problem, or that may have caused the problem of Service.
+	Config *ProblemConfig `json:"config,omitempty"`
+}
+
+// ProblemTexts describe a problem in one language.
+type ProblemTexts struct {
+	Summary string `json:"summary"`
+	Cause   string `json:"cause,omitempty"`
+	Advice  string `json:"advice,omitempty"`
+}
+
+// ProblemConfig names a version of a configuration, and the way back from it.
+type ProblemConfig struct {
+	ConfigKey
+	Version int64 `json:"version"`
+	// Gray is the name of the version's gray release. Ending that release takes the version back.
+	Gray string `json:"gray,omitempty"`
+	// RollbackTo is the last version with other content, if the history has one.
+	RollbackTo int64 `json:"rollbackTo,omitempty"`
+}
+
+// Kinds of problems. A problem of a member has the kind [KindMemberPrefix], followed by the kind of
+// the [MemberProblem].
+const (
+	KindServiceDown     = "service-down"     // callers get no instance
+	KindServiceDegraded = "service-degraded" // half of the instances have failed
+	KindServiceShrunk   = "service-shrunk"   // a note: half of the instances have disconnected
+	KindServiceUnknown  = "service-unknown"  // a note: a subscribed service never had an instance
+	KindExpiryDelayed   = "expiry-delayed"   // the brake delays the removal of silent instances
+	KindHarmfulVersion  = "harmful-version"  // clients went away after fetching a version
+	KindConfigLimit     = "config-limit"     // configurations use 80 % of a limit
+	KindConfigLoop      = "config-loop"      // clients fetch the same version again and again
+	KindStorageFailing  = "storage-failing"  // persistent data cannot be changed
+	KindDiskSpace       = "disk-space"       // the disk of the data directory is nearly full
+	KindCertificate     = "certificate"      // the certificate expires soon or has expired
+	KindLogin           = "login"            // clients are refused, or a foreign signing key is accepted
+	KindNotifyFailing   = "notify-failing"   // a target of notifications takes no messages
+	KindMemberPrefix    = "member-"
+)
+
+// The values of [Problem.Severity].
+const (
+	SeverityCritical = "critical"
+	SeverityWarning  = "warning"
+	SeverityNote     = "note"
+)
+
+// VersionVerdict says what became of the clients that fetched a recent version while they ran.
+type VersionVerdict struct {
+	ProblemConfig
+	// State is "fine", "suspect" or "harmful". A version is suspect as soon as half of its clients
+	// have failed and nobody has replaced them. It is harmful when that has lasted for 30 s.
+	State string `json:"state"`
+	// Fetched counts the clients that changed to this content. Failed counts those of them that went
+	// away, or whose address lost all its instances, within 2 minutes.
+	Fetched int `json:"fetched"`
+	Failed  int `json:"failed"`
+	// Listening counts the clients that have the content now, including those that started with it.
+	Listening int `json:"listening"`
+	// Others counts the listeners that did not fetch the content, and OthersFailed those of them that
+	// went away or failed.
+	Others       int `json:"others"`
+	OthersFailed int `json:"othersFailed"`
+	// Failures has the first of the failed clients.
+	Failures []ClientFailure `json:"failures,omitempty"`
+}
+
+// The values of [VersionVerdict.State].
+const (
+	VerdictFine    = "fine"
+	VerdictSuspect = "suspect"
+	VerdictHarmful = "harmful"
+)
+
+// ClientFailure describes a client that went away or failed after it had fetched a version.
+type ClientFailure struct {
+	Address string `json:"address"`
+	App     string `json:"app,omitempty"`
+	// Kind is "stopped listening", or what happened to the last instance at the address: "removed"
+	// or "unhealthy".
+	Kind string `json:"kind"`
+	// Service, Instance and Cause describe an instance that failed at the address at that time.
+	Service  *Service `json:"service,omitempty"`
+	Instance string   `json:"instance,omitempty"`
+	Cause    string   `json:"cause,omitempty"`
+	Time     int64    `json:"time"`
+	Fetched  int64    `json:"fetched"` // when the client fetched the version
+}
+
+// NotifyTest is the answer of POST /rollcall/v1/notify/test.
+type NotifyTest struct {
+	// Results has one entry for each target that got a message. It is empty if the server has none.
+	Results []NotifyResult `json:"results"`
+}
+
+// NotifyResult is what a target of notifications answered.
+type NotifyResult struct {
+	Target string `json:"target"`
+	Format string `json:"format"`
+	// Status is the HTTP status, and Answer the beginning of the body. Both are missing if the target
+	// did not answer.
+	Status int    `json:"status,omitempty"`
+	Answer string `json:"answer,omitempty"`
+	// Error says why the message was not delivered. It is empty after a success.
+	Error string `json:"error,omitempty"`
+}

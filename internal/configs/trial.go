@@ -1,0 +1,325 @@
+package configs
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+const (
+	// TrialWindow is how long after a fetch the failure of a client counts against the content.
+	TrialWindow = 2 * time.Minute
+	// TrialStay is how long a client must have had a content to count as working with it.
+	TrialStay = 30 * time.Second
+	// trialMemory is how long a trial is kept that nobody asks for.
+	trialMemory = 15 * time.Minute
+	// MaxTrialFailures limits the failed clients that a [Tally] names.
+	MaxTrialFailures = 20
+)
+
+// TrialID identifies one publication of a content. The steps of a rollout and its promotion are
+// several versions, but one trial.
+type TrialID struct {
+	Key catalog.Key `json:"key"`
+	// Origin is the ID of the first of these versions.
+	Origin int64 `json:"origin"`
+}
+
+// Tally counts what became of the listeners of one member after a content was published. It has
+// only facts; package detect adds the tallies of all members and judges them. Rollcall's own
+// commands are not counted, because they accept any content.
+type Tally struct {
+	// Fetched counts the clients that listened before the publication and then fetched the content.
+	// Failed counts those that went away or failed within [TrialWindow].
+	Fetched int `json:"fetched,omitempty"`
+	Failed  int `json:"failed,omitempty"`
+	// ShortLived counts the clients that started with the content and left within [TrialStay].
+	ShortLived int `json:"shortLived,omitempty"`
+	// Staying counts the clients that have had the content for [TrialStay], and Arrived those that
+	// have had it for a shorter time.
+	Staying int `json:"staying,omitempty"`
+	Arrived int `json:"arrived,omitempty"`
+	// SameKey describes the listeners of the key that did not fetch the content, and AnyKey all
+	// clients of the member that did not.
+	SameKey ControlGroup `json:"sameKey,omitzero"`
+	AnyKey  ControlGroup `json:"anyKey,omitzero"`
+	// LastLoss is when a client with the content last failed or left early, in milliseconds.
+	LastLoss int64 `json:"lastLoss,omitempty"`
+	// Failures has the first of the failed clients.
+	Failures []Failure `json:"failures,omitempty"`
+}
+
+// ControlGroup counts the clients that listened at a publication and did not fetch the content.
+// Lost is by how many fewer they are now.
+type ControlGroup struct {
+	Size int `json:"size"`
+	Lost int `json:"lost"`
+}
+
+// Failure is a client that went away or failed after it had fetched a content.
+type Failure struct {
+	Address string `json:"address"`
+	App     string `json:"app,omitempty"`
+	// Fetched and At are the times of the fetch and the failure, in milliseconds.
+	Fetched int64 `json:"fetched"`
+	At      int64 `json:"at"`
+	// Listens is true if the client is still connected, and only its instances have failed.
+	Listens bool `json:"listens,omitempty"`
+}
+
+// FailedAt reports when an address lost its last instance, if that happened between two times. All
+// times are in milliseconds. It is called with a lock of the store, and must not block.
+type FailedAt func(address string, from, to int64) (at int64, failed bool)
+
+// trial follows the listeners of this member after a publication. The table's lock guards it.
+type trial struct {
+	origin int64
+	md5    catalog.MD5
+	// version is the ID of the newest version with the content, and published is its time.
+	version, published int64
+	// keyListeners and allListeners are the numbers of listeners at the first publication.
+	keyListeners, allListeners int
+	asked                      int64 // when a tally was last asked for by ID
+	departed                   Tally // has Fetched, and the counts of the clients that have left
+}
+
+// Trials returns the trials of the contents that clients of a configuration get now, each with its
+// newest version. A deletion counts as a content. c may be nil.
+func Trials(c *catalog.Config) map[TrialID]*catalog.Version {
+	if c == nil {
+		return nil
+	}
+	trials := map[TrialID]*catalog.Version{}
+	for _, v := range c.Gray {
+		trials[TrialID{c.Key, originOf(c, v)}] = v
+	}
+	for _, v := range slices.Backward(c.Versions) {
+		if v.Gray == nil {
+			trials[TrialID{c.Key, originOf(c, v)}] = v
+			break
+		}
+	}
+	return trials
+}
+
+// originOf returns the ID of the first version in the unbroken row of versions with the content of v.
+func originOf(c *catalog.Config, v *catalog.Version) int64 {
+	origin := v
+	for _, earlier := range slices.Backward(c.Versions) {
+		endedByPromotion := earlier.Gray != nil && earlier.Op == catalog.Deleted && earlier.At == origin.At
+		if earlier.Number >= v.Number || endedByPromotion {
+			continue
+		}
+		if earlier.MD5 != v.MD5 {
+			break
+		}
+		origin = earlier
+	}
+	return origin.ID
+}
+
+// updateTrials begins the trial of a new version that has listeners, and ends the trials of contents
+// that no client gets any longer. The caller has the table's lock.
+func (t *table) updateTrials(all *catalog.Catalog, event *catalog.Event) {
+	listeners := 0
+	t.eachApplication(event.Key, func(*entry) { listeners++ })
+	if listeners == 0 && t.trials[event.Key] == nil {
+		return
+	}
+	var next []*trial
+	for id, v := range Trials(all.Get(event.Key)) {
+		tr := t.trial(id)
+		isNew := v.Number == event.Number
+		if tr == nil && isNew && event.Delivered {
+			tr = &trial{origin: id.Origin, md5: v.MD5, keyListeners: listeners, allListeners: len(t.listeners)}
+		}
+		if tr == nil {
+			continue
+		}
+		if isNew {
+			tr.version = v.ID
+			tr.published = event.Written
+		}
+		next = append(next, tr)
+	}
+	t.trials[event.Key] = next
+	if next == nil {
+		delete(t.trials, event.Key)
+	}
+}
+
+func (t *table) trial(id TrialID) *trial {
+	for _, tr := range t.trials[id.Key] {
+		if tr.origin == id.Origin {
+			return tr
+		}
+	}
+	return nil
+}
+
+// trialOf returns the trial of a content of the entry's key, or nil.
+func (t *table) trialOf(e *entry, sum catalog.MD5) *trial {
+	if len(t.trials) == 0 || e.listener.client.App == problem.ToolApp {
+		return nil
+	}
+	for _, tr := range t.trials[e.topic.key().Canonical()] {
+		if tr.md5 == sum {
+			return tr
+		}
+	}
+	return nil
+}
+
+// eachApplication calls visit for the listens to a canonical key, except those of Rollcall's commands.
+func (t *table) eachApplication(key catalog.Key, visit func(*entry)) {
+	for _, tp := range t.spellings(key) {
+		if tp == nil {
+			continue
+		}
+		for e := tp.first; e != nil; e = e.next {
+			if e.listener.client.App != problem.ToolApp {
+				visit(e)
+			}
+		}
+	}
+}
+
+// setContent records the content that the client of an entry has.
+func (t *table) setContent(e *entry, sum catalog.MD5, now time.Time) {
+	if e.held == sum && e.since != 0 {
+		return
+	}
+	e.flags &^= onTrial | failedTrial
+	if tr := t.trialOf(e, sum); tr != nil && e.since != 0 && e.since <= tr.published {
+		e.flags |= onTrial
+		tr.departed.Fetched++
+	}
+	e.held = sum
+	e.since = now.UnixMilli()
+}
+
+// noteDeparture counts an entry that is about to be removed.
+func (t *table) noteDeparture(e *entry) {
+	if len(t.trials) == 0 {
+		return
+	}
+	l, s := e.listener, e.listener.store
+	left := s.opts.Now()
+	isIdlePoll := l.poll != nil && !l.poll.idleSince.IsZero()
+	if isIdlePoll {
+		left = left.Add(-time.Since(l.poll.idleSince))
+	}
+	// A client that polls, or that crashes at once, never listens with the content that it has read.
+	if e.flags&told != 0 {
+		if tr := t.trialOf(e, s.wanted(e)); tr != nil && s.hasFetched(l.client.Address, tr.version) {
+			t.setContent(e, tr.md5, time.UnixMilli(tr.published))
+		}
+	}
+	tr := t.trialOf(e, e.held)
+	if tr == nil {
+		return
+	}
+	lasted := left.Sub(time.UnixMilli(e.since))
+	switch {
+	case e.flags&failedTrial != 0, e.flags&onTrial != 0 && lasted <= TrialWindow:
+		tr.departed.addFailure(e, max(left.UnixMilli(), e.since), false)
+	case isIdlePoll && lasted < time.Second:
+		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
+	case lasted < TrialStay:
+		tr.departed.ShortLived++
+		tr.departed.LastLoss = left.UnixMilli()
+	}
+}
+
+func (t *Tally) addFailure(e *entry, at int64, listens bool) {
+	t.Failed++
+	t.LastLoss = max(t.LastLoss, at)
+	if len(t.Failures) < MaxTrialFailures {
+		client := &e.listener.client
+		t.Failures = append(t.Failures, Failure{Address: client.Address, App: client.App, Fetched: e.since, At: at, Listens: listens})
+	}
+}
+
+// TroubledTrials returns the trials in which a client of this member has recently gone away or
+// failed. failedAt may be nil if no instance has failed. It also forgets old trials.
+func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
+	t, now := &s.table, s.opts.Now().UnixMilli()
+	var recent []TrialID
+	t.mu.Lock()
+	maps.DeleteFunc(t.trials, func(key catalog.Key, trials []*trial) bool {
+		inUse := false
+		for _, tr := range trials {
+			inUse = inUse || now-max(tr.published, tr.asked) < trialMemory.Milliseconds()
+			switch {
+			case tr.departed.Failed > 0 && now-tr.departed.LastLoss < TrialWindow.Milliseconds():
+				troubled = append(troubled, TrialID{key, tr.origin})
+			case failedAt != nil && now-tr.published < (TrialWindow+TrialStay).Milliseconds():
+				recent = append(recent, TrialID{key, tr.origin})
+			}
+		}
+		return !inUse
+	})
+	t.mu.Unlock()
+	for _, id := range recent {
+		if tally, _ := s.Tally(id, failedAt); tally.Failed > 0 {
+			troubled = append(troubled, id)
+		}
+	}
+	return troubled
+}
+
+// Tally returns the counts of this member for a trial. It returns false if clients no longer get the
+// trial's content. failedAt may be nil. Its time grows with the listeners of the key.
+func (s *Store) Tally(id TrialID, failedAt FailedAt) (Tally, bool) {
+	v := Trials(s.catalog.Get(id.Key))[id]
+	if v == nil {
+		return Tally{}, false
+	}
+	t, now := &s.table, s.opts.Now().UnixMilli()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	tr := t.trial(id)
+	if tr == nil {
+		tr = &trial{} // the key had no listeners here when it was published
+	}
+	tr.asked = now
+	tally := tr.departed
+	tally.Failures = slices.Clone(tally.Failures)
+	if failedAt == nil {
+		failedAt = func(string, int64, int64) (int64, bool) { return 0, false }
+	}
+	others := 0
+	t.eachApplication(id.Key, func(e *entry) {
+		address := e.listener.client.Address
+		if e.held != v.MD5 {
+			if _, failed := failedAt(address, tr.published, now); !failed {
+				others++
+			}
+			return
+		}
+		e.flags &^= failedTrial
+		if e.flags&onTrial != 0 {
+			if at, failed := failedAt(address, e.since, e.since+TrialWindow.Milliseconds()); failed {
+				e.flags |= failedTrial
+				tally.addFailure(e, at, true)
+				return
+			}
+		}
+		switch poll := e.listener.poll; {
+		case poll != nil && !poll.idleSince.IsZero() && time.Since(poll.idleSince) > time.Second:
+			// It has probably gone, and is about to be counted so.
+		case now-e.since >= TrialStay.Milliseconds():
+			tally.Staying++
+		default:
+			tally.Arrived++
+		}
+	})
+	tally.SameKey.Size = max(tr.keyListeners-tally.Fetched, 0)
+	tally.SameKey.Lost = max(tally.SameKey.Size-others, 0)
+	tally.AnyKey.Size = max(tr.allListeners-tally.Fetched, 0)
+	tally.AnyKey.Lost = max(tr.allListeners-len(t.listeners)-tr.departed.Failed, 0)
+	return tally, true
+}

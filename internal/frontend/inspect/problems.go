@@ -1,0 +1,160 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+)
+
+// maxWarnedProblems limits the problems that the overview repeats as warnings.
+const maxWarnedProblems = 100
+
+// ProblemQuery selects problems. The zero value of a field selects all.
+type ProblemQuery struct {
+	// Namespace leaves out the problems of other namespaces, but not those of the server.
+	Namespace string
+	Kinds     []string
+	// Limit is the maximum number of problems, and of notes.
+	Limit int
+}
+
+// Problems returns the open problems of the cluster.
+func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
+	list := in.problems()
+	out := opsv1.Problems{Time: in.cfg.Naming.Now().Wall, Problems: []opsv1.Problem{}, Notes: []opsv1.Problem{}, Unanswered: list.Unanswered}
+	visible := in.problemFilter()
+	for i := range list.Problems {
+		p := visible(&list.Problems[i])
+		switch {
+		case p == nil, len(q.Kinds) > 0 && !slices.Contains(q.Kinds, p.Kind):
+		case q.Namespace != "" && p.Namespace() != "" && p.Namespace() != q.Namespace:
+		case p.Severity == problem.Note:
+			out.TotalNotes++
+			if len(out.Notes) < q.Limit {
+				out.Notes = append(out.Notes, wireProblem(p))
+			}
+		default:
+			out.Total++
+			if len(out.Problems) < q.Limit {
+				out.Problems = append(out.Problems, wireProblem(p))
+			}
+		}
+	}
+	return out
+}
+
+func (in *Inspector) problems() *detect.List {
+	if in.cfg.Problems == nil {
+		return &detect.List{}
+	}
+	return in.cfg.Problems()
+}
+
+// problemFilter returns a function that gives a problem as the user may see it, or nil.
+func (in *Inspector) problemFilter() func(*problem.Problem) *problem.Problem {
+	visible, isAdmin := in.visibility(), in.isAdmin()
+	mayRead := func(c *problem.Config) bool {
+		return isAdmin || in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: c.Namespace, Group: c.Group, Name: c.DataID})
+	}
+	return func(p *problem.Problem) *problem.Problem {
+		switch {
+		case p.AdminOnly && !isAdmin:
+			return nil
+		case p.Service != nil && !visible(serviceKey(p.Service)):
+			return nil
+		case p.Config != nil && !mayRead(p.Config):
+			return p.WithoutConfig
+		case p.Namespace() == "" && !visible.all():
+			return nil
+		}
+		return p
+	}
+}
+
+func serviceKey(s *problem.Service) registry.ServiceKey {
+	return registry.ServiceKey{Namespace: s.Namespace, Group: s.Group, Name: s.Name}
+}
+
+// ProblemOf returns the most severe open problem of a service, or nil.
+func (in *Inspector) ProblemOf(key registry.ServiceKey) *opsv1.Problem {
+	p := in.problems().OfService(key)
+	if p != nil {
+		p = in.problemFilter()(p)
+	}
+	if p == nil {
+		return nil
+	}
+	return new(wireProblem(p))
+}
+
+// vanishedServices returns the services that have an open problem and no longer exist, because the
+// registry removes empty services. Lists for operators still show them.
+func (in *Inspector) vanishedServices() (keys []registry.ServiceKey) {
+	list := in.problems()
+	for i := range list.Problems {
+		p := &list.Problems[i]
+		if p.Kind == opsv1.KindServiceDown && in.cfg.Naming.Service(serviceKey(p.Service)) == nil {
+			keys = append(keys, serviceKey(p.Service))
+		}
+	}
+	return keys
+}
+
+// listedService returns the view of a service. That of a vanished service is empty. It returns nil
+// if the service does not exist and has no problem.
+func (in *Inspector) listedService(key registry.ServiceKey, problems *detect.List) *registry.View {
+	if view := in.cfg.Naming.Service(key); view != nil {
+		return view
+	}
+	if p := problems.OfService(key); p != nil {
+		return &registry.View{Key: key, Info: &registry.ServiceInfo{}, Revision: p.Since.UnixMilli()}
+	}
+	return nil
+}
+
+func compareKeys(a, b registry.ServiceKey) int {
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
+}
+
+// problemWarnings returns the problems for which the overview has no warnings of their own. Programs
+// that know only the overview see them this way.
+func (in *Inspector) problemWarnings() (warnings []opsv1.Warning) {
+	list, visible := in.problems(), in.problemFilter()
+	for i := range list.Problems {
+		p := visible(&list.Problems[i])
+		if p != nil && p.Severity != problem.Note && !hasOwnWarning(p.Kind) && len(warnings) < maxWarnedProblems {
+			warnings = append(warnings, opsv1.Warning{Kind: p.Kind, Text: p.Summary.EN, Service: wireProblem(p).Service, Time: p.Since.UnixMilli()})
+		}
+	}
+	return warnings
+}
+
+// hasOwnWarning reports whether [Inspector.warnings] covers a kind of problem.
+func hasOwnWarning(kind string) bool {
+	return strings.HasPrefix(kind, opsv1.KindMemberPrefix) || slices.Contains([]string{
+		opsv1.KindExpiryDelayed, opsv1.KindConfigLimit, opsv1.KindStorageFailing, opsv1.KindDiskSpace, opsv1.KindCertificate, opsv1.KindLogin,
+	}, kind)
+}
+
+func wireProblem(p *problem.Problem) opsv1.Problem {
+	out := opsv1.Problem{
+		ID: p.ID(), Kind: p.Kind, Subject: p.Subject, Severity: string(p.Severity), Since: p.Since.UnixMilli(), Command: p.Command,
+		ProblemTexts: opsv1.ProblemTexts{Summary: p.Summary.EN, Cause: p.Cause.EN, Advice: p.Advice.EN},
+		Chinese:      opsv1.ProblemTexts{Summary: p.Summary.ZH, Cause: p.Cause.ZH, Advice: p.Advice.ZH},
+	}
+	if p.Service != nil {
+		out.Service = new(wireService(serviceKey(p.Service)))
+	}
+	if c := p.Config; c != nil {
+		out.Config = &opsv1.ProblemConfig{
+			ConfigKey: opsv1.ConfigKey{Namespace: c.Namespace, Group: c.Group, DataID: c.DataID}, Version: c.Version, Gray: c.Gray, RollbackTo: c.RollbackTo,
+		}
+	}
+	return out
+}
