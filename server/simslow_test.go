@@ -76,9 +76,11 @@ func interruptJoin(w *world, s *site, random *rand.Rand) (end func()) {
 		at += between(random, 0, 9*time.Second)
 		orderly := random.IntN(2) == 0
 		w.after(at, func() {
-			if run := s.process; run != nil && run.ended.Load() {
+			run := s.process
+			if run != nil && run.ended.Load() {
 				return // replaceRefused reports it
-			} else if orderly && run != nil && s.run.Load() == nil {
+			}
+			if orderly && run != nil && s.run.Load() == nil {
 				s.stop()
 			}
 			s.crash()()

@@ -1,12 +1,14 @@
 package consensus
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -67,10 +69,12 @@ func (f *commitFile) store(index uint64) {
 	f.dirty.Store(true)
 }
 
-// sync makes the index durable if it has changed.
-func (f *commitFile) sync() {
-	if f.dirty.Swap(false) {
-		_ = datadir.SyncData(f.file) // as in store
+// keepSynced makes the index durable once a second if it has changed, until ctx ends.
+func (f *commitFile) keepSynced(ctx context.Context) {
+	for sleep(ctx, time.Second) {
+		if f.dirty.Swap(false) {
+			_ = datadir.SyncData(f.file) // as in store
+		}
 	}
 }
 

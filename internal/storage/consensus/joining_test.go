@@ -185,10 +185,12 @@ func TestLostSnapshotTransferBeginsAgain(t *testing.T) {
 func TestInterruptedFoundingStartsAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		for _, failAt := range []int{1, 2, 3} {
-			id, writes := fmt.Sprint("founder", failAt), 0
+			id := fmt.Sprint("founder", failAt)
+			writes := 0
 			cfg := c.config(id)
 			cfg.DiskFault = func() error {
-				if writes++; writes > failAt {
+				writes++
+				if writes > failAt {
 					time.Sleep(time.Minute)
 				}
 				return nil

@@ -78,11 +78,9 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	background.Go(func() { c.compareDigests(work) })
 	background.Go(func() { n.compact(work, l.cfg.SnapshotEvery, l.log) })
 	background.Go(func() { c.repairDamage(work, n) })
-	background.Go(func() {
-		for !l.cfg.Simulated && sleep(work, time.Second) {
-			n.commits.sync()
-		}
-	})
+	if !l.cfg.Simulated {
+		background.Go(func() { n.commits.keepSynced(work) })
+	}
 	if err := l.complete(ctx, c); err != nil {
 		return err
 	}

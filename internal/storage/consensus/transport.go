@@ -86,13 +86,15 @@ func (c *cluster) committedIn(term uint64) uint64 {
 // so long. So AppendEntries itself tries again until the member answers.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
-	for size := smallMessage; ; *resp = (raft.AppendEntriesResponse{}) {
+	size := smallMessage
+	for {
 		if err := cmp.Or(t.disk.hung(), t.cluster.stuck()); err != nil {
 			return err
 		}
 		part, rest := splitMessage(args, size)
 		part = withVerifiedCommit(part)
 		sent := time.Now()
+		*resp = raft.AppendEntriesResponse{}
 		err := t.NetworkTransport.AppendEntries(id, target, part, resp)
 		if err != nil && heartbeat {
 			t.cluster.failedHeartbeats.Add(1)
