@@ -196,3 +196,13 @@ func EncodedContent(ctx context.Context, v *catalog.Version, format string, enco
 	})
 	return encoded, err
 }
+
+// SnapshotMemory returns the memory that writing a snapshot or backup of the configurations needs: a
+// list of the keys, and a buffer for the largest version.
+func (s *Store) SnapshotMemory() int64 {
+	const pointerBytes = 8
+	usage := s.catalog.Usage()
+	escapes := usage.SnapshotBytes - usage.Total() - usage.OldBytes
+	largest := min(usage.SnapshotBytes, s.cfg.MaxContent+min(escapes, 5*s.cfg.MaxContent))
+	return pointerBytes*int64(usage.Configs+usage.OldVersions) + 2*largest
+}

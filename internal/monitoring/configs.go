@@ -28,9 +28,9 @@ func (s *Sources) registerConfigs(m *metrics.Metrics) {
 		func() float64 { return float64(s.Audit.UnrecordedFetches()) })
 
 	const usage, help = "config_limit_usage", "Used share of a limit for configurations, from 0 to 1."
-	m.Gauge(usage, help, func() float64 { return float64(stats().Bytes) / float64(cfg.MaxTotal) }, label("limit", "configs.max-total"))
+	m.Gauge(usage, help, func() float64 { return float64(stats().Total()) / float64(cfg.MaxTotal) }, label("limit", "configs.max-total"))
 	m.Gauge(usage, help, func() float64 { return count() / float64(cfg.MaxCount) }, label("limit", "configs.max-count"))
-	m.Gauge(usage, help, func() float64 { return float64(stats().Listens) / float64(cfg.MaxListens) }, label("limit", "configs.max-listens"))
+	m.Gauge(usage, help, func() float64 { return float64(stats().ListenQuota) / float64(cfg.MaxListens) }, label("limit", "configs.max-listens"))
 
 	m.Legacy("config", "configCount", count)
 	m.Legacy("config", "getConfig", reads)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -59,6 +60,10 @@ func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
 func (a *API) fail(x *httpd.Exchange, action string, err error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		refuse(x, 503, action+": the server is stopping, or it took too long; try again")
+		return
+	}
+	if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Code == command.Unavailable {
+		refuse(x, 503, action+": "+refusal.Msg)
 		return
 	}
 	a.log.Error("request failed", "action", action, "err", err)

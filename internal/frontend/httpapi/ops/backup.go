@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strconv"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -38,21 +40,31 @@ func (a *API) storedBackups(x *httpd.Exchange) {
 // backup answers GET /rollcall/v1/backup with a copy of the durable state. It ends with an end
 // mark, without which a restore refuses it as incomplete.
 func (a *API) backup(x *httpd.Exchange) {
-	err := x.Stream("application/octet-stream", func(w io.Writer) error {
+	a.sendState(x, "backup", "application/octet-stream", func(w io.Writer) error {
 		_, err := a.cfg.Durable.Backup(w)
 		return err
 	})
+}
+
+// sendState answers with what write makes of the durable state.
+func (a *API) sendState(x *httpd.Exchange, action, contentType string, write func(io.Writer) error) {
+	var memory int64
+	if a.cfg.Configs != nil {
+		memory = a.cfg.Configs.SnapshotMemory()
+	}
+	err := budget.Reserve(x.Context(), memory)
+	if err == nil {
+		err = x.Stream(contentType, write)
+	}
 	if err != nil {
-		a.fail(x, "backup", err)
+		a.fail(x, action, err)
 	}
 }
 
 // export answers GET /rollcall/v1/export with the durable state, one JSON object a line.
 // If it fails after it has begun, the connection is closed before the end of the body.
 func (a *API) export(x *httpd.Exchange) {
-	if err := x.Stream("application/x-ndjson", a.cfg.Durable.Export); err != nil {
-		a.fail(x, "export", err)
-	}
+	a.sendState(x, "export", "application/x-ndjson", a.cfg.Durable.Export)
 }
 
 // restore answers POST /rollcall/v1/restore, whose body is a backup.
@@ -62,6 +74,12 @@ func (a *API) restore(x *httpd.Exchange) {
 		defer func() { <-a.restoring }()
 	default:
 		refuse(x, 409, "nothing was restored: another restore is running")
+		return
+	}
+	// The new state is in memory beside the old one until it is verified.
+	size, _ := strconv.ParseInt(x.Header("Content-Length"), 10, 64) // 0 if the length is unknown
+	if err := budget.Reserve(x.Context(), size); err != nil {
+		a.fail(x, "nothing was restored", err)
 		return
 	}
 	body := counted{r: x.BodyReader()}
