@@ -105,6 +105,7 @@ func TestServerAcceptsWhatTheChartRenders(t *testing.T) {
 		"defaults":                      {nil, "http"},
 		"one server":                    {[]string{"--set", "replicas=1"}, "http"},
 		"every feature":                 {[]string{"--values", "testdata/unusual.yaml"}, "http"},
+		"backups and restore":           {[]string{"--values", "testdata/backups.yaml"}, "http"},
 		"TLS beside clear text":         {[]string{"--set", "tls.enabled=true"}, "http"},
 		"client certificates":           {[]string{"--set", clientCA + ",serviceMonitor.enabled=true"}, "status"},
 		"client certificates, TLS only": {[]string{"--set", clientCA + ",tls.only=true,replicas=1"}, "status"},

@@ -128,7 +128,7 @@ type Origin struct {
 	Time    time.Time `json:"time"`
 }
 
-// maxManifest is the largest manifest that is read, in bytes. A post-quantum key has 2 KB.
+// maxManifest is the largest manifest that is read, in bytes.
 const maxManifest = 1 << 20
 
 // errDamaged is wrapped by the errors for files that can be read, but are not what was written.

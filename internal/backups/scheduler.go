@@ -206,7 +206,7 @@ func (s *Scheduler) findLast(ctx context.Context, l listing) (last lastBackup, o
 			return last, origin, err
 		}
 		last.Backup = new(describe(e, m))
-		if !outdated && slices.Equal(m.Recipients, s.cfg.Recipients) {
+		if !outdated && slices.Equal(m.Recipients, s.recipientHints()) {
 			last.Digest = m.Digest
 		}
 		return last, m.RestoredFrom, nil

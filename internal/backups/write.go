@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,7 +17,7 @@ import (
 func (s *Scheduler) write(ctx context.Context, number int64, origin Origin) (entry, manifest, error) {
 	made := s.now().UTC().Truncate(time.Millisecond)
 	e := entry{backupID: backupID{time: made, cluster: s.state.ClusterID(), number: number}, suffix: s.suffix()}
-	m := manifest{Recipients: s.cfg.Recipients, RestoredFrom: origin}
+	m := manifest{Recipients: s.recipientHints(), RestoredFrom: origin}
 	hash := sha256.New()
 	var size byteCounter
 	err := s.store.Put(ctx, e.file(), func(file io.Writer) error {
@@ -51,6 +52,16 @@ func (s *Scheduler) suffix() string {
 		return encryptedSuffix
 	}
 	return plainSuffix
+}
+
+// recipientHints returns the beginning of each public key. That tells the keys apart, but does not let
+// somebody who can write to the location encrypt a forged backup for them.
+func (s *Scheduler) recipientHints() []string {
+	var hints []string
+	for _, key := range s.cfg.Recipients {
+		hints = append(hints, fmt.Sprintf("%.16s...", strings.TrimSpace(key)))
+	}
+	return hints
 }
 
 // readBack compares the stored bytes with those that were written. The server has no private key,

@@ -36,6 +36,7 @@ type member struct {
 	Join            []string
 	Expect          int
 	Settings        []string // further flags
+	Environ         []string // further environment variables
 	// Password is that of the administrator; empty if clients need not log in. token is an access token of that user.
 	Password, token string
 }
@@ -105,7 +106,7 @@ func freeNetwork(t *testing.T) (network string, port int) {
 
 // start starts the process. Await waits until it is ready.
 func (m *member) start() {
-	m.Env = []string{ownIP + "=" + m.IP}
+	m.Env = append([]string{ownIP + "=" + m.IP}, m.Environ...)
 	m.Flags = []string{
 		"--listen", m.address(), "--udp-host", m.IP, "--data-dir", m.Dir, "--cluster-listen", m.clusterAddress(),
 		"--cluster-secret-file", m.Secret, "--bootstrap-expect", strconv.Itoa(m.Expect),

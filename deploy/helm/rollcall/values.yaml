@@ -78,6 +78,7 @@ podSecurityContext:
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ''
+serviceAccountName: '' # an existing one, such as that with the IAM role for backups
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -73,6 +73,7 @@ func TestConsole(t *testing.T) {
 		"edit a configuration":      testEdit,
 		"release and copy":          testRelease,
 		"large content":             testLargeContent,
+		"backups":                   testBackups,
 		"rules":                     testRules,
 		"fleet":                     testFleet,
 	} {

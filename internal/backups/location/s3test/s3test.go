@@ -22,7 +22,7 @@ const (
 
 // Server is a running S3 server.
 type Server struct {
-	// Endpoint is its URL, and Dir the directory with the objects of the bucket.
+	// Endpoint is its URL. Dir has the objects of the bucket; the server caches it after the first request.
 	Endpoint, Dir string
 }
 
@@ -40,7 +40,7 @@ func Start(t testing.TB) *Server {
 	if err := os.Mkdir(s.Dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(program, "serve", "s3", root, "--addr", "127.0.0.1:0", "--auth-key", AccessKey+","+SecretKey, "--dir-cache-time", "0")
+	cmd := exec.Command(program, "serve", "s3", root, "--addr", "127.0.0.1:0", "--auth-key", AccessKey+","+SecretKey)
 	cmd.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 	output, err := cmd.StderrPipe()
 	if err != nil {

@@ -8,6 +8,10 @@ export type Query = Record<string, string | undefined>
 export type Namespace = { id: string, name: string, description?: string, listed?: boolean }
 export type About = { version?: string, server: string, members: number, down?: string[], leaderless?: boolean, namespaces: Namespace[] }
 export type Unanswered = { id: string, server: string, problem: string }
+export type BackupStatus = {
+  state: 'off' | 'ok' | 'failing' | 'old' | 'unknown', location?: string, encrypted?: boolean,
+  last?: { contents: { configs: number } }, ageMillis?: number, waitingMillis?: number, error?: string,
+}
 export type Grant = { resource: string, action: string }
 
 export type Service = { namespace: string, group: string, service: string }

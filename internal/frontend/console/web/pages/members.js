@@ -1,5 +1,6 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
+import { backups } from '../backups.js'
 import { rollcall } from '../commands.js'
 import { ago, has, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
@@ -10,10 +11,12 @@ const pause = 5e3 // between updates
 
 export default function members(_, update) {
   let answer
+  let backupStatus
   let error
   const refresher = new Refresher(async () => {
     try {
       answer = await get('members')
+      backupStatus = self.admin ? await get('backups/status') : undefined
       error = undefined
     } catch (e) {
       error = e
@@ -33,7 +36,8 @@ export default function members(_, update) {
       ${answer ? html`<table class="plain"><thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('role')}</th><th>${t('version')}</th>
         <th class="number">${t('clients')}</th><th class="number">${t('member.lag')}</th><th>${t('member.seen')}</th><td></td></tr></thead>
         <tbody>${answer.members.map((m) => row(m, answer.members.length > 1, refresher))}</tbody></table>` : nothing}
-      ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${p.text}<br>${p.advice}</p>`))}`,
+      ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${p.text}<br>${p.advice}</p>`))}
+      ${backups(backupStatus)}`,
   }
 }
 
