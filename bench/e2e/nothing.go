@@ -69,7 +69,7 @@ func serveNothing(ctx context.Context, stack, bodyFile string, copies int) error
 	}
 }
 
-// serveOurs uses Rollcall's package httpapi with its limits, router and headers, but without
+// serveOurs uses Rollcall's package httpd with its limits, router and headers, but without
 // parameters, metrics and handlers.
 func serveOurs(ctx context.Context, ln net.Listener, body *answers) error {
 	nothing := func(x *httpd.Exchange) { x.JSON(200, body.next()) }

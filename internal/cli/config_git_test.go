@@ -97,6 +97,9 @@ func TestConfigMistypedNamespace(t *testing.T) {
 		w.run("config "+command+" -n live", exitFailed, "its ID is 7c1e52b4")
 		w.run("config "+command+" -n prdo", exitFailed, "there is no namespace prdo", "rollcall namespaces add prdo")
 	}
+	w.run("namespaces", exitOK, "early", "not created, but has configurations")
+	w.pipe("1", "config publish -n 7c1e52b4 --gray 5% gray-only", exitOK)
+	w.run("namespaces delete 7c1e52b4", exitFailed, "such as gray-only")
 	w.run("config publish -n early b @git/G/a", exitOK)
 	w.run("config apply -n 7c1e52b4 @git", exitOK)
 }

@@ -14,11 +14,14 @@ const (
 	// recentRefusal is the age up to which a refused read needs action. SDKs repeat their listens
 	// at least every five minutes.
 	recentRefusal = 10 * time.Minute
+	// recentLoss is the age up to which a lost rollback needs action.
+	recentLoss = 24 * time.Hour
 	// maxNamed limits the clients and users that are named one by one.
 	maxNamed = 5
 )
 
-// checkConfigs reports the limits for configurations, looping clients and refused reads.
+// checkConfigs reports the limits for configurations, lost rollbacks, secrets in the clear, looping
+// clients and refused reads.
 func (d *doctor) checkConfigs(ctx context.Context) []finding {
 	var health opsv1.ConfigHealth
 	err := d.Get(ctx, "/configs/health", nil, &health)
@@ -39,6 +42,18 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 	nearLimit("configs.max-total", h.Bytes, h.MaxBytes)
 	nearLimit("configs.max-count", int64(h.Configs), int64(h.MaxConfigs))
 
+	if lost := h.LostRollbacks; lost != nil && now.Sub(time.UnixMilli(lost.Time)) < recentLoss {
+		found = append(found, action("Raise configs.history-size on all members. A backup may still have the versions.",
+			"configs.history-size is too small: %s can no longer be rolled back (configurations that have lost their previous version: %d)", lost.Last, lost.Count))
+	}
+	for i, key := range h.Unencrypted[:min(len(h.Unencrypted), maxNamed)] {
+		more := ""
+		if i == maxNamed-1 && h.UnencryptedTotal > maxNamed {
+			more = fmt.Sprintf("; so are %d more", h.UnencryptedTotal-maxNamed)
+		}
+		found = append(found, action("The server never encrypts. Publish it with an SDK that has an encryption plug-in, or give it a name without cipher-.",
+			"%s has no data key, so it is probably stored in the clear%s", key, more))
+	}
 	for i, l := range h.Looping[:min(len(h.Looping), maxNamed)] {
 		more := ""
 		if i == maxNamed-1 && h.LoopingTotal > maxNamed {

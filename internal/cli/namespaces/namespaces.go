@@ -4,12 +4,16 @@ package namespaces
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
@@ -65,12 +69,32 @@ func listNamespaces(ctx context.Context, c *remote.Client) error {
 	if err != nil {
 		return err
 	}
+	created := len(list)
+	list = append(list, unlisted(ctx, c)...)
 	return c.Show(list, func(w io.Writer) {
 		table.Row(w, "NAMESPACE", "NAME")
-		for _, n := range list {
+		for i, n := range list {
+			if i >= created {
+				n.Name = "(not created, but has configurations)"
+			}
 			table.Row(w, n.ID, n.Name)
 		}
 	})
+}
+
+// unlisted returns the namespaces that have configurations, but were never created or were deleted.
+// Only Rollcall names them.
+func unlisted(ctx context.Context, c *remote.Client) (found []remote.Namespace) {
+	var all opsv1.Namespaces
+	if err := c.Get(ctx, "/namespaces", nil, &all); err != nil {
+		return nil
+	}
+	for _, n := range all.Namespaces {
+		if !n.Listed && n.Configs > 0 {
+			found = append(found, remote.Namespace{ID: n.ID, Name: n.Name, Configs: n.Configs})
+		}
+	}
+	return found
 }
 
 // Create creates a namespace. It first checks that the namespace does not exist,
@@ -102,24 +126,29 @@ func deleteNamespace(ctx context.Context, c *remote.Client, id string) error {
 	if !there {
 		return fmt.Errorf("%s has no namespace %s", c.Server(), id)
 	}
-	if err := checkNoConfigs(ctx, c, id); err != nil {
-		return err
+	err = c.Call(ctx, http.MethodDelete, "/namespaces/"+url.PathEscape(id), nil, nil, new(opsv1.Namespaces))
+	// A permission for Nacos's route does not cover the operator API.
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && (refused.UnknownPath() || refused.Status == http.StatusForbidden) {
+		err = deleteAsInNacos(ctx, c, id)
 	}
-	if err := c.Nacos().DeleteNamespace(ctx, id); err != nil {
+	if err != nil {
 		return err
 	}
 	return showDone(c, "deleted", id)
 }
 
-// checkNoConfigs returns an error if a namespace has configurations. The routes of Nacos would
-// delete it and keep them, where no console shows them.
-func checkNoConfigs(ctx context.Context, c *remote.Client, id string) error {
+// deleteAsInNacos deletes a namespace with the route of Nacos, unless it has configurations. That
+// route would keep them, where no console of Nacos shows them.
+func deleteAsInNacos(ctx context.Context, c *remote.Client, id string) error {
 	list, err := c.Namespaces(ctx)
 	if i := slices.IndexFunc(list, func(n remote.Namespace) bool { return n.ID == id }); i >= 0 && list[i].Configs > 0 {
 		return fmt.Errorf("namespace %s has configurations (%d); delete them first, or keep it; `%s` shows them",
 			id, list[i].Configs, program.CommandLine("config list", []string{"-n", id}))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.Nacos().DeleteNamespace(ctx, id)
 }
 
 // Exists reports whether the server lists a namespace.

@@ -82,7 +82,7 @@ func (in *Inspector) self() PeerName {
 	return in.cfg.Self()
 }
 
-// part is the answer of one member.
+// memberAnswer is the answer of one member.
 type memberAnswer[A any] struct {
 	PeerName
 	answer A

@@ -82,7 +82,7 @@ func (c *conn) readHead() *requestFault {
 		arrived := buffered(c.reader)
 		complete, f := h.scan(arrived)
 		if h.end > limit || !complete && len(arrived) > limit {
-			return refused(431, "the request line and headers are larger than the server takes")
+			return refused(431, "the request line and headers are larger than the server takes; send long parameters, such as a content, in the body")
 		}
 		if f != nil {
 			return f

@@ -117,7 +117,7 @@ func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
 	if len(list) == 0 {
 		return nil, errors.New("instance: the instance is missing, such as 10.0.0.7:8080")
 	}
-	if len(list) > maxTargets { // package httpapi drops parameters beyond a slightly higher limit
+	if len(list) > maxTargets { // package httpd drops parameters beyond a slightly higher limit
 		return nil, fmt.Errorf("instance: a request takes at most %d instances; send the others in further requests", maxTargets)
 	}
 	return list, nil

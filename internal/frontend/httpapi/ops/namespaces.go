@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
@@ -43,10 +42,9 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 
 // deleteNamespace answers DELETE /rollcall/v1/namespaces/{id}.
 func (a *API) deleteNamespace(x *httpd.Exchange) {
-	if id := x.PathValue("id"); a.cfg.Configs != nil && registry.NamespaceID(id) != registry.DefaultNamespace {
-		found, _ := a.cfg.Configs.Search(x.Context(), configs.Query{Namespace: id, GrayOnly: true}) // without a leader, the deletion fails too
-		if n := len(found.Configs); n > 0 {
-			refuse(x, 409, fmt.Sprintf("the namespace %s has %d configurations, such as %s; delete them first", id, n, found.Configs[0].Key.DataID))
+	if a.cfg.Configs != nil {
+		if err := a.cfg.Configs.CheckNamespaceDeletion(x.Context(), x.PathValue("id")); err != nil {
+			refuse(x, 409, err.Error())
 			return
 		}
 	}

@@ -1,0 +1,23 @@
+package configs
+
+import (
+	"context"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// CheckNamespaceDeletion returns an error with the code NamespaceNotEmpty if a namespace has
+// configurations or gray releases. The routes of Nacos do not ask: they delete such a namespace and
+// keep its configurations, as Nacos does.
+func (s *Store) CheckNamespaceDeletion(ctx context.Context, namespace string) error {
+	if (catalog.Key{Namespace: namespace}).Canonical().Namespace == catalog.DefaultNamespace {
+		return nil // it cannot be deleted anyway
+	}
+	found, _ := s.Search(ctx, Query{Namespace: namespace, GrayOnly: true}) // without a leader, the deletion fails too
+	if len(found.Configs) == 0 {
+		return nil
+	}
+	return command.Refuse(command.NamespaceNotEmpty, "namespace", namespace,
+		"the namespace %s has configurations (%d), such as %s; delete them first", namespace, len(found.Configs), found.Configs[0].Key.DataID)
+}
