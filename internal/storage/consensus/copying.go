@@ -62,6 +62,9 @@ func (c *cluster) copyingStep() string {
 	if received, writing := c.fsm.snaps.written(); writing && total > 0 {
 		return "receiving a snapshot, " + describeBytes(received, total)
 	}
+	if total > 0 && applied < committed {
+		return "storing and verifying a snapshot"
+	}
 	if applied >= committed {
 		return ""
 	}

@@ -12,6 +12,10 @@ import (
 // leader has applied. Checks are counted, not seconds, so that a paused process has time to catch up.
 const maxDelayedChecks = 10
 
+// maxSnapshotChecks is for how many checks a member may show no progress while it takes over a
+// snapshot. Syncing and verifying a large one show none.
+const maxSnapshotChecks = 60
+
 var errStalled = fmt.Errorf("it has not applied changes that were committed more than %v ago; check its disk and its load, and restart it if this lasts",
 	maxDelayedChecks*watchEvery)
 
@@ -75,7 +79,11 @@ func (w *watcher) checkProgress() {
 		w.position = now
 		w.standing = 0
 	}
-	w.problems.advancing.Store(w.standing < maxDelayedChecks)
+	patience := maxDelayedChecks
+	if w.incomingSnapshot.Load() > 0 && !w.fsm.snaps.failing.Load() {
+		patience = maxSnapshotChecks
+	}
+	w.problems.advancing.Store(w.standing < patience)
 }
 
 // copyPosition changes whenever a member makes progress with the data that it lacks.

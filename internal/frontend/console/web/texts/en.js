@@ -499,6 +499,10 @@ export default {
   "problem.auth": "Authentication is off",
   "problem.version": "Other version",
   "problem.clock": "Clock skew",
+  "problem.copying": "Copying data",
+  "problem.behind": "Behind",
+  "problem.damage": "Damaged file",
+  "problem.settings": "Other settings",
   "problem.disk-space": "Disk nearly full",
 
   "admin": "Administrator",

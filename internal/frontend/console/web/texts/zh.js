@@ -499,6 +499,10 @@ export default {
   "problem.auth": "未开启鉴权",
   "problem.version": "版本不一致",
   "problem.clock": "时钟偏差",
+  "problem.copying": "正在复制数据",
+  "problem.behind": "数据滞后",
+  "problem.damage": "文件损坏",
+  "problem.settings": "配置项不一致",
   "problem.disk-space": "磁盘空间不足",
 
   "admin": "管理员",
