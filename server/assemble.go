@@ -40,6 +40,7 @@ type components struct {
 	domains
 	storage
 	cores
+	siteLinks
 	frontends
 	workers
 }
@@ -140,6 +141,10 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 		return nil, err
 	}
 
+	if err := s.assembleSite(c); err != nil {
+		return nil, err
+	}
+
 	// gRPC comes before the workers, which ask it about its clients.
 	c.rate, c.encoder, c.feed = admission.NewRate(cfg.ClientRate), naming.NewEncoder(cfg.CacheBytes), &inspect.Feed{}
 	c.encoder.HasSubscribers = c.store.HasSubscribers
@@ -192,6 +197,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 // because a starting server replays old changes.
 func (c *components) openEvents(more ...registry.Sink) {
 	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems}
+	sinks = append(sinks, c.siteSinks()...)
 	if c.dns != nil {
 		sinks = append(sinks, c.dns)
 	}

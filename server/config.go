@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
 	"github.com/rollcall-registry/rollcall/internal/transport/h2"
@@ -48,6 +49,7 @@ type Config struct {
 	Backups        backups.Config
 
 	Cluster  ClusterConfig `help:"Connections to the other members of a cluster."`
+	Sites    sites.Config  `help:"Links to the clusters of other data centres."`
 	Auth     AuthConfig    `help:"Access control and logins."`
 	TLS      TLSConfig     `help:"TLS for HTTP and gRPC. Connection limits and PROXY headers work as without TLS."`
 	UDP      udppush.Config
@@ -77,6 +79,7 @@ func DefaultConfig() Config {
 		DataDir:    "rollcall-data",
 		CacheBytes: naming.DefaultEncoderBudget,
 		WorkMemory: budget.DefaultWork,
+		Sites:      sites.DefaultConfig(),
 		Auth:       defaultAuthConfig(),
 		TLS:        defaultTLSConfig(),
 		UDP:        udppush.DefaultConfig(),
@@ -163,7 +166,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("limits.requests-per-client: %d is not between 0 and %d", c.ClientRate, maxClientRate))
 	}
 	return errors.Join(append(errs,
-		c.Cluster.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
+		c.Cluster.Validate(), c.Sites.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
 		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Recovery.Validate())...)
 }
 

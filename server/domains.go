@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
@@ -24,6 +25,7 @@ type domains struct {
 	replica     *naming.Replica // nil on a standalone server
 	directory   *auth.Directory
 	configState *configs.State
+	siteState   *sites.State
 }
 
 // newDomains returns the empty state of a standalone server or a member of a cluster. A new domain
@@ -36,10 +38,15 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 		d.replica = naming.NewReplica(d.store, clock, logger)
 		services = d.replica
 	}
-	accounts := auth.StateMachine{Directory: d.directory, Changed: d.audit.AccountChanged}
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
+	d.siteState = newSiteState(cfg.Sites, &d)
+	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
+		d.audit.AccountChanged(c)
+		d.siteState.DataChanged()
+	}}
 	d.table = state.Table{
+		{Section: "sites", Prefix: sites.CommandPrefix, Commands: sites.CommandNames(), Secret: true, FSM: d.siteState},
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), EmptyBackup: catalog.EmptyBackup, FSM: d.configState},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lists"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/siteops"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	v2 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v2"
 	v3 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v3"
@@ -119,7 +120,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
 		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
-		nacosConfigs.Routes(), configOps.Routes(), pages.Routes(), loginRoutes)
+		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.log).Routes(), pages.Routes(), loginRoutes)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +138,7 @@ func (s *Server) operatorMembers(c *components) ops.Members {
 func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
 		Inspector: newInspector(c), Naming: c.core, Configs: c.configs, Durable: durableData{c.log}, Backups: c.backups, Members: s.operatorMembers(c),
-		KeepRevoked: c.users.service.KeepRevoked, Ready: s.readiness, Metrics: c.observer.Metrics.Write, Log: s.log,
+		KeepRevoked: c.users.service.KeepRevoked, Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.log,
 	})
 }
 

@@ -265,6 +265,12 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(422, "PUT /config", key, "timeout: [\n")
 	c.call(409, "DELETE /members/{id}", "id=unknown", "") // a standalone server has no others
 	c.call(409, "POST /members/{id}/drain", "id=unknown", "")
+	c.call(200, "POST /sites/changes", "site=west&mode=pull", "")
+	c.call(200, "GET /sites", "", "")
+	c.call(200, "DELETE /sites/followers/{name}", "name=west", "")
+	c.call(400, "POST /sites/instances", "", "{}")
+	c.call(400, "POST /sites/promote", "dryRun=true", "") // it follows no other site
+	c.call(400, "POST /sites/follow", "", "")
 	c.call(404, "GET /oidc/start", "", "") // and this one has no OpenID provider
 	c.call(404, "GET /oidc/callback", "state=unknown", "")
 	c.call(404, "POST /oidc/device", "", "")

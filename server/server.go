@@ -50,6 +50,8 @@ type simulation struct {
 	adapt     func(*components) // is called before the tasks start
 	// listen runs for as long as the sockets for clients would be open.
 	listen func(context.Context) error
+	// dialSite connects to other sites.
+	dialSite func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Option changes a server before it runs.
@@ -176,6 +178,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	stopJoinStatus()
+	c.site.Start()
 	if err := s.serve(ctx, group, c, statusAddr); err != nil {
 		return err
 	}
@@ -274,6 +277,8 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 		return c.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: c.grpc}, push.Route{Protocol: registry.ProtocolUDP, Sender: c.udp})
 	})
 	add(always, "problems", c.problems.Run)
+	add(always, "sites", c.site.Run)
+	add(c.copier != nil, "instances of other sites", c.copier.Run)
 	// Requests stop before everything that they use.
 	tasks = append(tasks, clients...)
 	add(clustered, "cluster", c.node.Run)

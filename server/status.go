@@ -22,7 +22,7 @@ func (s *Server) startStatusPort(ctx context.Context, group *taskGroup, c *compo
 		}
 		return c.observer.Metrics.Write(w)
 	}
-	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: s.readiness, Members: s.operatorMembers(c), Metrics: metrics, Log: s.log})
+	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: s.siteReadiness(c), Members: s.operatorMembers(c), Metrics: metrics, Log: s.log})
 	if err != nil {
 		return nil, err
 	}

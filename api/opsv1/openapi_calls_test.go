@@ -106,6 +106,14 @@ var sections = []struct {
 		{id: "restore", route: "POST /restore", summary: "Replace the persistent data of a standalone server with a backup of up to 1 GiB", body: "application/octet-stream", answer: "Restored"},
 		{id: "export", route: "GET /export", summary: "Download the persistent data, one JSON object a line", answer: "application/x-ndjson"},
 	}},
+	{"Sites", []call{
+		{id: "getSites", route: "GET /sites", summary: "Show the role of this site and its links to others", answer: "Sites"},
+		{id: "promoteSite", route: "POST /sites/promote", summary: "Make this follower a primary. If it is refused, done is false and refusal says why", params: "dryRun force.promote", answer: "SitePlan"},
+		{id: "followSite", route: "POST /sites/follow", summary: "Show what following the primary would change; with the epoch of that answer, confirm it", params: "epoch", answer: "SitePlan"},
+		{id: "forgetFollower", route: "DELETE /sites/followers/{name}", summary: "Remove a follower from the list of a primary", params: "name", answer: "Sites"},
+		{id: "getSiteChanges", route: "POST /sites/changes", summary: "For other sites only: get the changes of a primary. The further parameters and the format are internal", params: "site! mode!", answer: "application/x-ndjson"},
+		{id: "watchSiteInstances", route: "POST /sites/instances", summary: "For other sites only: stream the instances of services. The format is internal", body: "application/octet-stream", answer: "application/x-ndjson"},
+	}},
 	{"Accounts", []call{
 		{id: "login", route: "POST /login", summary: "Get a session token", params: "form: username! password! cookie", answer: "Login", public: true},
 		{id: "logout", route: "POST /logout", summary: "Delete the session cookie", answer: "Done", public: true},
@@ -243,6 +251,11 @@ var parameters = map[string][2]string{
 	"address":            {"string", "Only listeners with this IP address."},
 	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
 	"policy":             {"abort|skip|overwrite", "If a key exists: refuse the whole archive (the default), keep the key, or update it."},
+
+	"force.promote": {"boolean", "Promote the site although it may lack changes of a primary that works."},
+	"epoch":         {"string", "The epoch of the primary, from the answer without this parameter."},
+	"site":          {"string", "The name of the site that asks."},
+	"mode":          {"pull|preview|probe", "Wait for changes, get them at once, or get only the role and the epoch."},
 
 	"id":             {"string", "The ID."},
 	"id.namespace":   {"string", "The ID of the namespace."},

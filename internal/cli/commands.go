@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/namespaces"
 	"github.com/rollcall-registry/rollcall/internal/cli/serve"
 	"github.com/rollcall-registry/rollcall/internal/cli/services"
+	"github.com/rollcall-registry/rollcall/internal/cli/sites"
 )
 
 // commandGroup is a section of `rollcall --help`.
@@ -36,6 +37,7 @@ func commandGroups(p *Process) ([]commandGroup, error) {
 			cluster.ReadyCommand(p),
 			cluster.DoctorCommand(p),
 			cluster.MembersCommand(p),
+			sites.Command(p),
 			cluster.SwitchesCommand(p),
 			bench.Command(p, versionText()),
 		}},

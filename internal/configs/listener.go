@@ -146,6 +146,9 @@ func (l *Listener) checkRoom() error {
 
 // wanted returns the MD5 of the version that the client of an entry gets.
 func (s *Store) wanted(e *entry) catalog.MD5 {
+	if s.awaits(e.topic.key()) {
+		return e.held // the client may have a newer version from another site
+	}
 	return s.catalog.Get(e.topic.key()).Choose(&e.listener.client).Sum()
 }
 

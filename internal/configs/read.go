@@ -31,6 +31,9 @@ func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Clien
 		if !current {
 			return Answer{}, errBehind()
 		}
+		if c == nil && s.awaits(key) {
+			return Answer{}, errNoCopy()
+		}
 		return Answer{}, nil
 	}
 	s.noteFetch(c, v, client)
@@ -52,6 +55,9 @@ func (s *Store) Get(ctx context.Context, key catalog.Key) (*catalog.Config, erro
 	c := s.catalog.Get(key)
 	if !current && !c.Exists() {
 		return nil, errBehind()
+	}
+	if c == nil && s.awaits(key) {
+		return nil, errNoCopy()
 	}
 	return c, nil
 }

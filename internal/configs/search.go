@@ -95,6 +95,12 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if found.Stale && len(found.Configs) == 0 {
 		return Found{}, errBehind()
 	}
+	if s.AwaitsCopy() {
+		if len(found.Configs) == 0 {
+			return Found{}, errNoCopy()
+		}
+		found.Stale = true
+	}
 	return found, nil
 }
 

@@ -3,6 +3,7 @@ package configs
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -14,7 +15,8 @@ type State struct {
 	cfg      Config
 	catalog  *catalog.Catalog
 	table    table
-	oversize chan struct{} // signals that the history is too large
+	oversize chan struct{}                          // signals that the history is too large
+	awaited  atomic.Pointer[func(catalog.Key) bool] // see [State.AwaitCopy]; nil if nothing is awaited
 
 	subscribersMu sync.Mutex
 	subscribers   map[*Subscriber]struct{}
@@ -29,18 +31,24 @@ func NewState(cfg Config) *State {
 // state machine of the log.
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	applied := s.catalog.Apply(data)
-	if len(applied.Events) > 0 {
-		s.table.markChanged(applied.Events, s.catalog)
-		s.eachSubscriber(func(sub *Subscriber) {
-			if sub.Changed != nil {
-				sub.Changed(applied.Events)
-			}
-		})
-		if s.catalog.Usage().OldBytes > s.cfg.HistorySize {
-			signal(s.oversize)
-		}
-	}
+	s.announce(applied.Events)
 	return command.Result{Value: applied.Outcomes, Err: applied.Err, Unreadable: applied.Unreadable}
+}
+
+// announce tells listeners and subscribers of new versions.
+func (s *State) announce(events []catalog.Event) {
+	if len(events) == 0 {
+		return
+	}
+	s.table.markChanged(events, s.catalog)
+	s.eachSubscriber(func(sub *Subscriber) {
+		if sub.Changed != nil {
+			sub.Changed(events)
+		}
+	})
+	if s.catalog.Usage().OldBytes > s.cfg.HistorySize {
+		signal(s.oversize)
+	}
 }
 
 // Snapshot captures the state; see [catalog.Catalog.Snapshot].

@@ -13,6 +13,9 @@ import (
 // refuses disabled services with ServiceDisabled.
 func (c *Core) View(key registry.ServiceKey) (*registry.View, error) {
 	view := c.store.View(key)
+	if c.observeLookup != nil {
+		c.observeLookup(key, view)
+	}
 	if view != nil && view.Info.Disabled {
 		return view, command.Refuse(command.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
 	}

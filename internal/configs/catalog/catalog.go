@@ -54,6 +54,7 @@ func (u *Usage) add(c *Config, sign int) {
 type Catalog struct {
 	mu sync.RWMutex
 	state
+	primary string // see [Catalog.SetPrimary]
 }
 
 // state is the content of a catalog. Only the writer changes it, except that readers merge

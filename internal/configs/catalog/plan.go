@@ -24,6 +24,12 @@ func (c *Catalog) write(w *Write) Applied {
 	if err != nil {
 		return Applied{Err: err}
 	}
+	c.store(p)
+	return Applied{Outcomes: p.outcomes, Events: p.events}
+}
+
+// store makes the changes of a plan visible, all at once.
+func (c *Catalog) store(p *plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, next := range p.changed {
@@ -33,7 +39,6 @@ func (c *Catalog) write(w *Write) Applied {
 		c.sortSlots()
 	}
 	c.lastID = p.lastID
-	return Applied{Outcomes: p.outcomes, Events: p.events}
 }
 
 // plan is the effect of a write that is not stored yet.
@@ -69,6 +74,10 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 		if !hasNewVersion {
 			continue
 		}
+		if err := c.checkWritable(old); err != nil {
+			return nil, err
+		}
+		next.Followed = false
 		next.keepNewest(w.Limits.Versions)
 		latest[key] = next
 		p.changed = append(p.changed, next)

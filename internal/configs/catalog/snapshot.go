@@ -44,6 +44,7 @@ type configRecord struct {
 	ID       int64  `json:"id"`
 	Created  int64  `json:"created"`
 	Source   string `json:"source,omitempty"`
+	Followed bool   `json:"followed,omitempty"`
 	Last     int64  `json:"last"`
 	Versions int    `json:"versions"`
 }
@@ -62,6 +63,13 @@ type versionRecord struct {
 	CopyOf  int64  `json:"copyOf,omitempty"`
 	DataKey string `json:"dataKey,omitempty"`
 	Content string `json:"content,omitempty"`
+}
+
+func (v *Version) record() versionRecord {
+	return versionRecord{
+		ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
+		Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: v.Content,
+	}
 }
 
 type partRecord struct {
@@ -107,16 +115,13 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 		}
 		write(record{Catalog: first})
 		for _, c := range configs {
-			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Last: c.last, Versions: len(c.Versions)}})
+			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Followed: c.Followed, Last: c.last, Versions: len(c.Versions)}})
 			for _, v := range c.Versions {
-				content := v.Content
+				r := v.record()
 				if form == Digest {
-					content = v.MD5.String()
+					r.Content = v.MD5.String()
 				}
-				write(record{Version: &versionRecord{
-					ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
-					Message: v.Message, Warning: v.Warning, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: content,
-				}})
+				write(record{Version: &r})
 			}
 		}
 		for _, upload := range slices.Sorted(maps.Keys(uploads)) {
@@ -181,7 +186,7 @@ func readState(d *json.Decoder) (state, error) {
 // readConfig reads the versions that follow r. The newest version of each release is its current
 // one, because pruning takes the oldest first.
 func readConfig(d *json.Decoder, r *configRecord) (*Config, error) {
-	c := &Config{Key: r.Canonical(), ID: r.ID, Created: r.Created, Source: r.Source, last: r.Last}
+	c := &Config{Key: r.Canonical(), ID: r.ID, Created: r.Created, Source: r.Source, Followed: r.Followed, last: r.Last}
 	for range r.Versions {
 		var line record
 		if err := d.Decode(&line); err != nil {

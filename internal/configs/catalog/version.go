@@ -179,6 +179,8 @@ type Config struct {
 	// [Author.Source] of that version. Another source that publishes the key takes it over, with
 	// a new version even if the content stays. A key without an owner gets one only with [Write.Adopt].
 	Source string
+	// Followed is true if the last change came from the primary site.
+	Followed bool
 	// Current is the normal version, or nil if there is none.
 	Current *Version
 	// Gray has the current version of each gray release, in order of precedence.

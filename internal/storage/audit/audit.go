@@ -54,6 +54,12 @@ func (r *Recorder) AccountChanged(c auth.Change) {
 	}
 }
 
+// AccountsCopied records that the accounts were replaced by those of a primary site.
+func (r *Recorder) AccountsCopied(primary string) {
+	cause := command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy"}
+	r.add(history.Note{Kind: history.AccountChanged, At: r.clock.Now().Wall, Cause: cause, Detail: "accounts copied from the primary site " + primary})
+}
+
 // AccessRefused records a refused login or request.
 func (r *Recorder) AccessRefused(cause command.Cause, why string) {
 	r.add(history.Note{Kind: history.AccessRefused, At: r.clock.Now().Wall, Cause: cause, Detail: why})

@@ -1,0 +1,140 @@
+package opsv1
+
+// The roles of a site.
+const (
+	SitePrimary  = "primary"
+	SiteFollower = "follower"
+)
+
+// The states of a [SiteLink].
+const (
+	// LinkCurrent: the follower has every change of the primary.
+	LinkCurrent = "current"
+	// LinkBehind: the sites are in contact, and the follower is copying changes.
+	LinkBehind = "behind"
+	// LinkWaiting: the follower copies nothing until `rollcall sites follow` confirms it.
+	LinkWaiting = "waiting"
+	// LinkFailing: the primary answers, but the follower cannot copy its changes.
+	LinkFailing = "failing"
+	// LinkSilent: the other site does not answer.
+	LinkSilent = "silent"
+	// LinkUnknown: no member that answered knows the state.
+	LinkUnknown = "unknown"
+)
+
+// The kinds of problems of sites.
+const (
+	// ProblemSiteSilent: there is no contact with the primary, a follower, or a fallback site.
+	ProblemSiteSilent = "site-silent"
+	// ProblemSiteWaiting: a follower waits for a confirmation.
+	ProblemSiteWaiting = "site-waiting"
+	// ProblemSiteFailing: a follower cannot copy the changes of the primary.
+	ProblemSiteFailing = "site-failing"
+	// ProblemTwoPrimaries: this site was promoted, and the site that it followed is a primary too.
+	ProblemTwoPrimaries = "site-two-primaries"
+)
+
+// Sites describes a site and its links to other sites.
+type Sites struct {
+	// Site is the name of this site.
+	Site string `json:"site"`
+	// Role is primary or follower.
+	Role string `json:"role"`
+	// VersionID is the newest version ID of a primary with followers.
+	VersionID int64 `json:"versionId,omitempty"`
+	// Primary is the link of a follower to its primary.
+	Primary *SiteLink `json:"primary,omitempty"`
+	// Followers are the sites that follow a primary.
+	Followers []SiteLink `json:"followers"`
+	// Fallback has the sites from which the answering member gets instances, in order of preference.
+	Fallback []FallbackSite `json:"fallback,omitempty"`
+	// Warning says what is wrong with the role of a primary, such as that another site is a primary too.
+	Warning string `json:"warning,omitempty"`
+}
+
+// SiteLink is the link between a primary and a follower.
+type SiteLink struct {
+	// Site is the name of the other site. It is empty before the first contact.
+	Site string `json:"site"`
+	// URL is the address of a primary.
+	URL string `json:"url,omitempty"`
+	// State is current, behind, waiting, failing, silent or unknown.
+	State string `json:"state"`
+	// Detail explains the state.
+	Detail string `json:"detail,omitempty"`
+	// LastContact is the time of the last contact in milliseconds since the Unix epoch, or 0 if it is not known.
+	LastContact int64 `json:"lastContact"`
+	// VersionID is the version ID of the primary up to which a follower has all changes. Only the primary reports it.
+	VersionID int64 `json:"versionId,omitempty"`
+	// LagMillis is 0 if the follower is current. Otherwise it is the time since the follower was last known to be.
+	LagMillis int64 `json:"lagMillis"`
+}
+
+// FallbackSite is a site whose instances are served while a service has no local one.
+type FallbackSite struct {
+	// Site is the name of the site. It is empty before the first contact.
+	Site string `json:"site"`
+	URL  string `json:"url"`
+	// State is current, silent or failing.
+	State  string `json:"state"`
+	Detail string `json:"detail,omitempty"`
+	// LastContact is in milliseconds since the Unix epoch, or 0 if there was none.
+	LastContact int64 `json:"lastContact"`
+	// Services and Instances count the copies from the site.
+	Services  int `json:"services"`
+	Instances int `json:"instances"`
+}
+
+// SitePlan lists what a copy from the primary would change at this site.
+type SitePlan struct {
+	// Site is the name of this site.
+	Site string `json:"site"`
+	// Primary and URL identify the site with which it was compared.
+	Primary string `json:"primary"`
+	URL     string `json:"url"`
+	// Epoch identifies the history of the primary. A confirmation must repeat it.
+	Epoch string `json:"epoch,omitempty"`
+	// Unknown says why the sites could not be compared. The differences are then empty.
+	Unknown string `json:"unknown,omitempty"`
+	// LastContact is the time of the last contact in milliseconds since the Unix epoch, or 0 if it is not known.
+	LastContact int64 `json:"lastContact,omitempty"`
+	// Added, Replaced and Removed count all differences.
+	Added    int `json:"added"`
+	Replaced int `json:"replaced"`
+	Removed  int `json:"removed"`
+	// OnlyHere counts the differences that have [SiteDifference.OnlyHere].
+	OnlyHere int `json:"onlyHere"`
+	// Differences has up to 1,000 entries: first what only this site has, and last what would be added.
+	Differences []SiteDifference `json:"differences"`
+	// Refusal says why a promotion needs force. It is empty if it does not.
+	Refusal string `json:"refusal,omitempty"`
+	// Done is false for a dry run and for a refused promotion.
+	Done bool `json:"done"`
+}
+
+// The values of [SiteDifference.Change].
+const (
+	SiteAdd     = "add"
+	SiteReplace = "replace"
+	SiteRemove  = "remove"
+)
+
+// SiteDifference is something that differs between this site and the primary.
+type SiteDifference struct {
+	// Kind is configuration, namespace, user, role, permission, access key, token or certificate.
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+	// Change is what a copy would do at this site: add, replace or remove.
+	Change string `json:"change"`
+	// OnlyHere is true for a configuration whose content the primary has in none of its versions.
+	OnlyHere bool `json:"onlyHere,omitempty"`
+}
+
+// ConfigSite says whether a follower has the newest version of a configuration.
+type ConfigSite struct {
+	Site string `json:"site"`
+	// State is current, behind or unknown.
+	State string `json:"state"`
+	// LastContact is in milliseconds since the Unix epoch, or 0 if it is not known.
+	LastContact int64 `json:"lastContact"`
+}

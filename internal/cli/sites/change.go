@@ -1,0 +1,205 @@
+package sites
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+const (
+	// shownAdditions limits the listed differences that lose nothing.
+	shownAdditions = 20
+	// copyWait is how long `sites follow` waits for the copy, and copyCheck how often it asks.
+	copyWait  = 10 * time.Minute
+	copyCheck = 200 * time.Millisecond
+)
+
+func promoteCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "promote",
+		Short: "Make this follower the primary site",
+		Long: `Make the server's site a primary: it stops following for good, also if it is started with --follow
+again, and accepts changes. The command refuses while the primary answers and this site differs
+from it, and while this site has no copy.`,
+		Example: `  rollcall sites promote --dry-run
+  rollcall sites promote`,
+		Args: program.Args(0, 0),
+	}
+	dryRun := cmd.Flags().Bool("dry-run", false, "Show how this site differs from the primary, and change nothing.")
+	force := cmd.Flags().Bool("force", false, "Promote this site although it may lack changes of a primary that works.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		var plan opsv1.SitePlan
+		form := remote.Query("dryRun", strconv.FormatBool(*dryRun), "force", strconv.FormatBool(*force))
+		if err := c.Submit(ctx, http.MethodPost, "/sites/promote", form, &plan); err != nil {
+			return explain(c, err)
+		}
+		if err := c.Show(plan, func(w io.Writer) { writePromotion(w, &plan, *force) }); err != nil {
+			return err
+		}
+		if plan.Refusal != "" && !*force {
+			return fmt.Errorf("site %s is not promoted without --force, because %s", plan.Site, table.Printable(plan.Refusal))
+		}
+		return nil
+	})
+}
+
+func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
+	primary := cmp.Or(plan.Primary, plan.URL)
+	switch {
+	case plan.Unknown != "":
+		fmt.Fprintf(w, "Site %s cannot be compared with site %s: %s\n", plan.Site, primary, table.Printable(plan.Unknown))
+		fmt.Fprintf(w, "The last contact was %s. Site %s lacks any later changes.\n", ago(plan.LastContact), plan.Site)
+	case len(plan.Differences) == 0:
+		fmt.Fprintf(w, "Site %s has every change of site %s.\n", plan.Site, primary)
+	default:
+		fmt.Fprintf(w, "Site %s has not copied these changes of site %s:\n", plan.Site, primary)
+		writeDifferences(w, plan)
+	}
+	switch {
+	case plan.Done:
+		fmt.Fprintf(w, "Site %s is now the primary. Start site %s and all other sites with --follow and the address of site %s.\n", plan.Site, primary, plan.Site)
+		if plan.Unknown == "" {
+			fmt.Fprintf(w, "Until then site %s accepts changes too, and site %s does not get them.\n", primary, plan.Site)
+		}
+	case plan.Refusal == "" || force:
+		fmt.Fprintf(w, "Dry run: site %s would become the primary.\n", plan.Site)
+	}
+}
+
+func followCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "follow",
+		Short: "Show what following the primary would change here, and confirm it",
+		Long: `Show what a copy from the site in the server's setting follow would change, and confirm it. A site
+waits for this command if it was a primary, if it or its primary was restored, if another site
+has become the primary, or if the first copy would replace its data. Configurations that the copy
+replaces or deletes stay as earlier versions.`,
+		Example: `  rollcall sites follow --dry-run
+  rollcall sites follow --yes`,
+		Args: program.Args(0, 0),
+	}
+	dryRun := cmd.Flags().Bool("dry-run", false, "Show what would change, and change nothing.")
+	yes := cmd.Flags().Bool("yes", false, "Do not ask for a confirmation.")
+	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
+		var plan opsv1.SitePlan
+		if err := c.Submit(ctx, http.MethodPost, "/sites/follow", nil, &plan); err != nil {
+			return explain(c, err)
+		}
+		showPlan := func() error { return c.Show(plan, func(w io.Writer) { writeFollowing(w, &plan) }) }
+		if *dryRun {
+			return showPlan()
+		}
+		if !c.JSON || !*yes {
+			if err := showPlan(); err != nil {
+				return err
+			}
+		}
+		if !*yes {
+			if err := confirm(p, &plan); err != nil {
+				return err
+			}
+		}
+		if err := c.Submit(ctx, http.MethodPost, "/sites/follow", remote.Query("epoch", plan.Epoch), new(opsv1.SitePlan)); err != nil {
+			return err
+		}
+		if err := awaitCopy(ctx, c); err != nil {
+			return fmt.Errorf("site %s follows site %s, but its copy is not complete: %w", plan.Site, plan.Primary, err)
+		}
+		plan.Done = true
+		return c.Show(plan, func(w io.Writer) {
+			fmt.Fprintf(w, "Site %s follows site %s, and has all its changes.\n", plan.Site, plan.Primary)
+		})
+	})
+}
+
+func confirm(p *program.Process, plan *opsv1.SitePlan) error {
+	answer, err := p.Ask(fmt.Sprintf("Make site %s follow site %s? [y/N] ", plan.Site, plan.Primary))
+	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
+	case errors.Is(err, program.ErrNoTerminal):
+		return errors.New("nothing was changed; confirm with --yes")
+	case err != nil:
+		return err
+	case answer != "y" && answer != "yes":
+		return errors.New("nothing was changed")
+	}
+	return nil
+}
+
+// awaitCopy waits until a follower is current. It gives up if the link has failed for some seconds: a
+// shorter failure may be from before the confirmation.
+func awaitCopy(ctx context.Context, c *remote.Client) error {
+	const patience = 15 * time.Second
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWait, errors.New("it goes on; watch it with `rollcall sites`"))
+	defer cancel()
+	ticker := time.NewTicker(copyCheck)
+	defer ticker.Stop()
+	worked := time.Now()
+	for {
+		var status opsv1.Sites
+		if err := c.Get(ctx, "/sites", nil, &status); err != nil {
+			return err
+		}
+		l := cmp.Or(status.Primary, &opsv1.SiteLink{State: opsv1.LinkUnknown})
+		switch {
+		case l.State == opsv1.LinkCurrent:
+			return nil
+		case l.State == opsv1.LinkBehind:
+			worked = time.Now()
+		case time.Since(worked) > patience:
+			return errors.New(table.Printable(cmp.Or(l.Detail, "the state of the link is "+l.State)))
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func writeFollowing(w io.Writer, plan *opsv1.SitePlan) {
+	if len(plan.Differences) == 0 {
+		fmt.Fprintf(w, "Following site %s changes nothing at site %s.\n", plan.Primary, plan.Site)
+		return
+	}
+	fmt.Fprintf(w, "Following site %s changes this at site %s:\n", plan.Primary, plan.Site)
+	writeDifferences(w, plan)
+	if plan.OnlyHere > 0 {
+		fmt.Fprintf(w, "Contents that only site %s has stay there as earlier versions; see `rollcall config history`.\n", plan.Site)
+	}
+}
+
+func writeDifferences(w io.Writer, plan *opsv1.SitePlan) {
+	table.Row(w, "CHANGE", "KIND", "NAME", "NOTE")
+	shown, additions := 0, 0
+	for _, d := range plan.Differences {
+		if d.Change == opsv1.SiteAdd && d.Kind == "configuration" {
+			additions++
+			if additions > shownAdditions {
+				break
+			}
+		}
+		note := "-"
+		if d.OnlyHere {
+			note = "content only at " + plan.Site
+		}
+		table.Row(w, d.Change, d.Kind, d.Name, note)
+		shown++
+	}
+	if more := plan.Added + plan.Replaced + plan.Removed - shown; more > 0 {
+		fmt.Fprintf(w, "and %d more\n", more)
+	}
+	fmt.Fprintf(w, "%d to add, %d to replace, %d to remove\n", plan.Added, plan.Replaced, plan.Removed)
+}

@@ -1,0 +1,75 @@
+package configs
+
+import (
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// ChangesSince is [catalog.Catalog.ChangesSince].
+func (s *State) ChangesSince(id int64) catalog.Changes { return s.catalog.ChangesSince(id) }
+
+// Reached is [catalog.Catalog.Reached].
+func (s *State) Reached(id, at int64) (lastID int64, ok bool) { return s.catalog.Reached(id, at) }
+
+// SetPrimary is [catalog.Catalog.SetPrimary].
+func (s *State) SetPrimary(primary string) { s.catalog.SetPrimary(primary) }
+
+// ApplyCopy stores keys from the primary site, and notifies their listeners. Only the goroutine that
+// applies commands may call it.
+func (s *State) ApplyCopy(c *catalog.Copy) error {
+	applied := s.catalog.ApplyCopy(c)
+	s.announce(applied.Events)
+	return applied.Err
+}
+
+// CopyLimits returns the limits for copies from the primary site. They include what small namespaces may
+// use beyond the settings, so that a follower with the settings of its primary has room.
+func (s *Store) CopyLimits() catalog.Limits {
+	return catalog.Limits{
+		Configs:  s.cfg.MaxCount + s.cfg.MaxCount/overdraftShare,
+		Bytes:    s.cfg.MaxTotal + s.cfg.MaxTotal/overdraftShare,
+		Versions: s.cfg.HistoryVersions,
+	}
+}
+
+// CheckCopyRoom returns an error if the memory or the disk has no room for a copy of size bytes. Small
+// copies always pass, like small updates.
+func (s *Store) CheckCopyRoom(size int64) error {
+	if size <= smallWrite {
+		return nil
+	}
+	if s.opts.CheckMemory != nil {
+		if err := s.opts.CheckMemory(); err != nil {
+			return err
+		}
+	}
+	if s.opts.CheckDisk == nil {
+		return nil
+	}
+	return s.opts.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size)
+}
+
+// AwaitCopy says which keys the site still expects from its primary site; nil means none. For these
+// keys the store does not answer "not found" and reports no differences to listeners, because clients
+// would drop the content that they got from another site.
+func (s *State) AwaitCopy(keys func(catalog.Key) bool) {
+	if keys != nil {
+		s.awaited.Store(&keys)
+	} else if s.awaited.Swap(nil) != nil {
+		signal(s.table.compareAll)
+	}
+}
+
+// AwaitsCopy reports whether the site still expects keys from its primary site.
+func (s *State) AwaitsCopy() bool { return s.awaited.Load() != nil }
+
+// awaits reports whether the site still expects a key from its primary site.
+func (s *State) awaits(key catalog.Key) bool {
+	keys := s.awaited.Load()
+	return keys != nil && (*keys)(key.Canonical())
+}
+
+// errNoCopy replaces "not found" for a key that the site awaits.
+func errNoCopy() error {
+	return command.Refuse(command.Unavailable, "", "", "this site has no copy of its primary site yet, so it cannot tell whether the configuration exists; see `rollcall sites`")
+}

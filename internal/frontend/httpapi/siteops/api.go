@@ -1,0 +1,238 @@
+// Package siteops serves the calls of the operator API, /rollcall/v1, that concern sites. It reads
+// parameters and writes JSON; package sites has the rules. An [API] is safe for concurrent use.
+package siteops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+const (
+	base = "/rollcall/v1/sites"
+	// resourceSites is administrative.
+	resourceSites httpd.Resource = "sites"
+	linesType                    = "application/x-ndjson"
+)
+
+// API serves /rollcall/v1/sites.
+type API struct {
+	site      *sites.Site
+	instances *fallback.Source
+	log       *slog.Logger
+}
+
+// New returns the API.
+func New(site *sites.Site, instances *fallback.Source, logger *slog.Logger) *API {
+	return &API{site: site, instances: instances, log: logger.With("component", "ops")}
+}
+
+// handler returns the answer, or nil if it has answered itself.
+type handler func(x *httpd.Exchange) (any, error)
+
+// Routes returns the routes. They belong to the group of package ops.
+func (a *API) Routes() []httpd.Route {
+	return []httpd.Route{
+		httpd.Get(base, httpd.LoggedIn, a.serve(a.status)),
+		httpd.Change("POST", base+"/promote", resourceSites, a.serve(a.promote)),
+		httpd.Change("POST", base+"/follow", resourceSites, a.serve(a.follow)),
+		httpd.Change("DELETE", base+"/followers/{name}", resourceSites, a.serve(a.forget)),
+		{Methods: []string{"POST"}, Path: sites.ChangesPath, Resource: httpd.Follow, Action: httpd.Read, Handler: a.serve(a.changes)},
+		{Methods: []string{"POST"}, Path: fallback.Path, Resource: httpd.Follow, Action: httpd.Read, MaxBodyBytes: fallback.MaxRequestSize, Handler: a.serve(a.streamInstances)},
+	}
+}
+
+func (a *API) serve(h handler) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		// A browser sends such requests even if the page cannot read the answer.
+		if err := x.CheckOrigin(); err != nil {
+			answer(x, 403, opsv1.Error{Error: err.Error()})
+			return
+		}
+		x.SetHeader("Cache-Control", "no-store")
+		switch result, err := h(x); {
+		case err != nil:
+			a.fail(x, err)
+		case result != nil:
+			answer(x, 200, result)
+		}
+	}
+}
+
+func answer(x *httpd.Exchange, status int, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic("siteops: the types of the API must encode: " + err.Error())
+	}
+	x.JSON(status, body)
+}
+
+func (a *API) fail(x *httpd.Exchange, err error) {
+	refusal, refused := errors.AsType[*command.Error](err)
+	status, text, badBody := httpd.BodyFault(err)
+	switch {
+	case badBody:
+		answer(x, status, opsv1.Error{Error: text})
+	case errors.Is(err, httpd.ErrBodyTooLarge):
+		answer(x, 413, opsv1.Error{Error: err.Error()})
+	case refused && refusal.Code == command.Unavailable:
+		answer(x, 503, opsv1.Error{Error: refusal.Msg})
+	case refused:
+		answer(x, 400, opsv1.Error{Error: refusal.Msg})
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		answer(x, 503, opsv1.Error{Error: "the server is stopping, or the request took too long; try again"})
+	default:
+		a.log.Error("request failed", "path", x.Route().Path, "err", err)
+		answer(x, 500, opsv1.Error{Error: "the request failed; the server's log says why"})
+	}
+}
+
+// param returns a copy of a parameter, or "".
+func param(x *httpd.Exchange, name string) string {
+	value, _ := x.Params().Raw(name)
+	return strings.Clone(value)
+}
+
+// flag returns a parameter that is true, false or missing.
+func flag(x *httpd.Exchange, name string) (bool, error) {
+	value := param(x, name)
+	if value != "" && value != "true" && value != "false" {
+		return false, command.Refuse(command.InvalidArgument, name, value, "%s: %.40q is neither true nor false", name, value)
+	}
+	return value == "true", nil
+}
+
+// status answers GET /sites. Every user sees where changes are made. The details can name
+// configurations and accounts, so only administrators get them.
+func (a *API) status(x *httpd.Exchange) (any, error) {
+	status := a.site.Status(x.Context())
+	if status.Primary != nil && !x.Caller().May(auth.Read, auth.Resource{Kind: auth.KindAdmin}) {
+		status.Primary.Detail = ""
+	}
+	return status, nil
+}
+
+// promote answers POST /sites/promote.
+func (a *API) promote(x *httpd.Exchange) (any, error) {
+	force, err := flag(x, "force")
+	if err != nil {
+		return nil, err
+	}
+	dryRun, err := flag(x, "dryRun")
+	if err != nil {
+		return nil, err
+	}
+	return a.site.Promote(x.Context(), x.User(), force, dryRun)
+}
+
+// follow answers POST /sites/follow. Without an epoch it is a dry run.
+func (a *API) follow(x *httpd.Exchange) (any, error) {
+	if epoch := param(x, "epoch"); epoch != "" {
+		return a.site.Follow(x.Context(), x.User(), epoch)
+	}
+	return a.site.PlanFollowing(x.Context())
+}
+
+// forget answers DELETE /sites/followers/{name}.
+func (a *API) forget(x *httpd.Exchange) (any, error) {
+	if err := a.site.Forget(x.Context(), x.PathValue("name")); err != nil {
+		return nil, err
+	}
+	return a.status(x)
+}
+
+// mayFollow checks the caller's permission again, because it may have been revoked during a wait. If it
+// returns false, it has answered.
+func mayFollow(x *httpd.Exchange) bool {
+	if x.Caller().May(auth.Read, auth.Resource{Kind: auth.KindFollow}) {
+		return true
+	}
+	answer(x, 403, opsv1.Error{Error: "the credentials were revoked"})
+	return false
+}
+
+// changes answers POST /sites/changes, the long poll of a follower.
+func (a *API) changes(x *httpd.Exchange) (any, error) {
+	req, err := sites.ParseRequest(func(name string) string { return param(x, name) })
+	if err != nil {
+		return nil, err
+	}
+	acceptsGzip := strings.Contains(x.Header("Accept-Encoding"), "gzip")
+	if err := a.site.Admit(x.Context(), req); err != nil {
+		return nil, err
+	}
+	if err := x.Hold(func(ctx context.Context) { a.site.Await(ctx, req) }); err != nil {
+		return nil, command.Refuse(command.Unavailable, "", "", "%v", err)
+	}
+	changes, err := a.site.Changes(req)
+	if err != nil || !mayFollow(x) {
+		return nil, err
+	}
+	write := changes.Encode
+	if acceptsGzip && changes.IsLarge() {
+		x.SetHeader("Content-Encoding", "gzip")
+		write = compressed(write)
+	}
+	_ = x.Stream(linesType, write) // an error means that the follower has gone
+	return nil, nil
+}
+
+func compressed(write func(io.Writer) error) func(io.Writer) error {
+	return func(w io.Writer) error {
+		zipper, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
+		if err != nil {
+			return err
+		}
+		if err := write(zipper); err != nil {
+			return err
+		}
+		if err := zipper.Close(); err != nil {
+			return err
+		}
+		return w.(httpd.Flusher).Flush() // the server would compress a short answer again
+	}
+}
+
+var errRevoked = errors.New("the credentials are no longer valid")
+
+// streamInstances answers POST /sites/instances with a stream that lasts until the server stops.
+func (a *API) streamInstances(x *httpd.Exchange) (any, error) {
+	body, err := x.ReadBody(fallback.MaxRequestSize)
+	if err != nil {
+		return nil, err
+	}
+	var stream *fallback.Stream
+	cost := budget.Cost{Memory: int64(len(body)) * budget.DecodeFactor, Input: int64(len(body))}
+	err = budget.Compute(x.Context(), cost, func() (err error) {
+		stream, err = a.instances.Open([]byte(body))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer stream.Close()
+	x.SetHeader("X-Accel-Buffering", "no") // nginx would delay the lines
+	// An error means that the other site has gone.
+	_ = x.Stream(linesType, func(w io.Writer) error {
+		return stream.Send(x.Draining(), json.NewEncoder(w), func() error {
+			if !x.StillAllowed() {
+				return errRevoked
+			}
+			return w.(httpd.Flusher).Flush()
+		})
+	})
+	return nil, nil
+}

@@ -1,0 +1,96 @@
+package naming
+
+import (
+	"context"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Instances of other sites are registered as copies by an internal client of each member. The ID of
+// that client tells them from local instances; no gRPC client can get such an ID.
+
+const (
+	// CopierPrefix begins the ID of a client that registers copies from other sites.
+	CopierPrefix = "site:"
+	// SiteKey is the metadata entry that names the site of a copy.
+	SiteKey = "rollcall.site"
+)
+
+// IsCopier reports whether an owner registers copies from other sites.
+func IsCopier(owner registry.Owner) bool {
+	return strings.HasPrefix(string(owner.Client), CopierPrefix)
+}
+
+// ObserveLookups sets a function that gets each look-up of an application. The key may be request
+// memory, and the view is nil if the service does not exist. observe must not block. Call
+// ObserveLookups before the core is used.
+func (c *Core) ObserveLookups(observe func(registry.ServiceKey, *registry.View)) {
+	c.observeLookup = observe
+}
+
+// PublishCopies replaces the copies that a client registers of a service. Unlike [Core.Publish], it
+// leaves local instances their room: it gives the service no kind, ends no other registration, and
+// keeps a tenth of limits.instances free.
+func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, s Slot) error {
+	for n := range s.Instances {
+		if err := c.checkSlot(&s.Instances[n]); err != nil {
+			return err
+		}
+	}
+	if err := c.admitSlot(&s); err != nil {
+		return err
+	}
+	counts := c.store.Counts()
+	added := len(s.Instances) - len(c.store.InstancesOf(s.Client, s.Service))
+	if limit := c.cfg.InstanceLimit; limit > 0 && added > 0 && int(counts.Ephemeral+counts.Persistent)+added > limit-limit/10 {
+		return command.Refuse(command.LimitExceeded, "", "", "the last tenth of limits.instances is kept for local instances")
+	}
+	cmd := &registry.Publish{Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindAny}
+	var err error
+	if c.replica != nil {
+		_, err = c.replica.publish(ctx, cmd)
+	} else {
+		_, err = c.store.Apply(cmd)
+	}
+	return err
+}
+
+// Copiers returns the owners of all copies. It scans all instances.
+func (c *Core) Copiers() map[registry.Owner]bool {
+	owners := map[registry.Owner]bool{}
+	c.store.EachOwnership(func(o registry.Ownership) {
+		if IsCopier(o.Owner) {
+			owners[o.Owner] = true
+		}
+	})
+	return owners
+}
+
+// DropAbandonedCopies removes the copies of an owner whose server has stopped or does not answer.
+// Unlike a gRPC client, it will not reconnect. It reports whether the owner has no copies any more.
+func (c *Core) DropAbandonedCopies(ctx context.Context, owner registry.Owner) (gone bool) {
+	copies := c.store.ClientInstances(owner.Client)
+	if len(copies) == 0 {
+		return true
+	}
+	if c.hasClient(ctx, owner) {
+		return false
+	}
+	cause := command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied it from another site is gone"}
+	if c.replica == nil {
+		c.Close(cause, owner.Client)
+		return true
+	}
+	for service, instances := range copies {
+		var commands []registry.Command
+		for _, instance := range instances {
+			commands = append(commands, &registry.Deregister{Meta: c.meta(cause), Service: service, Owner: owner, Instance: instance})
+		}
+		if c.replica.change(ctx, commands...) != nil {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,138 @@
+package sites
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// defaultName is the name of a site that was given none.
+const defaultName = "main"
+
+// Config has the settings of a site. All members of a cluster need the same ones.
+type Config struct {
+	Name string `config:"site" value:"name" help:"Name of this site, such as the name of its data centre. It is required with follow and fallback." unset:"main"`
+
+	Follow         []string `config:"follow" value:"URL" help:"Addresses of the primary site, such as https://east.example.com:8848. This site then copies its namespaces, configurations and accounts, and serves them read-only. Give a load balancer or several members."`
+	FollowExcept   []string `config:"follow-except" value:"pattern" help:"Configurations that each site has for itself, as DATAID or NAMESPACE/GROUP/DATAID with * for any text. Those that frameworks write at run time are never copied."`
+	FollowAccounts bool     `config:"follow-accounts" help:"Copy the users, roles, permissions, keys and tokens of the primary site. If off, this site manages its own."`
+
+	Fallback         []string `config:"fallback" value:"URL" help:"Addresses of other sites, in order of preference. While a service of fallback-services has no available instance here, clients get those of the first site that has some."`
+	FallbackServices []string `config:"fallback-services" value:"pattern" help:"Services for which fallback applies, as SERVICE or NAMESPACE/GROUP/SERVICE with * for any text."`
+
+	TokenFile string `config:"site-token-file" value:"file" help:"File with the token for requests to other sites. It needs the permission 'r follow', and is as secret as a backup. The file is read for each request."`
+	CA        string `config:"site-ca" value:"file" help:"CA certificate (PEM) that verifies other sites." unset:"the authorities of the system"`
+	Cert      string `config:"site-cert" value:"file" help:"Client certificate (PEM) for other sites that require one."`
+	Key       string `config:"site-key" value:"file" help:"Private key of site-cert (PEM)."`
+	PlainText bool   `config:"site-plain-text" bare:"true" help:"Allow http addresses of other sites beyond loopback. Use it only if the network encrypts the link: the token, configurations and accounts cross it."`
+}
+
+// DefaultConfig returns the settings of a site that follows no other.
+func DefaultConfig() Config { return Config{FollowAccounts: true} }
+
+// SiteName returns the name of the site, or the default one.
+func (c Config) SiteName() string {
+	if c.Name == "" {
+		return defaultName
+	}
+	return c.Name
+}
+
+// Validate returns an error that lists everything wrong with the settings.
+func (c Config) Validate() error {
+	var errs []error
+	add := func(setting string, err error) {
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", setting, err))
+		}
+	}
+	if c.Name != "" {
+		add("site", CheckName(c.Name))
+	} else if len(c.Follow)+len(c.Fallback) > 0 {
+		add("site", errors.New("a name for this site is required with follow and fallback, such as --site west"))
+	}
+	for _, address := range c.Follow {
+		add("follow", c.checkURL(address))
+	}
+	for _, address := range c.Fallback {
+		add("fallback", c.checkURL(address))
+	}
+	_, err := ParsePatterns(c.FollowExcept)
+	add("follow-except", err)
+	_, err = ParsePatterns(c.FallbackServices)
+	add("fallback-services", err)
+	if (len(c.Fallback) == 0) != (len(c.FallbackServices) == 0) {
+		add("fallback, fallback-services", errors.New("set both or neither; the pattern * selects all services"))
+	}
+	if (c.Cert == "") != (c.Key == "") {
+		add("site-cert, site-key", errors.New("set both or neither"))
+	}
+	return errors.Join(errs...)
+}
+
+var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+
+// CheckName returns an error if a text cannot be the name of a site.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return fmt.Errorf("%.80q is not a valid name of a site; use up to 63 letters, digits, dots, hyphens and underscores", name)
+	}
+	return nil
+}
+
+// checkURL returns an error unless text is the base URL of a server. The error does not repeat a
+// text that may contain a password.
+func (c Config) checkURL(text string) error {
+	if strings.ContainsAny(text, "@?#") {
+		return errors.New("an address must have no user, password or query; put a token into site-token-file")
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return fmt.Errorf("%q is not a URL such as https://east.example.com:8848", text)
+	}
+	ip, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero address
+	if u.Scheme == "http" && !c.PlainText && !ip.IsLoopback() && u.Hostname() != "localhost" {
+		return fmt.Errorf("%s would send the token, configurations and accounts unencrypted; use https, or --site-plain-text if the network encrypts the link", text)
+	}
+	return nil
+}
+
+// Patterns selects configurations or services by namespace, group and name. The zero value selects none.
+type Patterns struct{ list [][3]*regexp.Regexp }
+
+// ParsePatterns parses texts of the form NAME or NAMESPACE/GROUP/NAME, in which * matches any text.
+func ParsePatterns(texts []string) (Patterns, error) {
+	var p Patterns
+	for _, text := range texts {
+		parts := strings.SplitN(text, "/", 3)
+		if len(parts) == 1 {
+			parts = []string{"*", "*", text}
+		}
+		if len(parts) != 3 || parts[0] == "" || parts[1] == "" || parts[2] == "" {
+			return Patterns{}, fmt.Errorf("%q is neither NAME nor NAMESPACE/GROUP/NAME", text)
+		}
+		var compiled [3]*regexp.Regexp
+		for i, part := range parts {
+			var err error
+			compiled[i], err = regexp.Compile("^" + strings.ReplaceAll(regexp.QuoteMeta(part), `\*`, ".*") + "$")
+			if err != nil {
+				return Patterns{}, fmt.Errorf("%q: %w", text, err)
+			}
+		}
+		p.list = append(p.list, compiled)
+	}
+	return p, nil
+}
+
+// Match reports whether a pattern selects a name.
+func (p Patterns) Match(namespace, group, name string) bool {
+	for _, parts := range p.list {
+		if parts[0].MatchString(namespace) && parts[1].MatchString(group) && parts[2].MatchString(name) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,166 @@
+package fallback
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+)
+
+const (
+	// maxStreams limits the servers of other sites that watch this one.
+	maxStreams = 256
+	// batchPause is the shortest time between two batches, so that a busy service cannot fill the link.
+	batchPause = 50 * time.Millisecond
+)
+
+// Source streams the instances of this site to others.
+type Source struct {
+	site string
+	core *naming.Core
+
+	mu      sync.Mutex                // serializes changes of streams
+	streams atomic.Pointer[[]*Stream] // nil while there are none
+}
+
+// NewSource returns the source of the site with a name. It must get the events of the registry.
+func NewSource(site string, core *naming.Core) *Source { return &Source{site: site, core: core} }
+
+// Emit implements [registry.Sink].
+func (s *Source) Emit(e *registry.Event) {
+	streams := s.streams.Load()
+	if streams == nil || e.Revision == 0 && e.Instance == nil {
+		return
+	}
+	for _, stream := range *streams {
+		stream.mark(e.Service)
+	}
+}
+
+// Stream is the answer to one [Request].
+type Stream struct {
+	source *Source
+	// watched has the keys of the request. It does not change.
+	watched map[registry.ServiceKey]struct{}
+	// digests is what the other site has. It belongs to Send.
+	digests map[registry.ServiceKey]string
+	wake    chan struct{}
+
+	mu      sync.Mutex
+	changed map[registry.ServiceKey]struct{}
+}
+
+// Open checks an encoded [Request], and begins to watch its services. The caller closes the stream.
+func (s *Source) Open(request []byte) (*Stream, error) {
+	var req Request
+	switch err := json.Unmarshal(request, &req); {
+	case err != nil:
+		return nil, command.Refuse(command.InvalidArgument, "", "", "the body is not a list of services: %v", err)
+	case sites.CheckName(req.Site) != nil:
+		return nil, command.Refuse(command.InvalidArgument, "site", "", "site: %v", sites.CheckName(req.Site))
+	case req.Site == s.site:
+		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own with --site", s.site)
+	case len(req.Services) > MaxServices:
+		return nil, command.Refuse(command.LimitExceeded, "", "", "the request has %d services, and the limit is %d", len(req.Services), MaxServices)
+	}
+	stream := &Stream{source: s, watched: map[registry.ServiceKey]struct{}{}, digests: map[registry.ServiceKey]string{}, wake: make(chan struct{}, 1)}
+	for _, svc := range req.Services {
+		stream.watched[svc.Key] = struct{}{}
+		stream.digests[svc.Key] = svc.Digest
+	}
+	stream.changed = maps.Clone(stream.watched)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var streams []*Stream
+	if old := s.streams.Load(); old != nil {
+		streams = slices.Clone(*old)
+	}
+	if len(streams) >= maxStreams {
+		return nil, command.Refuse(command.Unavailable, "", "", "%d servers of other sites watch this one, which is the limit", maxStreams)
+	}
+	s.streams.Store(new(append(streams, stream)))
+	return stream, nil
+}
+
+// Close ends the watch. Call it once.
+func (st *Stream) Close() {
+	s := st.source
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rest := slices.DeleteFunc(slices.Clone(*s.streams.Load()), func(other *Stream) bool { return other == st })
+	if len(rest) == 0 {
+		s.streams.Store(nil)
+		return
+	}
+	s.streams.Store(&rest)
+}
+
+func (st *Stream) mark(key registry.ServiceKey) {
+	if _, watched := st.watched[key]; !watched {
+		return
+	}
+	st.mu.Lock()
+	st.changed[key] = struct{}{}
+	st.mu.Unlock()
+	signal(st.wake)
+}
+
+// Send writes batches until stop is closed, or write or flush fails. flush is called after each batch.
+func (st *Stream) Send(stop <-chan struct{}, encoder *json.Encoder, flush func() error) error {
+	for {
+		if err := st.sendBatch(encoder); err != nil {
+			return err
+		}
+		if err := flush(); err != nil {
+			return err
+		}
+		earliest := time.After(batchPause)
+		select {
+		case <-stop:
+			return nil
+		case <-st.wake:
+			<-earliest
+		case <-time.After(heartbeatInterval):
+		}
+	}
+}
+
+func (st *Stream) sendBatch(encoder *json.Encoder) error {
+	st.mu.Lock()
+	changed := st.changed
+	st.changed = map[registry.ServiceKey]struct{}{}
+	st.mu.Unlock()
+	for key := range changed {
+		instances := st.source.available(key)
+		digest := digestOf(instances)
+		if digest == st.digests[key] {
+			continue
+		}
+		st.digests[key] = digest
+		if err := encoder.Encode(line{Service: &service{Key: key, Digest: digest, Instances: instances}}); err != nil {
+			return err
+		}
+	}
+	return encoder.Encode(line{Site: st.source.site})
+}
+
+// available returns the instances of a service that are registered at this site and get traffic.
+func (s *Source) available(key registry.ServiceKey) (instances []registry.Instance) {
+	if view := s.core.Service(key); view == nil || view.Info.Disabled {
+		return nil
+	}
+	for _, status := range s.core.InstanceStatuses(key, s.core.Now()) {
+		if _, available := localState(&status); available {
+			instances = append(instances, *status.Instance)
+		}
+	}
+	return instances
+}

@@ -1,0 +1,79 @@
+package fallback
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+)
+
+// Status describes the fallback sites as this server sees them, in order of preference.
+func (c *Copier) Status() []opsv1.FallbackSite {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list := make([]opsv1.FallbackSite, len(c.remotes))
+	for i, r := range c.remotes {
+		s := opsv1.FallbackSite{Site: r.site, URL: r.url, State: opsv1.LinkCurrent}
+		if !r.contact.IsZero() {
+			s.LastContact = r.contact.UnixMilli()
+		}
+		switch {
+		case r.err == nil && r.contact.IsZero():
+			s.State = opsv1.LinkUnknown
+		case r.err == nil:
+		case sites.IsSilent(r.err):
+			s.State, s.Detail = opsv1.LinkSilent, r.err.Error()
+		default:
+			s.State, s.Detail = opsv1.LinkFailing, r.err.Error()
+		}
+		list[i] = s
+	}
+	for _, state := range c.wanted {
+		i := slices.Index(c.remotes, state.from)
+		switch {
+		case i < 0:
+		case state.err != nil:
+			list[i].State, list[i].Detail = opsv1.LinkFailing, fmt.Sprintf("its instances cannot be registered: %v", state.err)
+		case state.count > 0:
+			list[i].Services++
+			list[i].Instances += state.count
+		}
+	}
+	return list
+}
+
+// Problems is a [problem.Source] for the fallback sites.
+func (c *Copier) Problems() (list []problem.Problem) {
+	for _, s := range c.Status() {
+		name := cmp.Or(s.Site, s.URL)
+		silentFor := time.Since(time.UnixMilli(max(s.LastContact, c.started.UnixMilli())))
+		p := problem.Problem{
+			Kind: opsv1.ProblemSiteFailing, Subject: "fallback " + s.URL, Severity: problem.Warning, Command: "rollcall sites",
+			Summary: problem.Textf("Site %s cannot use the instances of its fallback site %s.", "站点 %s 无法使用后备站点 %s 的实例。", c.site, name),
+			Cause:   problem.Textf("%s %s", "%s%s", sites.LastContactText(s.LastContact), s.Detail),
+			Advice:  problem.Textf("Local instances are not affected.", "本地实例不受影响。"),
+		}
+		switch {
+		case s.State == opsv1.LinkFailing:
+			list = append(list, p)
+		case s.State == opsv1.LinkSilent && silentFor > lease:
+			p.Kind = opsv1.ProblemSiteSilent
+			list = append(list, p)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.crowded.IsZero() {
+		list = append(list, problem.Problem{
+			Kind: opsv1.ProblemSiteFailing, Subject: "fallback-services", Local: true, Severity: problem.Warning,
+			Summary: problem.Textf("Clients ask for more than %d services without an instance, so further ones get no fallback.",
+				"客户端请求了超过 %d 个没有实例的服务，其余服务不会得到后备实例。", MaxServices),
+			Advice: problem.Textf("Name fewer services in fallback-services.", "请缩小 fallback-services 的范围。"),
+		})
+	}
+	return list
+}

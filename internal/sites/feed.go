@@ -1,0 +1,240 @@
+package sites
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// This file has the side of the primary: it answers the requests of followers.
+
+const (
+	// ChangesPath is the route that answers a [Request].
+	ChangesPath = "/rollcall/v1/sites/changes"
+	// pollWait is how long a request waits for a change.
+	pollWait = 5 * time.Second
+	// maxFollowers limits the names in the record.
+	maxFollowers = 64
+)
+
+// Mode says what a [Request] is for.
+type Mode string
+
+// The modes.
+const (
+	// Pull waits for changes. The primary notes the site as a follower, with its position.
+	Pull Mode = "pull"
+	// Preview asks for the changes at once, and is not noted.
+	Preview Mode = "preview"
+	// Probe asks only for the role and the epoch.
+	Probe Mode = "probe"
+)
+
+// Request asks a primary for its changes after a position.
+type Request struct {
+	Site string
+	Mode Mode
+	// Position is what the site has. With the empty epoch, it accepts any.
+	Position Position
+	// WithAccounts is false if the site has accounts of its own.
+	WithAccounts bool
+}
+
+// query returns the parameters of r.
+func (r *Request) query() url.Values {
+	p := r.Position
+	return url.Values{
+		"site": {r.Site}, "mode": {string(r.Mode)}, "epoch": {p.Epoch},
+		"versionId": {strconv.FormatInt(p.ID, 10)}, "versionTime": {strconv.FormatInt(p.Time, 10)},
+		"namespacesDigest": {p.Namespaces}, "accountsDigest": {p.Accounts}, "withAccounts": {strconv.FormatBool(r.WithAccounts)},
+	}
+}
+
+// ParseRequest reads a request from its parameters. The texts that param returns must stay valid.
+func ParseRequest(param func(name string) string) (*Request, error) {
+	r := &Request{
+		Site: param("site"), Mode: Mode(param("mode")), WithAccounts: param("withAccounts") == "true",
+		Position: Position{Epoch: param("epoch"), Namespaces: param("namespacesDigest"), Accounts: param("accountsDigest")},
+	}
+	if err := CheckName(r.Site); err != nil {
+		return nil, invalid("site: %v", err)
+	}
+	if r.Mode != Pull && r.Mode != Preview && r.Mode != Probe {
+		return nil, invalid("mode: %.40q is not pull, preview or probe", r.Mode)
+	}
+	if p := r.Position; max(len(p.Epoch), len(p.Namespaces), len(p.Accounts)) > 64 {
+		return nil, invalid("an epoch or a digest is longer than 64 bytes")
+	}
+	for name, value := range map[string]*int64{"versionId": &r.Position.ID, "versionTime": &r.Position.Time} {
+		if text := param(name); text != "" {
+			var err error
+			if *value, err = strconv.ParseInt(text, 10, 64); err != nil {
+				return nil, invalid("%s: %.40q is not a number", name, text)
+			}
+		}
+	}
+	return r, nil
+}
+
+// head is the first line of an answer. A [catalog.CopiedKey] follows on each further line.
+type head struct {
+	Site string `json:"site"`
+	// Role is primary or follower. A follower sends nothing else but the name of its primary.
+	Role    string `json:"role"`
+	Follows string `json:"follows,omitempty"`
+	// Position is the state that the answer leads to. It has only the epoch if that is not the
+	// requested one, or if the request is a probe.
+	Position Position `json:"position"`
+	// Keys is the number of further lines. If Complete is true, keys that they do not name do not exist.
+	Keys     int  `json:"keys,omitempty"`
+	Complete bool `json:"complete,omitempty"`
+	extras
+}
+
+// Admit prepares the answer to a request: it waits until this member is current, draws an epoch if
+// the site needs a new one, and notes a new follower.
+func (s *Site) Admit(ctx context.Context, req *Request) error {
+	if req.Site == s.name {
+		return invalid("both sites have the name %s; give each its own with --site, and do not follow a member of the same cluster", s.name)
+	}
+	_, err := s.update(ctx, func(next *record) (changed bool, _ *bundle, err error) {
+		if next.Role == follower {
+			return false, nil, nil
+		}
+		if next.Epoch != "" && next.Epoch == req.Position.Epoch {
+			if _, ok := s.deps.Configs.Reached(req.Position.ID, req.Position.Time); !ok {
+				s.log.Warn("a follower has versions that this site has lost, as after a return to an old copy of its disk; followers must confirm a new epoch", "site", req.Site)
+				next.Epoch = ""
+			}
+		}
+		if next.Epoch == "" {
+			next.Epoch = rand.Text()
+			changed = true
+		}
+		if req.Mode != Pull || slices.Contains(next.Followers, req.Site) {
+			return changed, nil, nil
+		}
+		if len(next.Followers) >= maxFollowers {
+			return false, nil, invalid("site %s has %d followers, which is the limit; remove one with `rollcall sites forget`", s.name, maxFollowers)
+		}
+		next.Followers = slices.Sorted(slices.Values(append(slices.Clone(next.Followers), req.Site)))
+		return true, nil, nil
+	})
+	return err
+}
+
+// Await blocks while there is nothing new for an admitted request, for at most a few seconds.
+func (s *Site) Await(ctx context.Context, req *Request) {
+	if req.Mode != Pull {
+		return
+	}
+	timeout := time.NewTimer(pollWait)
+	defer timeout.Stop()
+	wasCurrent := false
+	for {
+		changed := s.deps.State.dataChanged.next()
+		isCurrent := s.isCurrent(req.Position, req.WithAccounts)
+		s.noteContact(req, isCurrent || wasCurrent)
+		if !isCurrent {
+			return
+		}
+		wasCurrent = true
+		select {
+		case <-changed:
+		case <-timeout.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// isCurrent reports whether a follower with a position has all changes.
+func (s *Site) isCurrent(p Position, withAccounts bool) bool {
+	r, domains := s.record(), s.deps.State.domains
+	lastID, _ := s.deps.Configs.Reached(0, 0)
+	return r.Role != follower && p.Epoch == r.Epoch && p.ID == lastID &&
+		p.Namespaces == digest(domains.Registry.Namespaces()) &&
+		(!withAccounts || p.Accounts == digest(domains.Accounts.Shared()))
+}
+
+// Answer is one consistent state of what has changed since the position of a request.
+type Answer struct {
+	head    head
+	since   int64
+	configs []*catalog.Config
+}
+
+// Changes returns the answer to an admitted request.
+func (s *Site) Changes(req *Request) (*Answer, error) {
+	r := s.record()
+	if r.Role == follower {
+		return &Answer{head: head{Site: s.name, Role: opsv1.SiteFollower, Follows: r.Primary}}, nil
+	}
+	a := &Answer{head: head{Site: s.name, Role: opsv1.SitePrimary, Position: Position{Epoch: r.Epoch}}}
+	if req.Mode != Probe && (req.Position.Epoch == "" || req.Position.Epoch == r.Epoch) {
+		s.capture(a, req)
+	}
+	if r.Epoch == "" || s.record().Epoch != r.Epoch {
+		return nil, command.Refuse(command.Unavailable, "", "", "site %s has just been restored or has changed its role; try again", s.name)
+	}
+	return a, nil
+}
+
+// capture adds the data to an answer.
+func (s *Site) capture(a *Answer, req *Request) {
+	var have Position
+	if req.Position.Epoch != "" {
+		have = req.Position
+	}
+	changes := s.deps.Configs.ChangesSince(have.ID)
+	a.since, a.configs = have.ID, changes.Configs
+	h, domains := &a.head, s.deps.State.domains
+	h.Keys, h.Complete = len(changes.Configs), changes.Complete
+	h.Position.ID, h.Position.Time = changes.LastID, changes.LastTime
+
+	namespaces := domains.Registry.Namespaces()
+	h.Position.Namespaces = digest(namespaces)
+	if h.Position.Namespaces != have.Namespaces {
+		h.Namespaces = new(append([]registry.Namespace{}, namespaces...))
+	}
+	if !req.WithAccounts {
+		return
+	}
+	accounts := domains.Accounts.Shared()
+	h.Position.Accounts = digest(accounts)
+	if h.Position.Accounts != have.Accounts {
+		h.Accounts = accounts
+	}
+}
+
+// IsLarge reports whether the answer is worth compressing. A compressor needs about 1 MiB of memory.
+func (a *Answer) IsLarge() bool {
+	const manyKeys, largeContent = 16, 16 << 10
+	return len(a.configs) >= manyKeys || slices.ContainsFunc(a.configs, func(c *catalog.Config) bool { return len(c.LastWithContent().Content) >= largeContent })
+}
+
+// Encode writes the answer as lines of JSON. It keeps one key at a time in memory.
+func (a *Answer) Encode(w io.Writer) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(a.head); err != nil {
+		return err
+	}
+	for _, c := range a.configs {
+		if err := encoder.Encode(c.CopySince(a.since)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package sites
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// Log is the replicated log.
+type Log interface {
+	// Propose stores a command, waits until it is applied, and returns Value and Err of its
+	// [command.Result]. If it cannot be stored, the error has the code Unavailable.
+	Propose(ctx context.Context, data []byte) (any, error)
+	// Sync waits until this member has applied every command that was acknowledged before the call.
+	Sync(ctx context.Context) error
+	// IsLeader reports whether this server is standalone or the leader of its cluster.
+	IsLeader() bool
+	// IsClustered reports whether the server is a member of a cluster.
+	IsClustered() bool
+}
+
+// Deps connect a [Site] to the rest of the server.
+type Deps struct {
+	State   *State
+	Log     Log
+	Configs *configs.Store
+	Client  *Client
+	// Admin is the name of the administrator who stays local.
+	Admin string
+	// AskMembers returns the results of [Site.Report] from the other members that answer.
+	AskMembers func(ctx context.Context) (answers [][]byte)
+	// Fallback returns the state of the fallback sites. It may be nil.
+	Fallback func() []opsv1.FallbackSite
+	// Now returns the time of the cluster.
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Site is the part that one server has in the links between sites.
+type Site struct {
+	cfg  Config
+	deps Deps
+	name string
+	log  *slog.Logger
+
+	started   time.Time
+	comparing chan struct{} // has an element while an operator's request reads all data of the primary
+
+	mu       sync.Mutex
+	link     link               // the leader's view of the primary
+	contacts map[string]contact // the followers that have asked this member
+	merged   map[string]contact // the leader's last view of the contacts of all members
+	leading  time.Time          // since when this member has been the leader; zero if it is not
+}
+
+// New returns the site of a server. cfg must be valid. New does no I/O.
+func New(cfg Config, deps Deps) *Site {
+	return &Site{
+		cfg: cfg, deps: deps, name: cfg.SiteName(), log: deps.Logger.With("component", "sites"),
+		started: deps.Now(), comparing: make(chan struct{}, 1), contacts: map[string]contact{},
+	}
+}
+
+// Name returns the name of the site.
+func (s *Site) Name() string { return s.name }
+
+func (s *Site) record() *record { return s.deps.State.record.Load() }
+
+func (s *Site) isLocal(key catalog.Key) bool { return s.deps.State.isLocal(key) }
+
+// localAdmin returns the value for [record.Admin].
+func (s *Site) localAdmin() string {
+	if !s.cfg.FollowAccounts {
+		return ""
+	}
+	return s.deps.Admin
+}
+
+// syncTimeout covers an election.
+const syncTimeout = 3 * time.Second
+
+// currentRecord returns the record after this member has applied all acknowledged commands.
+func (s *Site) currentRecord(ctx context.Context) (*record, error) {
+	if s.deps.Log.IsClustered() {
+		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+		defer cancel()
+		if err := s.deps.Log.Sync(ctx); err != nil {
+			return nil, command.Refuse(command.Unavailable, "", "", "this member of site %s has no contact with a leader; try again or ask another member", s.name)
+		}
+	}
+	return s.record(), nil
+}
+
+// commit replaces the record before with next, and applies data, which may be nil. The error is
+// errOvertaken if the record is no longer before.
+func (s *Site) commit(ctx context.Context, before *record, next record, data *bundle) error {
+	next.Stamp = rand.Text()
+	c := &change{IfStamp: before.Stamp, Next: &next, Limits: s.deps.Configs.CopyLimits()}
+	var payload []byte
+	switch {
+	case data == nil:
+	case len(data.parts) == 1:
+		payload = data.parts[0]
+	default:
+		c.Upload, c.Parts = rand.Text(), len(data.parts)
+		for i := range data.parts {
+			if err := s.propose(ctx, &part{Upload: c.Upload, Index: i}, data.parts[i]); err != nil {
+				return err
+			}
+			data.parts[i] = nil // the state has it now
+		}
+	}
+	c.At = s.deps.Now().UnixMilli()
+	return s.propose(ctx, c, payload)
+}
+
+func (s *Site) propose(ctx context.Context, cmd any, payload []byte) error {
+	data, err := encode(cmd, payload)
+	if err != nil {
+		return err
+	}
+	_, err = s.deps.Log.Propose(ctx, data)
+	return err
+}
+
+// maxAttempts limits how often [Site.update] repeats a change that another one has overtaken.
+const maxAttempts = 10
+
+// update changes the record and returns the result. edit gets a copy of the current record, and
+// returns false to leave it as it is. It must not modify the slices in place.
+func (s *Site) update(ctx context.Context, edit func(next *record) (changed bool, data *bundle, err error)) (*record, error) {
+	for range maxAttempts {
+		before, err := s.currentRecord(ctx)
+		if err != nil {
+			return nil, err
+		}
+		next := *before
+		changed, data, err := edit(&next)
+		if err != nil || !changed {
+			return before, err
+		}
+		if err := s.commit(ctx, before, next, data); !errors.Is(err, errOvertaken) {
+			return &next, err
+		}
+	}
+	return nil, command.Refuse(command.Unavailable, "", "", "site %s is being changed by others at the same time; try again", s.name)
+}
+
+func invalid(format string, args ...any) error {
+	return command.Refuse(command.InvalidArgument, "", "", format, args...)
+}

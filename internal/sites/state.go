@@ -1,0 +1,315 @@
+package sites
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Domains are the states that a follower copies.
+type Domains struct {
+	Configs  *configs.State
+	Accounts *auth.Directory
+	Registry *registry.Store
+	// AccountsCopied is called after the accounts were replaced by those of the named site. It must not block.
+	AccountsCopied func(primary string)
+}
+
+// State is the state machine of a site. Its section must be the first of a snapshot: a restore then
+// clears the epoch before it replaces any data, so no follower gets restored data under the old epoch.
+type State struct {
+	domains Domains
+	except  Patterns
+	record  atomic.Pointer[record]
+
+	// recordChanged wakes those who wait for another record, and dataChanged the followers that wait for data.
+	recordChanged, dataChanged broadcast
+
+	mu     sync.Mutex // guards the staged copy
+	upload string
+	parts  [][]byte
+}
+
+// NewState returns the state of a site that neither follows nor is followed.
+func NewState(cfg Config, d Domains) *State {
+	except, _ := ParsePatterns(cfg.FollowExcept) // [Config.Validate] has reported an error
+	s := &State{domains: d, except: except}
+	s.record.Store(&record{})
+	d.Configs.Subscribe(configs.Subscriber{Changed: func([]catalog.Event) { s.DataChanged() }, Reset: s.DataChanged})
+	return s
+}
+
+// DataChanged wakes the followers that wait. Call it after a change of the accounts. It does not block.
+func (s *State) DataChanged() { s.dataChanged.wake() }
+
+// Emit implements [registry.Sink] for the changes of namespaces.
+func (s *State) Emit(e *registry.Event) {
+	if e.Kind == registry.NamespaceCreated || e.Kind == registry.NamespaceUpdated || e.Kind == registry.NamespaceRemoved {
+		s.DataChanged()
+	}
+}
+
+// CheckNamespace returns an error if the namespace with an ID belongs to the primary site.
+func (s *State) CheckNamespace(id string) error {
+	r := s.record.Load()
+	if r.Role != follower || !slices.Contains(r.Namespaces, id) {
+		return nil
+	}
+	return command.Refuse(command.InvalidArgument, "namespaceId", id, "namespace %s is read-only at this site; change it at the primary site %s", id, r.primaryText())
+}
+
+// errOvertaken refuses a change that rests on an earlier record.
+var errOvertaken = errors.New("the site was changed at the same time")
+
+// Apply executes a committed command.
+func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
+	cmd, payload, err := decode(data)
+	if err != nil {
+		return command.Result{Err: fmt.Errorf("decode a command for sites: %w", err), Unreadable: true}
+	}
+	switch cmd := cmd.(type) {
+	case *part:
+		err = s.stage(cmd, payload)
+	case *change:
+		err = s.change(cmd, payload)
+	}
+	return command.Result{Err: err}
+}
+
+func (s *State) stage(p *part, payload []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p.Index == 0 {
+		s.upload, s.parts = p.Upload, nil
+	}
+	if p.Upload != s.upload || p.Index != len(s.parts) {
+		return errOvertaken
+	}
+	s.parts = append(s.parts, bytes.Clone(payload))
+	return nil
+}
+
+// takeParts ends the upload, and returns its parts if they are those of c.
+func (s *State) takeParts(c *change) (parts []io.Reader, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	upload, staged := s.upload, s.parts
+	s.upload, s.parts = "", nil
+	if c.Parts == 0 {
+		return nil, nil
+	}
+	if c.Upload != upload || c.Parts != len(staged) {
+		return nil, errOvertaken
+	}
+	for _, data := range staged {
+		parts = append(parts, bytes.NewReader(data))
+	}
+	return parts, nil
+}
+
+func (s *State) change(c *change, payload []byte) error {
+	parts, err := s.takeParts(c)
+	if err != nil {
+		return err
+	}
+	before := s.record.Load()
+	if c.IfStamp != before.Stamp {
+		return errOvertaken
+	}
+	more, keys, err := readBundle(append(parts, bytes.NewReader(payload)))
+	if err != nil {
+		return fmt.Errorf("decode a copy: %w", err)
+	}
+	// Only the configurations can be refused, so they come first.
+	if len(keys) > 0 {
+		if err := s.domains.Configs.ApplyCopy(&catalog.Copy{At: c.At, Primary: c.Next.Primary, Limits: c.Limits, Keys: keys}); err != nil {
+			return err
+		}
+	}
+	if more.Namespaces != nil {
+		s.applyNamespaces(c, before.Namespaces, *more.Namespaces)
+	}
+	if more.Accounts != nil {
+		s.domains.Accounts.Follow(more.Accounts, c.Next.Admin)
+		s.domains.AccountsCopied(c.Next.Primary)
+	}
+	s.install(c.Next)
+	return nil
+}
+
+// applyNamespaces stores the namespaces of the primary, and removes those that it no longer has.
+func (s *State) applyNamespaces(c *change, followed []string, wanted []registry.Namespace) {
+	store := s.domains.Registry
+	meta := registry.Meta{
+		At:    command.Instant{Wall: c.At},
+		Cause: command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy", Detail: "from the primary site " + c.Next.Primary},
+	}
+	for _, d := range compareNamespaces(store, followed, wanted) {
+		var cmd registry.Command
+		switch {
+		case !d.before:
+			cmd = &registry.CreateNamespace{Meta: meta, Namespace: d.Namespace}
+		case d.after:
+			cmd = &registry.UpdateNamespace{Meta: meta, Namespace: d.Namespace}
+		default:
+			cmd = &registry.DeleteNamespace{Meta: meta, ID: d.ID}
+		}
+		_, _ = store.Apply(cmd) // the comparison has checked whether the namespace exists
+	}
+}
+
+// namespaceChange is a namespace that a copy changes. before and after say whether it exists.
+type namespaceChange struct {
+	registry.Namespace
+	before, after bool
+}
+
+// compareNamespaces returns the changes that give store the wanted namespaces. followed has the IDs
+// of those that came from the primary earlier.
+func compareNamespaces(store *registry.Store, followed []string, wanted []registry.Namespace) (changes []namespaceChange) {
+	stays := make(map[string]bool, len(wanted))
+	for _, n := range wanted {
+		stays[n.ID] = true
+		if old, exists := store.NamespaceByID(n.ID); digest(old) != digest(n) {
+			changes = append(changes, namespaceChange{Namespace: n, before: exists, after: true})
+		}
+	}
+	for _, id := range followed {
+		if old, exists := store.NamespaceByID(id); exists && !stays[id] {
+			changes = append(changes, namespaceChange{Namespace: old, before: true})
+		}
+	}
+	return changes
+}
+
+// install stores a record, and tells the other domains what is read-only.
+func (s *State) install(r *record) {
+	s.record.Store(r)
+	s.domains.Configs.SetPrimary(r.primaryText())
+	s.awaitCopy(r.Incomplete)
+	var accounts auth.Following
+	if r.Admin != "" {
+		accounts = auth.Following{Primary: r.primaryText(), Admin: r.Admin}
+	}
+	s.domains.Accounts.SetFollowing(accounts)
+	s.recordChanged.wake()
+	s.dataChanged.wake()
+}
+
+// awaitCopy says whether the site lacks the configurations of its primary.
+func (s *State) awaitCopy(incomplete bool) {
+	if !incomplete {
+		s.domains.Configs.AwaitCopy(nil)
+		return
+	}
+	s.domains.Configs.AwaitCopy(func(key catalog.Key) bool { return !s.isLocal(key) })
+}
+
+// isLocal reports whether each site has a configuration for itself. It depends on the settings, so
+// commands must not.
+func (s *State) isLocal(key catalog.Key) bool {
+	return key.WrittenByFramework() || s.except.Match(key.Namespace, key.Group, key.DataID)
+}
+
+// snapshotHead is the first line of a snapshot. Each staged part follows as a line of base64.
+type snapshotHead struct {
+	Record *record `json:"record"`
+	Upload string  `json:"upload,omitempty"`
+	Parts  int     `json:"parts,omitempty"`
+}
+
+// Snapshot captures the state. It returns nil if the site has never followed or been followed.
+func (s *State) Snapshot() func(io.Writer) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return snapshotOf(s.record.Load(), s.upload, slices.Clone(s.parts))
+}
+
+// Backup is like Snapshot, without the epoch, the position and a staged copy.
+func (s *State) Backup() func(io.Writer) error {
+	r := s.record.Load()
+	if r.Stamp == "" {
+		return nil
+	}
+	return snapshotOf(r.forBackup(), "", nil)
+}
+
+// Comparable is like Snapshot, without a staged copy. Members compare its hash.
+func (s *State) Comparable() func(io.Writer) error { return snapshotOf(s.record.Load(), "", nil) }
+
+func snapshotOf(r *record, upload string, parts [][]byte) func(io.Writer) error {
+	if r.Stamp == "" && len(parts) == 0 {
+		return nil
+	}
+	return func(w io.Writer) error {
+		encoder := json.NewEncoder(w)
+		if err := encoder.Encode(snapshotHead{Record: r, Upload: upload, Parts: len(parts)}); err != nil {
+			return err
+		}
+		for _, data := range parts {
+			if err := encoder.Encode(data); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// Restore reads a snapshot or backup. The returned function installs it.
+func (s *State) Restore(r io.Reader) (install func(), err error) {
+	decoder := json.NewDecoder(r)
+	var head snapshotHead
+	if err := decoder.Decode(&head); err != nil {
+		return nil, fmt.Errorf("read the state of the site: %w", err)
+	}
+	if head.Record == nil {
+		return nil, errors.New("read the state of the site: the record is missing")
+	}
+	var parts [][]byte
+	for range head.Parts {
+		var data []byte
+		if err := decoder.Decode(&data); err != nil {
+			return nil, fmt.Errorf("read a staged copy: %w", err)
+		}
+		parts = append(parts, data)
+	}
+	return func() {
+		s.mu.Lock()
+		s.upload, s.parts = head.Upload, parts
+		s.mu.Unlock()
+		s.install(head.Record)
+	}, nil
+}
+
+// broadcast wakes any number of waiting goroutines. While none waits, waking costs one atomic load.
+type broadcast struct{ waiting atomic.Pointer[chan struct{}] }
+
+// next returns a channel that the next call of wake closes. Call it before reading the state.
+func (b *broadcast) next() <-chan struct{} {
+	for {
+		if c := b.waiting.Load(); c != nil {
+			return *c
+		}
+		b.waiting.CompareAndSwap(nil, new(make(chan struct{})))
+	}
+}
+
+func (b *broadcast) wake() {
+	if b.waiting.Load() == nil {
+		return
+	}
+	if c := b.waiting.Swap(nil); c != nil {
+		close(*c)
+	}
+}

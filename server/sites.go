@@ -1,0 +1,94 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+)
+
+// callSites is the path of the call that asks another member what it knows of other sites.
+const callSites = "sites"
+
+// siteLinks has the part of this server in the links between sites.
+type siteLinks struct {
+	site       *sites.Site
+	siteSource *fallback.Source
+	copier     *fallback.Copier // nil without fallback sites
+}
+
+// newSiteState returns the state machine that applies copies from a primary site to the other domains.
+func newSiteState(cfg sites.Config, d *domains) *sites.State {
+	return sites.NewState(cfg, sites.Domains{
+		Configs: d.configState, Accounts: d.directory, Registry: d.store, AccountsCopied: d.audit.AccountsCopied,
+	})
+}
+
+// assembleSite fills c.siteLinks.
+func (s *Server) assembleSite(c *components) error {
+	var dial sites.DialFunc
+	if s.simulation != nil {
+		dial = s.simulation.dialSite
+	}
+	client, err := sites.NewClient(s.cfg.Sites, dial)
+	if err != nil {
+		return err
+	}
+	admin, err := auth.UserName(s.cfg.Auth.AdminUser)
+	if err != nil {
+		return err
+	}
+	deps := sites.Deps{
+		State: c.siteState, Log: c.log, Configs: c.configs, Client: client, Admin: admin, Logger: s.log,
+		Now: func() time.Time { return time.UnixMilli(c.clock.Now().Wall) },
+		AskMembers: func(ctx context.Context) (answers [][]byte) {
+			for _, r := range c.members.Ask(ctx, callSites, nil, nil) {
+				if r.Err == nil {
+					answers = append(answers, r.Answer)
+				}
+			}
+			return answers
+		},
+	}
+	c.siteSource = fallback.NewSource(s.cfg.Sites.SiteName(), c.core)
+	if len(s.cfg.Sites.Fallback) > 0 {
+		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.log)
+		deps.Fallback = c.copier.Status
+		c.core.ObserveLookups(c.copier.LookedUp)
+		c.reportProblems(c.copier.Problems)
+	}
+	c.site = sites.New(s.cfg.Sites, deps)
+	if c.log.IsClustered() {
+		c.members.Handle(callSites, c.site.Report)
+	}
+	c.core.GuardNamespaces(c.siteState.CheckNamespace)
+	c.reportProblems(c.site.Problems)
+	return nil
+}
+
+// siteSinks returns the receivers of the registry's events that serve other sites.
+func (c *components) siteSinks() []registry.Sink {
+	sinks := []registry.Sink{c.siteState, c.siteSource}
+	if c.copier != nil {
+		sinks = append(sinks, c.copier)
+	}
+	return sinks
+}
+
+var errNoCopy = errors.New("this site has no copy of its primary site yet; see `rollcall sites`")
+
+// siteReadiness returns the check of /readyz. A follower without a copy should get no clients from a
+// load balancer, although it serves those that come.
+func (s *Server) siteReadiness(c *components) func() error {
+	return func() error {
+		err := s.readiness()
+		if err == nil && c.configs.AwaitsCopy() {
+			return errNoCopy
+		}
+		return err
+	}
+}
