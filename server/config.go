@@ -35,10 +35,12 @@ type Config struct {
 	// StatusListen is host:port, or empty for no such port.
 	StatusListen string `config:"status-listen" value:"host:port" help:"Additional address that serves only /livez, /readyz and /metrics, always in clear text. Use it with tls.client-ca if probes have no client certificate." unset:"no such port"`
 	// Advertise is host:port, or empty for the default.
-	Advertise  string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
-	DataDir    string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
-	Restore    string `config:"restore" value:"file" help:"Backup with which a new server or cluster starts, so that no client finds it empty: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
-	CacheBytes int    `config:"cache" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
+	Advertise string `config:"advertise" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
+	DataDir   string `config:"data-dir" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
+	Restore   string `config:"restore" value:"file" help:"Backup with which a new server or cluster starts, so that no client finds it empty: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
+	// ImportConfigs has paths, which may begin with NAMESPACE=.
+	ImportConfigs []string `config:"import-configs" value:"[namespace=]path" help:"MySQL dump of Nacos, ZIP file or folder whose configurations a new server imports before it listens. It is ignored once the server has had a configuration."`
+	CacheBytes    int      `config:"cache" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
 	ClientRate int `config:"limits.requests-per-client" help:"Maximum number of requests per second from one client address, with bursts of up to one second's worth; 0 means no limit. Further requests get status 429, over gRPC code 503. Health checks, metrics and logins are not limited." reload:"true"`

@@ -174,6 +174,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		}
 	}
 	c.openEvents(moreSinks...)
+	if err := s.importConfigs(ctx, c); err != nil {
+		return err
+	}
 	if err := s.ensureAdmin(ctx, c.users.service); err != nil {
 		return err
 	}

@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/config/folder"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/folder"
+	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
 )
 
 // snapshot has the normal versions of configurations.
@@ -53,6 +55,8 @@ func (s *session) currentByKey(ctx context.Context, content bool) (snapshot, err
 type batch struct {
 	drafts  []*draft
 	leftOut []opsv1.LeftOut
+	// namespaces are those that a dump describes.
+	namespaces []sqldump.Namespace
 	// protected has the keys of the drafts that must not replace the data of a framework.
 	protected map[opsv1.ConfigKey]bool
 }
@@ -133,6 +137,18 @@ func (s *session) names(list []*opsv1.Config) string {
 	return someOf(names)
 }
 
+// namespacesOf names the namespaces of outcomes. Only a dump has several.
+func (s *session) namespacesOf(outcomes []opsv1.ConfigOutcome) string {
+	used := map[string]bool{}
+	for i := range outcomes {
+		used[outcomes[i].Namespace] = true
+	}
+	if len(used) <= 1 {
+		return "namespace " + s.NamespaceID()
+	}
+	return "namespaces " + table.Printable(someOf(slices.Sorted(maps.Keys(used))))
+}
+
 // finishAll is like [session.finish] for many configurations. It leaves out those that are
 // unchanged, and adds the counts.
 func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv1.ConfigOutcome, leftOut []opsv1.LeftOut) error {
@@ -160,6 +176,6 @@ func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv
 			counts = append(counts, fmt.Sprintf("%d %s", n, change))
 		}
 	}
-	fmt.Fprintf(&text, "namespace %s: %s\n", s.NamespaceID(), cmp.Or(strings.Join(counts, ", "), "no configurations"))
+	fmt.Fprintf(&text, "%s: %s\n", s.namespacesOf(outcomes), cmp.Or(strings.Join(counts, ", "), "no configurations"))
 	return s.conclude(ctx, f, result, &result.delivery, text.String(), awaited)
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/config/folder"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/folder"
+	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
 )
 
 func exportCommand(p *program.Process) *cobra.Command {
@@ -145,13 +146,17 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 
 func importCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "import DIR|FILE.zip",
-		Short: "Publish the configurations of a folder or of a ZIP file of Nacos",
+		Use:   "import DIR|FILE.zip|FILE.sql",
+		Short: "Publish the configurations of a folder, or of a ZIP file or MySQL dump of Nacos",
 		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If one
 exists with another content, nothing is imported, unless a flag decides. On Rollcall the import is one
 atomic change. Unlike "config apply", it does not make the folder the owner of what it creates.
-With --group, the files may also be directly in DIR, as in a mounted ConfigMap.`,
-		Example: `  rollcall config import -n prod --dry-run nacos_config_export.zip
+With --group, the files may also be directly in DIR, as in a mounted ConfigMap.
+
+A dump of Nacos's MySQL database (FILE.sql or FILE.sql.gz) is imported with all its namespaces. With
+--namespace, only that namespace is imported; a dump with a single namespace is imported into it.`,
+		Example: `  rollcall config import nacos_config.sql
+  rollcall config import -n prod --dry-run nacos_config_export.zip
   rollcall config import -n staging --overwrite ./prod`,
 		Args: program.Args(1, 1),
 	}
@@ -163,21 +168,23 @@ With --group, the files may also be directly in DIR, as in a mounted ConfigMap.`
 			return program.Usagef("overwrite: it cannot be combined with --skip-existing; leave one of them out")
 		}
 		read := s.readArchive
-		if isDir(args[0]) {
+		switch {
+		case isDir(args[0]):
 			read = s.readFolder
+		case sqldump.HasDumpName(args[0]):
+			read = s.readDumpFile
 		}
 		b, err := read(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		current, err := s.currentByKey(ctx, true)
+		// The user of a dump may have no rights in the default namespace.
+		if used := b.usedNamespaces(); !slices.Contains(used, s.NamespaceID()) {
+			s.Namespace = used[0]
+		}
+		current, err := s.currentFor(ctx, b)
 		if err != nil {
 			return err
-		}
-		if len(current) == 0 {
-			if err := s.checkNamespace(ctx, s.Namespace); err != nil {
-				return err
-			}
 		}
 		var conflicts []*opsv1.Config
 		for _, d := range b.drafts {
@@ -207,6 +214,9 @@ With --group, the files may also be directly in DIR, as in a mounted ConfigMap.`
 		if err != nil {
 			return err
 		}
+		if !f.dryRun {
+			s.createNamespaces(ctx, b.namespaces)
+		}
 		return s.finishAll(ctx, f, done.Outcomes, b.leftOut)
 	})
 }
@@ -215,6 +225,9 @@ func (s *session) readArchive(ctx context.Context, file string) (*batch, error) 
 	data, err := s.readFile(ctx, file, archive.MaxSize)
 	if err != nil {
 		return nil, err
+	}
+	if looksLikeDump(data) {
+		return s.readDump(bytes.NewReader(data), file)
 	}
 	found, err := archive.Read(data, archive.Limits{Content: configs.MaxWriteSize})
 	if err != nil {

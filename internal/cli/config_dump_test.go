@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+const nacosDump = `INSERT INTO config_info (data_id, group_id, tenant_id, content, c_desc) VALUES
+('shop.yaml', 'DEFAULT_GROUP', '', 'a: 1\n', 'the shop'),
+('shop.yaml', 'DEFAULT_GROUP', 'prod', 'a: 2\n', NULL);
+INSERT INTO tenant_info (kp, tenant_id, tenant_name) VALUES ('1', 'prod', '生产');
+INSERT INTO config_info_beta VALUES (1);
+`
+
+func TestConfigImportDump(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	all := w.with("ROLLCALL_NAMESPACE=")
+	w.write("nacos.sql", nacosDump)
+	w.write("broken.sql", nacosDump+"INSERT INTO config_info SELECT * FROM other;")
+	w.write("yaml.sql", nacosDump+"INSERT INTO config_info (data_id, group_id, content) VALUES ('b.yaml', 'G', 'a: [');")
+
+	all.run("config import @broken.sql", exitFailed, "line 6", "nothing was imported")
+	all.run("config import @yaml.sql", exitFailed, "(line 6) b.yaml", "--force")
+	all.run("config import --dry-run @nacos.sql", exitDiffers, "namespaces prod, public: 2 would be created")
+	all.run("config import -n staging @nacos.sql", exitFailed, "only in [prod public]")
+	w.run("config get shop.yaml", exitFailed)
+
+	w.run("config import @nacos.sql", exitOK, "left out the namespace public", "gray releases are not imported", "created namespace prod (生产)", "namespace prod: 1 created")
+	w.wantContent("shop.yaml", "a: 2\n")
+	all.pipe(nacosDump, "config import -", exitOK, "1 created, 1 unchanged")
+	all.run("config get shop.yaml", exitOK, "a: 1")
+	w.pipe("a: 3", "config publish shop.yaml", exitOK)
+	all.run("config import @nacos.sql", exitFailed, "other content for prod/DEFAULT_GROUP/shop.yaml")
+}
+
+func TestServerStartsWithFirstConfigurations(t *testing.T) {
+	t.Parallel()
+	files := newWorkplace(t)
+	files.write("nacos.sql", nacosDump)
+	files.write("mounted/web.yaml", "b: 1")
+	files.write("git/G/packed.txt", "c")
+	files.run("config import @git", exitOK)
+	files.run("config export @packed.zip", exitOK)
+	sources := func(c *server.Config) {
+		c.ImportConfigs = []string{filepath.Join(files.dir, "nacos.sql"), "prod=" + filepath.Join(files.dir, "mounted"), "dev=" + filepath.Join(files.dir, "packed.zip")}
+	}
+	data := servertest.WithDataDir(t.TempDir())
+
+	w := newWorkplace(t, data, sources)
+	w.wantContent("shop.yaml", "a: 2\n")
+	w.wantContent("web.yaml", "b: 1")
+	w.run("config get -n dev G/packed.txt", exitOK, "c")
+	w.run("namespaces", exitOK, "生产", "dev")
+	w.run("config delete web.yaml", exitOK)
+	w.server.Stop(t)
+
+	// Later starts neither read the files nor bring a deleted configuration back.
+	files.remove("nacos.sql")
+	w = newWorkplace(t, data, sources)
+	w.run("config get web.yaml", exitFailed)
+	w.wantContent("shop.yaml", "a: 2\n")
+}

@@ -1,0 +1,224 @@
+// Package initial gives a new server its first configurations, from MySQL dumps, ZIP files and folders.
+package initial
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"regexp"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/folder"
+	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
+)
+
+// Namespace is a namespace that the imported files use or describe.
+type Namespace = sqldump.Namespace
+
+// Importer stores the first configurations.
+type Importer struct {
+	Store *configs.Store
+	// CreateNamespace adds a namespace to the list, unless the list has it.
+	CreateNamespace func(context.Context, Namespace) error
+	Log             *slog.Logger
+}
+
+// A new cluster refuses writes for a moment, until its members know each other.
+const (
+	attempts     = 60
+	attemptPause = time.Second
+)
+
+// Import stores the configurations of all sources in one atomic change, if the store has never had a
+// configuration. Otherwise it does not read the sources. A source is a path, or NAMESPACE=PATH.
+//
+// All members of a new cluster may call Import at the same time: the first change creates the
+// configurations, and the others keep them.
+func (i Importer) Import(ctx context.Context, sources []string) error {
+	if len(sources) == 0 || !i.Store.IsNew() {
+		return nil
+	}
+	all := &set{log: i.Log, sourceOf: map[catalog.Key]string{}}
+	for _, source := range sources {
+		if err := all.read(ctx, source); err != nil {
+			return fmt.Errorf("%s: %w", source, err)
+		}
+	}
+	for attempt := 1; ; attempt++ {
+		err := i.store(ctx, all)
+		refusal, refused := errors.AsType[*command.Error](err)
+		if !refused || refusal.Code != command.Unavailable || attempt == attempts {
+			return err
+		}
+		select {
+		case <-time.After(attemptPause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// store creates the namespaces first, so that a server that is stopped halfway repeats both steps.
+func (i Importer) store(ctx context.Context, all *set) error {
+	request := configs.Request{Changes: all.changes, Author: catalog.Author{API: "import-configs"}, Message: "imported at the first start", DryRun: true}
+	if _, err := i.Store.Write(ctx, request); err != nil {
+		return err
+	}
+	for _, n := range all.namespaces {
+		if err := i.CreateNamespace(ctx, n); err != nil {
+			return fmt.Errorf("create the namespace %q: %w", n.ID, err)
+		}
+	}
+	request.DryRun = false
+	outcomes, err := i.Store.Write(ctx, request)
+	if err != nil {
+		return err
+	}
+	for _, change := range request.Changes {
+		if change.Warning != "" {
+			i.Log.Warn("an imported configuration has a syntax warning", "config", change.Key.String(), "warning", change.Warning)
+		}
+	}
+	i.Log.Info("imported the first configurations", "count", len(outcomes))
+	return nil
+}
+
+// set has what the sources contain.
+type set struct {
+	log        *slog.Logger
+	changes    []catalog.Change
+	namespaces []Namespace
+	sourceOf   map[catalog.Key]string
+}
+
+var namespacePrefix = regexp.MustCompile(`^([\w-]+)=(.+)$`)
+
+// read adds the configurations of a source.
+func (s *set) read(ctx context.Context, source string) error {
+	var namespace string
+	path := source
+	if parts := namespacePrefix.FindStringSubmatch(source); parts != nil {
+		namespace = parts[1]
+		path = parts[2]
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	var changes []catalog.Change
+	switch {
+	case info.IsDir():
+		changes, err = s.readFolder(ctx, path, namespace)
+	case sqldump.HasDumpName(path):
+		changes, err = s.readDump(path, namespace)
+	default:
+		changes, err = s.readArchive(path, namespace)
+	}
+	if err != nil {
+		return err
+	}
+	if len(changes) == 0 {
+		return errors.New("it has no configurations; they are files such as DEFAULT_GROUP/orders.yaml")
+	}
+	if cmp.Or(namespace, catalog.DefaultNamespace) != catalog.DefaultNamespace {
+		s.namespaces = append(s.namespaces, Namespace{ID: namespace, Name: namespace})
+	}
+	for _, change := range changes {
+		change.Key = change.Key.Canonical()
+		change.KeepExisting = true
+		if other, twice := s.sourceOf[change.Key]; twice {
+			return fmt.Errorf("%q is also in %s; remove it from one of them", change.Key, other)
+		}
+		s.sourceOf[change.Key] = source
+		s.changes = append(s.changes, change)
+	}
+	return nil
+}
+
+func (s *set) leftOut(path, name, reason string) {
+	s.log.Warn("a part of the first configurations is left out", "source", path, "name", name, "reason", reason)
+}
+
+func (s *set) readFolder(ctx context.Context, dir, namespace string) (changes []catalog.Change, err error) {
+	found, err := folder.Read(ctx, dir, "", func(int) {})
+	if err == nil && len(found.Files) == 0 { // a mounted ConfigMap has no folders for groups
+		found, err = folder.Read(ctx, dir, "DEFAULT_GROUP", func(int) {})
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range found.LeftOut {
+		if !entry.Harmless {
+			s.leftOut(dir, entry.Name, entry.Reason)
+		}
+	}
+	for _, f := range found.Files {
+		changes = append(changes, catalog.Change{
+			Key: catalog.Key{Namespace: namespace, Group: f.Group, DataID: f.DataID}, Content: f.Content, DataKey: f.DataKey,
+			Patch: catalog.Patch{Type: f.Type, App: f.App, Description: f.Description, Tags: f.Tags, Use: f.Use, Effect: f.Effect, Schema: f.Schema},
+		})
+	}
+	return changes, nil
+}
+
+func (s *set) readDump(path, namespace string) (changes []catalog.Change, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	dump, err := sqldump.Read(f)
+	if err == nil {
+		err = dump.Select(namespace)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, skipped := range dump.Skipped {
+		s.leftOut(path, skipped.Name, skipped.Reason)
+	}
+	s.namespaces = append(s.namespaces, dump.Namespaces...)
+	for _, c := range dump.Configs {
+		changes = append(changes, c.Change)
+	}
+	return changes, nil
+}
+
+func (s *set) readArchive(path, namespace string) (changes []catalog.Change, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, archive.MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > archive.MaxSize {
+		return nil, fmt.Errorf("it has more than %d MiB; split it", archive.MaxSize>>20)
+	}
+	found, err := archive.Read(data, archive.Limits{Content: configs.MaxWriteSize})
+	if errors.Is(err, archive.ErrUnreadable) {
+		return nil, fmt.Errorf("%w; the name of a MySQL dump must end with .sql or .sql.gz", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, skipped := range found.Skipped {
+		if !skipped.Harmless {
+			s.leftOut(path, skipped.Name, skipped.Reason)
+		}
+	}
+	for _, c := range found.Configs {
+		changes = append(changes, c.Change(namespace))
+	}
+	return changes, nil
+}
