@@ -327,6 +327,9 @@ type ConfigStatus struct {
 	// Unanswered lists the members whose listeners are missing. A change has reached everybody if
 	// this is empty and Current equals Total.
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
+	// Stopped lists the members that are down and have no listeners: nothing listens at their
+	// address, or they have been unreachable for a minute.
+	Stopped []Unanswered `json:"stopped,omitempty"`
 }
 
 // ConfigHealth is the answer of GET /rollcall/v1/configs/health.

@@ -81,6 +81,7 @@ func TestConfigWait(t *testing.T) {
 	w.write("git/G/unheard", "x")
 	w.write("git/G/too", "x")
 	w.run("config apply --wait @git", exitOK, "no client listens")
+	w.run("config apply --min-listeners 1 --wait-timeout 100ms @git", exitFailed, "it has only 0 listeners")
 	w.write("git/DEFAULT_GROUP/o.yaml", "a: 3")
 	w.run("config apply --wait-timeout 100ms @git", exitFailed, "3 unchanged", "stuck", "of 4 listeners did not fetch")
 	w.write("next", "a: 4")
@@ -120,7 +121,12 @@ func TestRollout(t *testing.T) {
 	overtaken.waitFor("watching them")
 	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients stays")
 	overtaken.waitFor("which a promotion would overwrite")
-	w.run("config promote o.yaml --wait", exitOK, "6 of 6")
+	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
+	w.run("config status o.yaml", exitOK, "A promotion would undo version", "config promote --force o.yaml")
+	w.run("config promote o.yaml", exitFailed, "a promotion would undo it", "config abort o.yaml")
+	w.wantContent("o.yaml", "a: hotfix")
+	w.run("config search 3", exitOK, "o.yaml (gray release percent):1: a: 3")
+	w.run("config promote o.yaml --force --wait", exitOK, "this undoes version", "6 of 6")
 	w.wantContent("o.yaml", "a: 3")
 }
 
@@ -129,10 +135,9 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 	w := newWorkplace(t)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	crashed := w.startApps(6)
-	// 1% selects none of these addresses, so the share has to grow.
-	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "no further client", "linked only by the address", "taken back", "orders", "removed")
-	if n := crashed.Load(); n < 1 || n > 3 {
-		t.Errorf("%d of 6 applications crashed", n)
+	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "linked only by the address", "taken back", "orders", "removed")
+	if n := crashed.Load(); n != 1 {
+		t.Errorf("%d of 6 applications crashed, want 1", n)
 	}
 	w.wantContent("o.yaml", "a: 1")
 	w.run("config abort o.yaml", exitFailed, "no gray release")

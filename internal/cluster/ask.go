@@ -21,6 +21,9 @@ const (
 	// longer reports to the leader, so that a dead member hardly delays an answer.
 	answerTime = 2 * time.Second
 	silentTime = 300 * time.Millisecond
+	// clientsLeftAfter is the silence after which the clients of an unreachable member have moved
+	// to other members: SDKs give up a dead connection or a long poll within 45 s.
+	clientsLeftAfter = time.Minute
 )
 
 // Reply is the answer of one member, or why there is none.
@@ -29,6 +32,9 @@ type Reply struct {
 	Server string // host:port for clients
 	Answer []byte
 	Err    error
+	// Stopped is set with Err if the member is down and has no clients: nothing listens at its
+	// address, or it has been unreachable for a minute.
+	Stopped bool
 }
 
 // Handle sets the function that answers calls of other members to path. It answers for this
@@ -73,7 +79,11 @@ func (m *Membership) askMember(ctx context.Context, other *consensus.MemberStatu
 	r.Answer, r.Err = m.log.Call(ctx, other.ID, path, body)
 	if call, ok := errors.AsType[*peer.CallError](r.Err); ok {
 		r.Err = errors.New(call.Text)
-	} else if errors.Is(r.Err, context.DeadlineExceeded) {
+		return r
+	}
+	silence := time.Since(later(other.Seen, m.started))
+	r.Stopped = r.Err != nil && silence > clientsLeftAfter || errors.Is(r.Err, syscall.ECONNREFUSED) && silence > memberSilent
+	if errors.Is(r.Err, context.DeadlineExceeded) {
 		r.Err = fmt.Errorf("it did not answer within %v", limit)
 	} else if errors.Is(r.Err, syscall.ECONNREFUSED) {
 		r.Err = fmt.Errorf("nothing listens at %s", other.Address)

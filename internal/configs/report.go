@@ -32,6 +32,8 @@ type Reply struct {
 	ID, Server string
 	Answer     []byte
 	Err        error
+	// Stopped is set with Err if the member is down and has no clients.
+	Stopped bool
 }
 
 // Count counts listens, and those of them whose client holds the content that it gets.
@@ -52,8 +54,10 @@ type Report struct {
 	Releases map[string]Count `json:"releases"`
 	// Refusals has [Store.Refusals] of each member, if the query asks for them.
 	Refusals []Refusal `json:"refusals,omitempty"`
-	// Missing has the members that did not answer or could not sync.
+	// Missing has the members whose listeners are unknown, because they did not answer or could not
+	// sync. Stopped has those that are down, and so have no listeners.
 	Missing []Reply `json:"-"`
+	Stopped []Reply `json:"-"`
 }
 
 var errReportBehind = errors.New("it has no contact with a leader, so it may not know the newest version")
@@ -75,6 +79,10 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 	}
 	question, _ := json.Marshal(q) // it has only strings and numbers
 	for _, reply := range s.opts.Members.Ask(ctx, question) {
+		if reply.Stopped {
+			r.Stopped = append(r.Stopped, reply)
+			continue
+		}
 		var other Report
 		if reply.Err == nil {
 			reply.Err = json.Unmarshal(reply.Answer, &other)
@@ -87,7 +95,8 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 			h.Member = reply.Server
 			r.Holders = append(r.Holders, h)
 		}
-		r.Count, r.Refusals = r.plus(other.Count), append(r.Refusals, other.Refusals...)
+		r.Count = r.plus(other.Count)
+		r.Refusals = append(r.Refusals, other.Refusals...)
 		for name, n := range other.Apps {
 			r.Apps[name] = r.Apps[name].plus(n)
 		}

@@ -291,7 +291,7 @@ func TestConfigStatusCoversAllMembers(t *testing.T) {
 			for _, l := range status.Listeners {
 				at[l.Member] = true
 			}
-			return len(at) == listeners && status.Current == listeners && len(status.Unanswered) == unanswered
+			return len(at) == listeners && status.Current == listeners && len(status.Unanswered)+len(status.Stopped) == unanswered
 		})
 	}
 	await(3, 0)

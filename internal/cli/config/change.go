@@ -28,6 +28,10 @@ type changeFlags struct {
 	force        bool // only for commands that send contents
 	wait         bool
 	waitTimeout  time.Duration
+	// minListeners is the number of listeners that a wait needs. ignoreUnanswered lets it succeed
+	// without the listeners of members that do not answer.
+	minListeners     int
+	ignoreUnanswered bool
 }
 
 func addChangeFlags(cmd *cobra.Command) *changeFlags {
@@ -38,14 +42,18 @@ func addChangeFlags(cmd *cobra.Command) *changeFlags {
 	return f
 }
 
-// addMessageFlag adds --message and --wait-timeout.
+// addMessageFlag adds --message, and the flags that say how to wait for clients.
 func addMessageFlag(cmd *cobra.Command) *changeFlags {
 	f := new(changeFlags)
 	cmd.Flags().StringVarP(&f.message, "message", "m", "", "A `text` for the history that says why.")
 	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", time.Minute, "How long to wait for clients.")
+	cmd.Flags().IntVar(&f.minListeners, "min-listeners", 0, "Wait for at least this `number` of listeners, and fail if there are fewer.")
+	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for members that do not answer, although they may have clients.")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
-		f.wait = f.wait || cmd.Flags().Changed("wait-timeout")
+		f.wait = f.wait || cmd.Flags().Changed("wait-timeout") || f.minListeners > 0
 		switch {
+		case f.minListeners < 0:
+			return program.Usagef("min-listeners: %d is negative; write a number such as 1", f.minListeners)
 		case f.waitTimeout <= 0:
 			return program.Usagef("wait-timeout: %v is not above 0; write a duration such as 30s", f.waitTimeout)
 		case !utf8.ValidString(f.message):
@@ -72,9 +80,11 @@ const largeRequest = 8 << 20
 // write sends drafts that were checked, with the options in r.
 func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*draft) (opsv1.ConfigOutcomes, error) {
 	size := 0
-	r.Namespace, r.Changes = s.NamespaceID(), make([]opsv1.ConfigChange, len(drafts))
+	r.Namespace = s.NamespaceID()
+	r.Changes = make([]opsv1.ConfigChange, len(drafts))
 	for i, d := range drafts {
-		r.Changes[i], size = d.ConfigChange, size+len(d.Content)
+		r.Changes[i] = d.ConfigChange
+		size += len(d.Content)
 	}
 	if size > largeRequest {
 		s.note("sending %s with %s", count(len(drafts), "configuration"), formatSize(size))
@@ -162,7 +172,7 @@ func (s *session) conclude(ctx context.Context, f *changeFlags, result any, d *d
 	case f.dryRun && slices.ContainsFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return isChange(&o) }):
 		err = program.ErrDiffers
 	case f.wait && !f.dryRun:
-		err = s.awaitDelivery(ctx, outcomes, f.waitTimeout, d)
+		err = s.awaitDelivery(ctx, outcomes, f, d)
 	}
 	if s.JSON {
 		return cmp.Or(s.Show(result, nil), err)
@@ -280,33 +290,73 @@ func (s *session) noteReleases(c *opsv1.Config) {
 }
 
 func promoteCommand(p *program.Process) *cobra.Command {
-	return releaseCommand(p, http.MethodPost, "/config/promote", &cobra.Command{
-		Use:     "promote NAME",
-		Short:   "Give the content of a rollout or gray release to all clients",
-		Long:    `Make the content of a gray release, such as an unfinished rollout, the normal one, and end the release.`,
+	cmd := &cobra.Command{
+		Use:   "promote NAME",
+		Short: "Give the content of a rollout or gray release to all clients",
+		Long: `Make the content of a gray release, such as an unfinished rollout, the normal one, and end the release.
+The server refuses if somebody has changed the normal content since the release began, because the
+promotion would undo that change.`,
 		Example: `  rollcall config promote --wait orders.yaml`,
-	})
-}
-
-func abortCommand(p *program.Process) *cobra.Command {
-	return releaseCommand(p, http.MethodDelete, "/config/gray", &cobra.Command{
-		Use:     "abort NAME",
-		Short:   "Take back a rollout or gray release",
-		Long:    `End a gray release, such as an unfinished rollout. Its clients return to the normal version.`,
-		Example: `  rollcall config abort --wait orders.yaml`,
-	})
-}
-
-// releaseCommand completes a command that ends a gray release.
-func releaseCommand(p *program.Process, method, path string, cmd *cobra.Command) *cobra.Command {
-	cmd.Args = program.Args(1, 1)
+		Args:    program.Args(1, 1),
+	}
 	f := addChangeFlags(cmd)
-	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
+	gray := addGrayFlag(cmd)
+	force := cmd.Flags().Bool("force", false, "Promote even if that undoes a change which was published after the release began.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
-		done, err := s.change(ctx, method, path, key, f, "gray", *gray)
+		done, err := s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray)
+		if newer := overtaking(err); newer != nil && *force {
+			s.note("note: this undoes version %d, by %s at %s", newer.Version, formatAuthor(newer.Author), table.Stamp(newer.Time))
+			done, err = s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray, "overwrite", number(newer.Version))
+		}
+		if newer := overtaking(err); newer != nil {
+			return fmt.Errorf("%w\n%s", err, s.overtakenAdvice(key, newer.Version, *gray))
+		}
 		if err != nil {
 			return s.withNamesakes(ctx, err)
 		}
 		return s.finish(ctx, f, &done)
 	})
+}
+
+// overtaking returns the normal version for whose sake a promotion was refused, or nil.
+func overtaking(err error) *opsv1.ConfigVersion {
+	status, problem := remote.ConfigProblem(err)
+	if status != http.StatusConflict || problem.Current == nil || problem.Current.Gray != nil {
+		return nil
+	}
+	return problem.Current
+}
+
+// overtakenAdvice says what to do with a gray release that lacks the change of a normal version.
+// gray is the name of the release, or empty if it is the only one.
+func (s *session) overtakenAdvice(key opsv1.ConfigKey, version int64, gray string) string {
+	var flags []string
+	if gray != "" {
+		flags = []string{"--gray", gray}
+	}
+	return fmt.Sprintf("  To see that change: %s\n  To keep it:         %s, and release a content that includes it\n  To undo it:         %s",
+		s.hint("diff", key, nil, number(version)), s.hint("abort", key, flags), s.hint("promote", key, append(flags, "--force")))
+}
+
+func abortCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "abort NAME",
+		Short:   "Take back a rollout or gray release",
+		Long:    `End a gray release, such as an unfinished rollout. Its clients return to the normal version.`,
+		Example: `  rollcall config abort --wait orders.yaml`,
+		Args:    program.Args(1, 1),
+	}
+	f := addChangeFlags(cmd)
+	gray := addGrayFlag(cmd)
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		done, err := s.change(ctx, http.MethodDelete, "/config/gray", key, f, "gray", *gray)
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		return s.finish(ctx, f, &done)
+	})
+}
+
+func addGrayFlag(cmd *cobra.Command) *string {
+	return cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
 }

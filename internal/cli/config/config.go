@@ -67,7 +67,8 @@ type session struct {
 	nacos   bool        // set once the server has turned out to lack the operator API
 	sdk     *sdk.Client // for Nacos; nil until it is needed
 
-	warnedTruncated bool // see [session.warnTruncated]
+	warnedTruncated bool     // see [session.warnTruncated]
+	notedStopped    []string // see [session.noteStopped]
 }
 
 // command completes cmd with the flags that all commands for configurations have.

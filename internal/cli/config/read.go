@@ -135,6 +135,9 @@ func (s *session) showList(ctx context.Context, f filter) error {
 			if c.Change == opsv1.ConfigDeleted {
 				remarks = append(remarks, "deleted")
 			}
+			if c.Unencrypted {
+				remarks = append(remarks, noDataKey)
+			}
 			for j := range c.Releases {
 				remarks = append(remarks, "gray release for "+formatRule(c.Releases[j].Gray))
 			}
@@ -199,7 +202,7 @@ func searchCommand(p *program.Process) *cobra.Command {
 		Use:   "search TEXT",
 		Short: "Find configurations that contain a text",
 		Long: `Find the configurations of a namespace, or with -n '*' of all, that contain a text in upper or lower
-case. The first three lines with it are shown for each.`,
+case. Gray releases are searched too. The first three lines with the text are shown for each content.`,
 		Example:           `  rollcall config search -n '*' db-1.internal`,
 		Args:              program.Args(1, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -219,7 +222,11 @@ case. The first three lines with it are shown for each.`,
 		var b strings.Builder
 		for i := range found {
 			for _, m := range found[i].Matches {
-				fmt.Fprintf(&b, "%s:%d: %s\n", s.paint(cyan, s.name(found[i].ConfigKey)), m.Line, visible(m.Text))
+				name := s.name(found[i].ConfigKey)
+				if m.Gray != "" {
+					name += " (gray release " + table.Printable(m.Gray) + ")"
+				}
+				fmt.Fprintf(&b, "%s:%d: %s\n", s.paint(cyan, name), m.Line, visible(m.Text))
 			}
 		}
 		return s.print(opsv1.Configs{Configs: found, Total: len(found)}, b.String())
@@ -270,6 +277,9 @@ those that clients get now. "config diff NAME VERSION" shows what a version chan
 	})
 }
 
+// noDataKey is the remark on a content whose data ID asks for encryption.
+const noDataKey = "no data key, so probably not encrypted"
+
 // maxPage is the largest page of the operator API.
 const maxPage = 10_000
 
@@ -294,6 +304,12 @@ func reasonOf(v *opsv1.ConfigVersion) string {
 	}
 	if v.Author.Source != "" {
 		texts = append(texts, "from "+v.Author.Source)
+	}
+	if a := v.Author; a.Imported != 0 {
+		texts = append(texts, "imported at "+table.Stamp(a.Imported)+" from "+a.From)
+	}
+	if v.Unencrypted {
+		texts = append(texts, noDataKey)
 	}
 	return joined(append(texts, v.Warning)...)
 }

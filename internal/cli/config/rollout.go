@@ -31,7 +31,8 @@ func rolloutCommand(p *program.Process) *cobra.Command {
 		Use:   "rollout NAME FILE",
 		Short: "Publish to a growing share of the clients, and stop if they fail",
 		Long: `Publish FILE to a growing share of the gRPC clients. Each step waits until they have fetched it, and
-then watches them for the time of --hold. After the last step, all clients get it.
+then watches them for the time of --hold. After the last step, all clients get it. A share is rounded
+down to whole addresses, but has at least one: 10% of ten clients, or of four, is one.
 
 The rollout stops and takes the content back if the addresses that fetched it fail more often than
 those of the other listeners: their instances are removed or turn unhealthy, or they stop listening.
@@ -148,7 +149,7 @@ func (r *rollout) releaseFlag() []string {
 // prepare checks that the rollout can start, or continue one with the same content.
 func (r *rollout) prepare(ctx context.Context) error {
 	key, sum := r.draft.ConfigKey, catalog.Sum(r.draft.Content).String()
-	if err := r.ask(ctx, "/config/status", keyQuery(key, "limit", strconv.Itoa(maxPage)), &r.status); err != nil {
+	if err := r.awaitMembers(ctx); err != nil {
 		return err
 	}
 	c := r.status.Config
@@ -160,9 +161,13 @@ func (r *rollout) prepare(ctx context.Context) error {
 	if err := r.draft.check(c, r.flags.force); err != nil {
 		return err
 	}
-	switch r.base = normal.Version; {
+	r.base = normal.Version
+	switch {
 	case gray != nil && gray.MD5 != sum:
 		return fmt.Errorf("%s has an unfinished rollout of other content; see `%s`", r.name(key), r.hint("status", key, nil))
+	case gray != nil && gray.OvertakenBy != 0:
+		return fmt.Errorf("the rollout of %s cannot continue, because its promotion would undo version %d, by %s\n%s",
+			r.name(key), normal.Version, table.Printable(formatAuthor(normal.Author)), r.overtakenAdvice(key, normal.Version, rolloutRelease))
 	case gray != nil:
 		r.say("continuing the rollout of %s at %d%%", r.name(key), gray.Gray.Percent)
 		r.steps = slices.Insert(slices.DeleteFunc(r.steps, func(step int) bool { return step <= gray.Gray.Percent }), 0, gray.Gray.Percent)
@@ -173,13 +178,77 @@ func (r *rollout) prepare(ctx context.Context) error {
 		r.result.State, r.result.Version = opsv1.ConfigUnchanged, normal.Version
 		r.say("%s already has this content, as version %d", r.name(key), normal.Version)
 		return nil
+	case r.status.Total < r.flags.minListeners:
+		return fmt.Errorf("nothing was published, because %s has only %s, and --min-listeners is %d", r.name(key), count(r.status.Total, "listener"), r.flags.minListeners)
 	case !slices.ContainsFunc(r.status.Listeners, canTest):
 		return fmt.Errorf("no gRPC client listens to the normal version of %s (mirrors do not count), so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
 			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
 	}
 	r.cohorts.addStatus(&r.status, time.Now())
 	r.noteBlindness(ctx)
+	if addresses := r.testers(); len(addresses) > 1 && len(slices.Compact(addresses)) == 1 {
+		r.note("warning: all clients have the address %s, so the first step reaches all of them", addresses[0])
+	}
 	return nil
+}
+
+// readStatus sets r.status.
+func (r *rollout) readStatus(ctx context.Context) error {
+	var status opsv1.ConfigStatus
+	if err := r.ask(ctx, "/config/status", keyQuery(r.draft.ConfigKey, "limit", strconv.Itoa(maxPage)), &status); err != nil {
+		return err
+	}
+	r.excuseMembers(&status, r.flags)
+	r.status = status
+	return nil
+}
+
+// awaitMembers reads the status until it has the listeners of all members. A rollout that cannot
+// see them could not finish, and would leave its content on clients that nobody watches.
+func (r *rollout) awaitMembers(ctx context.Context) error {
+	deadline := time.Now().Add(r.flags.waitTimeout)
+	for {
+		if err := r.readStatus(ctx); err != nil || len(r.status.Unanswered) == 0 {
+			return err
+		}
+		r.NoteUnanswered(r.status.Unanswered)
+		if time.Now().After(deadline) {
+			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; --ignore-unanswered goes on without them", count(len(r.status.Unanswered), "member"))
+		}
+		if err := sleep(ctx, maxPause); err != nil {
+			return err
+		}
+	}
+}
+
+// testers returns the address of each listener that has the content of the rollout or can get it.
+func (r *rollout) testers() (addresses []string) {
+	for _, l := range r.status.Listeners {
+		if l.Gray == rolloutRelease {
+			l.Gray = ""
+		}
+		if canTest(l) {
+			addresses = append(addresses, l.Address)
+		}
+	}
+	return addresses
+}
+
+// ruleOf returns the rule for a step. It selects that share of the present clients, and all that
+// the step before has selected.
+func (r *rollout) ruleOf(percent int) catalog.Rule {
+	rule := catalog.Rule{Percent: percent}
+	if len(r.status.Listeners) == r.status.Total { // otherwise there are enough for a plain percentage
+		rule = catalog.ShareOf(catalog.Key(r.draft.ConfigKey), r.testers(), percent)
+	}
+	last := liveVersion(r.status.Config, rolloutRelease)
+	switch {
+	case last == nil:
+		return rule
+	case last.Gray.Percent == percent: // an interrupted rollout continues
+		return catalog.Rule(last.Gray.GrayRule)
+	}
+	return rule.Including(catalog.Rule(last.Gray.GrayRule))
 }
 
 // canTest reports whether a new rollout can give its content to a listener that would use it.
@@ -226,7 +295,7 @@ func (r *rollout) runSteps(ctx context.Context) error {
 		case v.Fetched == 0 && percent == 100:
 			return errors.New("no client has fetched the content, so it is untested")
 		case v.Fetched == 0 || v.Fetched == fetchedBefore && i > 0:
-			// Addresses are selected by a hash, so a share of few clients can be empty.
+			// A larger share of few clients can have the same ones, and those selected may have left.
 			r.say("%d%%: no further client is selected", percent)
 			if v.Fetched == 0 && i == len(r.steps)-1 {
 				r.steps = append(r.steps, min(percent+10, 100))
@@ -242,15 +311,24 @@ func (r *rollout) runSteps(ctx context.Context) error {
 }
 
 func (r *rollout) publishStep(ctx context.Context, i int) error {
-	d, f := *r.draft, *r.flags
-	d.Gray, d.IfVersion = &opsv1.GrayRule{Percent: r.steps[i]}, new(r.release)
+	rule := r.ruleOf(r.steps[i])
+	d := *r.draft
+	d.Gray = new(opsv1.GrayRule(rule))
+	d.IfVersion = new(r.release)
+	f := *r.flags
 	f.message = cmp.Or(f.message, "rollout")
 	done, err := r.publish(ctx, &f, &d, r.status.Config)
+	if errors.Is(err, errTooOld) {
+		d.Gray = new(opsv1.GrayRule(rule.WithoutCutoff()))
+		done, err = r.publish(ctx, &f, &d, r.status.Config)
+	}
 	if err != nil {
 		return err
 	}
-	r.release, r.versions = done.Version, append(r.versions, done.Version)
-	r.result.State, r.result.Percent = "unfinished", r.steps[i]
+	r.release = done.Version
+	r.versions = append(r.versions, done.Version)
+	r.result.State = "unfinished"
+	r.result.Percent = r.steps[i]
 	return nil
 }
 
@@ -312,15 +390,14 @@ func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func(
 // needed for fetches too, because a client may crash before any status shows it.
 func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, err error) {
 	key := r.draft.ConfigKey
-	var status opsv1.ConfigStatus
-	if err := r.ask(ctx, "/config/status", keyQuery(key, "limit", strconv.Itoa(maxPage)), &status); err != nil {
+	if err := r.readStatus(ctx); err != nil {
 		return nil, err
 	}
-	r.status = status
+	status := &r.status
 	if len(status.Listeners) < status.Total {
 		r.warnTruncated()
 	}
-	r.cohorts.addStatus(&status, time.Now())
+	r.cohorts.addStatus(status, time.Now())
 	if v := liveVersion(status.Config, rolloutRelease); v != nil && r.since == 0 {
 		r.since = v.Time
 	}
@@ -345,6 +422,7 @@ func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, e
 		err = nil // noteBlindness has warned
 	}
 	for _, members := range [][]opsv1.Unanswered{status.Unanswered, missing, more} {
+		members = slices.DeleteFunc(slices.Clone(members), r.isExcused)
 		if len(members) > 0 {
 			return members, err
 		}
@@ -352,8 +430,13 @@ func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, e
 	return nil, err
 }
 
-// checkUndisturbed returns an error if someone else has changed the configuration. Promoting would
-// overwrite that change.
+// isExcused reports whether the rollout goes on without a member.
+func (r *rollout) isExcused(m opsv1.Unanswered) bool {
+	return r.flags.ignoreUnanswered || slices.ContainsFunc(r.status.Stopped, func(stopped opsv1.Unanswered) bool { return stopped.ID == m.ID })
+}
+
+// checkUndisturbed returns an error if someone else has changed the configuration, so that the
+// rollout stops at once. The server would refuse its promotion.
 func (r *rollout) checkUndisturbed() error {
 	switch gray, normal := liveVersion(r.status.Config, rolloutRelease), liveVersion(r.status.Config, ""); {
 	case gray == nil:
@@ -368,14 +451,14 @@ func (r *rollout) checkUndisturbed() error {
 }
 
 func (r *rollout) promote(ctx context.Context) error {
-	done, err := r.change(ctx, http.MethodPost, "/config/promote", r.draft.ConfigKey, r.flags, "gray", rolloutRelease, "ifVersion", number(r.release))
+	done, err := r.change(ctx, http.MethodPost, "/config/promote", r.draft.ConfigKey, r.flags, "gray", rolloutRelease, "ifVersion", number(r.release), "overwrite", number(r.base))
 	if err != nil {
 		return err
 	}
 	r.result.State, r.result.Version = "promoted", done.Version
 	r.say("%s %s to all clients as version %d", r.paint(green, "promoted"), r.name(done.ConfigKey), done.Version)
 	defer r.note("to go back: %s", r.hint("rollback", done.ConfigKey, nil, number(r.base)))
-	return r.awaitDelivery(ctx, []opsv1.ConfigOutcome{done}, r.flags.waitTimeout, &r.result.delivery)
+	return r.awaitDelivery(ctx, []opsv1.ConfigOutcome{done}, r.flags, &r.result.delivery)
 }
 
 // stop takes the content back, unless --keep is given, and names the failures.

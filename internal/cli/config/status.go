@@ -59,6 +59,7 @@ client that does not name its application, the service at its address is shown i
 			}
 		}
 		s.NoteUnanswered(status.Unanswered)
+		s.noteStopped(status.Stopped)
 		services := s.servicesByAddress(ctx, status.Listeners)
 		return s.Show(status, func(w io.Writer) {
 			if title != "" {
@@ -86,12 +87,19 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 	for i := range c.Releases {
 		v := &c.Releases[i]
 		n := status.Releases[v.Gray.Name]
+		var gray string // the name, if commands need it
 		var flags []string
 		if len(c.Releases) > 1 {
-			flags = []string{"--gray", v.Gray.Name}
+			gray = v.Gray.Name
+			flags = []string{"--gray", gray}
 		}
 		fmt.Fprintf(w, "\n%s for %s: %s\n", s.paint(yellow, "Gray release "+table.Printable(v.Gray.Name)), table.Printable(formatRule(v.Gray)), describe(v))
 		fmt.Fprintf(w, "  It selects %d of %s, of which %d fetched it.\n", n.Total, count(status.Total, "listener"), n.Current)
+		if v.OvertakenBy != 0 {
+			warning := fmt.Sprintf("A promotion would undo version %d, which the clients of the release do not get.", v.OvertakenBy)
+			fmt.Fprintf(w, "  %s\n%s\n", s.paint(red, warning), s.overtakenAdvice(key, v.OvertakenBy, gray))
+			continue
+		}
 		if v.Gray.Name == rolloutRelease {
 			fmt.Fprintln(w, "  Only a running `config rollout` advances it. If that was interrupted, run it again to continue.")
 		}

@@ -103,7 +103,7 @@ func formatSize(bytes int) string {
 
 // formatAuthor returns the user, or else the address, and the name that the client stated.
 func formatAuthor(a opsv1.ConfigAuthor) string {
-	who := cmp.Or(a.User, a.From, "-")
+	who := cmp.Or(a.User, a.StatedFrom, a.From, "-")
 	if a.Stated != "" && a.Stated != a.User {
 		who += " as " + a.Stated
 	}

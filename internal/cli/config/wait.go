@@ -79,6 +79,26 @@ func (s *session) warnTruncated() {
 	}
 }
 
+// excuseMembers names the members that a command does not wait for. With --ignore-unanswered, it
+// also removes those that did not answer from the status.
+func (s *session) excuseMembers(status *opsv1.ConfigStatus, f *changeFlags) {
+	s.noteStopped(status.Stopped)
+	if f.ignoreUnanswered {
+		s.NoteUnanswered(status.Unanswered)
+		status.Unanswered = nil
+	}
+}
+
+// noteStopped says, once for each, that members are down.
+func (s *session) noteStopped(members []opsv1.Unanswered) {
+	for _, m := range members {
+		if !slices.Contains(s.notedStopped, m.ID) {
+			s.notedStopped = append(s.notedStopped, m.ID)
+			s.note("note: member %s is down and has no listeners: %s", m.Server, m.Problem)
+		}
+	}
+}
+
 // maxBehind limits the listeners that a failed wait names.
 const maxBehind = 100
 
@@ -111,11 +131,13 @@ func isFinal(err error) bool {
 }
 
 // awaitDelivery waits until all listeners of outcomes have fetched them, and fills d.
-func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, timeout time.Duration, d *delivery) error {
-	start, shown, known := time.Now(), opsv1.ConfigCount{}, stragglers{}
+func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
+	start := time.Now()
+	known := stragglers{}
+	var shown opsv1.ConfigCount
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		var status *opsv1.ConfigStatus
-		list, err := s.listenersOf(ctx, outcomes)
+		list, err := s.listenersOf(ctx, outcomes, f)
 		if err == nil {
 			if list.truncated {
 				s.warnTruncated()
@@ -126,12 +148,16 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
 		}
 		_, replaced := errors.AsType[replacedError](err)
-		switch late := time.Since(start) >= timeout; {
+		switch late := time.Since(start) >= f.waitTimeout; {
 		case replaced:
 			return err
 		case err != nil && (isFinal(err) || late):
 			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", err)
 		case err != nil: // another member may answer, or this one later
+		case isDelivered(status) && status.Total < f.minListeners:
+			if late {
+				return fmt.Errorf("the change is stored, but it has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
+			}
 		case isDelivered(status) && status.Total == 0:
 			s.note("no client listens")
 			return nil
@@ -139,7 +165,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
 			return nil
 		case late:
-			return fmt.Errorf("the change is stored, but %w", s.explainDelay(ctx, d, timeout))
+			return fmt.Errorf("the change is stored, but %w", s.explainDelay(ctx, d, f.waitTimeout))
 		case status.ConfigCount != shown:
 			shown = status.ConfigCount
 			s.note("waiting: %d of %s up to date", shown.Current, count(shown.Total, "listener"))
@@ -152,10 +178,10 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 }
 
 // listenersOf returns the listeners of the configurations in outcomes.
-func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*listenerList, error) {
+func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags) (*listenerList, error) {
 	if len(outcomes) > 1 {
 		// One question for the namespace is much faster, but needs the permission to read all of it.
-		if all, err := s.listenersInNamespace(ctx, outcomes); all != nil || err != nil && !isFinal(err) {
+		if all, err := s.listenersInNamespace(ctx, outcomes, f); all != nil || err != nil && !isFinal(err) {
 			return all, err
 		}
 	}
@@ -165,10 +191,13 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey, "limit", strconv.Itoa(maxPage)), &status); err != nil {
 			return nil, err
 		}
+		s.excuseMembers(&status, f)
 		if err := s.checkNotReplaced(&outcomes[i], status.Config); err != nil {
 			return nil, err
 		}
-		all.Total, all.Current, all.Unanswered = all.Total+status.Total, all.Current+status.Current, status.Unanswered
+		all.Total += status.Total
+		all.Current += status.Current
+		all.Unanswered = status.Unanswered
 		all.Listeners = append(all.Listeners, status.Listeners...)
 		all.truncated = all.truncated || len(status.Listeners) < status.Total
 		progress(i + 1)
@@ -178,11 +207,12 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 
 // listenersInNamespace is like [session.listenersOf]. It returns nil if the namespace has too many
 // listeners that are behind. If it has more than one page in all, the counts are too low.
-func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.ConfigOutcome) (*listenerList, error) {
+func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags) (*listenerList, error) {
 	var status opsv1.ConfigStatus
 	if err := s.ask(ctx, "/configs/listeners", remote.Query("namespace", s.Namespace, "limit", strconv.Itoa(maxPage)), &status); err != nil {
 		return nil, err
 	}
+	s.excuseMembers(&status, f)
 	if len(behind(&status)) < status.Total-status.Current {
 		return nil, nil //nolint:nilnil // see above
 	}
@@ -227,7 +257,7 @@ func (s *session) explainDelay(ctx context.Context, d *delivery, timeout time.Du
 	s.NoteUnanswered(d.Unanswered)
 	n := d.Listeners
 	if n.Current == n.Total {
-		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked")
+		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked; --ignore-unanswered goes on without them")
 	}
 	services := s.servicesByAddress(ctx, d.Behind)
 	severalKeys := slices.ContainsFunc(d.Behind, func(l opsv1.ConfigListener) bool { return l.ConfigKey != d.Behind[0].ConfigKey })

@@ -67,7 +67,7 @@ func TestWaitForListenersThatLeave(t *testing.T) {
 					return tt.answers[min(asked, len(tt.answers))-1]
 				}).session()
 				outcomes := []opsv1.ConfigOutcome{{ConfigKey: key, Change: opsv1.ConfigDeleted}, {Change: opsv1.ConfigDeleted}}
-				err := s.awaitDelivery(t.Context(), outcomes[:keys], time.Minute, new(delivery))
+				err := s.awaitDelivery(t.Context(), outcomes[:keys], &changeFlags{waitTimeout: time.Minute}, new(delivery))
 				if warned := strings.Count(printed.String(), "more than 10,000 listeners"); warned != tt.warnings {
 					t.Errorf("%s, %d keys: got %d warnings in\n%s", name, keys, warned, printed)
 				}
@@ -84,7 +84,7 @@ func TestRolloutWarnsOfListenersBeyondOnePage(t *testing.T) {
 	s, printed := fakeServer(func(*http.Request) any {
 		return opsv1.ConfigStatus{ConfigCount: opsv1.ConfigCount{Total: maxPage + 1}, Listeners: make([]opsv1.ConfigListener, maxPage)}
 	}).session()
-	r := &rollout{session: s, draft: new(draft)}
+	r := &rollout{flags: new(changeFlags), session: s, draft: new(draft)}
 	for range 2 {
 		if _, err := r.observe(t.Context()); err != nil {
 			t.Fatal(err)

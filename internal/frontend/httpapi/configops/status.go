@@ -85,10 +85,16 @@ func wireReport(r configs.Report) opsv1.ConfigStatus {
 		}
 		status.Listeners = append(status.Listeners, l)
 	}
-	for _, m := range r.Missing {
-		status.Unanswered = append(status.Unanswered, opsv1.Unanswered{ID: m.ID, Server: m.Server, Problem: m.Err.Error()})
-	}
+	status.Unanswered = wireMembers(r.Missing)
+	status.Stopped = wireMembers(r.Stopped)
 	return status
+}
+
+func wireMembers(replies []configs.Reply) (members []opsv1.Unanswered) {
+	for _, m := range replies {
+		members = append(members, opsv1.Unanswered{ID: m.ID, Server: m.Server, Problem: m.Err.Error()})
+	}
+	return members
 }
 
 func wireCounts(counts map[string]configs.Count) map[string]opsv1.ConfigCount {
