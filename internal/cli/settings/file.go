@@ -25,7 +25,8 @@ type Entry struct {
 	// Problem says why the value cannot be that of a setting, such as a section; "" if it can.
 	Problem string
 
-	list bool // whether it was written as a YAML list
+	list    bool      // whether it was written as a YAML list
+	records [][]Entry // the entries of those items of a list that are sections
 }
 
 // ReadFile reads a YAML file of settings, nested or with dotted keys. A file
@@ -159,6 +160,11 @@ func entryOf(key string, line int, value *yaml.Node) Entry {
 				e.Problem = "must be a list of plain values"
 			}
 			e.Texts = append(e.Texts, item.Value)
+			if item.Kind == yaml.MappingNode {
+				var record flattener
+				record.section(item, "")
+				e.records = append(e.records, record.entries)
+			}
 		}
 	case value.Tag != "!!null":
 		e.Texts = []string{value.Value}

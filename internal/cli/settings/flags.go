@@ -13,6 +13,9 @@ import (
 // faults are reported at once.
 func (s *Schema[T]) AddFlags(fs *pflag.FlagSet) {
 	for _, n := range slices.Concat(s.plain(true), s.plain(false)) {
+		if n.Fields != nil {
+			continue
+		}
 		f := fs.VarPF(&flagValue{setting: n}, n.Flag, "", flagUsage(n))
 		f.DefValue = "" // flagUsage tells the default; pflag would leave out zeros
 		if n.Bare {

@@ -68,10 +68,11 @@ type validator interface{ Validate() error }
 
 // given is the value that one source has for a setting.
 type given struct {
-	texts  []string
-	list   bool   // whether it was written as a list
-	source string // as in [Fault]
-	dir    string // of the file that has the value; empty for other sources
+	records [][]Entry // of a list of records
+	texts   []string
+	list    bool   // whether it was written as a list
+	source  string // as in [Fault]
+	dir     string // of the file that has the value; empty for other sources
 }
 
 func (g *given) String() string {
@@ -112,6 +113,16 @@ func (s *Schema[T]) fromFile(path string, out *Loaded[T]) (values map[string]giv
 	out.EmptyFile = len(entries) == 0
 	for _, e := range entries {
 		v := given{texts: e.Texts, list: e.list, source: fmt.Sprintf("%s:%d", path, e.Line), dir: filepath.Dir(path)}
+		if n := s.recordListOf(e.Key); n != nil {
+			if e.Key != n.Key || len(e.records) != len(e.Texts) {
+				reason := fmt.Sprintf("%s must be a list in which each %s begins with a dash, as in `- %s: ...`", n.Key, n.Value, n.Fields[0].Key)
+				faults = append(faults, &Fault{Source: v.source, Reason: reason})
+				continue
+			}
+			v.records = e.records
+			values[e.Key] = v
+			continue
+		}
 		if len(e.Texts) == 0 && e.Problem == "" && !e.list {
 			e.Problem = "is empty; give a value or remove the line"
 		}
@@ -189,7 +200,9 @@ func (s *Schema[T]) decode(out *Loaded[T], values map[string]given, getenv func(
 			continue
 		}
 		out.Origins[n.Key] = v.source
-		if err := n.set(root, v, getenv); err != nil {
+		if n.Fields != nil {
+			faults = append(faults, n.setRecords(root, v, getenv)...)
+		} else if err := n.set(root, v, getenv); err != nil {
 			faults = append(faults, &Fault{Key: n.Key, Value: v.String(), Source: v.source, Reason: err.Error()})
 		}
 	}

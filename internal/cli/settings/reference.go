@@ -62,6 +62,10 @@ func writeSetting(b *strings.Builder, n *Setting) {
 	default:
 		b.WriteString("- Default: none\n")
 	}
+	if n.Fields != nil {
+		writeRecordFields(b, n)
+		return
+	}
 	fmt.Fprintf(b, "- Set by: `--%s`, `%s`\n", n.Flag, n.Env)
 	if n.Reload {
 		b.WriteString("- Reloaded on SIGHUP\n")

@@ -55,6 +55,9 @@ type Setting struct {
 	List    bool     // whether it may be given more than once
 	Bare    bool     // whether the flag may stand without a value
 	Reload  bool     // whether a running server takes over a new value
+	// Fields are the keys of each item of a list of records, and nil for other settings. Such a list
+	// has no Flag and no Env.
+	Fields []*Setting
 
 	index      []int // of the field, from the root struct
 	codec      codec
@@ -145,6 +148,10 @@ func newSetting(key string, field reflect.StructField, value reflect.Value) (*Se
 	if help == "" {
 		return nil, fmt.Errorf("%s has no help tag", key)
 	}
+	if isRecordList(field.Type) {
+		fields, err := recordFields(field.Type.Elem())
+		return &Setting{Key: key, Help: help, Value: field.Tag.Get("value"), List: true, Fields: fields, codec: recordCount()}, err
+	}
 	c, err := codecOf(field.Type, field.Tag)
 	if err != nil {
 		return nil, err
@@ -173,6 +180,11 @@ func newSetting(key string, field reflect.StructField, value reflect.Value) (*Se
 }
 
 func (s *Schema[T]) add(n *Setting) error {
+	if n.Fields != nil {
+		s.settings = append(s.settings, n)
+		s.byKey[n.Key] = n
+		return nil
+	}
 	if old := s.byEnv[n.Env]; old != nil { // equal keys and equal flags have equal variables
 		return fmt.Errorf("the keys %s and %s have the same variable %s", old.Key, n.Key, n.Env)
 	}
