@@ -19,7 +19,9 @@ const maxWarnedProblems = 100
 type ProblemQuery struct {
 	// Namespace leaves out the problems of other namespaces, but not those of the server.
 	Namespace string
-	Kinds     []string
+	// Service selects the problems of one service, if it has a name.
+	Service registry.ServiceKey
+	Kinds   []string
 	// Limit is the maximum number of problems, and of notes.
 	Limit int
 }
@@ -34,6 +36,7 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 		switch {
 		case p == nil, len(q.Kinds) > 0 && !slices.Contains(q.Kinds, p.Kind):
 		case q.Namespace != "" && p.Namespace() != "" && p.Namespace() != q.Namespace:
+		case q.Service.Name != "" && (p.Service == nil || serviceKey(p.Service) != q.Service):
 		case p.Severity == problem.Note:
 			out.TotalNotes++
 			if len(out.Notes) < q.Limit {

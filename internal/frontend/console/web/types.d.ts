@@ -33,7 +33,12 @@ export type Outcome = ConfigKey & { change: string, version?: number, before?: n
 export type Outcomes = { outcomes: Outcome[], counts: Record<string, number>, leftOut?: { name: string, reason: string }[] }
 export type Count = { total: number, current: number }
 export type Listener = { address: string, app?: string, agent?: string, protocol: string, version?: number, wanted?: number, gray?: string, since: number, current: boolean, looping?: boolean }
-export type Status = Count & { config?: Config, listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
+export type ProblemConfig = ConfigKey & { version: number, gray?: string, rollbackTo?: number }
+export type ProblemTexts = { summary: string, cause?: string, advice?: string }
+export type Problem = ProblemTexts & { id: string, kind: string, severity: string, since: number, zh: ProblemTexts, service?: Service, config?: ProblemConfig }
+export type Problems = { time: number, problems: Problem[], notes: Problem[], total: number, totalNotes: number, unanswered?: Unanswered[] }
+export type Verdict = ProblemConfig & { state: string, fetched: number, failed: number, failures?: { address: string, app?: string, kind: string, time: number }[] }
+export type Status = Count & { config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 
 /** An error of a request; see Refusal in api.js. */
 export type Failure = Error & { status?: number, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }

@@ -37,13 +37,15 @@ export function mark(kind, text) {
 
 // health shows how many instances of a service get no traffic, for each reason.
 export function health(s) {
+  if (s.instances === 0 && s.openProblem) return html`<span class="badge bad">${t('health.down')}</span> ${mark('bad', t('health.empty'))}`
   if (s.instances === 0) return mark('off', t('health.empty'))
   const unhealthy = s.instances - s.healthy
   return html`${s.problems === s.instances ? html`<span class="badge bad">${t('health.down')}</span>` : nothing}
     ${unhealthy ? mark(s.problems === s.instances ? 'bad' : 'warn', t('health.unhealthy', { n: unhealthy })) : nothing}
     ${s.disabled ? mark('off', t('health.disabled', { n: s.disabled })) : nothing}
     ${s.drained ? mark('off', t('health.drained', { n: s.drained })) : nothing}
-    ${s.problems ? nothing : mark('ok', t('health.all'))}
+    ${s.openProblem === 'service-degraded' ? html`<span class="badge warn">${t('health.degraded')}</span>` : nothing}
+    ${s.problems || s.openProblem ? nothing : mark('ok', t('health.all'))}
     ${s.expiryHeld ? mark('warn', t('health.held')) : nothing}`
 }
 

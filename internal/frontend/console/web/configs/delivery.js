@@ -1,11 +1,12 @@
 // Which clients have fetched a configuration, and its gray releases with their actions.
 
-/** @import { Count, Listener, Version } from '../types.js' */
+/** @import { Count, Listener, Status, Verdict, Version } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
 import { short, t } from '../i18n.js'
 import { sdk } from '../instance.js'
+import { wayBack } from '../problems.js'
 import { ask, mark, name, plain, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
 import { configLink, messageField, ruleText, versionLabel } from './common.js'
@@ -24,12 +25,45 @@ export function deliverySummary({ key, status }) {
   if (!status) return html`<section class="card delivery"><h2>${t('delivery')}</h2></section>`
   const apps = Object.entries(status.apps ?? {}).sort(([, a], [, b]) => (b.total - b.current) - (a.total - a.current))
   const late = status.listeners.filter((l) => !l.current).slice(0, few)
-  const complete = status.current === status.total && !status.unanswered
+  const losses = lossesOf(status)
+  const complete = status.current === status.total && !status.unanswered && !losses.some(isFailing)
   return html`<section class="card delivery"><h2>${t('delivery')}</h2>
+    ${losses.map((v) => html`<p>${mark(isFailing(v) ? 'bad' : 'off', lossText(v))}</p>`)}
     <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
     ${apps.length ? html`<ul class="lines">${apps.slice(0, few).map(([app, count]) => html`<li><span>${app ? name(app) : t('unknown')}</span>${progress(count)}</li>`)}</ul>` : nothing}
     ${late.length ? html`<p class="muted">${t('delivery.late')}</p><ul class="lines">${late.map((l) => html`<li><span class="address">${name(l.address)}</span><small>${held(l)}</small></li>`)}</ul>` : nothing}
     ${status.total ? html`<a href=${configLink(key, { tab: 'listeners' })}>${t('delivery.all')}</a>` : nothing}</section>`
+}
+
+/** @param {Status} [status] */
+const lossesOf = (status) => status?.verdicts?.filter((v) => v.failed) ?? []
+
+/** @param {Verdict} v */
+const isFailing = (v) => v.state !== 'fine'
+
+/** @param {Verdict} v */
+const lossText = (v) => t('delivery.lost', { n: v.failed, all: v.fetched, version: String(v.version) })
+
+/**
+ * Draws a banner for each version whose clients went away, with the way back.
+ * @param {Shown} shown
+ */
+export function failingVersions({ status, reload }) {
+  return lossesOf(status).filter(isFailing).map((v) => html`<ul class="problems" role="alert"><li class="critical">
+    <div><p><strong>${lossText(v)}</strong></p><p class="muted">${t('delivery.lost.why')}</p></div>
+    <div class="actions">${wayBack(v, reload)}</div></li></ul>`)
+}
+
+/**
+ * Draws the clients that went away after fetching a version.
+ * @param {Verdict} v
+ */
+function lostClients(v) {
+  const failures = v.failures ?? []
+  return html`<table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th></tr></thead>
+    <tbody>${failures.map((f) => html`<tr><td>${f.app ? name(f.app) : '–'}</td><td class="address">${name(f.address)}</td>
+      <td>${mark(isFailing(v) ? 'bad' : 'off', t(f.kind === 'stopped listening' ? 'delivery.gone' : 'delivery.failed'))}</td><td>v${v.version}</td><td>${short(f.time)}</td></tr>`)}</tbody></table>
+    ${v.failed > failures.length ? html`<p class="muted">${t('and.more', { n: v.failed - failures.length })}</p>` : nothing}`
 }
 
 /** @param {Listener} l */
@@ -49,8 +83,9 @@ export function listeners(shown) {
     render() {
       const { status } = shown
       if (!status) return nothing
-      if (!status.total) return html`<p class="empty">${t('delivery.none')}</p>`
-      return html`<p class="muted">${t('delivery.count', { n: status.current, all: status.total })} · ${t('delivery.why')}</p>
+      const lost = lossesOf(status).map(lostClients)
+      if (!status.total) return html`${lost}<p class="empty">${t('delivery.none')}</p>`
+      return html`${lost}<p class="muted">${t('delivery.count', { n: status.current, all: status.total })} · ${t('delivery.why')}</p>
         <table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th><th>${t('sdk')}</th></tr></thead>
         <tbody>${status.listeners.map(row)}</tbody></table>
         ${status.total > status.listeners.length ? html`<p class="muted">${t('and.more', { n: status.total - status.listeners.length })}</p>` : nothing}`

@@ -5,6 +5,7 @@ import { html, nothing } from '../lit/lit-html.js'
 import { namespace, namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { short, t, when } from '../i18n.js'
+import { problemList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
 import { link, rewrite } from '../route.js'
 import { Rows } from '../rows.js'
@@ -40,6 +41,7 @@ export default function configs(to, update) {
     return { items: answer.configs, total: answer.total }
   }
   const rows = new Rows('configs', read, idOf, update)
+  const problems = new ProblemReader({ namespace, kind: 'harmful-version', limit: '3' }, () => update())
   /** @param {Query} changes */
   const set = (changes) => {
     query = { ...query, ...changes }
@@ -113,10 +115,14 @@ export default function configs(to, update) {
       expanded ||= hasMore()
       rows.restart()
     },
-    stop: () => rows.stop(),
+    stop() {
+      problems.stop()
+      rows.stop()
+    },
     render: () => html`<div class="head"><h1 tabindex="-1">${t('configs')}</h1><div class="actions">
         <a class="button" href=${link('compare')}>${t('compare')}</a><button @click=${() => exportArchive(filterOf(query))}>${t('export')}</button>
         ${writer ? html`<button @click=${importArchive}>${t('import')}</button><a class="button primary" href=${create}>${t('config.create')}</a>` : nothing}</div></div>
+      ${problemList(problems.answer)}
       <div class="toolbar">${filters()}${picked.size ? actions() : nothing}</div>
       ${fault(rows.error)}${rows.total === 0 ? empty() : table()}`,
   }

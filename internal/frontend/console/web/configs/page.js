@@ -11,7 +11,7 @@ import { link } from '../route.js'
 import { fault, name, place, plain } from '../ui.js'
 import { configLink } from './common.js'
 import content from './content.js'
-import { listeners, releases } from './delivery.js'
+import { failingVersions, listeners, releases } from './delivery.js'
 import { copy, remove } from './transfer.js'
 import versions from './versions.js'
 
@@ -36,7 +36,7 @@ const tabs = { content, versions, listeners }
 
 // No event tells that a client has fetched a version. After a change, the page asks often at first.
 const shortestPause = 100 // ms
-const longestPause = 3000
+const longestPause = 2000
 
 /**
  * @param {Route} to
@@ -131,6 +131,7 @@ export default function config(to, update) {
       ${isNew ? nothing : html`<nav class="tabs" aria-label=${t('configs')}>${Object.keys(tabs).map((k) => html`
         <a href=${configLink(key, { tab: k === 'content' ? '' : k })} aria-current=${k === tabName() ? 'page' : nothing}>${t(k)}</a>`)}</nav>`}
       ${error?.status === 404 || shown.config?.change === 'deleted' ? absent(shown, error) : fault(error)}
+      ${failingVersions(shown)}
       ${releases(shown)}
       ${tab?.render() ?? nothing}`,
   }

@@ -3,8 +3,9 @@ import { namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { chart } from '../chart.js'
 import { kind, subject, time } from '../event.js'
-import { t, has, lasting, number, when } from '../i18n.js'
+import { t, lasting, number } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { noteList, problemList, ProblemReader } from '../problems.js'
 import { link, serviceLink } from '../route.js'
 import { may } from '../rights.js'
 import { fault, health, mark, name, place, plain, tile } from '../ui.js'
@@ -34,6 +35,7 @@ export default function overview(_, update) {
     update()
   })
   const timer = setInterval(() => refresher.request(), pause)
+  const problems = new ProblemReader({ limit: '10' }, (changed) => changed ? refresher.request() : update())
   return {
     follow: {},
     title: () => t('overview'),
@@ -41,41 +43,40 @@ export default function overview(_, update) {
     stop() {
       clearInterval(timer)
       refresher.stop()
+      problems.stop()
     },
     render: () => html`<div class="head"><h1 tabindex="-1">${t('overview')}</h1><p class="muted">${namespaceName('*')}</p></div>
-      ${fault(error)}${answer ? content(answer, troubled, latest.events, configs) : nothing}`,
+      ${fault(error)}${problemList(problems.answer)}${answer ? content(answer, troubled, latest.events, configs, problems.answer) : nothing}`,
   }
 }
 
-function content(o, troubled, latest, configs) {
+function content(o, troubled, latest, configs, problems) {
   const sick = o.instances - o.healthy
-  const warnings = o.warnings.length ? html`<ul class="warnings" aria-label=${t('warnings')}>${o.warnings.map(warning)}</ul>` : nothing
   const all = (page, query) => link(page, [], { namespace: '*', ...query })
-  if (!o.services && !configs?.total) return html`${warnings}${welcome()}`
+  if (!o.services && !configs?.total && !troubled.total) return html`${noteList(problems)}${welcome()}`
   return html`
-    ${warnings}
     <section class="tiles" aria-label=${t('totals')}>
       ${tile(t('services.noun'), o.services, t('overview.namespaces', { n: o.namespaces }), all('services'))}
       ${tile(t('instances'), o.instances, t('overview.healthy', { n: o.healthy }), all('services', { order: 'instances' }))}
-      ${tile(t('overview.unhealthy'), sick, sick ? t('overview.find') : t('health.all'), all('services', { problems: true }), sick ? 'bad' : '')}
+      ${tile(t('overview.unhealthy'), sick, sick ? t('overview.find') : problems?.total ? nothing : t('health.all'), all('services', { problems: true }), sick ? 'bad' : '')}
       ${tile(t('subscriptions'), o.subscribers, nothing, all('services', { order: 'subscribers' }))}
       ${configs ? tile(t('configs.noun'), configs.total, nothing, all('configs')) : nothing}
     </section>
     <div class="columns">
       <section><h2>${t('overview.troubled')}</h2>${troubled.total ? html`<ul class="card lines">${troubled.services.map((s) => html`<li><span><a href=${serviceLink(s, { problems: true })}>${name(s.service)}</a> ${place(s)}</span><span>${health(s)}${available(s)}</span></li>`)}
         ${troubled.total > few ? html`<li><a href=${all('services', { problems: true })}>${t('and.more', { n: troubled.total - few })}</a></li>` : nothing}</ul>`
-        : html`<p class="card">${mark('ok', t(o.instances ? 'overview.well' : 'services.empty'))}</p>`}</section>
+        : html`<p class="card">${reassurance(o, problems)}</p>`}${noteList(problems)}</section>
       <section><h2>${t('overview.latest')}</h2>${latest.length ? html`<ul class="card lines">${latest.map((e) => html`<li><span>${kind(e)} ${e.service || e.config ? subject(e) : plain(e.detail ?? '')}</span>${time(e.time)}</li>`)}</ul>` : html`<p class="card muted">${t('none')}</p>`}</section>
     </div>
     ${o.minutes.length ? html`<div class="charts">${changes(recent(o.minutes))}${pushes(recent(o.minutes))}</div>` : nothing}
     ${sdks(o.clients)}`
 }
 
-function warning(w) {
-  const values = { service: w.service?.service, time: w.time && when(w.time), free: w.free !== undefined && number(w.free / 2 ** 20) }
-  const text = has(`warning.${w.kind}`) ? t(`warning.${w.kind}`, values) : ''
-  if (!text || w.kind === 'member' || w.kind === 'login') return html`<li>${text} ${w.text} ${w.kind === 'member' ? html`<a href=${link('members')}>${t('look')}</a>` : nothing}</li>`
-  return html`<li title=${w.text}>${text} ${w.service ? html`<a href=${serviceLink(w.service)}>${t('look')}</a>` : nothing}</li>`
+// reassurance says that all is well, unless there are problems or they are not known.
+function reassurance(o, problems) {
+  if (problems?.total) return mark('bad', t('problems.count', { n: problems.total }))
+  if (!problems || problems.unanswered) return mark('off', t('problems.unknown'))
+  return mark('ok', t(o.instances ? 'overview.well' : 'services.empty'))
 }
 
 // recent leaves out the empty minutes at the beginning, in which the server may not have run.

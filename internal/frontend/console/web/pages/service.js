@@ -1,6 +1,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { t } from '../i18n.js'
+import { problemList, ProblemReader } from '../problems.js'
 import { link, serviceLink } from '../route.js'
 import { fault, health, name, plain } from '../ui.js'
 import { available } from '../widgets.js'
@@ -33,6 +34,7 @@ export default function service(to, update) {
     if (wanted !== 'instances') summary = undefined // only this tab keeps it up to date
   }
   choose(to)
+  const problems = new ProblemReader(s, (changed) => changed ? tab.refresh() : update())
   return {
     follow: { namespace, group, service: s.service },
     title: () => plain(s.service),
@@ -41,11 +43,15 @@ export default function service(to, update) {
       choose(next)
       tab.refresh()
     },
-    stop: () => tab.stop?.(),
+    stop() {
+      problems.stop()
+      tab.stop?.()
+    },
     render: () => html`
       <nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> /
         <a href=${link('services', [], { namespace })}>${name(namespaceName(namespace))}</a> / ${name(group)}</nav>
       <div class="head"><h1 tabindex="-1">${name(s.service)}</h1>${summary ? html`<p class="marks">${available(summary)}${health(summary)}</p>` : nothing}</div>
+      ${problemList(problems.answer)}
       <nav class="tabs" aria-label=${t('service')}>
         ${Object.keys(tabs).map((key) => html`<a href=${serviceLink(s, { tab: key === 'instances' ? '' : key })} aria-current=${key === chosen ? 'page' : nothing}>${t(key)}</a>`)}
       </nav>

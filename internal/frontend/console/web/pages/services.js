@@ -3,6 +3,7 @@ import { namespace, namespaceName } from '../about.js'
 import { get, ofService, send } from '../api.js'
 import { ofService as command } from '../commands.js'
 import { number, short, t, when } from '../i18n.js'
+import { ProblemReader } from '../problems.js'
 import { rewrite, serviceLink } from '../route.js'
 import { may } from '../rights.js'
 import { Rows } from '../rows.js'
@@ -25,16 +26,21 @@ export default function services(to, update) {
     rows.restart()
     update()
   }
+  // In other orders, rows would move while users read them.
+  const refresh = () => { if (rows.total === undefined || !query.order || steady.includes(query.order)) rows.refresh() }
+  const problems = new ProblemReader({ namespace, kind: 'service-down,service-degraded', limit: '1' }, (changed) => changed && refresh())
   return {
     follow: scope(),
     title: () => t('services'),
-    // In other orders, rows would move while users read them.
-    refresh: () => { if (rows.total === undefined || !query.order || steady.includes(query.order)) rows.refresh() },
+    refresh,
     turn(next) {
       query = Object.fromEntries(next.query)
       rows.restart()
     },
-    stop: () => rows.stop(),
+    stop() {
+      problems.stop()
+      rows.stop()
+    },
     render: () => html`
       <div class="head"><h1 tabindex="-1">${t('services')}</h1>${may('w', 'naming', namespace) ? html`<button @click=${create}>${t('service.create')}</button>` : nothing}</div>
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>

@@ -7,6 +7,7 @@ import { cause, kind, state, subject, time } from '../event.js'
 import { ago, number, t } from '../i18n.js'
 import { keeper, sdk, standing } from '../instance.js'
 import { Refresher } from '../live.js'
+import { problemList } from '../problems.js'
 import { mayChange } from '../rights.js'
 import { instanceLink, link, serviceLink } from '../route.js'
 import { finding, summary, verdict } from '../summary.js'
@@ -40,7 +41,7 @@ export default function why(to, update) {
   let suggested = [] // services for the form, those with problems first
   let typed = ''
   const suggester = new Refresher(async () => {
-    suggested = (await get('services', { namespace: chosen, search: typed, sort: 'problems', limit: most }).catch(() => ({ services: [] }))).services
+    suggested = (await get('services', { namespace: chosen, search: typed, order: 'problems', limit: most }).catch(() => ({ services: [] }))).services
     update()
   })
   const suggest = (text) => {
@@ -67,7 +68,8 @@ export default function why(to, update) {
       <h1 tabindex="-1">${service ? name(instance.ip ? endpointOf(instance) : service) : t('why')}</h1>
       ${service ? nothing : html`<p class="muted">${t('why.what')}</p>`}
       ${to.page === 'why' ? form(s, instance, suggested, suggest) : nothing}
-      ${service ? nothing : troubled(suggested.filter((o) => o.problems))}
+      ${service ? nothing : troubled(suggested.filter((o) => o.problems || o.openProblem))}
+      ${problemList(answer?.problem && { total: 1, problems: [answer.problem], time: Date.now() })}
       ${body()}`,
   }
 }

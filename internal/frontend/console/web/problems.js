@@ -1,0 +1,158 @@
+// Open problems with their causes, and the way back from a harmful version. The server judges and
+// words them; this file only reads and draws them.
+
+/** @import { Failure, Problem, ProblemConfig, Problems, Query } from './types.js' */
+import { html, nothing } from './lit/lit-html.js'
+import { get, send } from './api.js'
+import { configLink, messageField, versionLabel } from './configs/common.js'
+import { askAboutDifference } from './configs/difference.js'
+import { language, lasting, t, when } from './i18n.js'
+import { may } from './rights.js'
+import { link, serviceLink } from './route.js'
+import { ask, plain, say } from './ui.js'
+import { textOf } from './widgets.js'
+
+// Problems open with the passing of time, so no event announces them.
+const pause = 1000 // ms
+const detailed = 3 // problems that are shown with their cause and advice
+
+/** Reads the open problems once a second. */
+export class ProblemReader {
+  /** @type {Problems | undefined} It is undefined until the server has answered, and after an error. */
+  answer
+  #timer = 0
+  #stopped = false
+  #query
+  #onAnswer
+
+  /**
+   * @param {Query} query
+   * @param {(changed: boolean) => void} onAnswer is told whether a problem has opened or ended
+   */
+  constructor(query, onAnswer) {
+    this.#query = query
+    this.#onAnswer = onAnswer
+    this.#read()
+  }
+
+  async #read() {
+    if (!document.hidden || !this.answer) {
+      const before = this.answer
+      this.answer = await get('problems', this.#query).catch(() => undefined)
+      if (this.#stopped) return
+      const changed = fingerprint(before) !== fingerprint(this.answer)
+      if (changed || !before || !this.answer || this.answer.total) this.#onAnswer(changed && !!before)
+    }
+    this.#timer = window.setTimeout(() => this.#read(), this.answer ? pause : 5 * pause)
+  }
+
+  stop() {
+    this.#stopped = true
+    clearTimeout(this.#timer)
+  }
+}
+
+/** @param {Problems} [answer] */
+function fingerprint(answer) {
+  return [answer?.total, answer?.totalNotes, answer?.unanswered?.length, ...answer?.problems.map((p) => p.id) ?? []].join()
+}
+
+/** @param {Problem} p */
+const textsOf = (p) => language === 'zh' ? p.zh : p
+
+/**
+ * Draws the open problems.
+ * @param {Problems} [answer]
+ */
+export function problemList(answer) {
+  if (!answer?.total) return nothing
+  const more = answer.total - answer.problems.length
+  return html`<ul class="problems" aria-label=${t('problems')}>
+    ${answer.problems.map((p, i) => item(p, answer.time, i < detailed))}
+    ${more ? html`<li><a href=${link('services', [], { namespace: '*', problems: true })}>${t('and.more', { n: more })}</a></li>` : nothing}</ul>`
+}
+
+/**
+ * Draws the notes, folded.
+ * @param {Problems} [answer]
+ */
+export function noteList(answer) {
+  if (!answer?.totalNotes) return nothing
+  const more = answer.totalNotes - answer.notes.length
+  return html`<details class="notes"><summary>${t('problems.notes', { n: answer.totalNotes })}</summary>
+    <ul class="problems">${answer.notes.map((p) => item(p, answer.time, true))}${more ? html`<li>${t('and.more', { n: more })}</li>` : nothing}</ul></details>`
+}
+
+/**
+ * @param {Problem} p
+ * @param {number} now
+ * @param {boolean} withDetails
+ */
+function item(p, now, withDetails) {
+  const { summary, cause, advice } = textsOf(p)
+  const page = pageOf(p)
+  return html`<li class=${p.severity}><div>
+      <p><strong>${plain(summary)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small></p>
+      ${withDetails && cause ? html`<p>${plain(cause)}</p>` : nothing}
+      ${withDetails && advice ? html`<p class="muted">${plain(advice)}</p>` : nothing}</div>
+    <div class="actions">${p.config ? wayBack(p.config) : nothing}
+      ${page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('look')}</a>` : nothing}</div></li>`
+}
+
+/** @param {Problem} p */
+function pageOf(p) {
+  if (p.service) return p.kind === 'service-unknown' ? link('why', [p.service.namespace, p.service.group, p.service.service]) : serviceLink(p.service)
+  if (p.config) return configLink(p.config, { tab: 'listeners' })
+  return /^(member|backup)-/.test(p.kind) ? link('members') : ''
+}
+
+/**
+ * Draws the button that takes a version back, if the user may.
+ * @param {ProblemConfig} c
+ * @param {() => void} [done]
+ */
+export function wayBack(c, done) {
+  if (!may('w', 'config', c.namespace, c.group, c.dataId)) return nothing
+  if (c.gray) return html`<button class="danger" @click=${() => endRelease(c, done)}>${t('gray.abort')}</button>`
+  if (!c.rollbackTo) return nothing
+  const click = () => rollBack(c, done).catch((/** @type {Failure} */ error) => say(error.message))
+  return html`<button class="danger" @click=${click}>${t('rollback.to', { version: c.rollbackTo })}</button>`
+}
+
+/** @param {ProblemConfig} c */
+const keyOf = ({ namespace, group, dataId }) => ({ namespace, group, dataId })
+
+/**
+ * @param {ProblemConfig} c
+ * @param {() => void} [done]
+ */
+async function rollBack(c, done) {
+  const key = keyOf(c)
+  const [current, earlier] = await Promise.all([get('config', { ...key, version: c.version }), get('config', { ...key, version: c.rollbackTo })])
+  askAboutDifference({
+    title: `${plain(c.dataId)}: ${t('rollback.to', { version: c.rollbackTo })}`, action: t('rollback'), type: earlier.type,
+    before: { label: versionLabel(current), content: current.content }, after: { label: versionLabel(earlier), content: earlier.content },
+    more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
+    async run(form) {
+      const ifVersion = current.change === 'deleted' ? 0 : c.version
+      const outcome = await send('POST', 'config/rollback', { ...key, version: c.rollbackTo, ifVersion, message: textOf(form, 'message') })
+      say(t('publish.done', { version: outcome.version }))
+      done?.()
+    },
+  })
+}
+
+/**
+ * @param {ProblemConfig} c
+ * @param {() => void} [done]
+ */
+function endRelease(c, done) {
+  ask({
+    title: `${plain(c.dataId)}: ${t('gray.abort.title', { version: c.version })}`, action: t('gray.abort'), danger: true,
+    body: () => messageField(),
+    async run(/** @type {FormData} */ form) {
+      await send('DELETE', 'config/gray', { ...keyOf(c), gray: c.gray, ifVersion: c.version, message: textOf(form, 'message') })
+      done?.()
+    },
+  })
+}
