@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -96,6 +97,7 @@ type workers struct {
 	expirer     *health.Expirer
 	snapshotter *recovery.Snapshotter
 	problems    *detect.Monitor
+	notifier    *notify.Notifier
 	backups     *backups.Scheduler
 }
 
@@ -171,6 +173,9 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	}
 
 	c.problems = s.newProblemMonitor(c)
+	if c.notifier, err = s.newNotifier(c); err != nil {
+		return nil, err
+	}
 
 	// The other front-ends. HTTP and the metrics come last, because they show all the rest.
 	if cfg.DNS.Enabled() {

@@ -16,5 +16,8 @@ func Check(cfg Config) (string, error) {
 	if _, _, err := cfg.TLS.load(slog.New(slog.DiscardHandler)); err != nil {
 		return "", err
 	}
+	if err := cfg.Notify.CheckFiles(); err != nil {
+		return "", err
+	}
 	return state.CheckDir(cfg.DataDir, raftDir)
 }

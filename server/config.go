@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
@@ -69,6 +70,8 @@ type Config struct {
 	Configs configs.Config `help:"Configuration management."`
 
 	DNS dnsapi.Config `help:"Answers to DNS queries for services, for clients without an SDK."`
+
+	Notify notify.Config `help:"Notifications to chats and webhooks."`
 
 	Recovery recovery.Config `help:"Restoring ephemeral instances after a restart."`
 }
@@ -169,7 +172,7 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(append(errs,
 		c.Cluster.Validate(), c.Sites.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
-		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Recovery.Validate())...)
+		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Notify.Validate(), c.Recovery.Validate())...)
 }
 
 func (c Config) workMemory() int64 { return cmp.Or(c.WorkMemory, budget.DefaultWork) }

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -25,6 +26,7 @@ type domains struct {
 	replica     *naming.Replica // nil on a standalone server
 	directory   *auth.Directory
 	configState *configs.State
+	notifyState *notify.State
 	siteState   *sites.State
 }
 
@@ -45,10 +47,12 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 		d.audit.AccountChanged(c)
 		d.siteState.DataChanged()
 	}}
+	d.notifyState = notify.NewState()
 	d.table = state.Table{
 		{Section: "sites", Prefix: sites.CommandPrefix, Commands: sites.CommandNames(), Secret: true, FSM: d.siteState},
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), EmptyBackup: catalog.EmptyBackup, FSM: d.configState},
+		{Section: "notify", Prefix: notify.CommandPrefix, Commands: notify.CommandNames(), Bookkeeping: true, FSM: d.notifyState},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},
 	}
 	return d

@@ -280,6 +280,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 		return c.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: c.grpc}, push.Route{Protocol: registry.ProtocolUDP, Sender: c.udp})
 	})
 	add(always, "problems", c.problems.Run)
+	add(always, "notifications", c.notifier.Run)
 	add(always, "sites", c.site.Run)
 	add(c.copier != nil, "instances of other sites", c.copier.Run)
 	// Requests stop before everything that they use.

@@ -39,6 +39,7 @@ func commandGroups(p *Process) ([]commandGroup, error) {
 			cluster.MembersCommand(p),
 			sites.Command(p),
 			cluster.SwitchesCommand(p),
+			cluster.NotifyCommand(p),
 			bench.Command(p, versionText()),
 		}},
 		{"Look at the registry", []*cobra.Command{

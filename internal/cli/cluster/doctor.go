@@ -75,9 +75,10 @@ func DoctorCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Report what is open, weak, unreachable or about to expire",
-		Long: `Examine a server from where clients are, and say what to do about each problem:
-authentication, company login, passwords, keys, tokens, members, disks, backups, certificates, ports,
-proxies and clocks. With --data-dir, next to the server, also the permissions of its files.
+		Long: `Examine a server from where clients are, and say what to do about each problem: services
+that are down, harmful versions, authentication, company login, passwords, keys, tokens, members,
+disks, backups, certificates, ports, proxies and clocks. With --data-dir, next to the server, also
+the permissions of its files.
 
 Keys and tokens are shown to administrators only. The exit code is 1 if something
 needs action.`,
@@ -130,6 +131,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		run  func(context.Context) []finding
 	}{
 		{"server", one(d.checkServer)},
+		{"problems", d.checkProblems},
 		{"authentication", one(d.checkAuthentication)},
 		{"password", one(d.checkPassword)},
 		{"signing key", one(d.checkSigningKey)},

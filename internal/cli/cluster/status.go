@@ -21,9 +21,9 @@ import (
 func StatusCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:   "status",
-		Short: "Show the server, your login, the members, counts and warnings",
+		Short: "Show the server, your login, the members, counts and problems",
 		Long: `Show which server the commands ask and as whom, the members of its cluster, how many
-services and instances it has, and what needs attention. Users who may not read everything
+services and instances it has, and the open problems. Users who may not read everything
 get the counts of one namespace. The exit code is 1 if the server is not ready or refuses
 the login; "rollcall doctor" examines more.`,
 		Example: `  rollcall status
@@ -48,6 +48,10 @@ type status struct {
 	Cluster   *opsv1.Members `json:"cluster,omitempty"`
 	Counts    *counts        `json:"counts,omitempty"`
 	Warnings  []string       `json:"warnings"`
+	// Problems is absent for a server that is too old to know them.
+	Problems *opsv1.Problems `json:"problems,omitempty"`
+
+	readiness string // the warning of the server's readiness, or empty
 }
 
 // counts are the totals of one namespace, or of all if Namespace is empty.
@@ -66,6 +70,7 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 	}
 	s := &status{Server: c.Server().String(), Product: "Rollcall", Login: &opsv1.Self{}, Namespace: c.NamespaceID(), Warnings: []string{}}
 	if warning, ok := strings.CutPrefix(strings.TrimSpace(string(readiness)), "ok; "); ok {
+		s.readiness = warning
 		s.Warnings = append(s.Warnings, warning)
 	}
 	switch err := c.Get(ctx, "/self", nil, s.Login); {
@@ -73,6 +78,9 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 		s.Product, s.Login = c.Product(ctx), nil
 		return s, nil
 	case err != nil:
+		return nil, err
+	}
+	if s.Problems, err = readProblems(ctx, c); err != nil {
 		return nil, err
 	}
 	if !s.Login.Auth || s.Login.Admin || slices.Contains(s.Login.Namespaces, "*") {
@@ -138,9 +146,17 @@ func (s *status) print(w io.Writer) {
 		table.Row(w, "instances", fmt.Sprintf("%d, %d healthy", n.Instances, n.Healthy))
 		table.Row(w, "subscribers", fmt.Sprint(n.Subscribers))
 	}
-	for _, warning := range s.Warnings {
-		table.Row(w, "warning", warning)
+	if s.Problems == nil {
+		for _, warning := range s.Warnings {
+			table.Row(w, "warning", warning)
+		}
+		return
 	}
+	if s.readiness != "" {
+		table.Row(w, "warning", s.readiness)
+	}
+	table.Row(w, "problems", describeProblemCount(s.Problems))
+	printProblems(w, s.Problems)
 }
 
 func describeLogin(self *opsv1.Self) string {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -64,8 +65,15 @@ func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values)
 	if err := c.Get(ctx, "/explain", q, &e); err != nil {
 		return err
 	}
+	if e.Problem != nil && e.Problem.Config == nil {
+		e.Problem.Command = "" // it is this command
+	}
 	c.NoteUnanswered(e.Unanswered)
 	err := c.Show(e, func(w io.Writer) {
+		if e.Problem != nil {
+			table.PrintProblem(w, e.Problem, time.Now().UnixMilli())
+			fmt.Fprintln(w)
+		}
 		fmt.Fprintln(w, strings.ReplaceAll(table.Printable(e.Summary), ". ", ".\n"))
 		candidateRows(w, &e)
 		subscriberRows(w, &e)

@@ -38,6 +38,7 @@ type Config struct {
 	Durable   Durable
 	Backups   Backups
 	Members   Members
+	Notifier  Notifier
 	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// Ready returns the reason why the server is not ready for requests, or nil.
@@ -108,6 +109,7 @@ func (a *API) routes() []httpd.Route {
 		on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.instanceCounts)),
 		listOf(groupTarget, "/addresses", a.addresses),
 		httpd.Get(base+"/problems", httpd.LoggedIn, a.problems),
+		httpd.Change("POST", base+"/notify/test", resourceNotify, a.testNotifications),
 		httpd.Get(base+"/about", httpd.LoggedIn, a.about),
 		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.changeInstances)),
 		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.deregister)),

@@ -2,15 +2,18 @@ package ops
 
 import (
 	"cmp"
+	"context"
+	"strings"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// problems answers GET /rollcall/v1/problems. Parameters: namespace, kind (a list), limit.
+// problems answers GET /rollcall/v1/problems. Parameters: namespace, service, group, kind (a list), limit.
 func (a *API) problems(x *httpd.Exchange) {
 	p := x.Params()
-	q := inspect.ProblemQuery{Namespace: p.Optional("namespace", ""), Kinds: list(p, "kind")}
+	q := inspect.ProblemQuery{Namespace: p.Optional("namespace", ""), Service: service(p), Kinds: list(p, "kind")}
 	if q.Namespace == "*" {
 		q.Namespace = ""
 	}
@@ -22,4 +25,24 @@ func (a *API) problems(x *httpd.Exchange) {
 		return
 	}
 	a.answer(x, in.Problems(q))
+}
+
+// resourceNotify is the resource of test messages, which only administrators may send.
+const resourceNotify httpd.Resource = "rollcall/notify"
+
+// Notifier sends notifications.
+type Notifier interface {
+	// Test sends a message to the named target, or to all. The error says that there is no such target.
+	Test(ctx context.Context, target, user string) ([]opsv1.NotifyResult, error)
+}
+
+// testNotifications answers POST /rollcall/v1/notify/test. Parameter: target.
+func (a *API) testNotifications(x *httpd.Exchange) {
+	target, user := strings.Clone(x.Params().Optional("target", "")), cmp.Or(x.User(), x.Client().String())
+	results, err := a.cfg.Notifier.Test(x.Context(), target, strings.Clone(user))
+	if err != nil {
+		refuse(x, 400, "target: "+err.Error())
+		return
+	}
+	a.answer(x, opsv1.NotifyTest{Results: results})
 }

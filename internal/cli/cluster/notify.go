@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+// NotifyCommand returns `rollcall notify`.
+func NotifyCommand(p *program.Process) *cobra.Command {
+	test := remote.Command(p, &cobra.Command{
+		Use:   "test [TARGET]",
+		Short: "Send a test message and show the answer",
+		Long: `Make the server send a test message to each target of its setting notify.targets, or to the named
+one, and show what the target answers. In a cluster, the member of --server sends it. Only
+administrators may do this. The exit code is 1 unless all messages were delivered.`,
+		Example: `  rollcall notify test
+  rollcall notify test dingtalk`,
+		Args: program.Args(0, 1),
+	}, testTargets)
+	return program.Subcommands(&cobra.Command{
+		Use:     "notify",
+		Short:   "Test the notifications to chats and webhooks",
+		Long:    `Test the chats and webhooks that are told of problems and changes. The setting notify.targets names them.`,
+		Example: `  rollcall notify test`,
+	}, test)
+}
+
+func testTargets(ctx context.Context, c *remote.Client, args []string) error {
+	target := ""
+	if len(args) > 0 {
+		target = args[0]
+	}
+	var answer opsv1.NotifyTest
+	err := c.Submit(ctx, http.MethodPost, "/notify/test", remote.Query("target", target), &answer)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
+		return errors.New("this server is too old for notifications; upgrade it")
+	}
+	if err != nil {
+		return err
+	}
+	if len(answer.Results) == 0 {
+		return errors.New("the server has no targets; add notify.targets to its settings file and restart it")
+	}
+	err = c.Show(answer, func(w io.Writer) {
+		table.Row(w, "TARGET", "FORMAT", "STATUS", "RESULT", "ANSWER")
+		for _, r := range answer.Results {
+			status := ""
+			if r.Status != 0 {
+				status = strconv.Itoa(r.Status)
+			}
+			table.Row(w, r.Target, r.Format, status, cmp.Or(r.Error, "delivered"), r.Answer)
+		}
+	})
+	if err == nil && slices.ContainsFunc(answer.Results, func(r opsv1.NotifyResult) bool { return r.Error != "" }) {
+		return program.ErrReported
+	}
+	return err
+}

@@ -1,0 +1,155 @@
+package notify
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// textOf returns the text of a message to any chat.
+func textOf(t *testing.T, body []byte) string {
+	var m struct {
+		Text              string
+		Markdown, Content struct{ Text, Content string }
+	}
+	if err := json.Unmarshal(body, &m); err != nil {
+		t.Fatal(err)
+	}
+	return m.Text + m.Markdown.Text + m.Markdown.Content + m.Content.Text
+}
+
+// sendTest sends a test message to a receiver on loopback. A URL of the target is added to its address.
+func sendTest(t *testing.T, target Target, user string, receive http.HandlerFunc) opsv1.NotifyResult {
+	t.Helper()
+	receiver := httptest.NewServer(receive)
+	defer receiver.Close()
+	target.URL = receiver.URL + target.URL
+	n := New(Config{Targets: []Target{target}, ConsoleURL: "https://console.example"}, Deps{Logger: slog.New(slog.DiscardHandler)})
+	results, err := n.Test(t.Context(), "", user)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return results[0]
+}
+
+func TestStandardWebhookSignature(t *testing.T) {
+	secret := "whsec_" + base64.StdEncoding.EncodeToString([]byte("a key of twenty-four bytes"))
+	file := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(file, []byte("\ufeff"+secret+"\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	verifier, err := standardwebhooks.NewWebhook(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := sendTest(t, Target{Format: "webhook", SecretFile: file}, "<alice> & 张三\u2028", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if err := verifier.Verify(body, r.Header); err != nil {
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+		}
+	})
+	if result.Error != "" {
+		t.Errorf("got %+v, want a delivery", result)
+	}
+}
+
+func TestDingTalkSignature(t *testing.T) {
+	result := sendTest(t, Target{Format: "dingtalk", URL: "/robot/send?access_token=t0ken", Secret: "SEC1"}, "alice", func(w http.ResponseWriter, r *http.Request) {
+		q, mac, code := r.URL.Query(), hmac.New(sha256.New, []byte("SEC1")), 0
+		fmt.Fprintf(mac, "%s\nSEC1", q.Get("timestamp"))
+		if q.Get("sign") != base64.StdEncoding.EncodeToString(mac.Sum(nil)) || len(q.Get("timestamp")) != 13 || q.Get("access_token") != "t0ken" {
+			code = 310000
+		}
+		fmt.Fprintf(w, `{"errcode":%d}`, code)
+	})
+	if result.Error != "" {
+		t.Errorf("got %+v, want a delivery", result)
+	}
+}
+
+// The signature is the example of Feishu's documentation.
+func TestFeishuSignature(t *testing.T) {
+	body := feishuRequest(&message{}, "demo", time.Unix(100, 0)).body.(object)
+	if want := "jquNHnVOwmDRfw+vqTIrY5dooJAgi5EcRtLsQE4wfXg="; body["sign"] != want || body["timestamp"] != "100" {
+		t.Errorf("got %v, want the signature %s", body, want)
+	}
+}
+
+func TestAnswers(t *testing.T) {
+	for _, tt := range []struct{ format, body, want string }{
+		{"wecom", `{"errcode":0}`, ""},
+		{"wecom", `{"errcode":93000,"errmsg":"invalid webhook url"}`, "errcode 93000"},
+		{"feishu", `{"code":19021,"msg":"sign match fail"}`, "code 19021"},
+		{"feishu", `{"code":null}`, "not a number"},
+		{"dingtalk", `<html>a proxy</html>`, "has no errcode"},
+		{"slack", `ok`, ""},
+	} {
+		result := sendTest(t, Target{Format: tt.format}, "alice", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, tt.body) })
+		if (result.Error == "") != (tt.want == "") || !strings.Contains(result.Error, tt.want) || result.Answer != tt.body {
+			t.Errorf("%s answers %s: got %+v, want the error %q", tt.format, tt.body, result, tt.want)
+		}
+	}
+}
+
+func TestSecretsAreNotShown(t *testing.T) {
+	for name, receive := range map[string]http.HandlerFunc{
+		"echo": func(w http.ResponseWriter, r *http.Request) {
+			http.Error(w, "no "+r.URL.String()+" nor PATHTOKEN for SIGNKEY", 404)
+		},
+		"abort": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+	} {
+		result := sendTest(t, Target{Format: "dingtalk", URL: "/hook/PATHTOKEN?access_token=QUERYTOKEN", Secret: "SIGNKEY"}, "alice", receive)
+		if shown := result.Error + result.Answer; result.Error == "" || strings.Contains(shown, "TOKEN") || strings.Contains(shown, "SIGNKEY") {
+			t.Errorf("%s: got %+v, want an error without secrets", name, result)
+		}
+	}
+}
+
+func TestUserTextStaysText(t *testing.T) {
+	const user = "<!channel> <at user_id=\"all\"></at> <@all> @all [x](https://evil.example) **b** _i_ `c`\n# title www.evil.example MY_GROUP"
+	for _, format := range []string{"dingtalk", "feishu", "wecom", "slack"} {
+		var body []byte
+		sendTest(t, Target{Format: format}, user, func(_ http.ResponseWriter, r *http.Request) { body, _ = io.ReadAll(r.Body) })
+		text := textOf(t, body)
+		for _, markup := range []string{"<", "@", "[x]", "https://evil", "www.", "**b", "_i_", "`", "\n#"} {
+			if strings.Contains(text, markup) {
+				t.Errorf("%s gets %q in %q", format, markup, text)
+			}
+		}
+		if !strings.Contains(text, "MY_GROUP") {
+			t.Errorf("%s gets %q, want names with underscores unchanged", format, text)
+		}
+	}
+}
+
+func TestValidate(t *testing.T) {
+	const address = "https://chat.example/TOKEN"
+	for want, targets := range map[string][]Target{
+		"format must be":            {{URL: address}},
+		"either url or url-file":    {{Format: "slack"}},
+		"must begin with http":      {{Format: "slack", URL: "chat.example/TOKEN"}},
+		"wecom has no signatures":   {{Format: "wecom", URL: address, Secret: "TOKEN"}},
+		"whsec_ and a key":          {{Format: "webhook", URL: address, Secret: "TOKEN!"}},
+		`"servce-down" is no kind`:  {{Format: "slack", URL: address, Kinds: []string{"servce-down"}}},
+		"target 2: an earlier targ": {{Format: "slack", URL: address}, {Name: "slack", Format: "wecom", URL: address}},
+	} {
+		if err := (Config{Targets: targets}).Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "TOKEN") {
+			t.Errorf("got %v, want %q without secrets", err, want)
+		}
+	}
+}
