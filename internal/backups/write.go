@@ -17,34 +17,44 @@ import (
 func (s *Scheduler) write(ctx context.Context, number int64, origin Origin) (entry, manifest, error) {
 	made := s.now().UTC().Truncate(time.Millisecond)
 	e := entry{backupID: backupID{time: made, cluster: s.state.ClusterID(), number: number}, suffix: s.suffix()}
+	m, err := s.writeFiles(ctx, e, origin)
+	if err != nil {
+		// Repeated attempts must not fill the location. If this fails too, the file goes after the next
+		// good backup.
+		ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+		defer cancel()
+		_ = s.store.Remove(ctx, e.file())
+	}
+	e.size = m.Bytes
+	return e, m, err
+}
+
+// cleanupTimeout limits how long the removal of a failed backup delays the report of the failure.
+const cleanupTimeout = 5 * time.Second
+
+func (s *Scheduler) writeFiles(ctx context.Context, e entry, origin Origin) (manifest, error) {
 	m := manifest{Recipients: s.recipientHints(), RestoredFrom: origin}
 	hash := sha256.New()
 	var size byteCounter
 	err := s.store.Put(ctx, e.file(), func(file io.Writer) error {
 		return s.recipients.Encrypt(io.MultiWriter(file, hash, &size), func(plain io.Writer) (err error) {
-			m.Digest, m.Contents, err = s.state.Backup(plain)
+			m.Digest, m.Contents, err = s.state.Backup(newPacedWriter(plain))
 			return err
 		})
 	})
 	if err != nil {
-		return e, m, err
+		return m, err
 	}
-	e.size = int64(size)
-	m.Bytes = e.size
+	m.Bytes = int64(size)
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
 	if err := s.readBack(ctx, e, m); err != nil {
-		_ = s.store.Remove(ctx, e.file()) // otherwise it goes after the next good backup
-		return e, m, fmt.Errorf("check %s after writing it: %w", e.file(), err)
+		return m, fmt.Errorf("check %s after writing it: %w", e.file(), err)
 	}
-	err = s.store.Put(ctx, e.fileName(manifestSuffix), func(file io.Writer) error {
+	return m, s.store.Put(ctx, e.fileName(manifestSuffix), func(file io.Writer) error {
 		encoder := json.NewEncoder(file)
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(m)
 	})
-	if err != nil {
-		_ = s.store.Remove(ctx, e.file()) // so that repeated attempts do not fill the location
-	}
-	return e, m, err
 }
 
 func (s *Scheduler) suffix() string {
@@ -72,8 +82,31 @@ func (s *Scheduler) readBack(ctx context.Context, e entry, m manifest) error {
 		return err
 	}
 	defer file.Close()
-	_, err = io.Copy(io.Discard, newVerifier(file, m))
+	_, err = io.Copy(newPacedWriter(io.Discard), newVerifier(file, m))
 	return err
+}
+
+// A backup pauses after each burst of work. Requests then wait at most for one burst, even on a server
+// with one processor.
+const (
+	burstTime = 500 * time.Microsecond
+	pauseTime = time.Millisecond
+)
+
+// pacedWriter pauses its caller between bursts.
+type pacedWriter struct {
+	w     io.Writer
+	began time.Time // of the present burst
+}
+
+func newPacedWriter(w io.Writer) *pacedWriter { return &pacedWriter{w: w, began: time.Now()} }
+
+func (p *pacedWriter) Write(data []byte) (int, error) {
+	if time.Since(p.began) >= burstTime {
+		time.Sleep(pauseTime)
+		p.began = time.Now()
+	}
+	return p.w.Write(data)
 }
 
 // byteCounter counts the bytes that are written to it.

@@ -18,8 +18,9 @@ import (
 
 const (
 	// stallTimeout ends a request on whose connection no byte has moved for so long. A limit for the
-	// whole request would depend on the size of the file and the speed of the link.
-	stallTimeout = 30 * time.Second
+	// whole request would depend on the size of the file and the speed of the link. Some stores are silent
+	// while they join the parts of a large file.
+	stallTimeout = time.Minute
 	// attempts is how often a request is sent if the network or the store fails.
 	attempts = 3
 	// maxListed limits the memory of a list.
@@ -79,10 +80,10 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]File, error) {
 
 func (b *bucket) Put(ctx context.Context, name string, write func(io.Writer) error) error {
 	u := &upload{bucket: b, name: name}
-	parts := &partWriter{send: func(part []byte) error { return u.sendPart(ctx, part) }}
+	parts := &partWriter{last: newPart(nil), send: func(p *part) error { return u.sendPart(ctx, p) }}
 	err := write(parts)
 	if err == nil {
-		err = u.finish(ctx, parts.buffer)
+		err = u.finish(ctx, parts.last)
 	}
 	if err != nil {
 		u.abort(ctx)

@@ -128,7 +128,9 @@ func TestRemoveUnfinished(t *testing.T) {
 	t.Run("bucket", func(t *testing.T) {
 		b := open(t, s3test.Start(t).URL("p")).(*bucket)
 		for _, name := range []string{"own", "foreign"} {
-			if err := (&upload{bucket: b, name: name}).sendPart(t.Context(), []byte("part")); err != nil {
+			p := newPart(nil)
+			p.add([]byte("part"))
+			if err := (&upload{bucket: b, name: name}).sendPart(t.Context(), p); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -193,6 +195,27 @@ func TestPlainRequests(t *testing.T) {
 	}
 	if got := <-hosts; got != "team.store.invalid/file" {
 		t.Errorf("a request in host style went to %s", got)
+	}
+}
+
+// TestLostAnswerToCompletion has a store that completes an upload, while its answer does not arrive.
+func TestLostAnswerToCompletion(t *testing.T) {
+	t.Parallel()
+	target, _ := url.Parse(s3test.Start(t).Endpoint)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	var lost atomic.Bool
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") && !lost.Swap(true) {
+			forward.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusGatewayTimeout)
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	store := open(t, "s3://backups?region=r&endpoint="+proxy.URL)
+	if err := store.Put(t.Context(), "file", content(make([]byte, partSize+1))); err != nil || !lost.Load() {
+		t.Errorf("got %v; an answer was lost: %v", err, lost.Load())
 	}
 }
 

@@ -105,31 +105,25 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	if form != Whole {
 		uploads = nil
 	}
-	return func(w io.Writer) (err error) {
-		encoder := json.NewEncoder(w)
-		encoder.SetEscapeHTML(false)
-		write := func(r record) {
-			if err == nil {
-				err = encoder.Encode(r)
-			}
-		}
-		write(record{Catalog: first})
+	return func(w io.Writer) error {
+		lines := newRecordWriter(w)
+		lines.write(record{Catalog: first})
 		for _, c := range configs {
-			write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Followed: c.Followed, Last: c.last, Versions: len(c.Versions)}})
+			lines.write(record{Config: &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Followed: c.Followed, Last: c.last, Versions: len(c.Versions)}})
 			for _, v := range c.Versions {
 				r := v.record()
 				if form == Digest {
 					r.Content = v.MD5.String()
 				}
-				write(record{Version: &r})
+				lines.write(record{Version: &r})
 			}
 		}
 		for _, upload := range slices.Sorted(maps.Keys(uploads)) {
 			for _, data := range uploads[upload] {
-				write(record{Part: &partRecord{Upload: upload, Data: data}})
+				lines.write(record{Part: &partRecord{Upload: upload, Data: data}})
 			}
 		}
-		return err
+		return lines.err
 	}
 }
 
