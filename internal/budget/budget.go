@@ -51,7 +51,8 @@ type Limits struct {
 
 // Budget counts the memory of the requests of a server. It is safe for concurrent use.
 type Budget struct {
-	full atomic.Pointer[command.Error] // the result of CheckGrowth
+	full      atomic.Pointer[command.Error] // the result of CheckGrowth
+	exhausted atomic.Bool
 
 	mu     sync.Mutex
 	pools  [kindCount]pool
@@ -60,6 +61,7 @@ type Budget struct {
 	peak   int64                // highest total since the heap was last measured
 	room   int64                // what the memory limit of the process leaves for total
 	stored int64                // bytes of the heap that belong to no request
+	fullAt int64                // the lowest value of stored since CheckGrowth began to fail; 0 while it succeeds
 }
 
 // pool is the memory of one kind.

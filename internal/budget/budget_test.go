@@ -236,6 +236,15 @@ func TestMemoryLimit(t *testing.T) {
 	wantRefusal(t, Reserve(request(t.Context(), b, "a"), 25*mib), "needs about 25 MiB of memory, and the server has 15 MiB left")
 	reserved(t, b, 10*mib).End()
 
+	if err := b.CheckBuffers(); err != nil {
+		t.Errorf("data alone stops connections: %v", err)
+	}
+	b.measured(limit, 85*mib)
+	b.measured(limit, 85*mib)
+	if b.CheckBuffers() == nil {
+		t.Error("connections get buffers although the memory of a full server keeps growing")
+	}
+
 	b.measured(limit, 40*mib)
 	if err := b.CheckGrowth(); err != nil {
 		t.Errorf("after data was removed: %v", err)

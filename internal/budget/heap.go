@@ -2,6 +2,7 @@ package budget
 
 import (
 	"context"
+	"errors"
 	"math"
 	"runtime"
 	"runtime/metrics"
@@ -14,6 +15,8 @@ import (
 const (
 	// storedShare is what the stored data may take.
 	storedShare = 70
+	// bufferShare is what the buffers of connections may add once the server stores nothing new.
+	bufferShare = 8
 	// usableShare is what stored data and requests may take together. The garbage collector needs
 	// the rest.
 	usableShare = 90
@@ -28,6 +31,20 @@ const fullRecheck = 10 * time.Second
 func (b *Budget) CheckGrowth() error {
 	if err := b.full.Load(); err != nil {
 		return new(*err) // callers may change it
+	}
+	return nil
+}
+
+// ErrExhausted is the error of [Budget.CheckBuffers].
+var ErrExhausted = errors.New("the server is short of memory, because very many connections are sending or not reading; try again")
+
+// CheckBuffers returns [ErrExhausted] if a transport must not give a connection more than its first,
+// small buffer. Buffers of up to 64 KiB are not counted one by one, but tens of thousands of slow
+// connections can fill the memory with them: it then keeps growing although no new data is stored.
+// CheckBuffers takes no lock.
+func (b *Budget) CheckBuffers() error {
+	if b.exhausted.Load() {
+		return ErrExhausted
 	}
 	return nil
 }
@@ -84,6 +101,13 @@ func (b *Budget) measured(limit, live int64) {
 		}
 	}
 	b.full.Store(full)
+	switch {
+	case full == nil:
+		b.fullAt = 0
+	case b.fullAt == 0 || b.stored < b.fullAt:
+		b.fullAt = b.stored
+	}
+	b.exhausted.Store(full != nil && b.stored-b.fullAt > limit/100*bufferShare)
 	b.admit()
 }
 

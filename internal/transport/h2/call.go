@@ -261,7 +261,7 @@ func (c *conn) answer(st *stream) {
 // respond sends the answer to a call. The caller holds c.mu.
 func (c *conn) respond(st *stream, m *message) {
 	c.restoreAllowance()
-	if err := c.server.budget.TakeAnswer(m.Buf, m.Tail, m.CompressedTail); err != nil {
+	if err := c.takeAnswer(m); err != nil {
 		c.discard(m)
 		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
 		return
@@ -276,6 +276,18 @@ func (c *conn) respond(st *stream, m *message) {
 		c.enqueue(st)
 	}
 	c.scheduleWrite()
+}
+
+// fewStreams is the number of streams up to which a connection gets its answers whatever
+// [budget.Budget.CheckBuffers] says. A client that reads its answers rarely has more.
+const fewStreams = 4
+
+// takeAnswer counts the memory of an answer in the budget. The caller holds c.mu.
+func (c *conn) takeAnswer(m *message) error {
+	if err := c.server.budget.CheckBuffers(); err != nil && len(c.streams) > fewStreams {
+		return err
+	}
+	return c.server.budget.TakeAnswer(m.Buf, m.Tail, m.CompressedTail)
 }
 
 // answerInGoroutine answers a call in another goroutine. If maxBlocked such calls are

@@ -57,7 +57,7 @@ func (st *stream) grow(need, whole int) bool {
 		return true
 	}
 	room := min(2*need, whole)
-	if room > memoryKept && !st.reserve(room) {
+	if st.conn.server.budget.CheckBuffers() != nil || room > memoryKept && !st.reserve(room) {
 		return false
 	}
 	st.part = append(make([]byte, 0, room), st.part...)

@@ -93,6 +93,9 @@ func (c *conn) readHead() *requestFault {
 			return nil
 		}
 		if len(arrived) == c.reader.Size() {
+			if err := c.server.budget.CheckBuffers(); err != nil {
+				return refused(503, err.Error())
+			}
 			c.growReader()
 		}
 		if _, err := c.reader.Peek(len(arrived) + 1); err != nil {
@@ -219,6 +222,9 @@ func (c *conn) readFixed(length int) *requestFault {
 // memory for large bodies.
 func (c *conn) growBody(b []byte, most int) ([]byte, *requestFault) {
 	size := min(max(2*cap(b), startBytes), most)
+	if err := c.server.budget.CheckBuffers(); err != nil && size > readerBytes {
+		return b, refused(503, err.Error())
+	}
 	if size > keepBytes {
 		if f := c.reserveBody(int64(size)); f != nil {
 			return b, f
