@@ -83,6 +83,8 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"settings.tls.mode=only":  "settings.tls.mode",
 
 		"settings.tls.client-ca=ca.pem":                   "needs tls.enabled",
+		"site.follow={https://east}":                      "site.secretName",
+		"site.name=west,settings.site=east":               "settings.site",
 		"service.type=NodePort":                           "such as 30848",
 		"service.type=NodePort,service.nodePort=32000":    "33000",
 		"service.externalTrafficPolicy=Local":             "service.type",

@@ -13,6 +13,7 @@ settings:
     group-filter: '(member:1.2.840.113556.1.4.1941:={dn})'
     roles: ['cn=研发 #1,dc=example,dc=com=dev']
 mountSecrets: [ldap, 'login.example.com', '123']
+site: {name: '01', follow: ['https://127.0.0.1:8848'], fallback: ['https://127.0.0.1:8848'], fallbackServices: ['*'], secretName: '789', privateCA: true}
 tls: {enabled: true, only: true, secretName: '456'}
 service: {type: LoadBalancer, port: 80, nodePort: 30848, annotations: {internal: 'true'}}
 ingress: {enabled: true, className: nginx, host: '*.example.com', tlsSecretName: wildcard, annotations: {note: "two\nlines: {{ x }}"}}

@@ -23,6 +23,15 @@ settings: {}
 # Secrets with files for settings. Each is mounted at /etc/rollcall/mounts/NAME.
 mountSecrets: []
 
+# Links to the clusters of other data centres.
+site:
+  name: '' # of this site; required with follow and fallback
+  follow: [] # addresses of the primary site, such as [https://east.example.com:8848]
+  fallback: [] # addresses of sites whose instances are served while a service has none here
+  fallbackServices: [] # such as ['prod/*/*']
+  secretName: '' # a Secret with the key token, from `rollcall tokens add --allow 'r follow' sites`
+  privateCA: false # verify other sites with the key ca.crt of that Secret
+
 tls:
   enabled: false
   secretName: '' # of type kubernetes.io/tls; by default NAME-tls

@@ -65,6 +65,18 @@ labels:
   {{- $files := dict "cert" "/etc/rollcall/tls/tls.crt" "key" "/etc/rollcall/tls/tls.key" "mode" (ternary "both" "only" (empty (include "rollcall.tlsOnly" .))) -}}
   {{- $_ := set $settings "tls" (merge $files $tls) -}}
 {{- end -}}
+{{- with .Values.site -}}
+  {{- if and (or .follow .fallback) (not (and .name .secretName)) }}{{ fail "site.follow, site.fallback: they need site.name and site.secretName" }}{{ end -}}
+  {{- if ne (empty .fallback) (empty .fallbackServices) }}{{ fail "site.fallback, site.fallbackServices: set both or neither" }}{{ end -}}
+  {{- if and .privateCA (not .secretName) }}{{ fail "site.privateCA: it needs site.secretName" }}{{ end -}}
+  {{- $site := dict "site" .name "follow" .follow "fallback" .fallback "fallback-services" .fallbackServices -}}
+  {{- if .secretName }}{{ $_ := set $site "site-token-file" "/etc/rollcall/site/token" }}{{ end -}}
+  {{- if .privateCA }}{{ $_ := set $site "site-ca" "/etc/rollcall/site/ca.crt" }}{{ end -}}
+  {{- range $key, $value := $site -}}
+    {{- if and $value (hasKey $settings $key) }}{{ fail (printf "settings.%s: the values below site set it; remove it" $key) }}{{ end -}}
+    {{- if $value }}{{ $_ := set $settings $key $value }}{{ end -}}
+  {{- end -}}
+{{- end -}}
 {{- if kindIs "bool" $settings.auth }}{{/* Helm reads on and off as booleans. */}}
   {{- $_ := set $settings "auth" (ternary "on" "off" $settings.auth) -}}
 {{- end -}}

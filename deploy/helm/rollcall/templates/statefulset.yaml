@@ -124,6 +124,9 @@ spec:
             - {name: secrets, mountPath: /etc/rollcall/secrets}
             - {name: tls, mountPath: /etc/rollcall/tls}
             - {name: tmp, mountPath: /tmp}
+            {{- if (.Values.site).secretName }}
+            - {name: site, mountPath: /etc/rollcall/site}
+            {{- end }}
             {{- range $i, $secret := .Values.mountSecrets }}
             - {name: mount-{{ $i }}, mountPath: /etc/rollcall/mounts/{{ $secret }}}
             {{- end }}
@@ -137,6 +140,10 @@ spec:
           secret: {secretName: {{ include "rollcall.tlsSecret" . }}, defaultMode: 0440, optional: {{ not .Values.tls.enabled }}}
         - name: tmp
           emptyDir: {sizeLimit: 256Mi}
+        {{- with (.Values.site).secretName }}
+        - name: site
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
         {{- range $i, $secret := .Values.mountSecrets }}
         - name: mount-{{ $i }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
