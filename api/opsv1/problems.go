@@ -111,8 +111,8 @@ const (
 type ClientFailure struct {
 	Address string `json:"address"`
 	App     string `json:"app,omitempty"`
-	// Kind is "stopped listening", or what happened to the last instance at the address: "removed"
-	// or "unhealthy".
+	// Kind is what happened to an instance at the address, "removed" or "unhealthy", or else "stopped
+	// listening".
 	Kind string `json:"kind"`
 	// Service, Instance and Cause describe an instance that failed at the address at that time.
 	Service  *Service `json:"service,omitempty"`

@@ -146,3 +146,23 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 	w.run("why orders "+instance, exitFailed, "config fetched", "o.yaml", "linked only by the address")
 	w.run("history orders", exitOK, "after its address fetched version", "of o.yaml", "linked only by the address")
 }
+
+func TestOutageIsVisible(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	w.startApps(3)
+	w.run("status", exitOK, "none")
+	caller := startWith(t, w.environ, w.words("watch orders")...)
+	caller.waitFor("127.21.0.3")
+
+	const loss = "3 of 3 clients fetched version 2 of o.yaml and went away"
+	w.pipe("crash", "config publish o.yaml --wait --observe 1m", exitFailed, loss, "127.21.0.2", "config rollback")
+	w.run("config status o.yaml", exitOK, loss, "to go back")
+	w.run("config status", exitOK, loss)
+	eventually(t, "the outage is linked to the version", func() bool { return strings.Contains(w.run("status", exitOK).stdout, "version 2 of o.yaml") })
+	w.run("status", exitOK, "Service orders (namespace prod) is down", "rollcall config rollback --namespace prod o.yaml 1")
+	w.run("doctor", exitFailed, "Service orders (namespace prod) is down")
+	w.run("why orders", exitOK, "is down", "version 2 of o.yaml")
+	w.run("notify test", exitFailed, "has no targets")
+}

@@ -12,6 +12,8 @@ import (
 const (
 	// TrialWindow is how long after a fetch the failure of a client counts against the content.
 	TrialWindow = 2 * time.Minute
+	// rolloutWindow replaces TrialWindow during a rollout, whose steps may be watched for longer.
+	rolloutWindow = time.Hour
 	// TrialStay is how long a client must have had a content to count as working with it.
 	TrialStay = 30 * time.Second
 	// trialMemory is how long a trial is kept that nobody asks for.
@@ -80,6 +82,7 @@ type trial struct {
 	md5    catalog.MD5
 	// version is the ID of the newest version with the content, and published is its time.
 	version, published int64
+	window             time.Duration // see [TrialWindow]
 	// keyListeners and allListeners are the numbers of listeners at the first publication.
 	keyListeners, allListeners int
 	asked                      int64 // when a tally was last asked for by ID
@@ -142,6 +145,10 @@ func (t *table) updateTrials(all *catalog.Catalog, event *catalog.Event) {
 		if isNew {
 			tr.version = v.ID
 			tr.published = event.Written
+			tr.window = TrialWindow
+			if v.Gray != nil && v.Gray.Percent > 0 {
+				tr.window = rolloutWindow
+			}
 		}
 		next = append(next, tr)
 	}
@@ -224,7 +231,7 @@ func (t *table) noteDeparture(e *entry) {
 	}
 	lasted := left.Sub(time.UnixMilli(e.since))
 	switch {
-	case e.flags&failedTrial != 0, e.flags&onTrial != 0 && lasted <= TrialWindow:
+	case e.flags&failedTrial != 0, e.flags&onTrial != 0 && lasted <= tr.window:
 		tr.departed.addFailure(e, max(left.UnixMilli(), e.since), false)
 	case isIdlePoll && lasted < time.Second:
 		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
@@ -256,7 +263,7 @@ func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
 			switch {
 			case tr.departed.Failed > 0 && now-tr.departed.LastLoss < TrialWindow.Milliseconds():
 				troubled = append(troubled, TrialID{key, tr.origin})
-			case failedAt != nil && now-tr.published < (TrialWindow+TrialStay).Milliseconds():
+			case failedAt != nil && now-tr.published < (tr.window+TrialStay).Milliseconds():
 				recent = append(recent, TrialID{key, tr.origin})
 			}
 		}
@@ -302,7 +309,7 @@ func (s *Store) Tally(id TrialID, failedAt FailedAt) (Tally, bool) {
 		}
 		e.flags &^= failedTrial
 		if e.flags&onTrial != 0 {
-			if at, failed := failedAt(address, e.since, e.since+TrialWindow.Milliseconds()); failed {
+			if at, failed := failedAt(address, e.since, e.since+tr.window.Milliseconds()); failed {
 				e.flags |= failedTrial
 				tally.addFailure(e, at, true)
 				return

@@ -28,6 +28,7 @@ type changeFlags struct {
 	force        bool // only for commands that send contents
 	wait         bool
 	waitTimeout  time.Duration
+	observe      time.Duration
 	// minListeners is the number of listeners that a wait needs. ignoreUnanswered lets it succeed
 	// without the listeners of members that do not answer.
 	minListeners     int
@@ -47,6 +48,7 @@ func addMessageFlag(cmd *cobra.Command) *changeFlags {
 	f := new(changeFlags)
 	cmd.Flags().StringVarP(&f.message, "message", "m", "", "A `text` for the history that says why.")
 	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", time.Minute, "How long to wait for clients.")
+	cmd.Flags().DurationVar(&f.observe, "observe", 3*time.Second, "How long a wait then watches whether the clients go away.")
 	cmd.Flags().IntVar(&f.minListeners, "min-listeners", 0, "Wait for at least this `number` of listeners, and fail if there are fewer.")
 	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for members that do not answer, although they may have clients.")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -54,6 +56,8 @@ func addMessageFlag(cmd *cobra.Command) *changeFlags {
 		switch {
 		case f.minListeners < 0:
 			return program.Usagef("min-listeners: %d is negative; write a number such as 1", f.minListeners)
+		case f.observe < 0:
+			return program.Usagef("observe: %v is negative; write a duration such as 30s", f.observe)
 		case f.waitTimeout <= 0:
 			return program.Usagef("wait-timeout: %v is not above 0; write a duration such as 30s", f.waitTimeout)
 		case !utf8.ValidString(f.message):

@@ -23,20 +23,11 @@ const (
 	goneAfter = 10 * time.Second
 )
 
+// Servers of the first releases give no verdicts. With them, a rollout collects the facts from the
+// listeners and the history, and judges them here.
+
 // failure is something that happened at the address of a listener during a rollout.
-type failure struct {
-	Address string `json:"address"`
-	App     string `json:"app,omitempty"`
-	// Service and Instance are empty if the client only stopped listening.
-	Service  *opsv1.Service `json:"service,omitempty"`
-	Instance string         `json:"instance,omitempty"`
-	// Kind is "removed", "unhealthy" or "stopped listening".
-	Kind  string `json:"kind"`
-	Cause string `json:"cause,omitempty"`
-	Time  int64  `json:"time"`
-	// Fetched is when the address fetched the new content.
-	Fetched int64 `json:"fetched"`
-}
+type failure = opsv1.ClientFailure
 
 // host is what is known about one address that has listened during a rollout.
 type host struct {
@@ -128,15 +119,18 @@ func (h *host) failedAfterFetch() bool {
 
 // verdict compares the two groups of addresses.
 type verdict struct {
-	// Fetched counts the addresses that have fetched the new content, and Failures has one failure
-	// of each of them that failed afterwards.
+	// Fetched counts the addresses that have fetched the new content, and Failed those of them
+	// that failed afterwards. Failures describes them, or the first of them.
 	Fetched  int       `json:"fetched"`
+	Failed   int       `json:"failed"`
 	Failures []failure `json:"failures,omitempty"`
 	// Others counts the other addresses that have listened, and OthersFailed those that failed.
 	Others       int `json:"others"`
 	OthersFailed int `json:"othersFailed"`
 	// undecided is set while an address that has fetched is absent, but not yet for long enough.
 	undecided bool
+	// harmful is set if the rollout must stop.
+	harmful bool
 }
 
 func (c *cohorts) verdict() (v verdict) {
@@ -155,11 +149,7 @@ func (c *cohorts) verdict() (v verdict) {
 			v.Others++
 		}
 	}
+	v.Failed = len(v.Failures)
+	v.harmful = v.Failed*max(v.Others, 1) > v.OthersFailed*v.Fetched // a larger share than of the others
 	return v
-}
-
-// harmful reports whether a larger share of the addresses failed with the new content than
-// without it.
-func (v *verdict) harmful() bool {
-	return len(v.Failures)*max(v.Others, 1) > v.OthersFailed*v.Fetched
 }

@@ -45,7 +45,7 @@ func TestVerdict(t *testing.T) {
 		for address, at := range tt.failures {
 			c.addEvent(&opsv1.Event{Kind: "removed", Time: at, Instance: &opsv1.ChangedInstance{IP: address}})
 		}
-		if v := c.verdict(); v.harmful() != tt.harmful {
+		if v := c.verdict(); v.harmful != tt.harmful {
 			t.Errorf("%s: %+v, want harmful = %v", tt.name, v, tt.harmful)
 		}
 	}
@@ -69,7 +69,7 @@ func TestLostListeners(t *testing.T) {
 		{listening("b"), false, true},
 	} {
 		c.addStatus(step.status, now.Add(time.Duration(i)*goneAfter))
-		if v := c.verdict(); v.undecided != step.undecided || v.harmful() != step.harmful {
+		if v := c.verdict(); v.undecided != step.undecided || v.harmful != step.harmful {
 			t.Errorf("step %d: %+v", i, v)
 		}
 	}

@@ -34,9 +34,9 @@ func rolloutCommand(p *program.Process) *cobra.Command {
 then watches them for the time of --hold. After the last step, all clients get it. A share is rounded
 down to whole addresses, but has at least one: 10% of ten clients, or of four, is one.
 
-The rollout stops and takes the content back if the addresses that fetched it fail more often than
-those of the other listeners: their instances are removed or turn unhealthy, or they stop listening.
-Clients and instances are linked only by the address.
+The rollout stops and takes the content back if at least half of the clients that fetched it fail,
+and the other listeners do not: they stop listening, or their address loses its instances. If fewer
+fail, it goes on only when they are replaced. Clients and instances are linked only by the address.
 
 This command drives the steps. If it is interrupted, the share stays as it is: run it again to
 continue, or finish with "config promote" or "config abort".`,
@@ -94,7 +94,10 @@ type rollout struct {
 	fetches  historyCursor
 	failures historyCursor
 	cohorts  cohorts
-	status   opsv1.ConfigStatus // the last one
+	// byServer is true if the server judges the content. Otherwise cohorts does.
+	byServer  bool
+	suspicion suspicion
+	status    opsv1.ConfigStatus // the last one
 
 	result struct {
 		opsv1.ConfigKey
@@ -184,12 +187,29 @@ func (r *rollout) prepare(ctx context.Context) error {
 		return fmt.Errorf("no gRPC client listens to the normal version of %s (mirrors do not count), so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
 			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
 	}
-	r.cohorts.addStatus(&r.status, time.Now())
-	r.noteBlindness(ctx)
+	r.byServer = r.hasVerdicts(ctx)
+	if !r.byServer {
+		r.cohorts.addStatus(&r.status, time.Now())
+		r.noteBlindness(ctx)
+	}
 	if addresses := r.testers(); len(addresses) > 1 && len(slices.Compact(addresses)) == 1 {
 		r.note("warning: all clients have the address %s, so the first step reaches all of them", addresses[0])
 	}
 	return nil
+}
+
+// hasVerdicts reports whether all members that count are new enough to judge versions.
+func (r *rollout) hasVerdicts(ctx context.Context) bool {
+	var problems opsv1.Problems
+	err := r.ask(ctx, "/problems", remote.Query("limit", "1"), &problems)
+	return err == nil && len(slices.DeleteFunc(problems.Unanswered, r.isExcused)) == 0
+}
+
+func (r *rollout) judge() verdict {
+	if r.byServer {
+		return r.judgeByServer()
+	}
+	return r.cohorts.verdict()
 }
 
 // readStatus sets r.status.
@@ -282,7 +302,7 @@ func (r *rollout) noteBlindness(ctx context.Context) {
 
 func (r *rollout) runSteps(ctx context.Context) error {
 	for i := 0; i < len(r.steps); i++ {
-		percent, fetchedBefore := r.steps[i], r.cohorts.verdict().Fetched
+		percent, fetchedBefore := r.steps[i], r.judge().Fetched
 		if err := r.publishStep(ctx, i); err != nil {
 			return err
 		}
@@ -290,7 +310,7 @@ func (r *rollout) runSteps(ctx context.Context) error {
 			return err
 		}
 		v := &r.result.verdict
-		step := fmt.Sprintf("%d%%: %d of %s fetched version %d", percent, v.Fetched, count(v.Fetched+v.Others, "address"), r.release)
+		step := fmt.Sprintf("%d%%: %d of %s fetched version %d", percent, v.Fetched, count(v.Fetched+v.Others, "client"), r.release)
 		switch {
 		case v.Fetched == 0 && percent == 100:
 			return errors.New("no client has fetched the content, so it is untested")
@@ -348,7 +368,7 @@ func (r *rollout) holdStep(ctx context.Context) error {
 	return r.watchUntil(ctx, end.Add(goneAfter+r.flags.waitTimeout), func() bool {
 		if v := &r.result.verdict; time.Since(progress) >= 30*time.Second && time.Until(end) > time.Second {
 			progress = time.Now()
-			r.say("%d%%: %d failed with the new content, %d without; %v to go", r.result.Percent, len(v.Failures), v.OthersFailed, time.Until(end).Round(time.Second))
+			r.say("%d%%: %d failed with the new content, %d without; %v to go", r.result.Percent, v.Failed, v.OthersFailed, time.Until(end).Round(time.Second))
 		}
 		return time.Now().After(end) && !r.result.undecided
 	})
@@ -364,16 +384,17 @@ func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func(
 				return err
 			}
 		}
-		r.result.verdict = r.cohorts.verdict()
+		r.result.verdict = r.judge()
 		switch {
-		case r.result.harmful():
+		case r.result.harmful:
 			return errHarmful
 		case err == nil && len(unanswered) == 0 && done():
 			return nil
 		case err != nil && (isFinal(err) || time.Now().After(deadline)):
 			return err
 		case time.Now().After(deadline) && r.result.undecided && len(unanswered) == 0:
-			return errors.New("clients that have fetched the content keep disconnecting")
+			return fmt.Errorf("%d of %s that fetched the content have failed or keep disconnecting, and were not replaced",
+				max(r.result.Failed, 1), count(r.result.Fetched, "client"))
 		case time.Now().After(deadline):
 			late := slices.DeleteFunc(behind(&r.status), func(l opsv1.ConfigListener) bool { return l.Gray != rolloutRelease })
 			r.result.delivery = delivery{Listeners: new(r.status.Releases[rolloutRelease]), Behind: late[:min(len(late), maxBehind)], Unanswered: unanswered}
@@ -394,6 +415,9 @@ func (r *rollout) observe(ctx context.Context) (unanswered []opsv1.Unanswered, e
 		return nil, err
 	}
 	status := &r.status
+	if r.byServer {
+		return status.Unanswered, nil
+	}
 	if len(status.Listeners) < status.Total {
 		r.warnTruncated()
 	}
@@ -464,7 +488,7 @@ func (r *rollout) promote(ctx context.Context) error {
 // stop takes the content back, unless --keep is given, and names the failures.
 func (r *rollout) stop(ctx context.Context) error {
 	v, key := &r.result.verdict, r.draft.ConfigKey
-	reason := fmt.Sprintf("%d of %s failed with the new content, and %d of %d without it", len(v.Failures), count(v.Fetched, "address"), v.OthersFailed, v.Others)
+	reason := fmt.Sprintf("%d of %s failed with the new content, and %d of %d without it", v.Failed, count(v.Fetched, "client"), v.OthersFailed, v.Others)
 	var err error
 	if !r.keep {
 		_, err = r.change(ctx, http.MethodDelete, "/config/gray", key, &changeFlags{message: "rollout stopped: " + reason}, "gray", rolloutRelease, "ifVersion", number(r.release))

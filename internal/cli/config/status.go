@@ -65,6 +65,7 @@ client that does not name its application, the service at its address is shown i
 			if title != "" {
 				s.describeVersions(w, key, &status)
 			}
+			s.describeVerdicts(w, status.Verdicts)
 			s.describeListeners(w, &status, services, title == "")
 		})
 	})
@@ -116,7 +117,7 @@ func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, ser
 		return
 	}
 	colour := green
-	if !isDelivered(status) {
+	if !isDelivered(status) || slices.ContainsFunc(status.Verdicts, func(v opsv1.VersionVerdict) bool { return v.State != opsv1.VerdictFine }) {
 		colour = red
 	}
 	fmt.Fprintf(w, "%s\n\n", s.paint(colour, fmt.Sprintf("Up to date: %d of %s", status.Current, count(status.Total, "listener"))))

@@ -26,6 +26,8 @@ type delivery struct {
 	Unanswered []opsv1.Unanswered     `json:"unanswered,omitempty"`
 	// Lost counts the listeners that went away while they were behind. Listeners and Behind include them.
 	Lost int `json:"lost,omitempty"`
+	// Verdict is set if clients went away after fetching the change.
+	Verdict *opsv1.VersionVerdict `json:"verdict,omitempty"`
 	// Truncated is set if there are too many listeners to notice lost ones.
 	Truncated bool `json:"truncated,omitempty"`
 }
@@ -130,11 +132,13 @@ func isFinal(err error) bool {
 	return status/100 == 4 && status != http.StatusTooManyRequests
 }
 
-// awaitDelivery waits until all listeners of outcomes have fetched them, and fills d.
+// awaitDelivery waits until all listeners of outcomes have fetched them, watches them for the
+// time of --observe, and fills d.
 func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
 	start := time.Now()
 	known := stragglers{}
 	var shown opsv1.ConfigCount
+	var suspect suspicion
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		var status *opsv1.ConfigStatus
 		list, err := s.listenersOf(ctx, outcomes, f)
@@ -146,6 +150,10 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			status = &list.ConfigStatus
 			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost, Truncated: list.truncated}
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
+			d.Verdict = failingVerdict(status.Verdicts, outcomes)
+			if suspect.confirms(d.Verdict) {
+				return s.explainLoss(d.Verdict)
+			}
 		}
 		_, replaced := errors.AsType[replacedError](err)
 		switch late := time.Since(start) >= f.waitTimeout; {
@@ -154,6 +162,8 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		case err != nil && (isFinal(err) || late):
 			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", err)
 		case err != nil: // another member may answer, or this one later
+		case suspect.isPending():
+			pause = firstPause
 		case isDelivered(status) && status.Total < f.minListeners:
 			if late {
 				return fmt.Errorf("the change is stored, but it has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
@@ -163,7 +173,10 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			return nil
 		case isDelivered(status):
 			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
-			return nil
+			if len(outcomes) == 1 && len(status.Verdicts) == 0 {
+				return nil // no application has changed to it, or the server is too old to judge
+			}
+			return s.observeClients(ctx, outcomes, f, d)
 		case late:
 			return fmt.Errorf("the change is stored, but %w", s.explainDelay(ctx, d, f.waitTimeout))
 		case status.ConfigCount != shown:
@@ -175,6 +188,36 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			return fmt.Errorf("the change is stored, but the wait for it was %w", err)
 		}
 	}
+}
+
+// observeClients fails if the clients that have fetched outcomes go away within the time of --observe.
+func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
+	var suspect suspicion
+	for end := time.Now().Add(f.observe); time.Now().Before(end) || suspect.isPending(); {
+		pause := min(maxPause/2, time.Until(end))
+		if suspect.isPending() {
+			pause = maxPause / 4
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return fmt.Errorf("the change is delivered, but watching its clients was %w", err)
+		}
+		list, err := s.listenersOf(ctx, outcomes, f)
+		if _, replaced := errors.AsType[replacedError](err); replaced {
+			s.note("note: %v", err)
+			return nil
+		}
+		if err != nil && time.Now().After(end) {
+			return fmt.Errorf("the change is delivered, but what became of its clients is unknown: %w", err)
+		}
+		if err != nil {
+			continue // another member may answer
+		}
+		d.Verdict = failingVerdict(list.Verdicts, outcomes)
+		if suspect.confirms(d.Verdict) {
+			return s.explainLoss(d.Verdict)
+		}
+	}
+	return nil
 }
 
 // listenersOf returns the listeners of the configurations in outcomes.
@@ -198,6 +241,7 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 		all.Total += status.Total
 		all.Current += status.Current
 		all.Unanswered = status.Unanswered
+		all.Verdicts = append(all.Verdicts, status.Verdicts...)
 		all.Listeners = append(all.Listeners, status.Listeners...)
 		all.truncated = all.truncated || len(status.Listeners) < status.Total
 		progress(i + 1)

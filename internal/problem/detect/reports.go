@@ -241,7 +241,13 @@ func (m *Monitor) unanswered() (list []opsv1.Unanswered) {
 
 // Verdicts asks all members, and says what became of the clients of the versions of a configuration
 // that clients get now. It leaves out versions that no running client has changed to recently.
+//
+// For a key without a data ID, it returns the verdicts on those versions of the namespace that have
+// lost clients. An empty namespace then stands for all.
 func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []opsv1.VersionVerdict) {
+	if key.DataID == "" {
+		return m.troubledVerdicts(ctx, key.Namespace)
+	}
 	c := m.cfg.Configs.Peek(key)
 	live := configs.Trials(c)
 	if len(live) == 0 {
@@ -275,6 +281,26 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 		}
 	}
 	slices.SortFunc(verdicts, func(a, b opsv1.VersionVerdict) int { return cmp.Compare(b.Version, a.Version) })
+	return verdicts
+}
+
+func (m *Monitor) troubledVerdicts(ctx context.Context, namespace string) (verdicts []opsv1.VersionVerdict) {
+	reports := m.ask(ctx, question{})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range reports {
+		m.adopt(&reports[i].report)
+	}
+	m.refresh()
+	for id, t := range m.versions.trials {
+		c := m.cfg.Configs.Peek(id.Key)
+		if v := configs.Trials(c)[id]; v != nil && (namespace == "" || namespace == id.Key.Namespace) {
+			verdicts = append(verdicts, t.verdict(c, v, &m.addresses, m.cfg.Now()))
+		}
+	}
+	slices.SortFunc(verdicts, func(a, b opsv1.VersionVerdict) int {
+		return cmp.Or(catalog.Key(a.ConfigKey).Compare(catalog.Key(b.ConfigKey)), cmp.Compare(b.Version, a.Version))
+	})
 	return verdicts
 }
 

@@ -198,15 +198,19 @@ func (t *trial) verdict(c *catalog.Config, v *catalog.Version, lost *addresses, 
 	case t.Suspected != 0:
 		out.State = opsv1.VerdictSuspect
 	}
+	clientsAt := map[string]int{} // an instance cannot be told to belong to one of several clients
+	for _, f := range sum.Failures {
+		clientsAt[f.Address]++
+	}
 	for _, f := range sum.Failures[:min(len(sum.Failures), configs.MaxTrialFailures)] {
 		failure := opsv1.ClientFailure{Address: f.Address, App: f.App, Kind: "stopped listening", Time: f.At, Fetched: f.Fetched}
-		if l := lost.lost[registry.CanonicalIP(f.Address)]; l != nil && isSameFailure(&f, &l.loss) {
+		if l := lost.lost[registry.CanonicalIP(f.Address)]; l != nil && clientsAt[f.Address] == 1 && isSameFailure(&f, &l.loss) {
 			failure.Service = &opsv1.Service{Namespace: l.service.Namespace, Group: l.service.Group, Service: l.service.Name}
 			failure.Instance = l.address()
 			failure.Cause = l.Cause.String()
-			if f.Listens {
-				failure.Kind = string(l.event)
-			}
+			failure.Kind = string(l.event)
+		} else if f.Listens {
+			failure.Kind = string(registry.InstanceUnhealthy)
 		}
 		out.Failures = append(out.Failures, failure)
 	}

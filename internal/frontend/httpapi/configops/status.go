@@ -42,7 +42,11 @@ func (a *API) listeners(x *httpd.Exchange) (any, error) {
 	if err := a.store.ReserveReport(x.Context(), q); err != nil {
 		return nil, err
 	}
-	return wireReport(a.store.Report(x.Context(), q)), nil
+	answer := wireReport(a.store.Report(x.Context(), q))
+	if a.Verdicts != nil {
+		answer.Verdicts = a.Verdicts(x.Context(), q.Key)
+	}
+	return answer, nil
 }
 
 // health answers GET /configs/health.
