@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -335,10 +336,31 @@ func (c *cluster) accept(data []byte, age time.Duration) error {
 	if r == nil || r.State() != raft.Leader {
 		return errNotLeader
 	}
-	if head.seq <= c.fsm.members.lastOf(head.member, head.epoch) {
-		return nil // its sender is late and repeats it; another copy in the log would delay it further
+	// A sender repeats a batch while it waits for the result. On a slow link, further copies in the log
+	// would delay that result more and more.
+	if head.seq <= c.fsm.members.lastOf(head.member, head.epoch) || len(data) >= largeBatch && c.awaitsCommit(r, data) {
+		return nil
 	}
 	at := c.fsm.clock.now() - age.Milliseconds()
 	r.ApplyLog(raft.Log{Data: data, Extensions: extensionsOf(kindBatch, at)}, raftTimeout)
 	return nil
+}
+
+const (
+	// largeBatch is the size in bytes from which the leader looks for a batch among the entries that it
+	// has not applied yet, and maxSearched how many of them it reads.
+	largeBatch  = 16 << 10
+	maxSearched = 256
+)
+
+// awaitsCommit reports whether the log has an entry with this batch that is not applied yet.
+func (c *cluster) awaitsCommit(r *raft.Raft, data []byte) bool {
+	first := c.fsm.applied.Load() + 1
+	for index := first; index <= min(r.LastIndex(), first+maxSearched); index++ {
+		var entry raft.Log
+		if c.fsm.logs.GetLog(index, &entry) == nil && bytes.Equal(entry.Data, data) {
+			return true
+		}
+	}
+	return false
 }

@@ -382,3 +382,27 @@ func TestAbandonedChangeIsNotRepeatedAfterPartition(t *testing.T) {
 		c.agree("abandoned", 0)
 	})
 }
+
+// TestSlowLinkCarriesEachEntryOnce commits large entries that take longer than the pause before a batch
+// is sent again.
+func TestSlowLinkCarriesEachEntryOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.form()
+		leader := c.leader()
+		restore := c.net.Throttle(slowRate, func(_, _ string) bool { return true })
+		defer restore()
+		var commands [][]byte
+		for n := range maxOpenBatches {
+			commands = append(commands, []byte(largeCommand(n)))
+		}
+		before := leader.Stats().Last
+		for _, outcome := range leader.ProposeAll(t.Context(), commands...) {
+			if outcome.Err != nil {
+				t.Fatal(outcome.Err)
+			}
+		}
+		if got := leader.Stats().Last - before; got != maxOpenBatches {
+			t.Errorf("%d commands took %d entries", maxOpenBatches, got)
+		}
+	})
+}
