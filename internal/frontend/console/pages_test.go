@@ -75,6 +75,7 @@ func TestConsole(t *testing.T) {
 		"large content":             testLargeContent,
 		"backups":                   testBackups,
 		"rules":                     testRules,
+		"sites":                     testSites,
 		"fleet":                     testFleet,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,6 +36,7 @@ export function grantsOf(form) {
  * @param {Grant} grant
  */
 export function describeGrant({ action, resource }) {
+  if (resource === 'follow') return html`<p class="grant" title=${resource}><span class="badge">${t(`right.${action}`)}</span> ${t('grant.follow')}</p>`
   const p = parseResource(resource)
   const parts = [p.group === '*' ? '' : p.group, p.kind ? t(p.kind === 'naming' ? 'services.noun' : 'configs.noun') : '', p.name === '*' ? '' : p.name].filter(Boolean)
   return html`<p class="grant" title=${plain(resource)}><span class="badge ${action.includes('w') ? 'accent' : ''}">${t(`right.${action}`)}</span>

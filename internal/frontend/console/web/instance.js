@@ -2,6 +2,7 @@
 
 import { html, nothing } from './lit/lit-html.js'
 import { lasting, t } from './i18n.js'
+import { siteBadge } from './sites.js'
 import { mark } from './ui.js'
 
 // standing shows the state of an instance, with the reason if it gets no traffic.
@@ -17,7 +18,7 @@ export function standing(i) {
     reasons.push(t(i.override?.enabled === undefined ? 'disabled.client' : 'disabled.operator'))
   }
   if (i.weight === 0) marks.push(mark('off', t('drained')))
-  if (!marks.length) return mark('ok', t('healthy'))
+  if (!marks.length) return html`${mark('ok', t('healthy'))}${siteBadge(i)}`
   const text = reasons.join(' · ')
   return html`${marks}${text ? html`<small title=${text}>${text}</small>` : nothing}`
 }

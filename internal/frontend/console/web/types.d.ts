@@ -38,7 +38,10 @@ export type ProblemTexts = { summary: string, cause?: string, advice?: string }
 export type Problem = ProblemTexts & { id: string, kind: string, severity: string, since: number, zh: ProblemTexts, service?: Service, config?: ProblemConfig }
 export type Problems = { time: number, problems: Problem[], notes: Problem[], total: number, totalNotes: number, unanswered?: Unanswered[] }
 export type Verdict = ProblemConfig & { state: string, fetched: number, failed: number, failures?: { address: string, app?: string, kind: string, time: number }[] }
-export type Status = Count & { config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
+export type ConfigSite = { site: string, state: string }
+export type SiteLink = ConfigSite & { url?: string, detail?: string, lastContact: number, lagMillis?: number, services?: number }
+export type Sites = { site: string, primary?: SiteLink, followers: SiteLink[], fallback?: SiteLink[], warning?: string }
+export type Status = Count & { sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 
 /** An error of a request; see Refusal in api.js. */
 export type Failure = Error & { status?: number, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }

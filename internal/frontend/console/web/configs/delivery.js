@@ -7,6 +7,7 @@ import { get, send } from '../api.js'
 import { short, t } from '../i18n.js'
 import { sdk } from '../instance.js'
 import { wayBack } from '../problems.js'
+import { siteDelivery } from '../sites.js'
 import { ask, mark, name, plain, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
 import { configLink, messageField, ruleText, versionLabel } from './common.js'
@@ -32,6 +33,7 @@ export function deliverySummary({ key, status }) {
     <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
     ${apps.length ? html`<ul class="lines">${apps.slice(0, few).map(([app, count]) => html`<li><span>${app ? name(app) : t('unknown')}</span>${progress(count)}</li>`)}</ul>` : nothing}
     ${late.length ? html`<p class="muted">${t('delivery.late')}</p><ul class="lines">${late.map((l) => html`<li><span class="address">${name(l.address)}</span><small>${held(l)}</small></li>`)}</ul>` : nothing}
+    ${siteDelivery(status.sites)}
     ${status.total ? html`<a href=${configLink(key, { tab: 'listeners' })}>${t('delivery.all')}</a>` : nothing}</section>`
 }
 

@@ -5,6 +5,7 @@ import { rollcall } from '../commands.js'
 import { ago, has, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { self } from '../session.js'
+import { sitesPanel } from '../sites.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
 
 const pause = 5e3 // between updates
@@ -12,10 +13,11 @@ const pause = 5e3 // between updates
 export default function members(_, update) {
   let answer
   let backupStatus
+  let sites
   let error
   const refresher = new Refresher(async () => {
     try {
-      answer = await get('members')
+      [answer, sites] = await Promise.all([get('members'), get('sites')])
       backupStatus = self.admin ? await get('backups/status') : undefined
       error = undefined
     } catch (e) {
@@ -37,7 +39,8 @@ export default function members(_, update) {
         <th class="number">${t('clients')}</th><th class="number">${t('member.lag')}</th><th>${t('member.seen')}</th><td></td></tr></thead>
         <tbody>${answer.members.map((m) => row(m, answer.members.length > 1, refresher))}</tbody></table>` : nothing}
       ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${p.text}<br>${p.advice}</p>`))}
-      ${backups(backupStatus)}`,
+      ${backups(backupStatus)}
+      ${sitesPanel(sites)}`,
   }
 }
 
