@@ -283,7 +283,7 @@ func (c *components) metricSources() *monitoring.Sources {
 	return &monitoring.Sources{
 		Clock: c.clock, HostLoad: c.hostLoad,
 		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Snapshotter: c.snapshotter, Backups: c.backups,
-		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard,
+		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard, Site: c.site,
 		Node: c.node, Replica: c.replica,
 		HTTP: c.http, GRPC: c.grpc, GRPCConns: c.conns, UDP: c.udp, Rate: c.rate, TLS: c.tls, Certs: c.certs,
 		PendingRefused: c.pendingRefused.Load,

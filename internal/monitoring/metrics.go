@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -49,6 +50,7 @@ type Sources struct {
 	Checker *health.Checker
 	Configs *configs.Store
 	Guard   *auth.Guard
+	Site    *sites.Site
 	Node    *cluster.Node // nil on a standalone server, like Replica
 	Replica *naming.Replica
 
@@ -123,6 +125,7 @@ func (s *Sources) Register(m *metrics.Metrics) {
 	s.registerAccess(m)
 	s.registerConfigs(m)
 	s.registerBackups(m)
+	s.registerSites(m)
 	s.registerStorage(m)
 	s.registerLegacy(m)
 	s.registerTLS(m)

@@ -90,7 +90,10 @@ NAMESPACE is the ID, not the display name.`,
 // warnOfUnknownNamespace warns if the namespace of a resource was not created. Clients can use
 // such a namespace, so it is no error.
 func warnOfUnknownNamespace(ctx context.Context, c *remote.Client, resource string) {
-	id, _, _ := strings.Cut(resource, ":")
+	id, _, inNamespace := strings.Cut(resource, ":")
+	if !inNamespace {
+		return // * or follow
+	}
 	if problem, unknown := c.NamespaceProblem(ctx, id); unknown {
 		fmt.Fprintln(c.Notes, "warning: "+cmp.Or(problem, fmt.Sprintf("no namespace with the ID %q was created; see `rollcall namespaces`", id)))
 	}
