@@ -111,6 +111,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.log})
 	configOps := configops.New(c.configs, s.log)
 	configOps.Verdicts = c.problems.Verdicts
+	configOps.Sites = c.site.ConfigSites
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
 	loginRoutes, authorize := logins.Routes(), account.Authorize(c.users.authorizer)
 	if !s.cfg.Auth.Enabled {

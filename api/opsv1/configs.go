@@ -330,6 +330,8 @@ type ConfigStatus struct {
 	// Stopped lists the members that are down and have no listeners: nothing listens at their
 	// address, or they have been unreachable for a minute.
 	Stopped []Unanswered `json:"stopped,omitempty"`
+	// Sites says which follower sites have the newest version. Only a primary has it, and only for one key.
+	Sites []ConfigSite `json:"sites,omitempty"`
 }
 
 // ConfigHealth is the answer of GET /rollcall/v1/configs/health.

@@ -218,10 +218,14 @@ func (s *Site) capture(a *Answer, req *Request) {
 	}
 }
 
-// IsLarge reports whether the answer is worth compressing. A compressor needs about 1 MiB of memory.
-func (a *Answer) IsLarge() bool {
-	const manyKeys, largeContent = 16, 16 << 10
-	return len(a.configs) >= manyKeys || slices.ContainsFunc(a.configs, func(c *catalog.Config) bool { return len(c.LastWithContent().Content) >= largeContent })
+// Sizes returns about the bytes of all contents in the answer, and of those of its largest key.
+func (a *Answer) Sizes() (total, largest int64) {
+	for _, c := range a.configs {
+		size := c.CopySize(a.since)
+		total += size
+		largest = max(largest, size)
+	}
+	return total, largest
 }
 
 // Encode writes the answer as lines of JSON. It keeps one key at a time in memory.

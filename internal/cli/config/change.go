@@ -28,6 +28,7 @@ type changeFlags struct {
 	force        bool // only for commands that send contents
 	wait         bool
 	waitTimeout  time.Duration
+	skipSites    bool
 	observe      time.Duration
 	// minListeners is the number of listeners that a wait needs. ignoreUnanswered lets it succeed
 	// without the listeners of members that do not answer.
@@ -39,7 +40,7 @@ func addChangeFlags(cmd *cobra.Command) *changeFlags {
 	f, flags := addMessageFlag(cmd), cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show the difference and change nothing. The exit code is 3 if something would change.")
 	flags.BoolVar(&f.diff, "diff", false, "Show the difference. Contents may have secrets, so they are not printed by default.")
-	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients have fetched the change. Name those that have not, and fail.")
+	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. Name those that have not, and fail.")
 	return f
 }
 
@@ -51,6 +52,7 @@ func addMessageFlag(cmd *cobra.Command) *changeFlags {
 	cmd.Flags().DurationVar(&f.observe, "observe", 3*time.Second, "How long a wait then watches whether the clients go away.")
 	cmd.Flags().IntVar(&f.minListeners, "min-listeners", 0, "Wait for at least this `number` of listeners, and fail if there are fewer.")
 	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for members that do not answer, although they may have clients.")
+	cmd.Flags().BoolVar(&f.skipSites, "skip-sites", false, "Do not wait for the sites that follow this one.")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		f.wait = f.wait || cmd.Flags().Changed("wait-timeout") || f.minListeners > 0
 		switch {
@@ -176,7 +178,7 @@ func (s *session) conclude(ctx context.Context, f *changeFlags, result any, d *d
 	case f.dryRun && slices.ContainsFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return isChange(&o) }):
 		err = program.ErrDiffers
 	case f.wait && !f.dryRun:
-		err = s.awaitDelivery(ctx, outcomes, f, d)
+		err = s.awaitEverywhere(ctx, outcomes, f, d)
 	}
 	if s.JSON {
 		return cmp.Or(s.Show(result, nil), err)

@@ -126,6 +126,7 @@ func (r *rollout) run(ctx context.Context) error {
 	if err := r.prepare(ctx); err != nil || r.result.State == opsv1.ConfigUnchanged {
 		return err
 	}
+	r.warnOfFollowers(ctx)
 	err := r.runSteps(ctx)
 	if err == nil {
 		err = r.promote(ctx)
@@ -482,7 +483,7 @@ func (r *rollout) promote(ctx context.Context) error {
 	r.result.State, r.result.Version = "promoted", done.Version
 	r.say("%s %s to all clients as version %d", r.paint(green, "promoted"), r.name(done.ConfigKey), done.Version)
 	defer r.note("to go back: %s", r.hint("rollback", done.ConfigKey, nil, number(r.base)))
-	return r.awaitDelivery(ctx, []opsv1.ConfigOutcome{done}, r.flags, &r.result.delivery)
+	return r.awaitEverywhere(ctx, []opsv1.ConfigOutcome{done}, r.flags, &r.result.delivery)
 }
 
 // stop takes the content back, unless --keep is given, and names the failures.

@@ -24,6 +24,8 @@ type delivery struct {
 	// Behind has the first listeners that have not fetched the change.
 	Behind     []opsv1.ConfigListener `json:"behind,omitempty"`
 	Unanswered []opsv1.Unanswered     `json:"unanswered,omitempty"`
+	// Sites says which follower sites have the change.
+	Sites []opsv1.ConfigSite `json:"sites,omitempty"`
 	// Lost counts the listeners that went away while they were behind. Listeners and Behind include them.
 	Lost int `json:"lost,omitempty"`
 	// Verdict is set if clients went away after fetching the change.

@@ -117,6 +117,21 @@ func (c *Config) CopySince(id int64) *CopiedKey {
 	return k
 }
 
+// CopySize returns about the bytes of the contents in the result of [Config.CopySince].
+func (c *Config) CopySize(id int64) int64 {
+	var current, old int64
+	for _, v := range c.Versions {
+		switch {
+		case v.ID <= id:
+		case c.isOld(v):
+			old += v.size()
+		default:
+			current += v.size()
+		}
+	}
+	return current + min(old, maxCopiedHistory)
+}
+
 // liveNames returns the value for [CopiedKey.Live].
 func (c *Config) liveNames() (names []string) {
 	if c.Current != nil {

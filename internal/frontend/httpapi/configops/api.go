@@ -33,6 +33,9 @@ type API struct {
 	// be set before the first request.
 	Verdicts func(context.Context, catalog.Key) []opsv1.VersionVerdict
 
+	// Sites returns which follower sites have the newest version of a configuration. It may be nil.
+	Sites func(context.Context, *catalog.Config) []opsv1.ConfigSite
+
 	store *configs.Store
 	log   *slog.Logger
 

@@ -24,6 +24,9 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	answer := wireReport(a.store.Report(x.Context(), q))
 	if c := a.store.Peek(q.Key); c != nil {
 		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), false))
+		if a.Sites != nil {
+			answer.Sites = a.Sites(x.Context(), c)
+		}
 	}
 	if a.Verdicts != nil {
 		answer.Verdicts = a.Verdicts(x.Context(), q.Key)
