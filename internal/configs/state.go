@@ -46,7 +46,7 @@ func (s *State) announce(events []catalog.Event) {
 			sub.Changed(events)
 		}
 	})
-	if s.catalog.Usage().OldBytes > s.cfg.HistorySize {
+	if s.catalog.Usage().OldBytes > s.historyLimit() {
 		signal(s.oversize)
 	}
 }

@@ -41,8 +41,6 @@ type Options struct {
 	// CheckDisk returns an error if the disk has no room for a write of size bytes after which a
 	// snapshot has snapshotSize bytes.
 	CheckDisk func(size, snapshotSize int64) error
-	// CheckListens is CheckMemory for listens.
-	CheckListens func() error
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)

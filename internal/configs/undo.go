@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
@@ -55,7 +56,16 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 	case !s.Sync(ctx):
 		return undo, ErrOutdated()
 	}
+	usage := s.catalog.NamespaceUsage(r.Namespace)
+	keys := usage.Configs + usage.OldVersions // a deleted key has old versions
+	const keyBytes = 200                      // in the list, and in an answer
+	if err := budget.Reserve(ctx, WriteMemory(min(keys, MaxChanges), 0)+keyBytes*int64(keys)); err != nil {
+		return undo, err
+	}
 	for _, c := range s.catalog.List(r.Namespace, r.DataID) {
+		if len(undo.Changes) > MaxChanges {
+			return Undo{}, command.Refuse(command.LimitExceeded, "", "", "the rollback has more than %d changes, which is the limit for one request; roll back one group at a time", MaxChanges)
+		}
 		if r.Group != "" && c.Key.Group != r.Group {
 			continue
 		}

@@ -63,7 +63,9 @@ type Core struct {
 
 	// checkNamespace refuses changes of namespaces; see [Core.GuardNamespaces].
 	checkNamespace func(id string) error
-	observeLookup  func(registry.ServiceKey, *registry.View) // see [Core.ObserveLookups]; may be nil
+	// checkMemory refuses new data; see [Core.LimitGrowth].
+	checkMemory   func() error
+	observeLookup func(registry.ServiceKey, *registry.View) // see [Core.ObserveLookups]; may be nil
 
 	lookups *recentLookups
 	warned  atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none

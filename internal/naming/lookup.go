@@ -78,6 +78,9 @@ func (c *Core) Subscribe(_ context.Context, cause command.Cause, s *registry.Sub
 
 // admitSubscription checks the limit. Concurrent calls may exceed it slightly.
 func (c *Core) admitSubscription(s *registry.Subscriber) error {
+	if err := c.admitGrowth(); err != nil && c.store.Subscriber(s.Service, s.SubscriberKey) == nil {
+		return err
+	}
 	limit := int64(c.cfg.SubscriptionLimit)
 	if limit <= 0 || c.store.Counts().Subscribers < limit || c.store.Subscriber(s.Service, s.SubscriberKey) != nil {
 		return nil

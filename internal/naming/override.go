@@ -33,7 +33,7 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 		return e, nil
 	}
 	next := changedMetadata(base.Metadata, &earlier, change)
-	if err := c.limits().CheckMetadata(next); err != nil {
+	if err := c.admitMetadata(base.Metadata, next); err != nil {
 		return e, err
 	}
 	setMetadata(&e, base.Metadata, next, &earlier, change)

@@ -158,7 +158,7 @@ func (c *Core) admit(r *Registration) error {
 		}
 	}
 	if there.Instance {
-		return nil
+		return c.admitReplacement(r.Service, &r.Instance)
 	}
 	return c.admitInstance()
 }
@@ -172,8 +172,8 @@ func (c *Core) admitService(namespace string) error {
 			return err
 		}
 	}
-	if c.cfg.ServiceLimit <= 0 {
-		return nil
+	if err := c.admitGrowth(); err != nil || c.cfg.ServiceLimit <= 0 {
+		return err
 	}
 	if _, n := c.store.Services(namespace, "", 0, 0); n >= c.cfg.ServiceLimit {
 		return command.Refuse(command.LimitExceeded, "namespaceId", namespace,
@@ -187,8 +187,8 @@ func (c *Core) admitInstance() error {
 		return command.Refuse(command.RegistrationDisabled, "", "",
 			"Adding IP for dom is forbidden now: the switch disableAddIP is on.")
 	}
-	if c.cfg.InstanceLimit <= 0 {
-		return nil
+	if err := c.admitGrowth(); err != nil || c.cfg.InstanceLimit <= 0 {
+		return err
 	}
 	n := c.store.Counts()
 	if total := int(n.Ephemeral + n.Persistent); total >= c.cfg.InstanceLimit {

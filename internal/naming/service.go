@@ -37,7 +37,7 @@ func (c *Core) UpdateService(ctx context.Context, cause command.Cause, key regis
 	}
 	info := *view.Info
 	change(&info)
-	if err := c.limits().CheckMetadata(info.Metadata); err != nil {
+	if err := c.admitMetadata(view.Info.Metadata, info.Metadata); err != nil {
 		return err
 	}
 	return c.propose(ctx, &registry.ChangeService{
@@ -71,7 +71,7 @@ func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry
 	if err := registry.CheckProbe(&cluster); err != nil {
 		return err
 	}
-	if err := c.limits().CheckMetadata(cluster.Metadata); err != nil {
+	if err := c.admitMetadata("", cluster.Metadata); err != nil {
 		return err
 	}
 	return c.propose(ctx, &registry.ChangeCluster{

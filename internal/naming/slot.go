@@ -73,6 +73,9 @@ func (c *Core) admitSlot(s *Slot) error {
 		if !there.Instance {
 			return c.admitInstance()
 		}
+		if err := c.admitReplacement(s.Service, &s.Instances[n]); err != nil {
+			return err
+		}
 	}
 	return nil
 }

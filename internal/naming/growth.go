@@ -1,0 +1,38 @@
+package naming
+
+import "github.com/rollcall-registry/rollcall/internal/naming/registry"
+
+// LimitGrowth makes the core refuse what adds data while check returns an error. check must not
+// block. Call LimitGrowth before the core is used.
+func (c *Core) LimitGrowth(check func() error) { c.checkMemory = check }
+
+// admitGrowth returns an error if the server has no memory for more data.
+func (c *Core) admitGrowth() error {
+	if c.checkMemory == nil {
+		return nil
+	}
+	return c.checkMemory()
+}
+
+// admitMetadata checks metadata that replaces other metadata.
+func (c *Core) admitMetadata(before, after registry.Metadata) error {
+	if err := c.limits().CheckMetadata(after); err != nil || len(after) <= len(before) {
+		return err
+	}
+	return c.admitGrowth()
+}
+
+// admitReplacement checks the registration of an instance that exists. A full server accepts it
+// unless its metadata grows, because clients register again after each reconnect.
+func (c *Core) admitReplacement(service registry.ServiceKey, i *registry.Instance) error {
+	full := c.admitGrowth()
+	if full == nil {
+		return nil
+	}
+	if view := c.store.View(service); view != nil {
+		if existing := view.Find(i.Key()); existing != nil && len(i.Metadata) <= len(existing.Metadata) {
+			return nil
+		}
+	}
+	return full
+}
