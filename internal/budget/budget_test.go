@@ -286,3 +286,24 @@ func TestJSONSize(t *testing.T) {
 		}
 	}
 }
+
+func TestBegunAnswerIsNotCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		for range 2 {
+			go func() {
+				_ = Compute(request(t.Context(), b, "a"), Long, func() error {
+					time.Sleep(3 * maxWait)
+					return nil
+				})
+			}()
+		}
+		synctest.Wait()
+		r := request(t.Context(), b, "b")
+		if err := r.ComputeBetweenSends(func() error { return r.Send(func() error { return nil }) }); err != nil {
+			t.Errorf("after a long wait for a processor: %v", err)
+		}
+		synctest.Wait()
+		wantEmpty(t, b)
+	})
+}

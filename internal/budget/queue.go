@@ -19,8 +19,11 @@ const (
 type waiter struct {
 	client    string
 	own, more int64 // the bytes that it has, and those that it waits for
-	round     uint64
-	admitted  chan struct{} // closed when it has them
+	// patient is set for an answer that has begun. It is never refused, because its client would get
+	// only a part.
+	patient  bool
+	round    uint64
+	admitted chan struct{} // closed when it has them
 }
 
 // queue has the waiters in the order in which they are admitted. It serves clients in rounds: a
@@ -50,7 +53,7 @@ func (q *queue) push(w *waiter) bool {
 			ofClient++
 		}
 	}
-	if len(q.waiters) >= maxWaiters || ofClient >= maxClientWaiters {
+	if !w.patient && (len(q.waiters) >= maxWaiters || ofClient >= maxClientWaiters) {
 		return false
 	}
 	place := slices.IndexFunc(q.waiters, func(other *waiter) bool { return other.round > w.round })
@@ -70,18 +73,20 @@ func (q *queue) remove(w *waiter) bool {
 	return place >= 0
 }
 
-// acquire gives more bytes of [Work] or [Computation] to a request that has own bytes. It waits for
-// the turn of the client.
-func (b *Budget) acquire(ctx context.Context, kind Kind, client string, own, more int64) error {
+// acquire gives a waiter its bytes of [Work] or [Computation]. It waits for the turn of the client.
+func (b *Budget) acquire(ctx context.Context, kind Kind, w *waiter) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	w := &waiter{client: client, own: own, more: more, admitted: make(chan struct{})}
+	w.admitted = make(chan struct{})
 	if err := b.enqueue(kind, w); err != nil {
 		return err
 	}
 	timeout := time.NewTimer(maxWait)
 	defer timeout.Stop()
+	if w.patient {
+		timeout.Stop()
+	}
 	select {
 	case <-w.admitted:
 		return nil
@@ -97,14 +102,14 @@ func (b *Budget) acquire(ctx context.Context, kind Kind, client string, own, mor
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return b.refuse(kind, more)
+	return b.refuse(kind, w.more)
 }
 
 // enqueue admits a waiter at once, or puts it in the queue, or refuses it.
 func (b *Budget) enqueue(kind Kind, w *waiter) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if w.own+w.more > b.room || !b.pools[kind].queue.push(w) {
+	if !w.patient && w.own+w.more > b.room || !b.pools[kind].queue.push(w) {
 		return b.refuse(kind, w.own+w.more)
 	}
 	b.admit()

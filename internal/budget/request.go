@@ -69,7 +69,7 @@ func (r *Request) End() {
 
 // Send calls write, which waits for the client to read a part of a streamed answer. So that a slow
 // client delays nobody else, the reserved memory counts as [Answers] from now on, and a running
-// computation gives up its processor meanwhile. Send fails like [Compute].
+// computation gives up its processor meanwhile. Only the first Send can be refused.
 func (r *Request) Send(write func() error) error {
 	if r.reserved > 0 {
 		if err := r.budget.moveToAnswers(r.sending, r.reserved); err != nil {
@@ -86,7 +86,7 @@ func (r *Request) Send(write func() error) error {
 	if err := write(); err != nil {
 		return err
 	}
-	return r.beginComputation(r, cost)
+	return r.beginComputation(r, cost, &waiter{patient: true})
 }
 
 // ComputeBetweenSends calls f, which makes an answer and sends it in parts with [Request.Send]. After
@@ -115,7 +115,8 @@ func Reserve(ctx context.Context, size int64) error {
 	if !ok || size <= r.reserved {
 		return nil
 	}
-	if err := r.budget.acquire(ctx, Work, r.sender.BeginLargeWork(), r.reserved, size-r.reserved); err != nil {
+	w := &waiter{client: r.sender.BeginLargeWork(), own: r.reserved, more: size - r.reserved}
+	if err := r.budget.acquire(ctx, Work, w); err != nil {
 		return err
 	}
 	r.reserved = size
@@ -146,15 +147,17 @@ func Compute(ctx context.Context, cost Cost, f func() error) error {
 	if !ok || r.computing != nil {
 		return f()
 	}
-	if err := r.beginComputation(ctx, new(cost)); err != nil {
+	if err := r.beginComputation(ctx, new(cost), &waiter{}); err != nil {
 		return err
 	}
 	defer r.endComputation()
 	return f()
 }
 
-func (r *Request) beginComputation(ctx context.Context, cost *Cost) error {
-	err := r.budget.acquire(ctx, Computation, r.sender.BeginLargeWork(), 0, cost.Memory)
+func (r *Request) beginComputation(ctx context.Context, cost *Cost, w *waiter) error {
+	w.client = r.sender.BeginLargeWork()
+	w.more = cost.Memory
+	err := r.budget.acquire(ctx, Computation, w)
 	if err == nil {
 		r.computing = cost
 	}

@@ -102,7 +102,7 @@ func (c *Core) register(ctx context.Context, cause command.Cause, r Registration
 		Meta: c.meta(cause), Service: r.Service, Owner: r.owner(), Instance: r.Instance,
 		Kind: r.Kind, TakeHealth: r.TakeHealth, Agent: r.Agent, FromBeat: r.fromBeat,
 	}
-	if r.Instance.Ephemeral && c.replica == nil {
+	if r.Instance.Ephemeral && c.replica == nil && c.admitGrowth() == nil { // Renew also replaces metadata
 		if known, err := c.store.Renew(&cmd); known {
 			return err
 		}

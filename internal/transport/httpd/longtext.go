@@ -79,7 +79,7 @@ func (x *Exchange) streamJSON(body []byte) {
 
 // StreamLarge is like [Exchange.Stream] for an answer whose encoding keeps a processor busy. It takes
 // turns with other computations. write may fail only if w does. If the server is overloaded, the
-// answer is a refusal, or is cut if it has begun.
+// answer is a refusal.
 func (x *Exchange) StreamLarge(contentType string, write func(w io.Writer) error) {
 	err := x.Stream(contentType, func(w io.Writer) error {
 		return x.conn.request.ComputeBetweenSends(func() error { return write(w) })
