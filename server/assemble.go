@@ -137,6 +137,7 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	} else {
 		c.core = naming.New(cfg.Limits, c.store, c.log, c.clock, s.log)
 	}
+	c.core.LimitGrowth(c.budget.CheckGrowth)
 	c.pusher = push.New(cfg.Push, c.store, c.clock, c.observer, s.log)
 	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
 	if c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock); err != nil {
@@ -250,14 +251,13 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 // newConfigs returns the store of configurations. Its versions get the time of the cluster.
 func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, h host) *configs.Store {
 	opts := configs.Options{
-		Now:          func() time.Time { return time.UnixMilli(h.clock.Now().Wall) },
-		Logger:       s.log,
-		CheckSyntax:  syntax.Check,
-		SyntaxCost:   syntax.Cost,
-		CheckMemory:  h.budget.CheckGrowth,
-		CheckListens: h.budget.CheckGrowth,
-		CheckDisk:    log.CheckRoom,
-		Fetched:      d.audit.ConfigFetched,
+		Now:         func() time.Time { return time.UnixMilli(h.clock.Now().Wall) },
+		Logger:      s.log,
+		CheckSyntax: syntax.Check,
+		SyntaxCost:  syntax.Cost,
+		CheckMemory: h.budget.CheckGrowth,
+		CheckDisk:   log.CheckRoom,
+		Fetched:     d.audit.ConfigFetched,
 	}
 	if !log.IsClustered() {
 		return configs.New(d.configState, log, opts)
