@@ -129,6 +129,14 @@ func (e *ephemeral) liveAreListed() error {
 func (e *ephemeral) deadExpire() error {
 	w := e.world
 	anySilent := slices.ContainsFunc(w.sites, (*site).isSilent)
+	// A new leader does not know the heartbeats of a member that it cannot ask, so it counts from its election.
+	changed := w.changed
+	if w.elected.After(changed) && !anySilent && slices.ContainsFunc(w.sites, func(s *site) bool {
+		open, _ := w.net.Path(w.lastLeader.address(), s.address())
+		return !open
+	}) {
+		changed = w.elected
+	}
 	for _, c := range e.clients {
 		state, limit := c.state.Load(), simExpiry
 		if anySilent {
@@ -136,7 +144,7 @@ func (e *ephemeral) deadExpire() error {
 		} else if c.usesGRPC() {
 			limit = simExpiryGRPC
 		}
-		if state.alive || time.Since(state.since) < limit || time.Since(w.changed) < limit || !w.majority.lasts(limit) {
+		if state.alive || time.Since(state.since) < limit || time.Since(changed) < limit || !w.majority.lasts(limit) {
 			continue
 		}
 		for run, view := range e.healthyViews() {

@@ -34,6 +34,8 @@ type world struct {
 	invariants       []invariant
 	steps            []step    // sorted by time
 	changed          time.Time // when the last step ran
+	lastLeader       *site
+	elected          time.Time // when lastLeader took over
 	faults           int       // number of faults that last
 }
 
@@ -154,6 +156,10 @@ func (w *world) observe() {
 		if run := s.run.Load(); run != nil {
 			run.healthy.set(!run.paused.isClosed() && run.get("/readyz") == "ok")
 		}
+	}
+	if leader := w.leader(); leader != nil && leader != w.lastLeader {
+		w.lastLeader = leader
+		w.elected = time.Now()
 	}
 	// Try all sets of sites: there are at most 32.
 	var inMajority uint
