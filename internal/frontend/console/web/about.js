@@ -25,7 +25,8 @@ let changed = () => {}
 export async function readAbout() {
   try {
     about = await get('about')
-    names = new Map(about.namespaces.map((n) => [n.id, n.name]))
+    const isShared = (/** @type {string} */ text) => about.namespaces.filter((n) => n.name === text).length > 1
+    names = new Map(about.namespaces.map((n) => [n.id, isShared(n.name) ? `${n.name} (ID ${n.id})` : n.name]))
     unreachable = false
   } catch {
     unreachable = true
@@ -56,7 +57,7 @@ export function chooseNamespace(id) {
 }
 
 /**
- * Returns the name of a namespace, or its ID if it has none.
+ * Returns the name of a namespace, or its ID if it has none. Equal names get their IDs added.
  * @param {string} id
  * @returns {string}
  */

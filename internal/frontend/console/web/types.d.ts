@@ -27,8 +27,9 @@ export type Attributes = { type: string, app: string, description: string, tags:
 export type Version = Partial<Attributes> & {
   version: number, time: number, change: string, size: number, md5?: string, live?: boolean, gray?: GrayRule & { name: string },
   author: { user?: string, stated?: string, from?: string }, message?: string, warning?: string, copyOf?: number, content?: string, dataKey?: string,
+  overtakenBy?: number, use?: string, effect?: string, schema?: string,
 }
-export type Config = ConfigKey & Version & { writable: boolean, releases?: Version[], matches?: { line: number, text: string }[] }
+export type Config = ConfigKey & Version & { writable: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
 export type Outcome = ConfigKey & { change: string, version?: number, before?: number, warning?: string, diff?: string }
 export type Outcomes = { outcomes: Outcome[], counts: Record<string, number>, leftOut?: { name: string, reason: string }[] }
 export type Count = { total: number, current: number }

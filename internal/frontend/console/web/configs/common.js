@@ -72,3 +72,12 @@ export function ruleText(rule) {
 export function messageField(value = '') {
   return html`<label>${t('message')}<input name="message" maxlength="1024" autocomplete="off" value=${value} placeholder=${t('message.why')}></label>`
 }
+
+/**
+ * Draws the warning that a folder owns a configuration, so that its next apply undoes an edit.
+ * @param {{ normal?: { source?: string } }} shown
+ */
+export function sourceNotice({ normal }) {
+  const isFolder = normal?.source && normal.source !== 'rollcall-import' // the source of imports and mirrors
+  return isFolder ? html`<p class="banner warn source">${t('config.source', { source: plain(normal.source ?? '') })}</p>` : ''
+}

@@ -10,7 +10,7 @@ import { link } from '../route.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
 import { bytes, namespaceOptions } from '../widgets.js'
 import { may } from '../rights.js'
-import { authorOf, configLink, idOf, ruleText, types, versionLabel } from './common.js'
+import { authorOf, configLink, idOf, ruleText, sourceNotice, types, versionLabel } from './common.js'
 import { deliverySummary } from './delivery.js'
 import { askAboutDifference } from './difference.js'
 import { keepDraft } from './drafts.js'
@@ -45,7 +45,9 @@ export default function content(shown, query, update) {
     render: () => html`
       ${shown.isNew ? keyFields(edit, set) : nothing}
       ${edit.outdated && edit.dirty ? conflict(edit) : nothing}
-      ${edit.latest?.dataKey ? html`<p class="banner warn">${t('config.encrypted')}</p>` : nothing}
+      ${shown.writable ? sourceNotice(shown) : nothing}
+      ${edit.latest?.dataKey ? html`<p class="banner warn">${t('config.encrypted')}</p>`
+        : edit.key.dataId.startsWith('cipher-') ? html`<p class="banner warn">${t('config.unencrypted')}</p>` : nothing}
       ${edit.latest?.warning && !edit.dirty ? html`<p class="banner warn">${t('config.invalid')} ${serverText(edit.latest.warning)}</p>` : nothing}
       ${fault(error)}
       <div class="workbench">

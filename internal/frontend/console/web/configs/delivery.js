@@ -119,7 +119,8 @@ export function releases(shown) {
  * @param {FormData} form
  */
 async function end({ key, reload }, release, method, path, form) {
-  await send(method, path, { ...key, gray: release.gray?.name, ifVersion: release.version, message: textOf(form, 'message') })
+  const overwrite = textOf(form, 'overwrite') || undefined
+  await send(method, path, { ...key, gray: release.gray?.name, ifVersion: release.version, overwrite, message: textOf(form, 'message') })
   location.hash = configLink(key)
   reload()
 }
@@ -134,7 +135,8 @@ async function promote(shown, release) {
   askAboutDifference({
     title: t('gray.promote.title', { version: release.version }), action: t('gray.promote'), type: release.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
-    more: html`${normal && normal.version > release.version ? html`<p class="banner warn">${t('gray.older', { version: normal.version })}</p>` : nothing}${messageField(release.message)}`,
+    more: html`${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
+      <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,
     run: (form) => end(shown, release, 'POST', 'config/promote', form),
   })
 }

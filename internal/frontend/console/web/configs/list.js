@@ -132,7 +132,7 @@ export default function configs(to, update) {
 function cells(c) {
   const [match] = c.matches ?? []
   const note = match ? html`<small class="data">${match.line}: ${name(match.text.trim())}</small>` : c.description ? html`<small class="wide">${name(c.description)}</small>` : undefined
-  const query = c.change === 'deleted' ? { tab: 'versions' } : { line: match && String(match.line), gray: c.gray?.name }
+  const query = c.change === 'deleted' ? { tab: 'versions' } : { line: match && String(match.line), gray: match?.gray ?? c.gray?.name }
   return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow">${place(c)}</span></td>
     <td class="wide" title="${plain(c.group)} · ${namespaceName(c.namespace)}">${name(c.group)}${namespace === '*' ? html`<small>${name(namespaceName(c.namespace))}</small>` : nothing}</td>
     <td class="wider"><span class="badge">${c.type || 'text'}</span>${c.app ? html`<small title=${plain(c.app)}>${name(c.app)}</small>` : nothing}</td>

@@ -9,7 +9,7 @@ import { upload } from '../api.js'
 import { t } from '../i18n.js'
 import { ask, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { authorOf, configLink, messageField, ruleKinds, versionLabel } from './common.js'
+import { authorOf, configLink, messageField, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
 
 const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=hangzhou-a', tag: 'canary' }
@@ -47,6 +47,7 @@ export function publish(edit, shown) {
     closed: () => difference.stop(),
     body: (/** @type {() => void} */ draw) => html`
       ${before && before.version !== edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
+      ${sourceNotice(shown)}
       ${difference.render({ label: before ? versionLabel(before) : t('none'), content: before?.content }, { label: t('edit.yours'), content: text }, edit.attributes.type, draw)}
       ${Object.entries(edit.changedAttributes).map(([field, value]) => html`<p class="muted">${t(field)} → ${plain(value) || t('none')}</p>`)}
       <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>

@@ -125,11 +125,11 @@ export function copy(keys, target, done) {
     target: target ?? about.namespaces.findLast((n) => n.id !== keys[0].namespace && writable(n.id))?.id ?? '',
     async change(form, previewed) {
       await (reading = reading.then(read, read))
-      const changes = sources.map(({ group, dataId, content, dataKey, type, app = '', description = '', tags = '' }, n) => {
+      const changes = sources.map(({ group, dataId, content, dataKey, type, app = '', description = '', tags = '', use = '', effect = '', schema = '' }, n) => {
         // Replace only the versions that the preview has shown.
         const seen = previewed?.outcomes[n]
         const ifVersion = seen && { created: 0, updated: seen.before, unchanged: seen.version }[seen.change]
-        return { group, dataId, content, dataKey, type, app, description, tags, ifVersion, keepExisting: form.get('policy') === 'skip' }
+        return { group, dataId, content, dataKey, type, app, description, tags, use, effect, schema, ifVersion, keepExisting: form.get('policy') === 'skip' }
       })
       return apply({ ...optionsOf(form, previewed), changes })
     },
