@@ -8,8 +8,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// table records which listener holds which content of which key. It belongs to one member and is
-// not in the log.
+// table records which listener has which content of which key. It belongs to one member and is not
+// in the log.
+//
+// An [entry] joins one [Listener] and one [topic], and can be reached from both: a listener maps
+// its topics to its entries, and a topic has a linked list of them. So a listen finds its entries,
+// and a change finds its listeners, without a scan.
 type table struct {
 	// mu guards the table and all its topics, entries and listeners. The catalog's lock may be
 	// taken while it is held.
@@ -28,11 +32,13 @@ type table struct {
 	// trials follows the listeners of recently published contents, by canonical key.
 	trials map[catalog.Key][]*trial
 
-	listens, looping int
-	longNames        int // what the names of the topics count; see nameUnit
-	notices          int64
+	listens   int   // the number of entries
+	looping   int   // those of them that have reached loopReports
+	longNames int   // what the names of the topics add to the quota; see nameUnit
+	notices   int64 // sent since the start
 
-	work, compareAll chan struct{} // wake [Store.deliver]
+	work       chan struct{} // tells [Store.deliver] that changed has topics
+	compareAll chan struct{} // tells it to compare every listener
 }
 
 func newTable() table {
@@ -47,7 +53,7 @@ func newTable() table {
 // have two topics.
 type topic struct {
 	name  string // "namespace/group/dataId"; valid names have no slash
-	first *entry
+	first *entry // never nil while the topic is in the table
 }
 
 // nameSize is enough for the topic names of ASCII keys, so that a look-up does not allocate.
@@ -59,52 +65,21 @@ const nameUnit = 200
 // quota returns what counts against [Config.MaxListens]. The caller holds t.mu.
 func (t *table) quota() int { return t.listens + t.longNames }
 
+// appendName appends the name of the topic for a key.
 func appendName(b []byte, key catalog.Key) []byte {
 	b = append(append(b, key.Namespace...), '/')
 	b = append(append(b, key.Group...), '/')
 	return append(b, key.DataID...)
 }
 
-func (t *topic) key() (key catalog.Key) {
-	key.Namespace, key.DataID, _ = strings.Cut(t.name, "/")
-	key.Group, key.DataID, _ = strings.Cut(key.DataID, "/")
-	return key
+// key returns the key of the topic. Its strings are parts of the name.
+func (t *topic) key() catalog.Key {
+	namespace, rest, _ := strings.Cut(t.name, "/")
+	group, dataID, _ := strings.Cut(rest, "/")
+	return catalog.Key{Namespace: namespace, Group: group, DataID: dataID}
 }
 
-// entry is one listened key of one listener. It has 64 bytes.
-type entry struct {
-	listener   *Listener
-	topic      *topic // nil after the entry was removed
-	prev, next *entry // among the entries of the topic
-
-	held  catalog.MD5 // the content that the client last listened with or fetched
-	since int64       // when held last changed, in milliseconds
-	// due is when to repeat the notice, in ticks since the listener was created.
-	due uint32
-	// tries counts the notices, and reports the answers to listens, that named the current
-	// difference.
-	tries, reports uint8
-	flags          uint8
-}
-
-// The flags of an entry.
-const (
-	// pending: a notice is to be sent.
-	pending = 1 << iota
-	// told: the client knows of a difference, and may have read other content than held.
-	told
-	// queued and watched: the entry is in Listener.queue and Listener.watched.
-	queued
-	watched
-	// onTrial: the client has changed to the content of a [trial]. failedTrial: its instances have
-	// failed since.
-	onTrial
-	failedTrial
-)
-
-// loopReports is the number of reports of one difference from which a client counts as looping.
-const loopReports = 10
-
+// topic returns the topic for a key in this spelling, or nil.
 func (t *table) topic(key catalog.Key) *topic {
 	var buf [nameSize]byte
 	return t.topics[string(appendName(buf[:0], key))]
@@ -133,25 +108,30 @@ func (t *table) add(l *Listener, key catalog.Key) *entry {
 	if e.next != nil {
 		e.next.prev = e
 	}
-	tp.first, l.entries[tp] = e, e
+	tp.first = e
+	l.entries[tp] = e
 	t.listens++
 	return e
 }
 
+// remove removes an entry from its listener and its topic, and the topic if it has no other.
 func (t *table) remove(e *entry) {
-	t.noteDeparture(e)
 	t.setReports(e, 0)
+	tp := e.topic
 	if e.next != nil {
 		e.next.prev = e.prev
 	}
 	if e.prev != nil {
 		e.prev.next = e.next
-	} else if e.topic.first = e.next; e.next == nil {
-		delete(t.topics, e.topic.name)
-		t.longNames -= len(e.topic.name) / nameUnit
+	} else {
+		tp.first = e.next
 	}
-	delete(e.listener.entries, e.topic)
-	*e = entry{}
+	if tp.first == nil {
+		delete(t.topics, tp.name)
+		t.longNames -= len(tp.name) / nameUnit
+	}
+	delete(e.listener.entries, tp)
+	*e = entry{} // the queues of the listener may still point to it
 	t.listens--
 }
 
@@ -160,7 +140,8 @@ func (t *table) setReports(e *entry, n uint8) {
 	if e.reports == loopReports {
 		t.looping--
 	}
-	if e.reports = min(n, loopReports); e.reports == loopReports {
+	e.reports = min(n, loopReports)
+	if e.reports == loopReports {
 		t.looping++
 	}
 }
@@ -181,18 +162,4 @@ func (t *table) markChanged(events []catalog.Event, all *catalog.Catalog) {
 			}
 		}
 	}
-}
-
-// settle ends the notices for an entry whose client has the current content.
-func (e *entry) settle() { e.flags, e.tries = e.flags&^(pending|told), 0 }
-
-// notify queues a notice unless one is pending, and reports whether the listener must be woken.
-func (e *entry) notify() (wake bool) {
-	l := e.listener
-	if e.flags&queued == 0 {
-		l.queue = append(l.queue, e)
-	}
-	e.flags |= pending | queued
-	wake, l.woken = !l.woken, true
-	return wake
 }
