@@ -2,11 +2,10 @@ package grpcapi
 
 import (
 	"errors"
-	"strconv"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
 )
 
 func refusalOf(err error) (*command.Error, bool) { return errors.AsType[*command.Error](err) }
@@ -49,32 +48,19 @@ func (x *call) refuseConfig(k *grpcv2.ConfigKey, err error) error {
 // configFailure returns the code and the text that were recorded from Nacos for a refusal, or our
 // own text if Nacos has none.
 func configFailure(k *grpcv2.ConfigKey, e *command.Error) (code int32, message string) {
-	param, isName := e.Param, e.Param == "dataId" || e.Param == "group" || e.Param == "namespace"
-	if param == "namespace" {
-		param = "namespaceId/tenant"
+	if text := nacostext.IllegalName(e); text != "" {
+		return grpcv2.CodeInvalid, "Param check invalid:" + text
 	}
-	illegal := "Param check invalid:Param '" + param + "' is illegal, "
+	if text := nacostext.Refusal(e); text != "" {
+		return grpcv2.CodeServerError, text
+	}
 	switch {
 	case e.Code == command.RefusedName:
 		return grpcv2.CodeInvalid, "Param check invalid:" + e.Msg
-	case e.Code == command.InvalidConfigName && isName:
-		return grpcv2.CodeInvalid, illegal + "illegal characters should not appear in the param."
-	case e.Code == command.ValueTooLong && isName:
-		return grpcv2.CodeInvalid, illegal + "the param length should not exceed " + e.Value + "."
-	case e.Code == command.ValueMissing && param == "dataId":
-		return grpcv2.CodeInvalid, "invalid dataId : " + shorten(orNull(k.DataID))
-	case e.Code == command.ValueMissing && param == "group":
-		return grpcv2.CodeInvalid, "invalid group : " + shorten(orNull(k.Group))
-	case e.Code == command.InvalidConfigName:
-		return grpcv2.CodeServerError, "invalid " + param + " : " + e.Value
-	case e.Code == command.ValueTooLong && param == "config_tags":
-		return grpcv2.CodeServerError, "too much config_tags, over " + e.Value
-	case e.Code == command.ValueTooLong:
-		return grpcv2.CodeServerError, "too long " + param + ", over " + e.Value
-	case e.Code == command.ConfigConflict:
-		return grpcv2.CodeServerError, "Cas publish fail, server md5 may have changed."
-	case e.Code == command.LimitExceeded && param == "gray":
-		return grpcv2.CodeServerError, "gray config version is over max count :" + strconv.Itoa(catalog.MaxGray)
+	case e.Code == command.ValueMissing && e.Param == "dataId":
+		return grpcv2.CodeInvalid, nacostext.Invalid(e.Param, shorten(orNull(k.DataID)))
+	case e.Code == command.ValueMissing && e.Param == "group":
+		return grpcv2.CodeInvalid, nacostext.Invalid(e.Param, shorten(orNull(k.Group)))
 	case e.Code == command.LimitExceeded, e.Code == command.Unavailable, e.Code == command.ClientClosed:
 		return grpcv2.CodeServerError, e.Msg
 	default:

@@ -1,16 +1,16 @@
 package cs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -121,12 +121,12 @@ func (c call) fail(err error) {
 	fault, _ := errors.AsType[*result.Fault](err)
 	if e, ok := errors.AsType[*command.Error](err); ok {
 		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(e.Msg))
-		if text := illegalName(e); text != "" {
+		if text := nacostext.IllegalName(e); text != "" {
 			contentType := ""
 			if c.version == 1 {
 				contentType = typeJSON
 			}
-			c.x.AnswerString(400, contentType, text)
+			c.x.AnswerString(400, contentType, text+"\r\n")
 			return
 		}
 		fault = c.faultOf(e)
@@ -146,41 +146,14 @@ func (c call) fail(err error) {
 	c.x.JSON(fault.Status, body)
 }
 
-// illegalName returns the answer of Nacos to an invalid name in a key, or "" for other errors.
-func illegalName(e *command.Error) string {
-	param := e.Param
-	switch param {
-	case "namespace":
-		param = "namespaceId/tenant"
-	case "dataId", "group":
-	default:
-		return ""
-	}
-	if e.Code == command.InvalidConfigName {
-		return "Param '" + param + "' is illegal, illegal characters should not appear in the param.\r\n"
-	}
-	if e.Code == command.ValueTooLong {
-		return "Param '" + param + "' is illegal, the param length should not exceed " + e.Value + ".\r\n"
-	}
-	return ""
-}
-
 // faultOf returns the answer to an error of the store, in the words of Nacos where it has some.
 func (c call) faultOf(e *command.Error) *result.Fault {
-	f := &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: e.Msg}
+	f := &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: cmp.Or(nacostext.Refusal(e), e.Msg)}
 	switch code := e.Code; {
 	case code == command.Unavailable:
 		f.Status, f.Code = 503, result.ServerError
 	case code == command.ConfigConflict:
-		f.Status, f.Code, f.Data = 500, result.ResourceConflict, "Cas publish fail, server md5 may have changed."
-	case code == command.LimitExceeded && e.Param == "gray":
-		f.Data = "gray config version is over max count :" + strconv.Itoa(catalog.MaxGray)
-	case code == command.InvalidConfigName:
-		f.Data = "invalid " + e.Param + " : " + e.Value
-	case code == command.ValueTooLong && e.Param == "config_tags":
-		f.Data = "too much config_tags, over " + e.Value
-	case code == command.ValueTooLong:
-		f.Data = "too long " + e.Param + ", over " + e.Value
+		f.Status, f.Code = 500, result.ResourceConflict
 	case code == command.ValueMissing:
 		param := e.Param
 		if param == "group" {
@@ -191,7 +164,7 @@ func (c call) faultOf(e *command.Error) *result.Fault {
 		case c.version == 1 && param == "content":
 			f.Data = "content is blank : " + value
 		case c.version == 1, c.version == 2 && sent && c.x.Method() != "POST":
-			f.Data = "invalid " + param + " : " + value
+			f.Data = nacostext.Invalid(param, value)
 		default:
 			f.Code, f.Data = result.ParameterMissing, "Required parameter '"+param+"' type String is not present"
 		}
