@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet test-memory compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet bench-sites test-memory compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -105,6 +105,9 @@ bench-fleet: build ## load bin/rollcall with a fleet of Dubbo and Spring applica
 
 test-memory: ## send the worst inputs to a server with the default limits and 2 GiB (Linux)
 	$(GO) test -count=1 -v -timeout 30m ./test/memory -full
+
+bench-sites: ## measure two sites with a slow link, and the cost of followers; takes 5 minutes
+	go test -count=1 -v ./test/sites -configs 100000
 
 compat: ## drive the built binary with the official client SDKs (SDK=go-v1,java-1.4)
 	$(GO) test -count=1 -v -timeout 60m -parallel 12 ./test/compat -sdk $(SDK)

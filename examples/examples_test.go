@@ -28,6 +28,8 @@ func TestExamples(t *testing.T) {
 		{"go", testGo},
 		{"git", testGit},
 		{"compose", testCompose},
+		{"sites", testSites},
+		{"drill of sites", testSitesDrill},
 		{"python", testPython},
 		{"spring-cloud", testSpringCloud},
 		{"dubbo", testDubbo},
