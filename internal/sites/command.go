@@ -97,15 +97,13 @@ type bundle struct{ parts [][]byte }
 // newBundle returns a bundle without keys.
 func newBundle(e extras) *bundle {
 	b := &bundle{}
-	b.add(e)
+	_ = json.NewEncoder(b).Encode(e) // the types of a copy always encode, and Write does not fail
 	return b
 }
 
-// add appends a line.
-func (b *bundle) add(line any) {
-	encoder := json.NewEncoder(b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(line) // the types of a copy always encode, and Write does not fail
+// add appends a key.
+func (b *bundle) add(k *catalog.CopiedKey) {
+	_ = k.Encode(b) // see newBundle
 }
 
 func (b *bundle) size() (n int64) {

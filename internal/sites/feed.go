@@ -218,17 +218,13 @@ func (s *Site) capture(a *Answer, req *Request) {
 	}
 }
 
-// Sizes returns about the bytes of all contents in the answer, and of those of its largest key.
-func (a *Answer) Sizes() (total, largest int64) {
-	for _, c := range a.configs {
-		size := c.CopySize(a.since)
-		total += size
-		largest = max(largest, size)
-	}
-	return total, largest
+// IsLarge reports whether the answer is worth compressing. A compressor needs about 1 MiB of memory.
+func (a *Answer) IsLarge() bool {
+	const manyKeys, largeContent = 16, 16 << 10
+	return len(a.configs) >= manyKeys || slices.ContainsFunc(a.configs, func(c *catalog.Config) bool { return len(c.LastWithContent().Content) >= largeContent })
 }
 
-// Encode writes the answer as lines of JSON. It keeps one key at a time in memory.
+// Encode writes the answer as lines of JSON. It encodes one version at a time.
 func (a *Answer) Encode(w io.Writer) error {
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false)
@@ -236,7 +232,7 @@ func (a *Answer) Encode(w io.Writer) error {
 		return err
 	}
 	for _, c := range a.configs {
-		if err := encoder.Encode(c.CopySince(a.since)); err != nil {
+		if err := c.CopySince(a.since).Encode(w); err != nil {
 			return err
 		}
 	}

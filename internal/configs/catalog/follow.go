@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"unique"
 
@@ -117,19 +120,40 @@ func (c *Config) CopySince(id int64) *CopiedKey {
 	return k
 }
 
-// CopySize returns about the bytes of the contents in the result of [Config.CopySince].
-func (c *Config) CopySize(id int64) int64 {
-	var current, old int64
-	for _, v := range c.Versions {
-		switch {
-		case v.ID <= id:
-		case c.isOld(v):
-			old += v.size()
-		default:
-			current += v.size()
+// Encode writes k as a JSON object. Unlike with [json.Marshal], only one version at a time is in
+// memory twice.
+func (k *CopiedKey) Encode(w io.Writer) error {
+	rest := *k
+	rest.Versions = nil
+	start, err := json.Marshal(rest)
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(w, `%s,"versions":[`, bytes.TrimSuffix(start, []byte("}"))); err != nil {
+		return err
+	}
+	encoder := json.NewEncoder(withoutLineEnd{w})
+	encoder.SetEscapeHTML(false)
+	for i := range k.Versions {
+		if i > 0 {
+			if _, err := io.WriteString(w, ","); err != nil {
+				return err
+			}
+		}
+		if err := encoder.Encode(&k.Versions[i]); err != nil {
+			return err
 		}
 	}
-	return current + min(old, maxCopiedHistory)
+	_, err = io.WriteString(w, "]}\n")
+	return err
+}
+
+// withoutLineEnd drops the line break that a [json.Encoder] writes after each value.
+type withoutLineEnd struct{ w io.Writer }
+
+func (l withoutLineEnd) Write(p []byte) (int, error) {
+	_, err := l.w.Write(bytes.TrimSuffix(p, []byte("\n")))
+	return len(p), err
 }
 
 // liveNames returns the value for [CopiedKey.Live].

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,7 +30,8 @@ func copyChanges(t *testing.T, primary, follower *catalog.Catalog, position int6
 	listed := map[catalog.Key]bool{}
 	for _, c := range changes.Configs {
 		var k catalog.CopiedKey
-		if text, err := json.Marshal(c.CopySince(position)); err != nil || json.Unmarshal(text, &k) != nil {
+		var text bytes.Buffer
+		if err := errors.Join(c.CopySince(position).Encode(&text), json.Unmarshal(text.Bytes(), &k)); err != nil {
 			t.Fatalf("%s does not survive JSON: %v", c.Key, err)
 		}
 		cp.Keys = append(cp.Keys, &k)

@@ -26,8 +26,6 @@ const (
 	// resourceSites is administrative.
 	resourceSites httpd.Resource = "sites"
 	linesType                    = "application/x-ndjson"
-	// minCompressed is the size of contents from which an answer is worth the memory of a compressor.
-	minCompressed = 16 << 10
 )
 
 // API serves /rollcall/v1/sites.
@@ -183,12 +181,8 @@ func (a *API) changes(x *httpd.Exchange) (any, error) {
 	if err != nil || !mayFollow(x) {
 		return nil, err
 	}
-	total, largest := changes.Sizes()
-	if err := budget.Reserve(x.Context(), largest*budget.EncodeFactor); err != nil {
-		return nil, err
-	}
 	write := changes.Encode
-	if acceptsGzip && total >= minCompressed {
+	if acceptsGzip && changes.IsLarge() {
 		x.SetHeader("Content-Encoding", "gzip")
 		write = compressed(write)
 	}
