@@ -26,7 +26,8 @@ func (c *centre) fallbackFor(cfg *Config) {
 func (c *centre) register(service, ip string, weight float64) {
 	c.company.t.Helper()
 	const day = "86400000"
-	metadata := registry.NewMetadata(map[string]string{"of": c.name, "preserved.heart.beat.timeout": day, "preserved.ip.delete.timeout": day})
+	// The mark of a copy must not survive the registration by a client.
+	metadata := registry.NewMetadata(map[string]string{"of": c.name, registry.SiteKey: "forged", "preserved.heart.beat.timeout": day, "preserved.ip.delete.timeout": day})
 	c.must(c.any().core.Register(context.Background(), command.Cause{}, naming.Registration{
 		Service:  centreService(service),
 		Instance: registry.Instance{IP: ip, Port: 80, Cluster: registry.DefaultCluster, Weight: weight, Healthy: true, Enabled: true, Ephemeral: true, Metadata: metadata},
@@ -50,7 +51,7 @@ func describeInstances(view *registry.View) (list []string) {
 		return nil
 	}
 	for _, i := range view.Instances {
-		if site, copied := i.Metadata.Get(naming.SiteKey); copied {
+		if site, copied := i.Metadata.Get(registry.SiteKey); copied {
 			list = append(list, i.IP+" from "+site)
 		} else {
 			site, _ = i.Metadata.Get("of")
@@ -91,6 +92,10 @@ func TestFallback(t *testing.T) {
 		east.register("orders", "10.0.0.3", 1)
 		after(200*time.Millisecond, "a change there", "10.0.0.1 from east", "10.0.0.3 from east")
 
+		beat, err := west.any().core.Beat(context.Background(), command.Cause{}, centreService("orders"), registry.InstanceKey{IP: "10.0.0.1", Port: 80, Cluster: registry.DefaultCluster}, nil)
+		if err != nil || beat.Known {
+			t.Errorf("a local client whose instance has expired is not told to register again: %+v, %v", beat, err)
+		}
 		west.register("orders", "10.0.0.1", 0)
 		after(time.Millisecond, "a drained local instance at the address of a copy", "10.0.0.1 of west", "10.0.0.3 from east")
 		west.register("orders", "10.0.0.3", 1)

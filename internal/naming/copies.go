@@ -11,12 +11,8 @@ import (
 // Instances of other sites are registered as copies by an internal client of each member. The ID of
 // that client tells them from local instances; no gRPC client can get such an ID.
 
-const (
-	// CopierPrefix begins the ID of a client that registers copies from other sites.
-	CopierPrefix = "site:"
-	// SiteKey is the metadata entry that names the site of a copy.
-	SiteKey = "rollcall.site"
-)
+// CopierPrefix begins the ID of a client that registers copies from other sites.
+const CopierPrefix = "site:"
 
 // IsCopier reports whether an owner registers copies from other sites.
 func IsCopier(owner registry.Owner) bool {
@@ -30,14 +26,24 @@ func (c *Core) ObserveLookups(observe func(registry.ServiceKey, *registry.View))
 	c.observeLookup = observe
 }
 
-// PublishCopies replaces the copies that a client registers of a service. Unlike [Core.Publish], it
-// leaves local instances their room: it gives the service no kind, ends no other registration, and
-// keeps a tenth of limits.instances free.
-func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, s Slot) error {
+// dropSiteMark removes the mark of a copy from an instance that a client registers. Clients may send
+// back the metadata that they have listed.
+func dropSiteMark(i *registry.Instance) {
+	if strings.Contains(string(i.Metadata), registry.SiteKey) {
+		i.Metadata = i.Metadata.Without(registry.SiteKey)
+	}
+}
+
+// PublishCopies replaces the copies that a client registers of a service, and marks them with their site.
+// Unlike [Core.Publish], it leaves local instances their room: it gives the service no kind, ends no
+// other registration, and keeps a tenth of limits.instances free.
+func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, site string, s Slot) error {
+	mark := registry.NewMetadata(map[string]string{registry.SiteKey: site})
 	for n := range s.Instances {
 		if err := c.checkSlot(&s.Instances[n]); err != nil {
 			return err
 		}
+		s.Instances[n].Metadata = s.Instances[n].Metadata.With(mark)
 	}
 	if err := c.admitSlot(&s); err != nil {
 		return err

@@ -125,6 +125,7 @@ func (c *Core) register(ctx context.Context, cause command.Cause, r Registration
 }
 
 func (c *Core) checkInstance(i *registry.Instance) error {
+	dropSiteMark(i)
 	if err := registry.CheckIP(i.IP); err != nil {
 		return err
 	}

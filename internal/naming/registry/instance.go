@@ -63,10 +63,18 @@ func rareOf(id string, m Metadata) *Rare {
 // mirroredFrom is the metadata entry of copies that `rollcall mirror` has registered.
 const mirroredFrom = "rollcall.mirrored-from"
 
-// IsCopy reports whether `rollcall mirror` has copied the instance from another registry.
+// SiteKey is the metadata entry of copies from another site. Its value is the name of that site.
+const SiteKey = "rollcall.site"
+
+// IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
+// fallback. A copy never hides the registration of a client, nor answers for its heartbeats.
 func (i *Instance) IsCopy() bool {
-	_, copied := i.Metadata.Get(mirroredFrom)
-	return copied
+	for key := range i.Metadata.All() {
+		if key == mirroredFrom || key == SiteKey {
+			return true
+		}
+	}
+	return false
 }
 
 // Unmark removes the metadata entry that makes the instance a copy.

@@ -56,7 +56,8 @@ type Copier struct {
 // copies describes what is registered for a wanted service.
 type copies struct {
 	from   *remote // nil if there are none
-	digest string  // of the registered instances
+	site   string
+	digest string // of the registered instances
 	count  int
 	err    error // why the last registration has failed
 }
@@ -262,20 +263,19 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 	cause := command.Cause{Kind: command.CauseRequest, API: "site", Op: "fallback"}
 	switch {
 	case wanted:
-		var site string
-		next.from, site, instances = c.want(key, local.addresses)
+		next.from, next.site, instances = c.want(key, local.addresses)
 		next.digest, next.count = digestOf(instances), len(instances)
 		cause.Detail = "no other site that answers has an available instance"
 		if next.from != nil {
-			cause.Detail = "following the instances of site " + site + ", because this site has no available one"
+			cause.Detail = "site " + next.site + " serves the service, because this site has no available instance"
 		}
 	case asked:
 		cause.Detail = "a local instance is available"
 	default:
 		cause.Detail = "no client of this server asks for the service"
 	}
-	if next.digest != before.digest || before.err != nil || wanted && local.ownCopies != next.count {
-		next.err = c.publish(ctx, cause, key, instances)
+	if next.digest != before.digest || next.site != before.site || before.err != nil || wanted && local.ownCopies != next.count {
+		next.err = c.publish(ctx, cause, key, next.site, instances)
 		if next.err != nil && before.err == nil && ctx.Err() == nil {
 			c.log.Warn("instances of another site cannot be registered", "namespace", key.Namespace, "service", key.Grouped(), "err", next.err)
 		}
@@ -294,11 +294,11 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 
 // publish replaces the copies of a service. If they are refused, it removes the earlier ones, which
 // are outdated.
-func (c *Copier) publish(ctx context.Context, cause command.Cause, key registry.ServiceKey, instances []registry.Instance) error {
-	err := c.core.PublishCopies(ctx, cause, naming.Slot{Service: key, Client: c.id, Instances: instances})
+func (c *Copier) publish(ctx context.Context, cause command.Cause, key registry.ServiceKey, site string, instances []registry.Instance) error {
+	err := c.core.PublishCopies(ctx, cause, site, naming.Slot{Service: key, Client: c.id, Instances: instances})
 	if err != nil && len(instances) > 0 {
 		cause.Detail = "the current instances of the other site cannot be registered"
-		_ = c.core.PublishCopies(ctx, cause, naming.Slot{Service: key, Client: c.id}) // the first error leads to another attempt
+		_ = c.core.PublishCopies(ctx, cause, site, naming.Slot{Service: key, Client: c.id}) // the first error leads to another attempt
 	}
 	return err
 }
@@ -327,10 +327,8 @@ func (c *Copier) want(key registry.ServiceKey, taken map[registry.InstanceKey]bo
 	received := from.services[key].Instances
 	c.mu.Unlock()
 
-	mark := registry.NewMetadata(map[string]string{naming.SiteKey: site})
 	for _, i := range received {
 		if !taken[addressOf(&i)] {
-			i.Metadata = i.Metadata.With(mark)
 			i.Serial = 0 // serial numbers are unique only within a site
 			i.Marked = false
 			instances = append(instances, i)

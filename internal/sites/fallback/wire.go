@@ -74,7 +74,7 @@ func showsLocalInstance(view *registry.View) bool {
 		if !isAvailable(i) {
 			return false
 		}
-		_, copied := i.Metadata.Get(naming.SiteKey)
+		_, copied := i.Metadata.Get(registry.SiteKey)
 		return !copied
 	})
 }

@@ -298,3 +298,6 @@ func Unmarked(i sdk.Instance) sdk.Instance {
 func SameValues(a, b *sdk.Instance) bool {
 	return a.Weight == b.Weight && a.Enabled == b.Enabled && a.Ephemeral == b.Ephemeral && maps.Equal(Unmarked(*a).Metadata, Unmarked(*b).Metadata)
 }
+
+// IsOfOtherSite reports whether a server lists an instance only as a fallback from another site.
+func IsOfOtherSite(i *sdk.Instance) bool { return i.Metadata["rollcall.site"] != "" }

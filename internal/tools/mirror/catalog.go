@@ -42,8 +42,12 @@ const (
 // listing has the instances of a service on one side.
 type listing map[address]*rollcall.Instance
 
-// add adds an instance. A client's registration takes precedence over a copy.
+// add adds an instance. A client's registration takes precedence over a copy. The instances of
+// other sites are left out: they are not registered here.
 func (l listing) add(i *rollcall.Instance) {
+	if admin.IsOfOtherSite(i) {
+		return
+	}
 	if before := l[addressOf(i)]; before == nil || admin.IsCopy(before) {
 		l[addressOf(i)] = i
 	}

@@ -93,7 +93,7 @@ func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Servi
 func originalsIn(snapshot *rollcall.Snapshot) listing {
 	list := make(listing)
 	for instance := range snapshot.All() {
-		if !admin.IsCopy(instance) {
+		if !admin.IsCopy(instance) && !admin.IsOfOtherSite(instance) {
 			list[addressOf(instance)] = instance
 		}
 	}
