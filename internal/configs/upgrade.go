@@ -16,7 +16,7 @@ func (s *Store) hasOldMember() bool { return s.log.CheckCommand(catalog.RevisedW
 // and copies the data keys that they keep. A concurrent write can slip between that and the log.
 func (s *Store) makeLegacy(ctx context.Context, w *catalog.Write) error {
 	if w.Adopt {
-		return command.Refuse(command.Unavailable, "adopt", "", "configurations can be adopted only when all members run the new version: %v", s.log.CheckCommand(catalog.RevisedWrite))
+		return command.Refuse(command.Unavailable, "adopt", "", "configurations can be adopted only when all members run the new version; `rollcall members` shows their versions")
 	}
 	for i := range w.Changes {
 		withoutCutoff(&w.Changes[i])

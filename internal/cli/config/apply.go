@@ -81,6 +81,7 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 		}
 	}
 	s.protectFrameworkData(b, current, options.frameworkData)
+	r.Adopt = options.adopt && len(b.ownerless(current)) > 0 // older servers refuse it
 	if err := b.check(current, true); err != nil {
 		return err
 	}
@@ -107,7 +108,6 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 // folderRequest returns the options of the apply of dir.
 func (s *session) folderRequest(dir string, options *folderFlags, f *changeFlags) (r *opsv1.ConfigApply, err error) {
 	r = f.request()
-	r.Adopt = options.adopt
 	r.Prune = options.prune
 	if r.Prune {
 		r.PruneGroup = s.group
@@ -148,6 +148,16 @@ func (b *batch) withoutProtected(outcomes []opsv1.ConfigOutcome) []opsv1.ConfigO
 	return slices.DeleteFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return b.protected[o.ConfigKey] })
 }
 
+// ownerless returns the existing configurations of b that an adoption would take.
+func (b *batch) ownerless(current snapshot) (found []*opsv1.Config) {
+	for _, d := range b.drafts {
+		if c := current.of(d.ConfigKey); c.MD5 != "" && c.Source == "" && !isFrameworkData(c) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
 // noteOwnership says where the namespace differs from the folder after the request r, or will once
 // a file is removed.
 func (s *session) noteOwnership(b *batch, current snapshot, r *opsv1.ConfigApply) {
@@ -158,13 +168,7 @@ func (s *session) noteOwnership(b *batch, current snapshot, r *opsv1.ConfigApply
 	if len(others) > 0 {
 		s.note("note: the server also has %s that the folder does not own, and that --prune keeps: %s", count(len(others), "configuration"), s.names(others))
 	}
-	var ownerless []*opsv1.Config
-	for _, d := range b.drafts {
-		if c := current.of(d.ConfigKey); c.MD5 != "" && c.Source == "" && !isFrameworkData(c) {
-			ownerless = append(ownerless, c)
-		}
-	}
-	if len(ownerless) > 0 && !r.Adopt && !s.nacos {
+	if ownerless := b.ownerless(current); len(ownerless) > 0 && !r.Adopt && !s.nacos {
 		s.note("note: the folder does not own %s that it contains, so removing their files will not delete them: %s. To change that, apply it once with --adopt",
 			count(len(ownerless), "configuration"), s.names(ownerless))
 	}

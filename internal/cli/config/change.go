@@ -315,7 +315,7 @@ promotion would undo that change.`,
 			done, err = s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray, "overwrite", number(newer.Version))
 		}
 		if newer := overtaking(err); newer != nil {
-			return fmt.Errorf("%w\n%s", err, s.overtakenAdvice(key, newer.Version, *gray))
+			return fmt.Errorf("%w:\n%s", err, s.overtakenAdvice(key, newer.Version, *gray))
 		}
 		if err != nil {
 			return s.withNamesakes(ctx, err)

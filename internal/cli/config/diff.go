@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,7 +58,7 @@ Except between versions, the exit code is 3 if something differs. It is 1 if a f
 			return program.Usagef("config diff: name a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
 		case len(args) == 1 && isDir(args[0]):
 			folderFlags.prune = true
-			return s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true})
+			return withoutForceAdvice(s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true}))
 		case len(args) == 1 && strings.HasPrefix(args[0], "./") && !isFile(args[0]):
 			return fmt.Errorf("there is no folder %s", fileName(args[0]))
 		}
@@ -66,10 +67,18 @@ Except between versions, the exit code is 3 if something differs. It is 1 if a f
 			return err
 		}
 		if _, notVersion := parseVersion(args[len(args)-1]); len(args) == 2 && notVersion != nil {
-			return s.diffFile(ctx, key, args[1])
+			return withoutForceAdvice(s.diffFile(ctx, key, args[1]))
 		}
 		return s.diffVersions(ctx, key, args[1:])
 	})
+}
+
+// withoutForceAdvice removes from syntax errors the advice to use --force, which diff does not have.
+func withoutForceAdvice(err error) error {
+	if !errors.Is(err, errSyntax) {
+		return err
+	}
+	return errors.New(strings.ReplaceAll(err.Error(), "; "+errSyntax.Error(), ""))
 }
 
 func (s *session) diffVersions(ctx context.Context, key opsv1.ConfigKey, versions []string) error {

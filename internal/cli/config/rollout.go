@@ -170,7 +170,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	case gray != nil && gray.MD5 != sum:
 		return fmt.Errorf("%s has an unfinished rollout of other content; see `%s`", r.name(key), r.hint("status", key, nil))
 	case gray != nil && gray.OvertakenBy != 0:
-		return fmt.Errorf("the rollout of %s cannot continue, because its promotion would undo version %d, by %s\n%s",
+		return fmt.Errorf("the rollout of %s cannot continue, because its promotion would undo version %d, by %s:\n%s",
 			r.name(key), normal.Version, table.Printable(formatAuthor(normal.Author)), r.overtakenAdvice(key, normal.Version, rolloutRelease))
 	case gray != nil:
 		r.say("continuing the rollout of %s at %d%%", r.name(key), gray.Gray.Percent)
