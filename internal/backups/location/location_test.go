@@ -276,16 +276,19 @@ func TestSilentStore(t *testing.T) {
 
 // TestAddresses only parses. It makes no client.
 func TestAddresses(t *testing.T) {
-	for text, want := range map[string]address{
-		"s3://team":                                                           {bucket: "team", host: "s3.amazonaws.com", secure: true, hostStyle: true},
-		"s3://a.b/x/y/?region=eu-west":                                        {bucket: "a.b", prefix: "x/y/", host: "s3.amazonaws.com", secure: true, region: "eu-west"},
-		"s3://team/x?endpoint=http://127.0.0.1:9000/":                         {bucket: "team", prefix: "x/", host: "127.0.0.1:9000"},
-		"s3://team?endpoint=store.example&style=host":                         {bucket: "team", host: "store.example", secure: true, hostStyle: true},
-		"s3://team?endpoint=https://s3.oss-cn-hangzhou-internal.aliyuncs.com": {bucket: "team", host: "s3.oss-cn-hangzhou-internal.aliyuncs.com", secure: true, region: "cn-hangzhou", hostStyle: true},
-		"s3://team-125?endpoint=team-125.cos.ap-guangzhou.myqcloud.com":       {bucket: "team-125", host: "cos.ap-guangzhou.myqcloud.com", secure: true, region: "ap-guangzhou", hostStyle: true},
+	for _, tt := range []struct {
+		text string
+		want address
+	}{
+		{"s3://team", address{bucket: "team", host: "s3.amazonaws.com", secure: true, hostStyle: true}},
+		{"s3://a.b/x/y/?region=eu-west", address{bucket: "a.b", prefix: "x/y/", host: "s3.amazonaws.com", secure: true, region: "eu-west"}},
+		{"s3://team/x?endpoint=http://127.0.0.1:9000/", address{bucket: "team", prefix: "x/", host: "127.0.0.1:9000"}},
+		{"s3://team?endpoint=store.example&style=host", address{bucket: "team", host: "store.example", secure: true, hostStyle: true}},
+		{"s3://team?endpoint=https://s3.oss-cn-hangzhou-internal.aliyuncs.com", address{bucket: "team", host: "s3.oss-cn-hangzhou-internal.aliyuncs.com", secure: true, region: "cn-hangzhou", hostStyle: true}},
+		{"s3://team-125?endpoint=team-125.cos.ap-guangzhou.myqcloud.com", address{bucket: "team-125", host: "cos.ap-guangzhou.myqcloud.com", secure: true, region: "ap-guangzhou", hostStyle: true}},
 	} {
-		if got, err := parseAddress(text, s3test.Getenv); err != nil || got != want {
-			t.Errorf("%s: got %#v, %v; want %#v", text, got, err, want)
+		if got, err := parseAddress(tt.text, s3test.Getenv); err != nil || got != tt.want {
+			t.Errorf("%s: got %#v, %v; want %#v", tt.text, got, err, tt.want)
 		}
 	}
 	for _, text := range []string{
