@@ -329,7 +329,7 @@ func TestVerifyFindsRevokedAccounts(t *testing.T) {
 
 	changed.Store(&map[string]string{"users": "", "roles": ""})
 	to.want(to.from+" --verify", exitFailed, "`rollcall users delete shop`", "1 difference")
-	to.want(to.from+" --verify --accept user*shop", exitOK, "user shop accepted: only here")
+	to.want(to.from+" --verify --accept user*shop", exitOK, "user shop: accepted: only here")
 }
 
 // The user nacos exists in both servers, so an import does not copy its password.

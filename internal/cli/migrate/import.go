@@ -129,10 +129,12 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	if err := c.Show(summarize(report), func(w io.Writer) { f.print(w, &report) }); err != nil {
 		return err
 	}
+	notes := report.Notes
 	if !f.verify {
-		for _, item := range slices.Concat(report.Notes, report.Unknown) {
-			fmt.Fprintln(c.Notes, "note: "+describeItem(item))
-		}
+		notes = slices.Concat(notes, report.Unknown)
+	}
+	for _, item := range notes {
+		fmt.Fprintln(c.Notes, "note: "+describeItem(item))
 	}
 	switch {
 	case failure != nil:
@@ -246,7 +248,7 @@ func (f *importFlags) print(w io.Writer, report *transfer.Report) {
 	}
 	items := report.Changes
 	if f.verify {
-		items = slices.Concat(items, report.LeftOut, report.Unknown, report.Extra, report.Notes)
+		items = slices.Concat(items, report.LeftOut, report.Unknown, report.Extra)
 	}
 	for n, item := range items {
 		if n == 0 {

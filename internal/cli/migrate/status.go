@@ -173,7 +173,7 @@ func printServices(w io.Writer, s *mirror.Status) {
 		}
 		table.Row(w, side.Name, state, fmt.Sprint(side.Copies), fmt.Sprint(side.Pending), (time.Duration(side.Behind) * time.Millisecond).String())
 	}
-	fmt.Fprintf(w, "%d services, %d instances registered by clients on both sides\n", s.Services, s.Shared)
+	fmt.Fprintf(w, "%s, %s registered by clients on both sides\n", counted(s.Services, "service"), counted(s.Shared, "instance"))
 	for _, instance := range s.OutOfService {
 		fmt.Fprintln(w, table.Printable("out of service in "+s.Sides[0].Name+": "+instance))
 	}

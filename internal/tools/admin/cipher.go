@@ -33,7 +33,10 @@ const ordinaryIP = "192.0.2.1"
 type ClientReader func(ctx context.Context, key Key, as Audience) (content, dataKey string, err error)
 
 // cipherText is the stored form of an encrypted version.
-type cipherText struct{ content, dataKey string }
+type cipherText struct {
+	content, dataKey string
+	shown            string // the content in the HTTP answer
+}
 
 // release names a version of a configuration, as the keys of [Config.Versions] do.
 type release struct {
@@ -75,6 +78,13 @@ func (s *Server) restoreCipherTexts(ctx context.Context, key Key, c Config) erro
 	return nil
 }
 
+// forgetCipherText makes the next read of a version ask the server, because it is about to change.
+func (s *Server) forgetCipherText(r release) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.cipherTexts, r)
+}
+
 // cipherTextOf reads the stored form of a version, unless it was read before. Nacos serves clients
 // from a cache that follows its database after a moment, so cipherTextOf asks several times.
 func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (cipherText, error) {
@@ -85,7 +95,7 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 	s.mu.Lock()
 	known := s.cipherTexts[r]
 	s.mu.Unlock()
-	if checksum(known.content) == v.storedSum {
+	if checksum(known.content) == v.storedSum || v.storedSum == "" && known.shown == v.Content {
 		return known, nil
 	}
 	if s.ReadAsClient == nil {
@@ -100,8 +110,10 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 		if err != nil {
 			return cipherText{}, err
 		}
-		if content != "" && (v.storedSum == "" || checksum(content) == v.storedSum) {
-			stored := cipherText{content, dataKey}
+		isCurrent := content != "" && (v.storedSum == "" || checksum(content) == v.storedSum)
+		lacksKey := dataKey == "" && v.DataKey != "" // Nacos 2.5.1 with Derby serves none after a restart
+		if isCurrent && !lacksKey {
+			stored := cipherText{content, dataKey, v.Content}
 			s.mu.Lock()
 			s.cipherTexts[r] = stored
 			s.mu.Unlock()
@@ -113,5 +125,5 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 			return cipherText{}, context.Cause(ctx)
 		}
 	}
-	return cipherText{}, fmt.Errorf("its clients do not get the stored version; publish the configuration again in %s", s.Name)
+	return cipherText{}, fmt.Errorf("its clients do not get the stored version with its data key; publish the configuration again in %s", s.Name)
 }

@@ -85,11 +85,18 @@ func TestEncryptedConfigIsCopiedAsStored(t *testing.T) {
 func TestClearTextIsNeverCopied(t *testing.T) {
 	for name, read := range map[string]ClientReader{
 		"no gRPC":         func(context.Context, Key, Audience) (string, string, error) { return "", "", errors.New("refused") },
+		"no data key":     func(context.Context, Key, Audience) (string, string, error) { return "encrypted normal", "", nil },
 		"another version": func(context.Context, Key, Audience) (string, string, error) { return "stale", "key", nil },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := decryptingNacos(nil)
-			s.ReadAsClient = read
+			others := s.ReadAsClient
+			s.ReadAsClient = func(ctx context.Context, key Key, as Audience) (string, string, error) {
+				if as == (Audience{IP: ordinaryIP}) {
+					return read(ctx, key, as)
+				}
+				return others(ctx, key, as)
+			}
 			if c, err := s.Config(t.Context(), cipherKey(), Config{}); !Refused(err) || c.Exists() {
 				t.Errorf("%s: %+v, %v; want a refusal", name, c, err)
 			}

@@ -373,6 +373,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 		slices.Reverse(names) // gray releases outlive the normal version
 	}
 	for _, name := range names {
+		s.forgetCipherText(release{c.Key, name})
 		have, had := c.Have.Versions[name]
 		want, wanted := c.Want.Versions[name]
 		switch {
