@@ -40,9 +40,10 @@ func (s *Server) Subscribers(ctx context.Context, name sdk.Service) (clients []C
 // ErrIncomplete is returned with a list of clients from which some may be missing.
 var ErrIncomplete = errors.New("the server was too busy to ask all its nodes")
 
-// collectTime is how long Nacos waits for each of its nodes to name their listeners. It then
-// answers with success, and leaves out the listeners of that node.
-const collectTime = time.Second
+// collectTime is the shortest time after which Nacos gives up asking a node for its listeners. It
+// then answers with success, and leaves out the listeners of that node. Nacos 2.5.1 waits 500 ms for
+// the node's answer, and a second for a free thread.
+const collectTime = 500 * time.Millisecond
 
 // Listeners returns the addresses of the clients that listen to a configuration. Nacos works on only
 // a few of these calls at once; the others end with [ErrIncomplete].

@@ -49,6 +49,7 @@ func (r *run) accounts(ctx context.Context, namespaces []string) error {
 	if err != nil {
 		return err
 	}
+	theirs = withoutOrphans(theirs, ours)
 	leftOut, err := r.users(ctx, theirs.Users, ours.Users)
 	if err != nil {
 		return err
@@ -58,6 +59,22 @@ func (r *run) accounts(ctx context.Context, namespaces []string) error {
 		return err
 	}
 	return r.permissions(ctx, namespaces, theirs.Permissions, ours.Permissions, leftOutRoles)
+}
+
+// withoutOrphans removes what Nacos keeps of deleted users: their roles, and the permissions of roles
+// that nobody else has on either side. These allow nothing, and Rollcall would refuse them.
+func withoutOrphans(theirs, ours admin.Accounts) admin.Accounts {
+	orphaned := make(map[string]bool)
+	theirs.Roles = slices.DeleteFunc(theirs.Roles, func(role admin.Role) bool {
+		_, exists := findUser(theirs.Users, role.User)
+		orphaned[role.Role] = orphaned[role.Role] || !exists
+		return !exists
+	})
+	for _, role := range slices.Concat(theirs.Roles, ours.Roles) {
+		delete(orphaned, role.Role)
+	}
+	theirs.Permissions = slices.DeleteFunc(theirs.Permissions, func(p opsv1.Permission) bool { return orphaned[p.Role] })
+	return theirs
 }
 
 func findUser(users []admin.User, name string) (admin.User, bool) {

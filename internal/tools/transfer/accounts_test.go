@@ -46,3 +46,21 @@ func TestLDAPUsersAreLeftOut(t *testing.T) {
 		t.Errorf("left out %v, want LDAP_alice", left)
 	}
 }
+
+// Nacos keeps the roles of a user that was deleted.
+func TestRolesOfDeletedUsersAreIgnored(t *testing.T) {
+	var changes []string
+	from := fakeServer(map[string]string{
+		"/nacos/v1/ns/operator/metrics": `{"status":"UP"}`,
+		"/nacos/v1/auth/users":          `{"totalCount":0}`,
+		"/nacos/v1/auth/roles":          `{"totalCount":1,"pageItems":[{"username":"leaver","role":"dev"}]}`,
+		"/nacos/v1/auth/permissions":    `{"totalCount":1,"pageItems":[{"role":"dev","resource":"dev:*:*","action":"r"}]}`,
+	}, &changes)
+	to := fakeServer(map[string]string{
+		"/rollcall/v1/self": `{"auth":true,"admin":true}`, "/rollcall/v1/users": `{}`, "/rollcall/v1/permissions": `{}`,
+	}, &changes)
+	r := &run{from: from, to: to, report: Report{Compared: make(map[string]int)}}
+	if err := r.accounts(t.Context(), nil); err != nil || len(changes)+len(r.report.LeftOut) > 0 {
+		t.Errorf("changes %q, left out %v, error %v; want none", changes, r.report.LeftOut, err)
+	}
+}

@@ -83,7 +83,7 @@ func (r *run) subscribers(ctx context.Context, name rollcall.Service) error {
 const (
 	// listenerWorkers is the number of configurations whose listeners are requested at once. Nacos
 	// needs 200 ms for each, and has four threads for them on two cores.
-	listenerWorkers = 8
+	listenerWorkers = 4
 	// listenerRepeats is how often an incomplete list of listeners is requested again.
 	listenerRepeats = 3
 )
@@ -110,7 +110,7 @@ func (r *run) listeners(ctx context.Context, keys []admin.Listed) error {
 		return nil
 	})
 	if errors.Is(err, admin.ErrIncomplete) {
-		r.unknown(kindClient, "configurations", err.Error()+"; run the command again")
+		r.unknown(kindClient, "configurations", err.Error()+"; run the command again, on a host close to it")
 		return nil
 	}
 	return r.checked("configurations", err)

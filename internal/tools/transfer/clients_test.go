@@ -14,7 +14,7 @@ import (
 )
 
 // busyNacos collects listeners as Nacos 2.5.1 does: a pool of threads needs some time for each call,
-// and a call that has waited for a second gets an empty list. A client listens to the data ID c7.
+// and a call that has waited for 500 ms gets an empty list. A client listens to the data ID c7.
 func busyNacos(threads int, each time.Duration) *admin.Server {
 	pool := make(chan struct{}, threads)
 	return admin.New("old", func(_ context.Context, r admin.Request) ([]byte, error) {
@@ -36,7 +36,7 @@ func busyNacos(threads int, each time.Duration) *admin.Server {
 			if r.Query.Get("dataId") == "c7" {
 				return []byte(`{"lisentersGroupkeyStatus":{"10.0.0.7":"x"}}`), nil
 			}
-		case <-time.After(time.Second):
+		case <-time.After(500 * time.Millisecond):
 		}
 		return []byte(`{"lisentersGroupkeyStatus":{}}`), nil
 	})
