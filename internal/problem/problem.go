@@ -7,6 +7,7 @@ package problem
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -133,7 +134,8 @@ func Textf(en, zh string, args ...any) Text {
 			zhArgs[i] = text.ZH
 		}
 	}
-	return Text{EN: fmt.Sprintf(en, enArgs...), ZH: fmt.Sprintf(zh, zhArgs...)}
+	// A Chinese format has a space after a name in Latin letters, which a wide parenthesis makes needless.
+	return Text{EN: fmt.Sprintf(en, enArgs...), ZH: strings.ReplaceAll(fmt.Sprintf(zh, zhArgs...), "） ", "）")}
 }
 
 // Untranslated returns a text that is the same in both languages, such as the message of an error.

@@ -65,7 +65,7 @@ func (s *session) wayBack(v *opsv1.VersionVerdict) string {
 // explainLoss names the clients that went away, and returns an error with the way back.
 func (s *session) explainLoss(v *opsv1.VersionVerdict) error {
 	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { failureRows(w, v.Failures) }) // the error below matters more
-	return fmt.Errorf("the change is stored, but %s\n%s", s.describeLoss(v), s.wayBack(v))
+	return fmt.Errorf("the change is stored, but %s; %s", s.describeLoss(v), s.wayBack(v))
 }
 
 // describeVerdicts prints the clients that went away after fetching a current version.

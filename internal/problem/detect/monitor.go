@@ -201,7 +201,7 @@ func (m *Monitor) versionProblems(now int64) (harmful []problem.Problem, suspect
 	for id, t := range m.versions.trials {
 		c := m.cfg.Configs.Peek(id.Key)
 		v := configs.Trials(c)[id]
-		if t.Suspected == 0 || v == nil {
+		if !t.isSuspect() || v == nil {
 			continue
 		}
 		sum, _ := t.sum(now)

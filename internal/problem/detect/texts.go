@@ -134,14 +134,14 @@ func (s *suspectVersion) problem() problem.Problem {
 			v.Number, problem.ConfigName(*ref))
 	}
 	var named []string
-	for i, f := range s.sum.Failures[:min(len(s.sum.Failures), maxNamedClients)] {
-		if i == 0 {
-			p.Since = time.UnixMilli(f.At)
+	for _, f := range s.sum.Failures {
+		p.Since = cmp.Or(p.Since, time.UnixMilli(f.At))
+		if !slices.Contains(named, f.Address) {
+			named = append(named, f.Address)
 		}
-		named = append(named, f.Address)
 	}
-	if s.sum.Failed > len(named) {
-		named = append(named, "…")
+	if len(named) > maxNamedClients {
+		named = append(named[:maxNamedClients], "…")
 	}
 	p.Cause = problem.Join(describePublication(v), problem.Textf("The clients were at %s.", "这些客户端位于 %s。", strings.Join(named, ", ")))
 	p.Advice, p.Command = wayBack(ref)

@@ -51,6 +51,8 @@ type trial struct {
 	// Suspected is when the content became suspect, or 0 if it is not.
 	Suspected int64 `json:"suspected,omitempty"`
 	Harmful   bool  `json:"harmful,omitempty"`
+	// Cleared is since when the counts speak for a content that was suspect, or 0.
+	Cleared int64 `json:"cleared,omitempty"`
 }
 
 // versions judges the recent versions of configurations. It is not safe for concurrent use.
@@ -104,9 +106,18 @@ func (v *versions) judge(now int64, members int, failedAt configs.FailedAt) {
 // judge updates the verdict, and reports whether the trial is still of interest.
 func (t *trial) judge(now int64, members int) bool {
 	sum, answered := t.sum(now)
+	suspect := looksHarmful(&sum, t.Harmful)
+	if suspect {
+		t.Cleared = 0
+	}
 	switch {
-	case !isSuspect(&sum, t.Harmful):
-		t.Suspected = 0
+	case !suspect:
+		// A client that moves to another member is counted twice until the old tally has expired. So a
+		// short relief does not start the wait again.
+		t.Cleared = cmp.Or(t.Cleared, now)
+		if t.Harmful || now-t.Cleared > tallyLife+second {
+			t.Suspected = 0
+		}
 		t.Harmful = false
 	case answered < members:
 		// The clients of a member that has not answered may all be well.
@@ -120,6 +131,8 @@ func (t *trial) judge(now int64, members int) bool {
 	}
 	return sum.Failed > 0 && now-sum.LastLoss < trialMemory
 }
+
+func (t *trial) isSuspect() bool { return t.Suspected != 0 && t.Cleared == 0 }
 
 // sum adds the tallies, and counts those that are current. The clients of a member that no longer
 // reports have moved to other members, so only its past losses count.
@@ -147,10 +160,10 @@ func (t *trial) sum(now int64) (sum configs.Tally, current int) {
 	return sum, current
 }
 
-// isSuspect is the rule for versions: at least half of the clients that fetched the content have
+// looksHarmful is the rule for versions: at least half of the clients that fetched the content have
 // failed, fewer clients than that work with it, and other clients are not failing alike. isHarmful
 // says that the version has already been found harmful, which only clients that stay can refute.
-func isSuspect(t *configs.Tally, isHarmful bool) bool {
+func looksHarmful(t *configs.Tally, isHarmful bool) bool {
 	if t.Failed == 0 || 2*t.Failed < t.Fetched {
 		return false
 	}
@@ -195,7 +208,7 @@ func (t *trial) verdict(c *catalog.Config, v *catalog.Version, lost *addresses, 
 	switch {
 	case t.Harmful:
 		out.State = opsv1.VerdictHarmful
-	case t.Suspected != 0:
+	case t.isSuspect():
 		out.State = opsv1.VerdictSuspect
 	}
 	clientsAt := map[string]int{} // an instance cannot be told to belong to one of several clients

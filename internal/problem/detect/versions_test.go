@@ -35,9 +35,9 @@ func TestHarmfulVersion(t *testing.T) {
 			t.Errorf("got %+v, want three failures and the way back to version 1", v)
 		}
 		r.pass(5 * time.Second)
-		r.members[0].stop() // only it has seen the first client go
-		r.process(3).listen()
-		r.pass(30 * time.Second)
+		r.members[0].stop()   // only it has seen the first client go
+		r.process(4).listen() // the surviving client moves to another member
+		r.pass(28 * time.Second)
 		p := r.want(opsv1.KindHarmfulVersion)[0]
 		r.wantText(p.Summary, "3 of 4 clients went away after fetching version 2 of orders.yaml")
 		r.wantText(p.Cause, "alice", "10.0.0.0")
