@@ -4,6 +4,20 @@ rule_files: [alerts.yaml]
 evaluation_interval: 1m
 
 tests:
+  - name: an outage that two members report
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_problems{job="rollcall", instance="a:8848", kind="service-down", severity="critical"}', values: '0 2x5 0x5'}
+      - {series: 'rollcall_problems{job="rollcall", instance="b:8848", kind="service-down", severity="critical"}', values: '0 2x5 0x5'}
+      - {series: 'rollcall_problems{job="rollcall", instance="a:8848", kind="harmful-version", severity="critical"}', values: '0 1x5 0x5'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="RollcallServiceDown"}', value: 1}
+          - {labels: '{alertname="RollcallHarmfulVersion"}', value: 1}
+      - {expr: 'ALERTS', eval_time: 9m, exp_samples: []}
+
   - name: a full disk
     interval: 1m
     input_series:

@@ -32,6 +32,13 @@ site:
   secretName: '' # a Secret with the key token, from `rollcall tokens add --allow 'r follow' sites`
   privateCA: false # verify other sites with the key ca.crt of that Secret
 
+# Chats and webhooks that are told of problems and changes; see docs/notifications.md.
+notify:
+  consoleURL: '' # for links in messages; by default the host of the Ingress
+  # Each target names a Secret with the key url. With signed, the Secret also has the key secret.
+  # The other keys are those of the setting notify.targets, such as name, language, kinds and namespaces.
+  targets: [] # such as [{format: dingtalk, secretName: team-chat, signed: true}]
+
 tls:
   enabled: false
   secretName: '' # of type kubernetes.io/tls; by default NAME-tls

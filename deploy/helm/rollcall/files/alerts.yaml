@@ -11,6 +11,45 @@ groups:
           summary: '{{ $labels.instance }} does not answer'
           description: 'Prometheus could not read the metrics of this server for a minute.'
           runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcalldown
+      - alert: RollcallServiceDown
+        expr: 'max by (job) (rollcall_problems{kind="service-down", severity="critical"}) > 0'
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'services with callers have no instance'
+          description: 'Callers of at least one service get no available instance.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallservicedown
+      - alert: RollcallHarmfulVersion
+        expr: 'max by (job) (rollcall_problems{kind="harmful-version"}) > 0'
+        labels: {severity: critical}
+        annotations:
+          summary: 'clients went away after fetching a configuration'
+          description: 'At least half of the clients that fetched a new version went away, and nobody has replaced them.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallharmfulversion
+      - alert: RollcallServiceDegraded
+        expr: 'max by (job) (rollcall_problems{kind="service-degraded"}) > 0'
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'services have lost half of their instances'
+          description: 'Half of the instances of at least one service are unhealthy or have timed out.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallservicedegraded
+      - alert: RollcallNotificationsFail
+        expr: 'max by (job) (rollcall_problems{kind="notify-failing"}) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'notifications are not delivered'
+          description: 'A chat or webhook has not taken messages for five minutes.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallnotificationsfail
+      - alert: RollcallProblem
+        expr: 'max by (job, kind) (rollcall_problems{kind=~"backup-.*|site-.*|memory-full|overloaded|storage-full|login"}) > 0'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'a problem of the kind {{ $labels.kind }} is open'
+          description: 'Backups, a site, logins or the resources of a server have needed attention for five minutes.'
+          runbook_url: https://github.com/rollcall-registry/rollcall/blob/main/docs/monitoring.md#rollcallproblem
       - alert: RollcallNoLeader
         expr: 'max by (job) (nacos_monitor{job="rollcall", module="naming", name="leaderStatus"}) == 0'
         for: 1m

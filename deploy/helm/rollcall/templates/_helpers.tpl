@@ -77,6 +77,22 @@ labels:
     {{- if $value }}{{ $_ := set $settings $key $value }}{{ end -}}
   {{- end -}}
 {{- end -}}
+{{- with (.Values.notify | default dict).targets -}}
+  {{- if or $settings.notify (hasKey $settings "notify.targets") (hasKey $settings "notify.console-url") }}{{ fail "settings.notify: use either it or the value notify, not both" }}{{ end -}}
+  {{- $targets := list -}}
+  {{- range $i, $value := . -}}
+    {{- $target := set (omit $value "secretName" "signed") "url-file" (printf "/etc/rollcall/notify/%d/url" $i) -}}
+    {{- if $value.signed }}{{ $_ := set $target "secret-file" (printf "/etc/rollcall/notify/%d/secret" $i) }}{{ end -}}
+    {{- $targets = append $targets $target -}}
+  {{- end -}}
+  {{- $notify := dict "targets" $targets -}}
+  {{- if $.Values.notify.consoleURL -}}
+    {{- $_ := set $notify "console-url" $.Values.notify.consoleURL -}}
+  {{- else if and $.Values.ingress.enabled $.Values.ingress.host -}}
+    {{- $_ := set $notify "console-url" (printf "%s://%s" (empty $.Values.ingress.tlsSecretName | ternary "http" "https") $.Values.ingress.host) -}}
+  {{- end -}}
+  {{- $_ := set $settings "notify" $notify -}}
+{{- end -}}
 {{- if kindIs "bool" $settings.auth }}{{/* Helm reads on and off as booleans. */}}
   {{- $_ := set $settings "auth" (ternary "on" "off" $settings.auth) -}}
 {{- end -}}

@@ -130,6 +130,9 @@ spec:
             {{- range $i, $secret := .Values.mountSecrets }}
             - {name: mount-{{ $i }}, mountPath: /etc/rollcall/mounts/{{ $secret }}}
             {{- end }}
+            {{- range $i, $_ := (.Values.notify | default dict).targets }}
+            - {name: notify-{{ $i }}, mountPath: /etc/rollcall/notify/{{ $i }}}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: config
@@ -147,6 +150,10 @@ spec:
         {{- range $i, $secret := .Values.mountSecrets }}
         - name: mount-{{ $i }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
+        {{- range $i, $target := (.Values.notify | default dict).targets }}
+        - name: notify-{{ $i }}
+          secret: {secretName: {{ quote $target.secretName }}, defaultMode: 0440}
         {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
