@@ -72,10 +72,11 @@ func stored(sc scale) []call {
 	for i := range sc.ballast {
 		list = append(list, put(fmt.Sprint("/config?namespace=ballast&dataId=b", i/2), fmt.Sprint(i, fill("b", sc.content))))
 	}
-	// The instances share their metadata in memory, but not in answers.
-	metadata := url.QueryEscape(`{"k":"` + fill("v", 60_000) + `"}`)
+	// The instances share their metadata in memory, but not in answers. They are ephemeral, so that the
+	// server probes no address, and stay for an hour without heartbeats.
+	metadata := url.QueryEscape(`{"preserved.heart.beat.timeout":"3600000","preserved.ip.delete.timeout":"3600000","k":"` + fill("v", 60_000) + `"}`)
 	for i := range sc.instances {
-		form := fmt.Sprintf("serviceName=s&ip=127.0.0.1&port=%d&clusterName=c%d&ephemeral=false&metadata=%s", i+1, i%2, metadata)
+		form := fmt.Sprintf("serviceName=s&ip=127.0.0.1&port=%d&clusterName=c%d&metadata=%s", i+1, i%2, metadata)
 		list = append(list, call{method: "POST", target: "/nacos/v1/ns/instance", contentType: typeForm, body: form})
 	}
 	return list
@@ -117,7 +118,7 @@ func calls(sc scale) []call {
 		importing("import with a tag prefix", archive(".metadata.yml", tagPrefix), 400),
 		{"Nacos import", "POST", nacos + "?import=true&policy=SKIP", "multipart/form-data; boundary=b", upload, 200},
 		{"Nacos publish that is not UTF-8", "POST", nacos, typeForm, "group=g&dataId=a&content=" + fill("\xff", sc.content), 400},
-		{"clone of a data key", "POST", nacos + "?clone=true", typeJSON, "[" + numbered(max(sc.items, 5000), `{"cfgId":1,"dataId":"a%d"}`, ",") + "]", 400},
+		{"clone of a data key", "POST", nacos + "?clone=true&tenant=public", typeJSON, "[" + numbered(max(sc.items, 5000), `{"cfgId":1,"dataId":"a%d"}`, ",") + "]", 400},
 
 		get("details", nacos+"?show=all&group=g&dataId=escapes"),
 		get("read as JSON", "/nacos/v2/cs/config?group=g&dataId=escapes"),

@@ -61,7 +61,8 @@ type server struct {
 func TestPeakMemory(t *testing.T) {
 	sc := chooseScale()
 	s := &server{client: &http.Client{Transport: &http.Transport{DisableCompression: true, DisableKeepAlives: true}, Timeout: 5 * time.Minute}}
-	s.Process = processtest.New(t, append(sc.flags, "--listen=127.0.0.1:0", "--grpc-listen=off", "--data-dir="+t.TempDir())...)
+	// The gRPC clients of this test answer no probes.
+	s.Process = processtest.New(t, append(sc.flags, "--grpc-probe-after=10m", "--listen=127.0.0.1:0", "--grpc-listen=off", "--data-dir="+t.TempDir())...)
 	s.Binary, s.Env = *binary, sc.env
 	if s.Binary == "" {
 		s.Binary = processtest.Build(t)
@@ -152,7 +153,8 @@ func (s *server) connect(t *testing.T, c call) func() (int, string) {
 		switch text := fmt.Sprintf("%v %.300s", err, answer.Body); {
 		case strings.Contains(text, "too many"):
 			return 503, text
-		case strings.Contains(text, `"resultCode":200`), strings.Contains(text, "received message larger than max"):
+		case strings.Contains(text, `"resultCode":200`), strings.Contains(text, "received message larger than max"),
+			strings.Contains(text, "this client takes no more"): // the server has built the answer
 			return 200, text
 		case err == nil:
 			return 400, text
