@@ -5,7 +5,6 @@ package configops
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -98,17 +98,9 @@ func (a *API) serve(h handler) httpd.Handler {
 		case err != nil:
 			a.fail(x, err)
 		case answer != nil:
-			a.answer(x, 200, answer)
+			opswire.Answer(x, 200, answer)
 		}
 	}
-}
-
-func (a *API) answer(x *httpd.Exchange, status int, v any) {
-	body, err := json.Marshal(v)
-	if err != nil {
-		panic("configops: the types of the API must encode: " + err.Error())
-	}
-	x.JSON(status, body)
 }
 
 // refusal is an error with its answer.
@@ -168,7 +160,7 @@ func (a *API) fail(x *httpd.Exchange, err error) {
 		a.log.Error("request failed", "path", x.Route().Path, "err", err)
 		r = refuse(500, "the request failed; the server's log says why")
 	}
-	a.answer(x, r.status, opsv1.Error{Error: r.text, Config: r.details})
+	opswire.Answer(x, r.status, opsv1.Error{Error: r.text, Config: r.details})
 }
 
 func resource(key catalog.Key) auth.Resource {

@@ -21,7 +21,8 @@ func (p *params) options() *opsv1.ConfigApply {
 // permissions implements [configs.Permissions].
 type permissions struct{ rights *auth.Rights }
 
-func (p permissions) MayRead(key catalog.Key) bool  { return p.rights.Allow(auth.Read, resource(key)) }
+func (p permissions) MayRead(key catalog.Key) bool { return p.rights.Allow(auth.Read, resource(key)) }
+
 func (p permissions) MayWrite(key catalog.Key) bool { return p.rights.Allow(auth.Write, resource(key)) }
 
 // write submits changes with the options in o.

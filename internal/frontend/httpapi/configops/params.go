@@ -2,19 +2,17 @@ package configops
 
 import (
 	"cmp"
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 const (
 	defaultGroup = "DEFAULT_GROUP"
 	defaultPage  = 100
-	maxPage      = 10_000
 )
 
 func keyOf(p *httpd.Params) catalog.Key {
@@ -63,21 +61,23 @@ func (p *params) list(name string) []string {
 	return strings.FieldsFunc(p.text(name), func(r rune) bool { return r == ',' })
 }
 
-func (p *params) boolean(name string) bool {
-	b, err := strconv.ParseBool(p.Optional(name, "false"))
+// check keeps err, which may be nil, as a refusal of the request.
+func (p *params) check(err error) {
 	if err != nil {
-		p.fail("%s: %.64q is neither true nor false", name, p.text(name))
+		p.fail("%v", err)
 	}
+}
+
+func (p *params) boolean(name string) bool {
+	b, err := opswire.Boolean(p.Params, name)
+	p.check(err)
 	return b
 }
 
 // number returns a whole number from 0 to most, or 0 if the parameter is missing.
 func (p *params) number(name string, most int64) int64 {
-	n, err := strconv.ParseInt(p.Optional(name, "0"), 10, 64)
-	if err != nil || n < 0 || n > most {
-		p.fail("%s: %.64q is not a whole number from 0 to %d", name, p.text(name), most)
-		return 0
-	}
+	n, err := opswire.Number(p.Params, name, most)
+	p.check(err)
 	return n
 }
 
@@ -109,9 +109,17 @@ func (p *params) ifVersion() *int64 {
 	return new(p.version("ifVersion"))
 }
 
-func (p *params) limit() int { return int(cmp.Or(p.number("limit", maxPage), defaultPage)) }
+func (p *params) limit() int {
+	n, err := opswire.Limit(p.Params, defaultPage)
+	p.check(err)
+	return n
+}
 
-func (p *params) offset() int { return int(p.number("offset", math.MaxInt32)) }
+func (p *params) offset() int {
+	n, err := opswire.Offset(p.Params)
+	p.check(err)
+	return n
+}
 
 func page[T any](all []T, offset, limit int) []T {
 	all = all[min(offset, len(all)):]

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -20,19 +21,6 @@ func (a *API) answer(x *httpd.Exchange, v any) {
 		return
 	}
 	x.JSON(200, body)
-}
-
-// refuse answers with an error, as an [opsv1.Error].
-func refuse(x *httpd.Exchange, status int, text string) {
-	refuseWith(x, status, opsv1.Error{Error: text})
-}
-
-func refuseWith(x *httpd.Exchange, status int, e opsv1.Error) {
-	body, err := json.Marshal(e)
-	if err != nil {
-		panic("ops: strings must encode: " + err.Error())
-	}
-	x.JSON(status, body)
 }
 
 // unanswered returns a clause that names the members of a cluster that did not answer, or "".
@@ -50,7 +38,7 @@ func unanswered(members []opsv1.Unanswered) string {
 // noService answers that a service does not exist, with the services of the same name in other
 // groups and namespaces.
 func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
-	refuseWith(x, 404, opsv1.Error{
+	opswire.Answer(x, 404, opsv1.Error{
 		Error: "there is no service " + key.Grouped() + " in namespace " + key.Namespace, Elsewhere: a.cfg.Inspector.For(x.Caller().Rights).Namesakes(key),
 	})
 }
@@ -59,13 +47,13 @@ func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
 // cancelled or took too long.
 func (a *API) fail(x *httpd.Exchange, action string, err error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		refuse(x, 503, action+": the server is stopping, or it took too long; try again")
+		opswire.Refuse(x, 503, action+": the server is stopping, or it took too long; try again")
 		return
 	}
 	if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Code == command.Unavailable {
-		refuse(x, 503, action+": "+refusal.Msg)
+		opswire.Refuse(x, 503, action+": "+refusal.Msg)
 		return
 	}
 	a.log.Error("request failed", "action", action, "err", err)
-	refuse(x, 500, action+": failed; the server's log says why")
+	opswire.Refuse(x, 500, action+": failed; the server's log says why")
 }

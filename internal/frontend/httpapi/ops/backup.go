@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -31,7 +32,7 @@ func (a *API) backupStatus(x *httpd.Exchange) { a.answer(x, a.cfg.Backups.Status
 func (a *API) storedBackups(x *httpd.Exchange) {
 	list, err := a.cfg.Backups.List(x.Context())
 	if err != nil {
-		refuse(x, 502, err.Error())
+		opswire.Refuse(x, 502, err.Error())
 		return
 	}
 	a.answer(x, list)
@@ -73,7 +74,7 @@ func (a *API) restore(x *httpd.Exchange) {
 	case a.restoring <- struct{}{}:
 		defer func() { <-a.restoring }()
 	default:
-		refuse(x, 409, "nothing was restored: another restore is running")
+		opswire.Refuse(x, 409, "nothing was restored: another restore is running")
 		return
 	}
 	// The new state is in memory beside the old one until it is verified.
@@ -94,15 +95,15 @@ func (a *API) restore(x *httpd.Exchange) {
 	refusal, refused := errors.AsType[*command.Error](err)
 	switch {
 	case body.n == 0 && errors.Is(body.err, io.EOF):
-		refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
+		opswire.Refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
 	case cut:
-		refuse(x, status, "nothing was restored: "+text)
+		opswire.Refuse(x, status, "nothing was restored: "+text)
 	case !sound:
-		refuse(x, 400, "nothing was restored: "+err.Error())
+		opswire.Refuse(x, 400, "nothing was restored: "+err.Error())
 	case errors.Is(err, ErrCluster):
-		refuse(x, 409, "nothing was restored: "+err.Error())
+		opswire.Refuse(x, 409, "nothing was restored: "+err.Error())
 	case refused:
-		refuse(x, 500, "nothing was restored: "+refusal.Msg)
+		opswire.Refuse(x, 500, "nothing was restored: "+refusal.Msg)
 	default:
 		a.fail(x, "restore", err)
 	}

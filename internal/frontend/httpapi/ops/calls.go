@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -21,7 +22,7 @@ func (a *API) calls(x *httpd.Exchange) {
 	q.Offset, q.Limit, err = window(p)
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Within(within(p)).Calls(x.Context(), &q)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -29,7 +30,7 @@ func (a *API) changeInstances(x *httpd.Exchange) {
 		change, removed, err = readChange(p)
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	cause := cause(x, "change instances")
@@ -57,7 +58,7 @@ func (a *API) changeInstances(x *httpd.Exchange) {
 func (a *API) deregister(x *httpd.Exchange) {
 	key, targets, err := a.targets(x.Params())
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out := opsv1.Deregistered{
@@ -134,7 +135,7 @@ func readChange(p *httpd.Params) (change naming.Change, removed []string, err er
 		change.Weight = &weight
 	}
 	if p.Optional("enabled", "") != "" {
-		enabled, err := boolean(p, "enabled")
+		enabled, err := opswire.Boolean(p, "enabled")
 		if err != nil {
 			return change, nil, err
 		}
@@ -182,7 +183,7 @@ func (a *API) refuseChange(x *httpd.Exchange, action string, err error) {
 		a.fail(x, action, err)
 		return
 	}
-	refuse(x, statusOf(refusal.Code), refusal.Msg)
+	opswire.Refuse(x, statusOf(refusal.Code), refusal.Msg)
 }
 
 func statusOf(code command.Code) int {

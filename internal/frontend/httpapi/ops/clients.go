@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -22,7 +23,7 @@ func (a *API) clients(x *httpd.Exchange) {
 	}
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Within(within(p)).Clients(x.Context(), f, offset, limit)
@@ -58,7 +59,7 @@ func (a *API) client(x *httpd.Exchange) {
 	offset, limit, err := window(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	id := x.PathValue("id")
@@ -67,7 +68,7 @@ func (a *API) client(x *httpd.Exchange) {
 	case err != nil:
 		a.fail(x, "look at the clients", err)
 	case !ok:
-		refuse(x, 404, "there is no client "+id+unanswered(out.Unanswered))
+		opswire.Refuse(x, 404, "there is no client "+id+unanswered(out.Unanswered))
 	default:
 		a.answer(x, out)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -38,12 +39,12 @@ func (a *API) events(x *httpd.Exchange) {
 		in, err = a.inspector(x)
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	leave, err := a.following.Join(x.Caller())
 	if err != nil {
-		refuse(x, 503, err.Error())
+		opswire.Refuse(x, 503, err.Error())
 		return
 	}
 	defer leave()
@@ -88,7 +89,7 @@ func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
 		}
 		return f, nil
 	}
-	after, err := number(p, "after", 1<<62)
+	after, err := opswire.Number(p, "after", 1<<62)
 	f.After = uint64(after)
 	return f, err
 }

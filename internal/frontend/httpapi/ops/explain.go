@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -17,7 +18,7 @@ func (a *API) explain(x *httpd.Exchange) {
 	q, err := readQuestion(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Explain(x.Context(), q)
@@ -42,7 +43,7 @@ func readQuestion(p *httpd.Params) (inspect.Question, error) {
 		return q, fmt.Errorf("api: %q is none of v1, v2, v3 and grpc", api)
 	}
 	var err error
-	if q.Query.HealthyOnly, err = boolean(p, "healthyOnly"); err != nil {
+	if q.Query.HealthyOnly, err = opswire.Boolean(p, "healthyOnly"); err != nil {
 		return q, err
 	}
 	q.Instance.IP, q.Instance.Cluster = p.Optional("ip", ""), p.Optional("cluster", "")

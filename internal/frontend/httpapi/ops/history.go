@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -26,7 +27,7 @@ func (a *API) history(x *httpd.Exchange) {
 		err = changeFilter(p, &f)
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.History(x.Context(), f, from)
@@ -50,13 +51,13 @@ func (a *API) pushes(x *httpd.Exchange) {
 		f.Kinds, err = kinds(p, inspect.PushKinds())
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Pushes(x.Context(), f, from)
 	switch {
 	case errors.Is(err, inspect.ErrNoPushes):
-		refuse(x, 404, err.Error())
+		opswire.Refuse(x, 404, err.Error())
 	case err != nil:
 		a.fail(x, "read the history of pushes", err)
 	default:
@@ -76,7 +77,7 @@ func (a *API) commonFilter(x *httpd.Exchange) (f history.Filter, in *inspect.Ins
 	if f.Until, err = instant(p, "until", now); err != nil {
 		return f, nil, from, err
 	}
-	limit, err := number(p, "limit", history.MaxLimit)
+	limit, err := opswire.Number(p, "limit", history.MaxLimit)
 	if err != nil {
 		return f, nil, from, err
 	}
@@ -113,7 +114,7 @@ func order(p *httpd.Params, f *history.Filter) (from inspect.Position, err error
 		if from, err = inspect.ParsePosition(text); err != nil {
 			return from, fmt.Errorf("cursor: %w", err)
 		}
-	} else if cursor, err = number(p, "cursor", 1<<62); err != nil {
+	} else if cursor, err = opswire.Number(p, "cursor", 1<<62); err != nil {
 		return from, err
 	}
 	switch order := p.Optional("order", "newest"); order {

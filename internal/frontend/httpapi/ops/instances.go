@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -10,7 +11,7 @@ func (a *API) addresses(x *httpd.Exchange) {
 	p := x.Params()
 	offset, limit, err := window(p)
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	a.answer(x, a.cfg.Inspector.For(x.Caller().Rights).Addresses(listedNamespace(p), p.Optional("search", ""), offset, limit))
@@ -21,7 +22,7 @@ func (a *API) addresses(x *httpd.Exchange) {
 func (a *API) instanceCounts(x *httpd.Exchange) {
 	key := service(x.Params())
 	if key.Name == "" {
-		refuse(x, 400, "service: the name of the service is missing")
+		opswire.Refuse(x, 400, "service: the name of the service is missing")
 		return
 	}
 	out, ok := a.cfg.Inspector.CountInstances(key, x.Params().Optional("key", ""))

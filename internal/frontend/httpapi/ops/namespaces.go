@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
@@ -44,7 +45,7 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 func (a *API) deleteNamespace(x *httpd.Exchange) {
 	if a.cfg.Configs != nil {
 		if err := a.cfg.Configs.CheckNamespaceDeletion(x.Context(), x.PathValue("id")); err != nil {
-			refuse(x, 409, err.Error())
+			opswire.Refuse(x, 409, err.Error())
 			return
 		}
 	}
@@ -62,7 +63,7 @@ func (a *API) namespaceForm(x *httpd.Exchange, id string) (n registry.Namespace,
 		err = values.CheckNamespaceDesc("description", description)
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return n, false
 	}
 	return n, true
@@ -89,7 +90,7 @@ func (a *API) setSwitch(x *httpd.Exchange) {
 	if registry.IsFlag(entry) { // the core follows Nacos, which takes almost any text for false
 		on, err := textvalue.ParseSwitch(value)
 		if err != nil {
-			refuse(x, 400, fmt.Sprintf("value: %q %v", value, err))
+			opswire.Refuse(x, 400, fmt.Sprintf("value: %q %v", value, err))
 			return
 		}
 		value = strconv.FormatBool(on)

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -95,7 +96,7 @@ func (a *API) Routes() []httpd.Route {
 func sameSite(h httpd.Handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		if err := x.CheckOrigin(); err != nil {
-			refuse(x, 403, err.Error())
+			opswire.Refuse(x, 403, err.Error())
 			return
 		}
 		h(x)

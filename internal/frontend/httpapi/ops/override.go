@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -16,12 +17,12 @@ func (a *API) endOverride(x *httpd.Exchange) {
 	key := service(p)
 	target := registry.InstanceKey{IP: p.Optional("ip", ""), Cluster: p.Optional("cluster", registry.DefaultCluster)}
 	if key.Name == "" || target.IP == "" {
-		refuse(x, 400, "service, ip: the service or the address of the instance is missing")
+		opswire.Refuse(x, 400, "service, ip: the service or the address of the instance is missing")
 		return
 	}
 	var err error
 	if target.Port, err = port(p); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	cause := cause(x, "end override")
@@ -30,7 +31,7 @@ func (a *API) endOverride(x *httpd.Exchange) {
 	case err != nil:
 		a.fail(x, "end the override", err)
 	case !ended:
-		refuse(x, 404, "nothing is overridden of "+net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))+" in cluster "+target.Cluster+" of "+
+		opswire.Refuse(x, 404, "nothing is overridden of "+net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))+" in cluster "+target.Cluster+" of "+
 			key.Grouped()+", namespace "+key.Namespace)
 	default:
 		a.answer(x, opsv1.OverrideEnded{

@@ -1,13 +1,12 @@
 package ops
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -53,32 +52,19 @@ func list(p *httpd.Params, name string) []string {
 	return parts
 }
 
-// number reads a parameter with a whole number from 0 to most. It returns 0 if it is missing.
-func number(p *httpd.Params, name string, most int64) (int64, error) {
-	text := p.Optional(name, "")
-	if text == "" {
-		return 0, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 0 || n > most {
-		return 0, fmt.Errorf("%s: %q is not a whole number from 0 to %d", name, text, most)
-	}
-	return n, nil
-}
-
 // window reads offset and limit, which select a page of a list.
 func window(p *httpd.Params) (offset, limit int, err error) {
-	from, err := number(p, "offset", 1<<31-1)
+	offset, err = opswire.Offset(p)
 	if err != nil {
 		return 0, 0, err
 	}
-	n, err := number(p, "limit", maxPage)
-	return int(from), int(cmp.Or(n, defaultPage)), err
+	limit, err = opswire.Limit(p, defaultPage)
+	return offset, limit, err
 }
 
 // port reads the parameter port. It returns 0 if it is missing.
 func port(p *httpd.Params) (int32, error) {
-	n, err := number(p, "port", 65535)
+	n, err := opswire.Number(p, "port", 65535)
 	return int32(n), err
 }
 
@@ -106,14 +92,4 @@ func endpoint(p *httpd.Params, name string) (netip.AddrPort, error) {
 		return addr, fmt.Errorf("%s: %q is not an address with a port; write 10.0.0.7:4444 or [::1]:4444", name, text)
 	}
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
-}
-
-// boolean reads a parameter with true or false. It returns false if it is missing.
-func boolean(p *httpd.Params, name string) (bool, error) {
-	text := p.Optional(name, "false")
-	b, err := strconv.ParseBool(text)
-	if err != nil {
-		return false, fmt.Errorf("%s: %q is neither true nor false", name, text)
-	}
-	return b, nil
 }

@@ -3,6 +3,7 @@ package ops
 import (
 	"errors"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -19,12 +20,12 @@ func (a *API) past(x *httpd.Exchange) {
 		in, err = a.inspector(x)
 	}
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Past(x.Context(), &q)
 	if refused, ok := errors.AsType[*inspect.PastError](err); ok {
-		refuse(x, 400, refused.Error()+unanswered(out.Unanswered))
+		opswire.Refuse(x, 400, refused.Error()+unanswered(out.Unanswered))
 		return
 	}
 	if err != nil {
@@ -47,7 +48,7 @@ func readPast(x *httpd.Exchange) (q inspect.PastQuery, err error) {
 	if q.At.IsZero() {
 		return q, errors.New("at: the time is missing, such as 1h for an hour ago")
 	}
-	if q.Different, err = boolean(p, "different"); err != nil {
+	if q.Different, err = opswire.Boolean(p, "different"); err != nil {
 		return q, err
 	}
 	q.Offset, q.Limit, err = window(p)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -21,7 +22,7 @@ func (a *API) problems(x *httpd.Exchange) {
 	_, q.Limit, err = window(p)
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	a.answer(x, in.Problems(q))
@@ -41,7 +42,7 @@ func (a *API) testNotifications(x *httpd.Exchange) {
 	target, user := strings.Clone(x.Params().Optional("target", "")), cmp.Or(x.User(), x.Client().String())
 	results, err := a.cfg.Notifier.Test(x.Context(), target, strings.Clone(user))
 	if err != nil {
-		refuse(x, 400, "target: "+err.Error())
+		opswire.Refuse(x, 400, "target: "+err.Error())
 		return
 	}
 	a.answer(x, opsv1.NotifyTest{Results: results})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -14,14 +15,13 @@ import (
 // The default and the largest number of entries on a page of a list.
 const (
 	defaultPage = 1000
-	maxPage     = 10_000
 )
 
 // inspector returns the inspector that answers a request with what its caller may read: for the
 // whole cluster or, with local=true, for this server only.
 func (a *API) inspector(x *httpd.Exchange) (*inspect.Inspector, error) {
 	in := a.cfg.Inspector.For(x.Caller().Rights)
-	local, err := boolean(x.Params(), "local")
+	local, err := opswire.Boolean(x.Params(), "local")
 	if local {
 		return in.Local(), err
 	}
@@ -34,7 +34,7 @@ func (a *API) services(x *httpd.Exchange) {
 	p := x.Params()
 	offset, limit, err := window(p)
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	q := inspect.ServiceQuery{
@@ -42,15 +42,15 @@ func (a *API) services(x *httpd.Exchange) {
 		Order: p.Optional("order", inspect.ByName), Offset: offset, Limit: limit,
 	}
 	if orders := serviceOrders(); !slices.Contains(orders, q.Order) {
-		refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
+		opswire.Refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
 		return
 	}
 	var reverseErr error
-	q.Problems, err = boolean(p, "problems")
-	q.Reverse, reverseErr = boolean(p, "reverse")
+	q.Problems, err = opswire.Boolean(p, "problems")
+	q.Reverse, reverseErr = opswire.Boolean(p, "reverse")
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, reverseErr, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	a.answer(x, in.Services(x.Context(), &q))
@@ -73,13 +73,13 @@ func listedNamespace(p *httpd.Params) string {
 func (a *API) subscribers(x *httpd.Exchange) {
 	key := service(x.Params())
 	if key.Name == "" {
-		refuse(x, 400, "service: the name of the service is missing")
+		opswire.Refuse(x, 400, "service: the name of the service is missing")
 		return
 	}
 	offset, limit, err := window(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, err := in.Subscribers(x.Context(), key, offset, limit)
@@ -94,7 +94,7 @@ func (a *API) subscribers(x *httpd.Exchange) {
 func (a *API) overview(x *httpd.Exchange) {
 	in, err := a.inspector(x)
 	if err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	a.answer(x, in.Overview(x.Context()))
@@ -107,22 +107,22 @@ func (a *API) instances(x *httpd.Exchange) {
 	p := x.Params()
 	key := service(p)
 	if key.Name == "" {
-		refuse(x, 400, "service: the name of the service is missing")
+		opswire.Refuse(x, 400, "service: the name of the service is missing")
 		return
 	}
 	q := inspect.InstanceQuery{Cluster: p.Optional("cluster", ""), Search: p.Optional("search", ""), Order: p.Optional("order", inspect.ByAddress)}
 	if orders := []string{inspect.ByAddress, inspect.ByProblems, inspect.ByWeight}; !slices.Contains(orders, q.Order) {
-		refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
+		opswire.Refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
 		return
 	}
 	var err, reverseErr error
-	q.Reverse, reverseErr = boolean(p, "reverse")
+	q.Reverse, reverseErr = opswire.Boolean(p, "reverse")
 	if q.Offset, q.Limit, err = window(p); err == nil {
-		q.Problems, err = boolean(p, "problems")
+		q.Problems, err = opswire.Boolean(p, "problems")
 	}
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, reverseErr, localErr); err != nil {
-		refuse(x, 400, err.Error())
+		opswire.Refuse(x, 400, err.Error())
 		return
 	}
 	out, ok := in.Instances(x.Context(), key, q)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -16,7 +17,7 @@ import (
 func (a *API) settings(x *httpd.Exchange) {
 	key := service(x.Params())
 	if key.Name == "" {
-		refuse(x, 400, "service: the name of the service is missing")
+		opswire.Refuse(x, 400, "service: the name of the service is missing")
 		return
 	}
 	a.answerSettings(x, key)
@@ -36,12 +37,12 @@ func (a *API) changeService(action string, change func(x *httpd.Exchange, cause 
 	return func(x *httpd.Exchange) {
 		key := service(x.Params()).Clone()
 		if key.Name == "" {
-			refuse(x, 400, "service: the name of the service is missing")
+			opswire.Refuse(x, 400, "service: the name of the service is missing")
 			return
 		}
 		err := change(x, cause(x, action), key)
 		if bad, ok := errors.AsType[*paramError](err); ok {
-			refuse(x, 400, bad.Error())
+			opswire.Refuse(x, 400, bad.Error())
 			return
 		}
 		if err != nil {
@@ -116,7 +117,7 @@ func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
 		changes = append(changes, func(i *registry.ServiceInfo) { i.Selector = selector })
 	}
 	if p.Optional("disabled", "") != "" {
-		disabled, err := boolean(p, "disabled")
+		disabled, err := opswire.Boolean(p, "disabled")
 		if err != nil {
 			return nil, &paramError{err}
 		}
@@ -180,7 +181,7 @@ func readProbe(p *httpd.Params) (func(*registry.Cluster), error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := number(p, "status", 599)
+	status, err := opswire.Number(p, "status", 599)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -59,7 +60,7 @@ func (a *API) serve(h handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		// A browser sends such requests even if the page cannot read the answer.
 		if err := x.CheckOrigin(); err != nil {
-			answer(x, 403, opsv1.Error{Error: err.Error()})
+			opswire.Answer(x, 403, opsv1.Error{Error: err.Error()})
 			return
 		}
 		x.SetHeader("Cache-Control", "no-store")
@@ -67,17 +68,9 @@ func (a *API) serve(h handler) httpd.Handler {
 		case err != nil:
 			a.fail(x, err)
 		case result != nil:
-			answer(x, 200, result)
+			opswire.Answer(x, 200, result)
 		}
 	}
-}
-
-func answer(x *httpd.Exchange, status int, v any) {
-	body, err := json.Marshal(v)
-	if err != nil {
-		panic("siteops: the types of the API must encode: " + err.Error())
-	}
-	x.JSON(status, body)
 }
 
 func (a *API) fail(x *httpd.Exchange, err error) {
@@ -85,18 +78,18 @@ func (a *API) fail(x *httpd.Exchange, err error) {
 	status, text, badBody := httpd.BodyFault(err)
 	switch {
 	case badBody:
-		answer(x, status, opsv1.Error{Error: text})
+		opswire.Answer(x, status, opsv1.Error{Error: text})
 	case errors.Is(err, httpd.ErrBodyTooLarge):
-		answer(x, 413, opsv1.Error{Error: err.Error()})
+		opswire.Answer(x, 413, opsv1.Error{Error: err.Error()})
 	case refused && refusal.Code == command.Unavailable:
-		answer(x, 503, opsv1.Error{Error: refusal.Msg})
+		opswire.Answer(x, 503, opsv1.Error{Error: refusal.Msg})
 	case refused:
-		answer(x, 400, opsv1.Error{Error: refusal.Msg})
+		opswire.Answer(x, 400, opsv1.Error{Error: refusal.Msg})
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		answer(x, 503, opsv1.Error{Error: "the server is stopping, or the request took too long; try again"})
+		opswire.Answer(x, 503, opsv1.Error{Error: "the server is stopping, or the request took too long; try again"})
 	default:
 		a.log.Error("request failed", "path", x.Route().Path, "err", err)
-		answer(x, 500, opsv1.Error{Error: "the request failed; the server's log says why"})
+		opswire.Answer(x, 500, opsv1.Error{Error: "the request failed; the server's log says why"})
 	}
 }
 
@@ -160,7 +153,7 @@ func mayFollow(x *httpd.Exchange) bool {
 	if x.Caller().May(auth.Read, auth.Resource{Kind: auth.KindFollow}) {
 		return true
 	}
-	answer(x, 403, opsv1.Error{Error: "the credentials were revoked"})
+	opswire.Answer(x, 403, opsv1.Error{Error: "the credentials were revoked"})
 	return false
 }
 

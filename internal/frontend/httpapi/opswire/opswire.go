@@ -1,0 +1,64 @@
+// Package opswire has the conventions that all routes of the operator API share: how parameters and
+// pages are written, and how answers and errors look. Its errors name the parameter, and are meant
+// for status 400.
+package opswire
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+)
+
+// MaxPage is the largest value of the parameter limit.
+const MaxPage = 10_000
+
+// Number reads a parameter with a whole number from 0 to most. It returns 0 if it is missing.
+func Number(p *httpd.Params, name string, most int64) (int64, error) {
+	text := p.Optional(name, "0")
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 || n > most {
+		return 0, fmt.Errorf("%s: %.64q is not a whole number from 0 to %d", name, text, most)
+	}
+	return n, nil
+}
+
+// Boolean reads a parameter with true or false. It returns false if it is missing.
+func Boolean(p *httpd.Params, name string) (bool, error) {
+	text := p.Optional(name, "false")
+	b, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, fmt.Errorf("%s: %.64q is neither true nor false", name, text)
+	}
+	return b, nil
+}
+
+// Offset reads the parameter offset, the number of entries before a page.
+func Offset(p *httpd.Params) (int, error) {
+	n, err := Number(p, "offset", math.MaxInt32)
+	return int(n), err
+}
+
+// Limit reads the parameter limit, the size of a page. It returns usual if it is missing or 0.
+func Limit(p *httpd.Params, usual int) (int, error) {
+	n, err := Number(p, "limit", MaxPage)
+	return cmp.Or(int(n), usual), err
+}
+
+// Answer answers with v, a type of package opsv1, as JSON.
+func Answer(x *httpd.Exchange, status int, v any) {
+	body, err := json.Marshal(v)
+	if err != nil {
+		panic("opswire: the types of the API must encode: " + err.Error())
+	}
+	x.JSON(status, body)
+}
+
+// Refuse answers with an error that has only a text.
+func Refuse(x *httpd.Exchange, status int, text string) {
+	Answer(x, status, opsv1.Error{Error: text})
+}
