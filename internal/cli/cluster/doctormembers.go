@@ -21,14 +21,18 @@ func (d *doctor) checkMembers(context.Context) (findings []finding) {
 	for _, m := range all.Members {
 		detailed = detailed || m.Version != ""
 		for _, p := range m.Problems {
-			findings = append(findings, action(p.Advice, "%s: %s", nameOf(&m), p.Text))
+			found := action(p.Advice, "%s: %s", nameOf(&m), p.Text)
+			if p.Kind == opsv1.ProblemCopying {
+				found.Result = "note" // a member that joins or catches up needs no action
+			}
+			findings = append(findings, found)
 		}
 		if m.State != "up" && len(m.Problems) == 0 {
 			findings = append(findings, action("Start it. Only if it will never return, run `rollcall members remove ID`.", "%s is %s", nameOf(&m), m.State))
 		}
 	}
 	switch {
-	case len(findings) > 0 && all.Leader != "" && all.Tolerates == 0 && detailed && len(all.Members) > 2:
+	case slices.ContainsFunc(findings, func(f finding) bool { return f.Result == "action" }) && all.Leader != "" && all.Tolerates == 0 && detailed && len(all.Members) > 2:
 		return append(findings, action("Stop no other member until this is repaired.", "%s", tolerance(&all)))
 	case len(findings) > 0 || all.Leader == "": // checkServer reports a missing leader
 		return findings
