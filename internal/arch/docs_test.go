@@ -172,7 +172,7 @@ func TestSettingsExist(t *testing.T) {
 func documents(t *testing.T) []string {
 	t.Helper()
 	var paths []string
-	for _, pattern := range []string{"docs/*.md", "docs/protocol/*.md", "docs/internals/*.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/zh-CN/*.md", "docs/protocol/*.md", "docs/internals/*.md"} {
 		found, err := fs.Glob(repo, pattern)
 		if err != nil {
 			t.Fatal(err)
