@@ -38,6 +38,9 @@ func (c call) export() error {
 		names[name] = true
 	}
 	list, note := archive.FromConfigs(found)
+	for i := range list {
+		list[i].Tags = "" // the recorded exports of Nacos have none
+	}
 	if note != "" {
 		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}
@@ -337,12 +340,19 @@ func (c call) clone() error {
 		sources[config.ID] = config
 	}
 	var changes []catalog.Change
+	dropsTags := false
 	for i, item := range items {
 		if source := sources[ids[i]]; source != nil {
 			key := catalog.Key{Group: cmp.Or(item.TargetGroup, item.Group, source.Key.Group), DataID: cmp.Or(item.TargetDataID, item.DataID, source.Key.DataID)}
 			key.Namespace = namespace
-			changes = append(changes, source.Current.CopyTo(key))
+			change := source.Current.CopyTo(key)
+			dropsTags = dropsTags || change.Patch.Tags != nil
+			change.Patch.Tags = nil // the recorded clones of Nacos have none
+			changes = append(changes, change)
 		}
+	}
+	if dropsTags {
+		c.x.SetHeader("X-Rollcall-Reason", "as in Nacos, a clone has no tags; the console of Rollcall and `rollcall config export` and `import` copy them")
 	}
 	if len(changes) == 0 {
 		return c.refuse(noData, "no configuration has one of the IDs")

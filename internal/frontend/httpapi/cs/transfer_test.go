@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 )
 
-func TestCloneNeedsItsTargetAndKeepsAllAttributes(t *testing.T) {
+func TestCloneNeedsItsTargetAndKeepsAttributes(t *testing.T) {
 	r := newRig(t, false)
 	r.ask(200, "POST /v1/cs/configs", "tenant=prod&group=G&dataId=db&content=draft&config_tags=pci&use=u&effect=e&schema=s&encryptedDataKey=K")
 	source := r.store.Peek(keyOf("prod/G/db")).Current
@@ -24,8 +24,10 @@ func TestCloneNeedsItsTargetAndKeepsAllAttributes(t *testing.T) {
 		t.Fatal("a clone without a target went to public")
 	}
 	clone.ask(200, "POST /v1/cs/configs?clone=true&tenant=", body)
-	if got := r.store.Peek(keyOf("public/G/db")).Current; got.Attributes() != source.Attributes() || got.DataKey != "K" {
-		t.Errorf("the clone has %+v and the key %q, want %+v", got.Attributes(), got.DataKey, source.Attributes())
+	want := source.Attributes()
+	want.Tags = "" // as recorded from Nacos
+	if got := r.store.Peek(keyOf("public/G/db")).Current; got.Attributes() != want || got.DataKey != "K" {
+		t.Errorf("the clone has %+v and the key %q, want %+v", got.Attributes(), got.DataKey, want)
 	}
 }
 
