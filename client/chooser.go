@@ -63,7 +63,8 @@ func (h *chooser) choose(ctx context.Context) {
 // startGRPC starts a new gRPC transport and stops the current one, if any.
 func (h *chooser) startGRPC(ctx context.Context) {
 	h.stopGRPC()
-	h.grpc, h.tried = h.client.run(ctx, h.client.newGRPC()), time.Now()
+	h.grpc = h.client.run(ctx, h.client.newGRPC())
+	h.tried = time.Now()
 }
 
 func (h *chooser) stopGRPC() {
@@ -93,10 +94,14 @@ func (h *chooser) step(ctx context.Context) time.Duration {
 
 // withGRPC uses gRPC and stops HTTP once all instances are published over gRPC.
 func (h *chooser) withGRPC(ctx context.Context) time.Duration {
-	h.downSince, h.lost, h.restarts, h.httpUp = time.Time{}, true, false, false
+	h.downSince = time.Time{}
+	h.lost = true
+	h.restarts = false
+	h.httpUp = false
 	if h.onHTTP && h.leaving.IsZero() {
 		h.client.moving.Store(new(make(chan struct{})))
-		h.leaving, h.held = time.Now(), h.client.generations()
+		h.leaving = time.Now()
+		h.held = h.client.generations()
 	}
 	h.client.use(h.grpc)
 	switch {
@@ -122,7 +127,8 @@ func (h *chooser) needsHTTP() bool {
 	if len(h.held) == 0 {
 		return false
 	}
-	now, changed := h.client.generations(), false
+	now := h.client.generations()
+	changed := false
 	for s, generation := range h.held {
 		changed = changed || now[s] != generation
 	}
@@ -132,14 +138,17 @@ func (h *chooser) needsHTTP() bool {
 		return time.Since(h.leaving) < handover || !changed && time.Since(h.leaving) < handover+overlap
 	}
 	if h.session != l.session.ID {
-		h.session, h.settled = l.session.ID, time.Now()
+		h.session = l.session.ID
+		h.settled = time.Now()
 	}
 	return !changed && time.Since(h.settled) < overlap
 }
 
 // endMove ends a move from HTTP to gRPC, if there is one.
 func (h *chooser) endMove() {
-	h.leaving, h.held, h.session = time.Time{}, nil, ""
+	h.leaving = time.Time{}
+	h.held = nil
+	h.session = ""
 	if moving := h.client.moving.Swap(nil); moving != nil {
 		close(*moving)
 	}
@@ -210,7 +219,8 @@ func (h *chooser) withNeither(ctx context.Context) time.Duration {
 	if wait := h.waitForGRPC(down); wait > 0 {
 		return wait
 	}
-	h.onHTTP, h.retry = true, retryGRPC
+	h.onHTTP = true
+	h.retry = retryGRPC
 	if h.lost {
 		h.retry = retryLost
 	}

@@ -41,7 +41,8 @@ func (f *fleet) newHTTP() wire.Transport {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	w := newFakeWire()
-	w.protocol, w.polls = wire.HTTP, true
+	w.protocol = wire.HTTP
+	w.polls = true
 	f.http = append(f.http, w)
 	if f.httpWorks {
 		go w.begin()
@@ -54,7 +55,8 @@ func (f *fleet) newHTTP() wire.Transport {
 func (f *fleet) works(grpc, http bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.grpcWorks, f.httpWorks = grpc, http
+	f.grpcWorks = grpc
+	f.httpWorks = http
 }
 
 // last returns the newest transport of each protocol, or nil if there is none.
@@ -112,7 +114,8 @@ func choosing(t *testing.T, f func(t *testing.T, c *Client, fleet *fleet)) {
 			t.Fatal(err)
 		}
 		fl := new(fleet)
-		c.newGRPC, c.newHTTP = fl.newGRPC, fl.newHTTP
+		c.newGRPC = fl.newGRPC
+		c.newHTTP = fl.newHTTP
 		fl.works(true, true)
 		f(t, c, fl)
 		if err := c.Close(); err != nil {

@@ -98,7 +98,8 @@ func build(options []Option) (*Client, error) {
 		patterns:     make(map[wire.Pattern]*pattern),
 	}
 	c.lastError.Store(new(errNotTried))
-	c.newGRPC, c.newHTTP = c.overGRPC, c.overHTTP
+	c.newGRPC = c.overGRPC
+	c.newHTTP = c.overHTTP
 	c.guardAll()
 	if cfg.transport != nil {
 		c.plain = cfg.transport
@@ -114,7 +115,8 @@ func build(options []Option) (*Client, error) {
 // start starts the goroutines that run until Close.
 func (c *Client) start() {
 	ctx, stop := context.WithCancelCause(context.Background())
-	c.stop, c.started = stop, time.Now()
+	c.stop = stop
+	c.started = time.Now()
 	c.running.Go(func() { c.queue.Run(ctx) })
 	c.running.Go(func() { c.connect(ctx) })
 	if c.servers != nil && !c.cfg.static {

@@ -23,7 +23,8 @@ func (s *stuck) Published(Service, int, time.Duration) {
 // service. The test runs in real time, because the clock of a synctest bubble does not
 // advance while a goroutine waits for a mutex.
 func TestCloseWithinASecond(t *testing.T) {
-	m, w := &stuck{began: make(chan struct{}), hang: make(chan struct{})}, newFakeWire()
+	m := &stuck{began: make(chan struct{}), hang: make(chan struct{})}
+	w := newFakeWire()
 	w.say(wireOrders, 1, "a:1")
 	c, err := New(WithTransport(func() wire.Transport { return w }), WithMetrics(m))
 	if err != nil {

@@ -123,7 +123,8 @@ func TestDeregisterRetries(t *testing.T) {
 		n := 0
 		w.set(func(w *fakeWire) {
 			w.fail = func(string, wire.Service, []wire.Instance) error {
-				if n++; n > 1 && n < 10 {
+				n++
+				if n > 1 && n < 10 {
 					return &wire.Error{Kind: wire.Overloaded, Server: "s", ErrorCode: 503}
 				}
 				return nil

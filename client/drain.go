@@ -37,7 +37,8 @@ func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
 // itself within limit. restore undoes the change.
 func (r *Registration) overrideWeight(ctx context.Context, limit time.Duration) (restore func()) {
 	c := r.client
-	l, operator := c.link.Load(), c.operator()
+	l := c.link.Load()
+	operator := c.operator()
 	if l == nil || operator == nil {
 		return func() {}
 	}

@@ -60,7 +60,8 @@ func (e *entry) list() []*Watch {
 func (e *entry) run(ctx context.Context) time.Duration {
 	c := e.client
 	c.mu.Lock()
-	l, unwatched := c.link.Load(), len(e.list()) == 0
+	l := c.link.Load()
+	unwatched := len(e.list()) == 0
 	subscribed := l != nil && e.subscribed == l.session.ID
 	wait := time.Until(e.due)
 	if unwatched && !subscribed {
@@ -89,7 +90,8 @@ func (e *entry) run(ctx context.Context) time.Duration {
 	case !subscribed:
 		return e.ask(ctx, l, l.transport.Subscribe)
 	}
-	held, next := e.endProtection(), schedule.Idle
+	held := e.endProtection()
+	next := schedule.Idle
 	switch {
 	case l.session.Polls || c.cfg.resync <= 0:
 	case wait > 0:
@@ -144,7 +146,8 @@ func (e *entry) ask(ctx context.Context, l *link, how func(context.Context, wire
 	c.done("watch", e.service, started, err)
 	err = e.answered(list, after, err)
 	c.mu.Lock()
-	e.tried, e.failure = l.session.ID, err
+	e.tried = l.session.ID
+	e.failure = err
 	if err == nil && e.subscribed != l.session.ID {
 		if e.subscribed == "" {
 			c.counts.subscribed.Add(1)
@@ -191,7 +194,8 @@ func (c *Client) nextResync(l *link) time.Duration {
 func (e *entry) begin(session string) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.asking, e.early = session, nil
+	e.asking = session
+	e.early = nil
 	return e.live.applied
 }
 
@@ -201,7 +205,8 @@ func (e *entry) answered(list wire.List, after uint64, err error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	early := e.early
-	e.asking, e.early = "", nil
+	e.asking = ""
+	e.early = nil
 	if err != nil {
 		return err
 	}
@@ -277,7 +282,9 @@ func (e *entry) endProtection() time.Duration {
 		return left
 	}
 	next := *e.live
-	next.held, next.listed, next.protected = false, listed{}, false
+	next.held = false
+	next.listed = listed{}
+	next.protected = false
 	e.live = &next
 	e.client.disk.store(e.service, next.empty)
 	e.show()
@@ -319,7 +326,10 @@ func (e *entry) show() bool {
 	instances := e.live.instances
 	if e.over != nil {
 		instances = e.over.instances
-		info.Source, info.Time, info.Protected, info.HeldEmpty = FromFailover, e.over.info.Time, false, false
+		info.Source = FromFailover
+		info.Time = e.over.info.Time
+		info.Protected = false
+		info.HeldEmpty = false
 	}
 	if e.shown.like(info, instances) {
 		return false

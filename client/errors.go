@@ -116,7 +116,8 @@ var publicErrors = map[wire.Kind]error{
 func opError(op string, s Service, err error) error {
 	out := &OpError{Op: op, Service: s, Err: public(err)}
 	if e, ok := errors.AsType[*wire.Error](err); ok {
-		out.Server, out.Attempts = e.Server, e.Attempts
+		out.Server = e.Server
+		out.Attempts = e.Attempts
 	}
 	return out
 }

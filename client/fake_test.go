@@ -114,7 +114,9 @@ func (f *fakeWire) set(change func(f *fakeWire)) {
 func (f *fakeWire) op(ctx context.Context, name string, s wire.Service, instances []wire.Instance) error {
 	f.mu.Lock()
 	f.log = append(f.log, name+" "+s.Name)
-	up, fail, delay := f.session != nil, f.fail, f.delay
+	up := f.session != nil
+	fail := f.fail
+	delay := f.delay
 	f.mu.Unlock()
 	if !up {
 		return &wire.Error{Kind: wire.NotConnected, Err: context.Canceled}

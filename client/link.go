@@ -88,7 +88,9 @@ func (k *transportRunner) failures() int {
 // Connected implements wire.Events.
 func (k *transportRunner) Connected(s wire.Session) {
 	k.mu.Lock()
-	k.session, k.cause, k.refused = &s, nil, 0
+	k.session = &s
+	k.cause = nil
+	k.refused = 0
 	k.mu.Unlock()
 	k.client.wakeChooser()
 }
@@ -99,7 +101,8 @@ func (k *transportRunner) Disconnected(cause error) {
 	if k.session == nil && wire.KindOf(cause) != wire.NotReady {
 		k.refused++
 	}
-	k.session, k.cause = nil, cause
+	k.session = nil
+	k.cause = cause
 	k.mu.Unlock()
 	k.client.failed(cause)
 	k.client.wakeChooser()
@@ -111,7 +114,8 @@ func (k *transportRunner) Disconnected(cause error) {
 func (k *transportRunner) WaitHandled() {
 	for {
 		changed := k.client.changes.next()
-		s, l := k.up(), k.client.link.Load()
+		s := k.up()
+		l := k.client.link.Load()
 		if s == nil && l == nil || s != nil && l != nil && s.ID == l.session.ID {
 			return
 		}

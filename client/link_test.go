@@ -79,7 +79,8 @@ func TestListOfServersFailsForAWhile(t *testing.T) {
 		}
 		f := new(fleet)
 		f.works(true, true)
-		c.newGRPC, c.newHTTP = f.newGRPC, f.newHTTP
+		c.newGRPC = f.newGRPC
+		c.newHTTP = f.newHTTP
 		c.start()
 		defer c.Close()
 		awaitProtocol(t, c, GRPC, time.Second)

@@ -136,7 +136,8 @@ func (i *Instance) sameFields(h *grpcv2.Host) bool {
 
 // hasMetadata reports whether an instance has the metadata of a host.
 func (i *Instance) hasMetadata(text string) bool {
-	entries, same := 0, true
+	entries := 0
+	same := true
 	grpcv2.EachMetadata(text, func(k, v string) bool {
 		have, ok := i.Metadata[k]
 		same = ok && have == v
@@ -154,9 +155,11 @@ func (r *reading) newInstance(h *grpcv2.Host, before *Instance) *Instance {
 		Healthy: h.Healthy, Enabled: h.Enabled, Ephemeral: h.Ephemeral,
 	}
 	if before != nil {
-		in.IP, in.Cluster = before.IP, before.Cluster
+		in.IP = before.IP
+		in.Cluster = before.Cluster
 	} else {
-		in.IP, in.Cluster = strings.Clone(h.IP), r.intern(h.Cluster)
+		in.IP = strings.Clone(h.IP)
+		in.Cluster = r.intern(h.Cluster)
 	}
 	if before != nil && before.hasMetadata(h.Metadata) {
 		in.Metadata = before.Metadata

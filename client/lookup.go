@@ -119,7 +119,8 @@ func (c *Client) unreached() error {
 func (c *Client) leaveQuery(s wire.Service, f *sharedQuery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if f.waiting--; f.waiting == 0 {
+	f.waiting--
+	if f.waiting == 0 {
 		f.cancel()
 		if c.queries[s] == f {
 			delete(c.queries, s)

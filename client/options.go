@@ -45,7 +45,9 @@ func WithServers(entries ...string) Option {
 	entries = slices.Clone(entries)
 	return func(c *config) {
 		c.sources = append(c.sources, "WithServers")
-		c.source, c.entries, c.static = servers.Static(entries), entries, true
+		c.source = servers.Static(entries)
+		c.entries = entries
+		c.static = true
 		if len(entries) == 0 {
 			c.fault("WithServers(): name at least one server")
 		}
@@ -57,7 +59,8 @@ func WithServers(entries ...string) Option {
 // The list is read at the start and every 30 s; see [WithServerSource].
 func WithEndpoint(url string) Option {
 	return func(c *config) {
-		c.sources, c.endpoint = append(c.sources, "WithEndpoint"), url
+		c.sources = append(c.sources, "WithEndpoint")
+		c.endpoint = url
 		if url == "" {
 			c.fault(`WithEndpoint(""): give a URL such as http://registry.example.com:8848`)
 		}
@@ -69,7 +72,8 @@ func WithEndpoint(url string) Option {
 // list, the previous list stays in use.
 func WithServerSource(source func(ctx context.Context) ([]string, error)) Option {
 	return func(c *config) {
-		c.sources, c.source = append(c.sources, "WithServerSource"), servers.Source(source)
+		c.sources = append(c.sources, "WithServerSource")
+		c.source = servers.Source(source)
 		if source == nil {
 			c.fault("WithServerSource(nil): give a function")
 		}
@@ -286,7 +290,8 @@ func WithDiskCache(dir string, maxAge time.Duration) Option {
 		if maxAge < 0 {
 			c.fault("WithDiskCache(%q, %v): give an age above 0, or 0 for any", dir, maxAge)
 		}
-		c.diskDir, c.diskMaxAge = dir, maxAge
+		c.diskDir = dir
+		c.diskMaxAge = maxAge
 	}
 }
 

@@ -127,9 +127,11 @@ func TestErrorsOmitSecrets(t *testing.T) {
 
 // New copies its arguments: the caller may change them afterwards.
 func TestOptionsCopy(t *testing.T) {
-	labels, entries := map[string]string{"zone": "a"}, []string{"10.0.0.1"}
+	labels := map[string]string{"zone": "a"}
+	entries := []string{"10.0.0.1"}
 	options := []Option{WithLabels(labels), WithServers(entries...), WithLabels(map[string]string{"rack": "7"})}
-	labels["zone"], entries[0] = "b", "a b"
+	labels["zone"] = "b"
+	entries[0] = "a b"
 	c, err := build(options)
 	if err != nil {
 		t.Fatal(err)
@@ -246,7 +248,8 @@ func FuzzInstance(f *testing.F) {
 func TestCheckRegister(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
 		w.up()
-		good, bad := NewInstance("10.0.0.1", 1), NewInstance("", 0)
+		good := NewInstance("10.0.0.1", 1)
+		bad := NewInstance("", 0)
 		if err := c.CheckRegister(orders, good); err != nil {
 			t.Error(err)
 		}

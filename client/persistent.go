@@ -36,7 +36,9 @@ func (c *Client) runPersistent(ctx context.Context, id instanceID) time.Duration
 		c.mu.Unlock()
 		return schedule.Idle
 	}
-	want, version, removed := r.want, r.version, r.removed
+	want := r.want
+	version := r.version
+	removed := r.removed
 	finished := r.gone || !removed && r.goodVersion == version || removed && c.isClosed()
 	if removed && r.tried == "" {
 		c.forgetPersistent(r) // no server knows it
@@ -113,7 +115,9 @@ func (c *Client) refusePersistent(r *Registration, err error) time.Duration {
 		r.refuse(err)
 		r.set(RegState{Phase: Registered})
 	case r.async:
-		r.refused, r.refusedAt, r.tried = true, time.Now(), ""
+		r.refused = true
+		r.refusedAt = time.Now()
+		r.tried = ""
 		r.changed.send()
 		return refusedPause
 	default:

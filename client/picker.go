@@ -44,7 +44,8 @@ func (p *livePicker) present() Picker {
 	if s := p.watch.Snapshot(); b.from != s && p.building.TryLock() {
 		defer p.building.Unlock()
 		b = p.built.Load() // another goroutine may have built it meanwhile
-		if s = p.watch.Snapshot(); b.from != s {
+		s = p.watch.Snapshot()
+		if b.from != s {
 			b = &builtPicker{s, p.balancer.Build(s, b.picker)}
 			p.built.Store(b)
 		}

@@ -134,7 +134,9 @@ func (p *publication) begin() (*attempt, time.Duration) {
 		return nil, schedule.Idle // woken when the client connects
 	}
 	if len(p.wanted)+len(p.leaving) == 0 && p.answered != l.session.ID { // nothing to publish on this session
-		p.session, p.done, p.answered = l.session.ID, p.generation, l.session.ID
+		p.session = l.session.ID
+		p.done = p.generation
+		p.answered = l.session.ID
 		c.changes.send()
 	}
 	orphans := p.orphans(l.session.ID)
@@ -166,8 +168,10 @@ func (p *publication) attempt(l *link) *attempt {
 		}
 		v := instanceVersion{r.version, r.want}
 		if !r.accepted() {
-			if newcomers++; p.cautious && newcomers > 1 {
-				v, a.complete = instanceVersion{r.goodVersion, r.good}, false
+			newcomers++
+			if p.cautious && newcomers > 1 {
+				v = instanceVersion{r.goodVersion, r.good}
+				a.complete = false
 			}
 		}
 		if v.number > 0 {
@@ -240,7 +244,9 @@ func (p *publication) end(a *attempt, err error) time.Duration {
 		p.gone(a.leaving)
 		p.failures = 0
 		if a.complete {
-			p.session, p.done, p.cautious = a.link.session.ID, a.generation, false
+			p.session = a.link.session.ID
+			p.done = a.generation
+			p.cautious = false
 		}
 		if p.done == p.generation {
 			return p.rest()
@@ -311,7 +317,9 @@ func (p *publication) refuse(r *Registration, err error) {
 	case r.goodVersion > 0: // only an update was refused: the previous version stays registered
 		r.refuse(err)
 	case r.async:
-		r.refused, r.refusedAt, r.tried = true, time.Now(), ""
+		r.refused = true
+		r.refusedAt = time.Now()
+		r.tried = ""
 	default:
 		delete(p.wanted, r.key)
 		r.refuse(err)

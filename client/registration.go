@@ -255,7 +255,8 @@ func (r *Registration) wait(ctx context.Context, done func() (bool, error)) erro
 		changed := r.changed.next()
 		c.mu.Lock()
 		ok, err := done()
-		last, closed := r.lastFailure(), c.isClosed()
+		last := r.lastFailure()
+		closed := c.isClosed()
 		c.mu.Unlock()
 		switch {
 		case ok || err != nil:
@@ -309,7 +310,9 @@ func (r *Registration) markAccepted(version uint64, i wire.Instance, session str
 	if r.accepted() && version == r.version && r.session == session && r.state.Load().Phase == Registered {
 		return // common: another instance of the service was added
 	}
-	r.good, r.goodVersion, r.session = i, version, session
+	r.good = i
+	r.goodVersion = version
+	r.session = session
 	if !r.removed && version == r.version {
 		r.set(RegState{Phase: Registered})
 	}
@@ -333,7 +336,8 @@ func (r *Registration) failed(err error) {
 func (r *Registration) refuse(err error) {
 	r.refusal = refusal{r.goodVersion, r.version, err}
 	if r.goodVersion > 0 {
-		r.want, r.version = r.good, r.goodVersion
+		r.want = r.good
+		r.version = r.goodVersion
 	}
 }
 
@@ -401,7 +405,8 @@ func (r *Registration) edit(f func(*Instance)) (version uint64, err error) {
 	c := r.client
 	for {
 		c.mu.Lock()
-		before, in := r.version, Instance(r.want)
+		before := r.version
+		in := Instance(r.want)
 		c.mu.Unlock()
 		in.Metadata = maps.Clone(in.Metadata)
 		f(&in)
@@ -423,7 +428,9 @@ func (r *Registration) edit(f func(*Instance)) (version uint64, err error) {
 			continue
 		}
 		r.versions++
-		r.want, r.version, r.refused = want, r.versions, false
+		r.want = want
+		r.version = r.versions
+		r.refused = false
 		if p := c.publications[r.service]; p != nil && !r.stays {
 			p.generation++
 		}

@@ -91,7 +91,8 @@ func TestTransientFailuresAreRetried(t *testing.T) {
 		w.set(func(f *fakeWire) {
 			n := 0
 			f.fail = func(string, wire.Service, []wire.Instance) error {
-				if n++; n < 10 {
+				n++
+				if n < 10 {
 					return &wire.Error{Kind: wire.Overloaded, Server: "s", ErrorCode: 503}
 				}
 				return nil

@@ -32,7 +32,9 @@ var errEndless = fmt.Errorf("%d pages of services, and no end", maxPages)
 // error.
 func (c *Client) Services(ctx context.Context, q ServiceQuery) iter.Seq2[Service, error] {
 	return func(yield func(Service, error) bool) {
-		ns, group, size := cmp.Or(q.Namespace, c.cfg.namespace), cmp.Or(q.Group, c.cfg.group), cmp.Or(q.PageSize, defaultPage)
+		ns := cmp.Or(q.Namespace, c.cfg.namespace)
+		group := cmp.Or(q.Group, c.cfg.group)
+		size := cmp.Or(q.PageSize, defaultPage)
 		if err := q.check(); err != nil {
 			yield(Service{}, opError("services", Service{Namespace: ns, Group: group}, err))
 			return
@@ -67,7 +69,8 @@ func (c *Client) list(ctx context.Context, ns, group string, size int) iter.Seq2
 					return
 				}
 			}
-			if seen += found.Entries; found.Entries == 0 || seen >= found.Total {
+			seen += found.Entries
+			if found.Entries == 0 || seen >= found.Total {
 				return
 			}
 		}

@@ -42,9 +42,11 @@ func TestServicesWithoutEnd(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
 		w.set(func(f *fakeWire) { f.endless = true })
 		w.up()
-		seen, last := 0, error(nil)
+		seen := 0
+		last := error(nil)
 		for _, err := range c.Services(t.Context(), ServiceQuery{}) {
-			seen, last = seen+1, err
+			seen = seen + 1
+			last = err
 		}
 		if !errors.Is(last, errEndless) || seen != maxPages+1 {
 			t.Errorf("%d services, then %v", seen-1, last)
@@ -336,7 +338,8 @@ func TestServiceWatchReaders(t *testing.T) {
 		if u := <-watch.Updates(); u.Known || len(u.Services) != 0 {
 			t.Errorf("before the first list: %+v", u)
 		}
-		calls, received := 0, ""
+		calls := 0
+		received := ""
 		watch.OnUpdate(func(ServicesUpdate) { calls++; panic("of the user") })
 		stop := watch.OnUpdate(func(u ServicesUpdate) { received = names(u.Services) })
 		synctest.Wait()

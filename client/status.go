@@ -92,7 +92,10 @@ func (c *Client) Status() Status {
 		return s
 	}
 	if l := c.link.Load(); l != nil {
-		s.State, s.Server, s.Protocol, s.Since = Connected, l.session.Server, publicProtocol(l.session.Protocol), l.since
+		s.State = Connected
+		s.Server = l.session.Server
+		s.Protocol = publicProtocol(l.session.Protocol)
+		s.Since = l.since
 	}
 	return s
 }

@@ -72,7 +72,8 @@ func TestStatusChanges(t *testing.T) {
 		session.Server = "10.0.0.2:8848"
 		w.events.Connected(session)
 		checkStatus("another server")
-		watch, second := mustWatch(t, c), mustWatch(t, c)
+		watch := mustWatch(t, c)
+		second := mustWatch(t, c)
 		checkStatus("watches")
 		_ = second.Close()
 		checkStatus("closing one of two watches")

@@ -80,8 +80,11 @@ func (v *view) take(list *wire.List, asked request, protection time.Duration) (*
 		protected: info.Protected, listed: found,
 	}
 	if len(found.instances) == 0 && len(v.instances) > 0 && protection > 0 && !(v.held && now.Sub(v.heldSince) >= protection) {
-		next.held, next.heldSince, next.empty = true, now, list.Raw
-		next.listed, next.protected = v.listed, v.protected
+		next.held = true
+		next.heldSince = now
+		next.empty = list.Raw
+		next.listed = v.listed
+		next.protected = v.protected
 		if v.held {
 			next.heldSince = v.heldSince
 		}

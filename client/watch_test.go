@@ -144,7 +144,8 @@ func TestFilters(t *testing.T) {
 			var watching []WatchOption
 			var asking []QueryOption
 			for _, o := range test.options {
-				watching, asking = append(watching, o), append(asking, o)
+				watching = append(watching, o)
+				asking = append(asking, o)
 			}
 			watch := mustWatch(t, c, watching...)
 			if got := addresses(watch.Snapshot()); got != test.want {
@@ -178,7 +179,8 @@ func TestSlowAndBrokenReaders(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		watch.OnUpdate(func(Update) { <-hang })
-		panics, calm := 0, ""
+		panics := 0
+		calm := ""
 		watch.OnUpdate(func(Update) { panics++; panic("of the user") })
 		stop := watch.OnUpdate(func(u Update) { calm = addresses(u.Snapshot) })
 		filtered := mustWatch(t, c, WithFilter(func(*Instance) bool { return true }))
@@ -213,7 +215,8 @@ func TestStoppedWhileItRuns(t *testing.T) {
 		w.up()
 		watch := mustWatch(t, c)
 		for n := range int64(50) {
-			calls, hang := 0, make(chan struct{})
+			calls := 0
+			hang := make(chan struct{})
 			stop := watch.OnUpdate(func(Update) { calls++; <-hang })
 			synctest.Wait()
 			w.push(wireOrders, n+2, fmt.Sprintf("h%d:1", n))

@@ -207,7 +207,8 @@ func (p *pattern) run(ctx context.Context) time.Duration {
 		fuzzy, _ = l.transport.(wire.FuzzyTransport)
 	}
 	pushed := asked && fuzzy != nil
-	wait, counts := time.Until(p.compare), asked && p.count > 0
+	wait := time.Until(p.compare)
+	counts := asked && p.count > 0
 	if unwatched && !pushed {
 		delete(c.patterns, p.pattern)
 		p.job.Stop()
@@ -276,15 +277,18 @@ func (p *pattern) end(l *link, pushed bool, err error) time.Duration {
 	defer c.mu.Unlock()
 	defer p.changed.send()
 	defer c.changes.send()
-	p.tried, p.failure = l.session.ID, err
+	p.tried = l.session.ID
+	p.failure = err
 	p.publishRefusal(err)
 	switch {
 	case err == nil && pushed:
-		p.failures, p.session = 0, l.session.ID
+		p.failures = 0
+		p.session = l.session.ID
 		p.compare = time.Now().Add(c.comparePeriod())
 		return 0
 	case err == nil:
-		p.failures, p.session = 0, l.session.ID
+		p.failures = 0
+		p.session = l.session.ID
 		if period := pollPeriod(c.cfg.resync); p.count == 0 || period < p.count {
 			return period
 		}

@@ -92,7 +92,8 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	member := servertest.New(t, func(c *server.Config) { c.Cluster.Listen, c.Cluster.Secret = "127.0.0.1:0", secret })
-	ofStandalone, ofMember := metricLines(t, servertest.New(t)), metricLines(t, member)
+	ofStandalone := metricLines(t, servertest.New(t))
+	ofMember := metricLines(t, member)
 	for _, expression := range expressions {
 		for _, s := range selector.FindAllStringSubmatch(expression, -1) {
 			lines := ofStandalone

@@ -49,7 +49,8 @@ func TestUpgrade(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			systemd, calls := filepath.Join(dir, "systemd"), filepath.Join(dir, "calls")
+			systemd := filepath.Join(dir, "systemd")
+			calls := filepath.Join(dir, "calls")
 			if tt.systemd {
 				if err := os.Mkdir(systemd, 0o700); err != nil {
 					t.Fatal(err)

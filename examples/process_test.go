@@ -103,7 +103,8 @@ func start(t *testing.T, env []string, command ...string) *program {
 	}
 	defer log.Close()
 	p := &program{t: t, cmd: prepare(env, command), log: log.Name(), exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = log, log
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +174,8 @@ type server struct {
 func newServer(t *testing.T, binary string) *server {
 	t.Helper()
 	p := processtest.New(t, "--listen", "127.0.0.1:0", "--data-dir", t.TempDir(), "--auth", "on")
-	p.Binary, p.Env = binary, []string{"ROLLCALL_ADMIN_PASSWORD=" + password}
+	p.Binary = binary
+	p.Env = []string{"ROLLCALL_ADMIN_PASSWORD=" + password}
 	p.Start()
 	return connect(t, binary, p.Await())
 }

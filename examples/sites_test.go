@@ -33,7 +33,8 @@ func testSites(t *testing.T, binary string) {
 	}
 	startSite := func(name string, local *strings.Replacer) (*processtest.Process, *server) {
 		p := processtest.New(t, "--data-dir", t.TempDir(), "--auth", "on", "--listen", "127.0.0.1:0")
-		p.Binary, p.Env = binary, []string{"ROLLCALL_ADMIN_PASSWORD=" + password}
+		p.Binary = binary
+		p.Env = []string{"ROLLCALL_ADMIN_PASSWORD=" + password}
 		for _, flag := range file.Services[name].Command[1:] {
 			p.Flags = append(p.Flags, local.Replace(flag))
 		}

@@ -34,7 +34,8 @@ func (offline) End(grpcconn.Status)            {}
 func BenchmarkAuthentication(b *testing.B) {
 	open := servertest.New(b)
 	for _, way := range []string{"off", "session", "machine"} {
-		s, token := open, ""
+		s := open
+		token := ""
 		if way != "off" {
 			s = servertest.New(b, func(c *server.Config) { withAuth(c) })
 			_, token = as(b, s, "", "POST", "/rollcall/v1/login", url.Values{"username": {"nacos"}, "password": {adminPassword}})

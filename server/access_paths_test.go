@@ -40,7 +40,8 @@ func request(t *testing.T, s *servertest.Server, method, target string, headers 
 // might miss.
 func oddPaths(path string) []string {
 	at := strings.LastIndex(path, "/")
-	folder, name := path[:at], path[at+1:]
+	folder := path[:at]
+	name := path[at+1:]
 	encoded := fmt.Sprintf("%%%02x%s", name[0], name[1:])
 	return []string{
 		path + "/", folder + "//" + name, "/" + path, path + ";x=1", folder + ";x=1/" + name, folder + "/./" + name, folder + "/%2e/" + name,

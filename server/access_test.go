@@ -170,7 +170,8 @@ func compareAccess(t *testing.T, lines []string) {
 	for line := range strings.Lines(string(reviewed)) {
 		line, reason, _ := strings.Cut(strings.TrimSpace(line), "  # ")
 		if line != "" && line[0] != '#' {
-			listed, reasons[line] = append(listed, line), reason
+			listed = append(listed, line)
+			reasons[line] = reason
 		}
 	}
 	var file bytes.Buffer

@@ -78,7 +78,9 @@ func TestResetAdmin(t *testing.T) {
 	s.Stop(t)
 	for _, name := range []string{"nacos", "second"} {
 		s = servertest.New(t, dir, withAuth, func(c *server.Config) {
-			c.Auth.AdminUser, c.Auth.AdminPassword, c.Auth.ResetAdmin = name, "quite-another-one", true
+			c.Auth.AdminUser = name
+			c.Auth.AdminPassword = "quite-another-one"
+			c.Auth.ResetAdmin = true
 		})
 		status, body := as(t, s, old, "GET", "/rollcall/v1/users", nil)
 		want(t, "the old session", status, body, 403)
@@ -99,7 +101,10 @@ func TestResetAdmin(t *testing.T) {
 func TestOtherPasswordInTheSettings(t *testing.T) {
 	t.Parallel()
 	cfg := server.DefaultConfig()
-	cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, "off", "127.0.0.1", t.TempDir()
+	cfg.Listen = []string{"127.0.0.1:0"}
+	cfg.GRPCListen = "off"
+	cfg.UDP.Host = "127.0.0.1"
+	cfg.DataDir = t.TempDir()
 	cfg.Auth.Enabled = true
 	for _, start := range []struct {
 		password string
@@ -194,12 +199,17 @@ func TestFirstAdministrator(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := servertest.New(t, func(c *server.Config) {
-		c.Auth.Enabled, c.Auth.AdminUser, c.Auth.AdminPasswordFile = true, "root", file
+		c.Auth.Enabled = true
+		c.Auth.AdminUser = "root"
+		c.Auth.AdminPasswordFile = file
 	})
 	loginAs(t, s, "root", "a password from a file")
 
 	cfg := server.DefaultConfig()
-	cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, "off", "127.0.0.1", t.TempDir()
+	cfg.Listen = []string{"127.0.0.1:0"}
+	cfg.GRPCListen = "off"
+	cfg.UDP.Host = "127.0.0.1"
+	cfg.DataDir = t.TempDir()
 	cfg.Auth.Enabled = true
 	shown := make(chan [2]string, 2)
 	run := func() *servertest.Server {
@@ -351,7 +361,8 @@ func TestRevokedPermissionEndsStreams(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)
 	visitors := newVisitors(t, s)
-	reader, admin := visitors[1].token, visitors[len(visitors)-1].token
+	reader := visitors[1].token
+	admin := visitors[len(visitors)-1].token
 	req, err := http.NewRequestWithContext(t.Context(), "GET", s.URL()+"/rollcall/v1/events?namespace=dev&accessToken="+reader, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,9 @@ func TestRevokedUDPSubscriberGetsNoPushes(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)
 	visitors := newVisitors(t, s)
-	reader, writer, admin := visitors[1].token, visitors[2].token, visitors[4].token
+	reader := visitors[1].token
+	writer := visitors[2].token
+	admin := visitors[4].token
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +51,8 @@ func TestRevokedUDPSubscriberGetsNoPushes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if packet = unpack(t, buf[:n]); strings.Contains(packet, "revoked") && strings.Contains(packet, "127.0.0.2") {
+			packet = unpack(t, buf[:n])
+			if strings.Contains(packet, "revoked") && strings.Contains(packet, "127.0.0.2") {
 				t.Fatalf("the deleted user got %s", packet)
 			}
 		}

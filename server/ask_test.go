@@ -186,7 +186,8 @@ func (m *team) checkPages() {
 			for i := range page.Events {
 				got = append(got, describe(&page.Events[i]))
 			}
-			if cursor = page.Position; page.Next == 0 {
+			cursor = page.Position
+			if page.Next == 0 {
 				break
 			}
 		}

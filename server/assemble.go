@@ -115,8 +115,10 @@ const (
 // the domains; a standalone server applies ephemeral changes directly. Events flow from the domains
 // to [components.openEvents], and through the pusher back to the front-ends.
 func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
-	cfg, c := s.cfg, &components{}
-	c.clock, c.hostLoad = health.NewClock(cfg.Health, s.log), metrics.NewHostLoad()
+	cfg := s.cfg
+	c := &components{}
+	c.clock = health.NewClock(cfg.Health, s.log)
+	c.hostLoad = metrics.NewHostLoad()
 	c.budget = budget.New(budget.Limits{
 		Bodies: cfg.HTTP.MaxBodyMemory, Messages: cfg.GRPCConn.MaxMessageMemory, Answers: cfg.HTTP.MaxAnswerMemory, Work: cfg.workMemory(),
 	})
@@ -149,7 +151,9 @@ func (s *Server) assemble(dir *datadir.Dir) (_ *components, err error) {
 	}
 
 	// gRPC comes before the workers, which ask it about its clients.
-	c.rate, c.encoder, c.feed = admission.NewRate(cfg.ClientRate), naming.NewEncoder(cfg.CacheBytes), &inspect.Feed{}
+	c.rate = admission.NewRate(cfg.ClientRate)
+	c.encoder = naming.NewEncoder(cfg.CacheBytes)
+	c.feed = &inspect.Feed{}
 	c.encoder.HasSubscribers = c.store.HasSubscribers
 	c.grpc = s.newGRPC(c)
 	c.conns = h2.New(cfg.GRPCConn, c.grpc, s.log)
@@ -226,7 +230,8 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 	}
 	if s.network != nil {
 		// Take snapshots often, so that members that were disconnected have to load them.
-		raft.Simulated, raft.SnapshotEvery = true, 64
+		raft.Simulated = true
+		raft.SnapshotEvery = 64
 	}
 	if s.simulation != nil {
 		raft.DiskFault = s.simulation.diskFault

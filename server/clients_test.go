@@ -69,7 +69,8 @@ func TestConnectionLimitsAreReloaded(t *testing.T) {
 	cfg.GRPCConn.MaxConnsPerIP = 2
 	s.Reload(cfg)
 	second, _ := connect(t, s, "someone/2")
-	cfg.GRPCConn.MaxConns, cfg.GRPCConn.MaxConnsPerIP = 1, 0
+	cfg.GRPCConn.MaxConns = 1
+	cfg.GRPCConn.MaxConnsPerIP = 0
 	s.Reload(cfg)
 	refused("the server serves at most 1")
 	for _, c := range []*grpctest.Client{first, second} {

@@ -72,7 +72,8 @@ func (c ClusterConfig) security() (*peer.Security, error) {
 		// also stay the secret if only the encoding makes it long enough.
 		s.Secret = raw
 		if len(key) >= peer.MinSecret && !bytes.Equal(key, raw) {
-			s.Secret, s.Fallback = key, raw
+			s.Secret = key
+			s.Fallback = raw
 		}
 	}
 	if c.Cert != "" {

@@ -18,7 +18,8 @@ import (
 func TestTokensUseClusterTime(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3, func(cfg *Config) {
-		cfg.Auth.Enabled, cfg.Auth.AdminPassword = true, "a-long-password"
+		cfg.Auth.Enabled = true
+		cfg.Auth.AdminPassword = "a-long-password"
 	})
 	for i := range m.members {
 		waitFor(t, "all members accept a token with the time of the cluster", func() bool {
@@ -73,10 +74,12 @@ func (m *team) login(i int) string {
 func TestLogoutAppliesAtAllMembers(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3, func(cfg *Config) {
-		cfg.Auth.Enabled, cfg.Auth.AdminPassword = true, "a-long-password"
+		cfg.Auth.Enabled = true
+		cfg.Auth.AdminPassword = "a-long-password"
 	})
 	for round := range 6 {
-		at, token := round%len(m.members), ""
+		at := round % len(m.members)
+		token := ""
 		waitFor(t, "a login", func() bool { token = m.login(at); return token != "" })
 		begin := time.Now()
 		m.call(at, "DELETE", "/rollcall/v1/users/nacos/sessions", "accessToken", token)

@@ -101,7 +101,8 @@ func TestConfigsOverGRPCInCluster(t *testing.T) {
 		content := fmt.Sprint("round ", n)
 		conns[n%len(conns)].publish(content)
 		for i, c := range conns {
-			if last = c.ask(grpcv2.ConfigQuery); last.Content != content {
+			last = c.ask(grpcv2.ConfigQuery)
+			if last.Content != content {
 				t.Fatalf("member %d returned %+v after the publish of %q", i, last, content)
 			}
 		}
@@ -127,7 +128,8 @@ func TestConfigsOverGRPCInCluster(t *testing.T) {
 func TestDrainMovesConfigListeners(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3)
-	c, store := m.configConn(0), m.members[0].components.Load().configs
+	c := m.configConn(0)
+	store := m.members[0].components.Load().configs
 	c.ask(grpcv2.ConfigListen)
 	var draining sync.WaitGroup
 	defer draining.Wait()

@@ -125,7 +125,8 @@ func TestRestoreAtStart(t *testing.T) {
 	}
 	backup := operate(t, origin, 200, "GET /backup", "")
 	origin.Stop(t)
-	dir, file := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "backup")
+	dir := filepath.Join(t.TempDir(), "data")
+	file := filepath.Join(t.TempDir(), "backup")
 	save := func(content string) {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -134,7 +135,9 @@ func TestRestoreAtStart(t *testing.T) {
 	refused := func(dir, file, want string) {
 		t.Helper()
 		cfg := server.DefaultConfig()
-		cfg.Listen, cfg.DataDir, cfg.Restore = []string{"127.0.0.1:0"}, dir, file
+		cfg.Listen = []string{"127.0.0.1:0"}
+		cfg.DataDir = dir
+		cfg.Restore = file
 		s, err := server.New(cfg, slog.New(slog.DiscardHandler))
 		if err == nil {
 			err = s.Run(t.Context())

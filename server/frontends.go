@@ -70,7 +70,8 @@ func (s *Server) newNamingAPIs(c *components) *namingAPIs {
 		Store: c.store, Clock: c.clock, Payload: a.payload, Later: c.pusher.Schedule,
 		Observer: c.observer.UDP(), History: c.pushSink(), NeedPermit: s.cfg.Auth.Enabled,
 	}, s.log)
-	udp, load := udpPushes{a.udp}, hostLoad{c.hostLoad}
+	udp := udpPushes{a.udp}
+	load := hostLoad{c.hostLoad}
 	a.v1 = v1.New(v1.Deps{
 		Core: c.core, ConfigCount: c.configs.Count, Encoder: c.encoder, Admit: udp.admit, Pushes: udp,
 		Probes: probeTimer{c.checker}, Host: load, Members: c.members,
@@ -92,7 +93,8 @@ func (s *Server) newNamingAPIs(c *components) *namingAPIs {
 	if c.node != nil {
 		shared.Balancer = nodeBalancer{c.node}
 	}
-	a.v2, a.v3 = v2.New(shared), v3.New(shared)
+	a.v2 = v2.New(shared)
+	a.v3 = v3.New(shared)
 	return a
 }
 
@@ -113,9 +115,11 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	configOps.Verdicts = c.problems.Verdicts
 	configOps.Sites = c.site.ConfigSites
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
-	loginRoutes, authorize := logins.Routes(), account.Authorize(c.users.authorizer)
+	loginRoutes := logins.Routes()
+	authorize := account.Authorize(c.users.authorizer)
 	if !s.cfg.Auth.Enabled {
-		loginRoutes, authorize = logins.OpenRoutes(slices.Concat(a.v1.OpenAuthRoutes(), a.v3.OpenAuthRoutes())), logins.AuthorizeOpen()
+		loginRoutes = logins.OpenRoutes(slices.Concat(a.v1.OpenAuthRoutes(), a.v3.OpenAuthRoutes()))
+		authorize = logins.AuthorizeOpen()
 	}
 	hooks := httpd.Hooks{Authorize: httpd.LimitRate(c.rate, authorize), Observe: c.observer.HTTP()}
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())

@@ -234,7 +234,8 @@ func (s *Server) openSockets(ctx context.Context, group *taskGroup, c *component
 			group.start(task{"UDP push", c.udp.Run}) // closes its socket when the group is stopped
 			return addrs, nil, err
 		}
-		addrs.DNS, clients = c.dns.Addr(), append(clients, task{"DNS", c.dns.Run})
+		addrs.DNS = c.dns.Addr()
+		clients = append(clients, task{"DNS", c.dns.Run})
 	}
 	return addrs, clients, nil
 }

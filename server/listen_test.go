@@ -33,7 +33,9 @@ func TestMemberChecksPortsFirst(t *testing.T) {
 		"DNS":      func(c *Config) { c.DNS.Listen = tcp.Addr().String() },
 	} {
 		cfg := DefaultConfig()
-		cfg.Listen, cfg.GRPCListen, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, t.TempDir()
+		cfg.Listen = []string{"127.0.0.1:0"}
+		cfg.GRPCListen = grpcOff
+		cfg.DataDir = t.TempDir()
 		cfg.Cluster = ClusterConfig{Listen: "self:1", Secret: "none", Join: []string{"absent:1"}}
 		take(&cfg)
 		s, err := New(cfg, slog.New(slog.DiscardHandler))

@@ -16,7 +16,8 @@ func TestNamespacesThatLookAlike(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)
 	visitors := newVisitors(t, s)
-	writer, admin := visitors[2].token, visitors[len(visitors)-1].token
+	writer := visitors[2].token
+	admin := visitors[len(visitors)-1].token
 	accepted := 0
 	for _, path := range []string{"/nacos/v1/ns/instance", "/nacos/v3/client/ns/instance"} {
 		for n, spelling := range []struct{ query, form string }{

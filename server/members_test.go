@@ -46,7 +46,10 @@ func newTeam(t *testing.T, n int, options ...func(*Config)) *team {
 	})
 	for i := range n {
 		cfg := DefaultConfig()
-		cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, "127.0.0.1", filepath.Join(data, strconv.Itoa(i))
+		cfg.Listen = []string{"127.0.0.1:0"}
+		cfg.GRPCListen = grpcOff
+		cfg.UDP.Host = "127.0.0.1"
+		cfg.DataDir = filepath.Join(data, strconv.Itoa(i))
 		for _, option := range options {
 			option(&cfg)
 		}
@@ -63,7 +66,8 @@ func (m *team) start(i int, cfg Config) {
 	m.t.Helper()
 	cfg.Cluster = ClusterConfig{Listen: m.join[i], Secret: "none"}
 	if len(m.join) > 1 {
-		cfg.Cluster.Join, cfg.Cluster.Expect = m.join, len(m.join)
+		cfg.Cluster.Join = m.join
+		cfg.Cluster.Expect = len(m.join)
 	}
 	s, err := New(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {

@@ -130,11 +130,16 @@ func TestNewMembersKeepPersistentHealth(t *testing.T) {
 	t.Parallel()
 	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "db"}
 	instance := registry.Instance{IP: "127.0.0.1", Port: 1, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true}
-	data, network := t.TempDir(), peertest.New()
+	data := t.TempDir()
+	network := peertest.New()
 	run := func(dir string, member ClusterConfig) (p *components, stop func()) {
 		cfg := DefaultConfig()
-		cfg.Listen, cfg.GRPCListen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, grpcOff, "127.0.0.1", filepath.Join(data, dir)
-		cfg.Cluster, cfg.Health.ProbeMinInterval = member, time.Minute
+		cfg.Listen = []string{"127.0.0.1:0"}
+		cfg.GRPCListen = grpcOff
+		cfg.UDP.Host = "127.0.0.1"
+		cfg.DataDir = filepath.Join(data, dir)
+		cfg.Cluster = member
+		cfg.Health.ProbeMinInterval = time.Minute
 		s, err := New(cfg, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

@@ -94,7 +94,8 @@ func (c *apiChecker) send(route string, values url.Values, body string) *http.Re
 	c.t.Helper()
 	op := c.ops[route]
 	method, path, _ := strings.Cut(route, " ")
-	query, form := url.Values{}, maps.Clone(values)
+	query := url.Values{}
+	form := maps.Clone(values)
 	for _, ref := range op.Parameters {
 		switch p := ref.Value; {
 		case p.In == "path":
@@ -189,7 +190,8 @@ func (c *apiChecker) read(route, query string) {
 	c.t.Helper()
 	c.call(200, route, query, "")
 	for _, ref := range c.ops[route].Parameters {
-		name, schema := ref.Value.Name, ref.Value.Schema.Value
+		name := ref.Value.Name
+		schema := ref.Value.Schema.Value
 		for _, value := range schema.Enum {
 			c.call(200, route, name+"="+value.(string)+"&"+query, "")
 		}

@@ -29,14 +29,18 @@ func newCompanyCluster(t *testing.T) *companyCluster {
 	c := &companyCluster{ldap: identitytest.StartLDAP(t)}
 	var turn atomic.Int32
 	proxy := httptest.NewUnstartedServer(http.StripPrefix("/registry", &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "http", c.server(int(turn.Add(1))%3)
+		r.Out.URL.Scheme = "http"
+		r.Out.URL.Host = c.server(int(turn.Add(1)) % 3)
 	}}))
 	t.Cleanup(proxy.Close)
 	c.url = "http://" + proxy.Listener.Addr().String() + "/registry"
-	c.api, c.oidc = c.url+"/rollcall/v1", identitytest.StartOIDC(t, c.url)
+	c.api = c.url + "/rollcall/v1"
+	c.oidc = identitytest.StartOIDC(t, c.url)
 	c.team = newTeam(t, 3, func(cfg *Config) {
-		cfg.Auth.Enabled, cfg.Auth.AdminPassword = true, "a-long-password"
-		cfg.Auth.LDAP, cfg.Auth.OIDC = c.ldap.Config, c.oidc.Config
+		cfg.Auth.Enabled = true
+		cfg.Auth.AdminPassword = "a-long-password"
+		cfg.Auth.LDAP = c.ldap.Config
+		cfg.Auth.OIDC = c.oidc.Config
 	})
 	proxy.Start()
 	for i := range c.members {

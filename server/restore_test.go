@@ -58,7 +58,8 @@ func TestRestoreKeepsWhatItReplaces(t *testing.T) {
 		t.Fatalf("the replaced state: %v", err)
 	}
 	for range 4 {
-		if status, made = restore(t, s, string(replaced)); status != 200 {
+		status, made = restore(t, s, string(replaced))
+		if status != 200 {
 			t.Fatalf("restore of the replaced state: status %d", status)
 		}
 	}

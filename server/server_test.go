@@ -406,7 +406,8 @@ func (s *storm) note(port int, ephemeral bool) {
 // checkKept reports each acknowledged instance that the server does not list.
 func (s *storm) checkKept(t *testing.T, c *caller, ephemeral bool) {
 	t.Helper()
-	ports, lost := c.ports(t, stormService(ephemeral)), 0
+	ports := c.ports(t, stormService(ephemeral))
+	lost := 0
 	for _, port := range s.acked[ephemeral] {
 		if !ports[port] {
 			lost++

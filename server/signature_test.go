@@ -44,7 +44,8 @@ func TestSignedRequests(t *testing.T) {
 		{"headers, wrong secret", true, "guess", 403},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			params, header := url.Values{"serviceName": {"orders"}, "ip": {"10.0.0.7"}, "port": {"8080"}}, http.Header{}
+			params := url.Values{"serviceName": {"orders"}, "ip": {"10.0.0.7"}, "port": {"8080"}}
+			header := http.Header{}
 			for name, values := range sign(c.secret) {
 				if c.inHeader {
 					header.Set(name, values[0])

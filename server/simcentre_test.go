@@ -186,11 +186,16 @@ func (c *centre) restart(configure func(*Config)) {
 }
 
 func (m *centreMember) start() {
-	c, co := m.centre, m.centre.company
+	c := m.centre
+	co := m.centre.company
 	cfg := DefaultConfig()
-	cfg.DataDir, cfg.Advertise = m.dir, m.name+":8848"
-	cfg.Auth.Enabled, cfg.Auth.AdminPassword = true, "the password of "+c.name
-	cfg.Sites.Name, cfg.Sites.TokenFile, cfg.Sites.PlainText = c.name, co.tokenFile, true
+	cfg.DataDir = m.dir
+	cfg.Advertise = m.name + ":8848"
+	cfg.Auth.Enabled = true
+	cfg.Auth.AdminPassword = "the password of " + c.name
+	cfg.Sites.Name = c.name
+	cfg.Sites.TokenFile = co.tokenFile
+	cfg.Sites.PlainText = true
 	if len(c.members) > 1 {
 		cfg.Cluster = ClusterConfig{Listen: m.name + ":1", Secret: "none", Expect: len(c.members)}
 		for _, other := range c.members {
@@ -205,7 +210,8 @@ func (m *centreMember) start() {
 		co.t.Fatal(err)
 	}
 	host := co.net.Host(m.name + ":1")
-	m.host, m.stop = host, cancel
+	m.host = host
+	m.stop = cancel
 	var parts *components
 	server.network = host
 	server.simulation = &simulation{

@@ -101,10 +101,13 @@ func (c *simClient) begin(generation int) {
 // step does what is due. A third of the clients end soon and stay away until their instances must
 // have expired. The others end rarely and are back in seconds.
 func (c *simClient) step() (pause time.Duration) {
-	state, busy := c.state.Load(), c.world.busy.Load()
-	lifetime, absence := 250, 5*time.Second
+	state := c.state.Load()
+	busy := c.world.busy.Load()
+	lifetime := 250
+	absence := 5 * time.Second
 	if c.number%3 == 0 {
-		lifetime, absence = 25, 110*time.Second
+		lifetime = 25
+		absence = 110 * time.Second
 	}
 	switch shutDown := c.usesGRPC() && c.world.shutdowns.Load() > 0; {
 	case shutDown:
@@ -121,7 +124,8 @@ func (c *simClient) step() (pause time.Duration) {
 		return c.stayConnected()
 	case !time.Now().Before(c.due):
 		c.request(c.beat)
-		if c.due = time.Now(); c.registered.Load() {
+		c.due = time.Now()
+		if c.registered.Load() {
 			c.due = c.due.Add(simBeat)
 		}
 	}
@@ -227,7 +231,8 @@ func (c *simClient) beat(ctx context.Context, run *simRun) error {
 }
 
 func (c *simClient) instanceRequest(kind string) []byte {
-	key, i := simService(), c.instance()
+	key := simService()
+	i := c.instance()
 	return grpcv2.AppendInstanceRequest(nil, &grpcv2.ServiceName{Namespace: key.Namespace, Group: key.Group, Name: key.Name}, kind, &grpcv2.Published{
 		IP: i.IP, Port: uint16(i.Port), Cluster: i.Cluster, Metadata: c.metadata(), Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 	})
@@ -246,7 +251,8 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 		}
 		// A client that closes a connection unasked gives up its instance, so it registers first.
 		c.former = append(c.former, c.conn)
-		if c.conn = nil; asked {
+		c.conn = nil
+		if asked {
 			c.leaveFormer(true)
 		}
 	}
@@ -255,7 +261,8 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 	if run := c.dial(s); run != nil {
 		conn := newSimConn(c, run)
 		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
-			c.conn, c.due = conn, time.Now().Add(simBeat)
+			c.conn = conn
+			c.due = time.Now().Add(simBeat)
 			c.registered.Store(true)
 			if slices.ContainsFunc(c.former, (*simConn).carries) {
 				c.steady.set(false) // the close may be committed before a provisional registration

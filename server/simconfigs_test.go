@@ -45,7 +45,9 @@ func simKey(dataID string) catalog.Key { return catalog.Key{Group: "DEFAULT_GROU
 // simConfigLimits returns other limits for each site.
 func simConfigLimits(site int) configs.Config {
 	c := configs.DefaultConfig()
-	c.HistoryVersions, c.HistoryAge, c.HistorySize = 2+3*site, time.Duration(1+site)*time.Minute, 8<<10<<site
+	c.HistoryVersions = 2 + 3*site
+	c.HistoryAge = time.Duration(1+site) * time.Minute
+	c.HistorySize = 8 << 10 << site
 	return c
 }
 
@@ -128,13 +130,15 @@ func (c *configWorkload) lastAcknowledged(dataID string) int64 {
 
 // read reads a key and checks the answer, unless the key may have been deleted.
 func (c *configWorkload) read(run *simRun, key catalog.Key, client *catalog.Client) (v *catalog.Version, ok bool) {
-	store, least := run.components.configs, c.lastAcknowledged(key.DataID)
+	store := run.components.configs
+	least := c.lastAcknowledged(key.DataID)
 	wasBehind := store.Stats().Behind
 	answer, err := store.Read(c.world.ctx, key, client)
 	if err != nil || run.ended.Load() || c.world.ctx.Err() != nil {
 		return nil, false
 	}
-	switch v = answer.Version; {
+	v = answer.Version
+	switch {
 	case key.DataID == "churn":
 	case v == nil && least > 0:
 		c.missing.reportf("site %d does not find %s", run.site.number, key)
@@ -158,7 +162,8 @@ func (c *configWorkload) increment(run *simRun, random *rand.Rand) {
 	change := catalog.Change{Key: simKey("counter"), Content: c.newContent()}
 	before, ok := c.read(run, change.Key, &catalog.Client{})
 	time.Sleep(between(random, 0, 2*time.Second)) // for conflicts
-	if run = c.world.anyMember(random); !ok || run == nil {
+	run = c.world.anyMember(random)
+	if !ok || run == nil {
 		return
 	}
 	base := numberOf(before)
@@ -177,11 +182,13 @@ func (c *configWorkload) increment(run *simRun, random *rand.Rand) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {
-		if c.noteCount(outcomes[0].Version); outcomes[0].Version.Number != base+1 || base < latest {
+		c.noteCount(outcomes[0].Version)
+		if outcomes[0].Version.Number != base+1 || base < latest {
 			c.unordered.reportf("site %d replaced version %d by %d after %d was acknowledged", run.site.number, base, outcomes[0].Version.Number, latest)
 		}
 	} else if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Code == command.ConfigConflict {
-		if c.attempts[base]--; c.attempts[base] == 0 {
+		c.attempts[base]--
+		if c.attempts[base] == 0 {
 			c.unordered.reportf("site %d reports a conflict, but nobody else has replaced version %d", run.site.number, base)
 		}
 	}

@@ -114,7 +114,8 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 		request, _ := grpcv2.ReadServerRequest(takeBody(m))
 		c.frames.Received(c.payload(strings.TrimSuffix(m.Type, "Request")+"Response", grpcv2.AppendAck(nil, request.RequestID)))
 		if m.Type == grpcv2.ConnectReset {
-			moveTo, asked = net.JoinHostPort(request.Host, request.Port), true
+			moveTo = net.JoinHostPort(request.Host, request.Port)
+			asked = true
 		}
 	}
 	return moveTo, asked

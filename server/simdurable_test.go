@@ -43,7 +43,8 @@ type ledgerEntry struct {
 func runLedger(w *world, random *rand.Rand) []invariant {
 	l := &ledger{world: w}
 	for _, s := range w.sites {
-		random, serial := fork(random), 0
+		random := fork(random)
+		serial := 0
 		w.spawn(func() time.Duration {
 			if run, _ := s.reach(s.number); run != nil && w.busy.Load() {
 				serial++
@@ -120,13 +121,15 @@ func (l *ledger) grows() error {
 func runNamespaces(w *world, random *rand.Rand) []invariant {
 	history := &linearizable.History{}
 	for number := range 3 {
-		random, serial := fork(random), 0
+		random := fork(random)
+		serial := 0
 		w.spawn(func() time.Duration {
 			if run, _ := pick(random, w.sites...).reach(random.IntN(len(w.sites))); run != nil && w.busy.Load() {
 				// New namespaces every 30 s keep the histories short.
 				id := fmt.Sprintf("n%d-%d", time.Now().Unix()/30, random.IntN(2))
 				call := linearizable.Call{Op: pick(random, linearizable.Changes()...)}
-				if serial++; call.Op != linearizable.Delete {
+				serial++
+				if call.Op != linearizable.Delete {
 					call.Name = fmt.Sprintf("%d-%d", number, serial)
 				}
 				history.Record(number, id, call, func() (linearizable.Answer, bool) { return run.changeNamespace(w.ctx, id, call) })
@@ -154,7 +157,8 @@ func runNamespaces(w *world, random *rand.Rand) []invariant {
 func (r *simRun) changeNamespace(ctx context.Context, id string, call linearizable.Call) (answer linearizable.Answer, void bool) {
 	ctx, cancel := context.WithTimeout(ctx, simTimeout+time.Second)
 	defer cancel()
-	cause, n := command.Cause{Kind: command.CauseRequest}, registry.Namespace{ID: id, Name: call.Name}
+	cause := command.Cause{Kind: command.CauseRequest}
+	n := registry.Namespace{ID: id, Name: call.Name}
 	var err error
 	switch call.Op {
 	case linearizable.Create:

@@ -138,7 +138,8 @@ func (e *ephemeral) deadExpire() error {
 		changed = w.elected
 	}
 	for _, c := range e.clients {
-		state, limit := c.state.Load(), simExpiry
+		state := c.state.Load()
+		limit := simExpiry
 		if anySilent {
 			limit = simExpirySilent
 		} else if c.usesGRPC() {

@@ -133,7 +133,8 @@ func startWithoutSettings(w *world, s *site, _ *rand.Rand) (end func()) {
 
 // readDir returns the contents of the files below dir that are not empty, by their paths.
 func (w *world) readDir(dir string) map[string]string {
-	files, root := map[string]string{}, os.DirFS(dir)
+	files := map[string]string{}
+	root := os.DirFS(dir)
 	err := fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -218,7 +219,8 @@ func isolateMember(w *world, s *site, _ *rand.Rand) (end func()) {
 
 // breakLinks cuts random links between sites, and other ones every now and then.
 func breakLinks(w *world, _ *site, random *rand.Rand) (end func()) {
-	restore, ended := func() {}, false
+	restore := func() {}
+	ended := false
 	var change func()
 	change = func() {
 		if ended {
@@ -280,7 +282,8 @@ func wipeDisk(_ *world, s *site, _ *rand.Rand) (end func()) {
 // wipe replaces the directory of a server that is down by an empty one.
 func (s *site) wipe() {
 	s.world.logf("site %d loses its disk", s.number)
-	s.dir, s.outdated = s.world.newDir(), false
+	s.dir = s.world.newDir()
+	s.outdated = false
 	s.wiped = true
 }
 
@@ -302,7 +305,8 @@ func restoreOldCopy(w *world, s *site, random *rand.Rand) (end func()) {
 				return other != s && (run == nil || !run.healthy.lasts(5*time.Second))
 			})
 		}, func() {
-			s.dir, s.outdated = old, true
+			s.dir = old
+			s.outdated = true
 			start()
 		})
 	}

@@ -102,8 +102,10 @@ func (l *simListener) connect() (pause time.Duration) {
 		case <-woken:
 		case <-time.After(time.Second):
 		}
-		if changed = listener.Take(nil, len(l.keys)+1); len(changed) > 0 {
-			if lost = !lost && l.random.IntN(3) == 0; lost {
+		changed = listener.Take(nil, len(l.keys)+1)
+		if len(changed) > 0 {
+			lost = !lost && l.random.IntN(3) == 0
+			if lost {
 				changed = nil
 			}
 		}
@@ -127,7 +129,8 @@ func (l *simListener) fetch(run *simRun, key catalog.Key) (v *catalog.Version, o
 		return nil, false
 	}
 	if latest != l.latest[key] {
-		l.latest[key], l.futile[key] = latest, 0
+		l.latest[key] = latest
+		l.futile[key] = 0
 	} else if l.futile[key]++; l.futile[key] > simFutile {
 		l.loops.reportf("site %d reports %s again and again", run.site.number, key)
 	}

@@ -52,7 +52,8 @@ func hostAt(site, port int) string { return fmt.Sprintf("site%d:%d", site, port)
 
 // parseHost is the inverse of hostAt.
 func parseHost(address string) (site int, isMember bool) {
-	if site = int(address[len("site")] - '0'); site > 9 {
+	site = int(address[len("site")] - '0')
+	if site > 9 {
 		site = outside
 	}
 	return site, strings.HasSuffix(address, ":1")
@@ -65,7 +66,8 @@ func (s *site) clientAddress() string { return hostAt(s.number, 8848) }
 // does not answer; refused then says whether the client learns that at once.
 func (s *site) reach(from int) (run *simRun, refused bool) {
 	open, _ := s.world.net.Path(hostAt(from, 0), s.clientAddress())
-	if run = s.run.Load(); !open || run != nil && run.paused.isClosed() {
+	run = s.run.Load()
+	if !open || run != nil && run.paused.isClosed() {
 		return nil, false
 	}
 	return run, run == nil
@@ -121,7 +123,9 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 	ctx, cancel := context.WithCancel(context.Background())
 	run := &simRun{site: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
 	cfg := DefaultConfig()
-	cfg.DataDir, cfg.Cluster, cfg.Advertise = s.dir, cluster, s.clientAddress()
+	cfg.DataDir = s.dir
+	cfg.Cluster = cluster
+	cfg.Advertise = s.clientAddress()
 	cfg.Configs = simConfigLimits(s.number)
 	server, err := New(cfg, run.logger())
 	if err != nil {
@@ -131,7 +135,9 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 	server.simulation = &simulation{diskFault: run.diskFault, sink: run, listen: run.listen, adapt: func(p *components) {
 		run.components = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
-		p.clock.BeforeTick, p.expirer.BeforeTick, p.checker.Prober = run.paused.wait, run.paused.wait, run
+		p.clock.BeforeTick = run.paused.wait
+		p.expirer.BeforeTick = run.paused.wait
+		p.checker.Prober = run
 	}}
 	w.servers.Go(func() {
 		defer close(run.done)
@@ -217,7 +223,8 @@ func (s *site) crash() (restart func()) {
 	s.kill()
 	s.holds++
 	return func() {
-		if s.holds--; s.holds == 0 {
+		s.holds--
+		if s.holds == 0 {
 			s.world.logf("site %d starts", s.number)
 			s.start()
 		}
@@ -227,7 +234,8 @@ func (s *site) crash() (restart func()) {
 // pause stops the process like SIGSTOP. Its timers stop at their next tick, and the loop of the Raft
 // library at a write to the disk, so that a leader still takes itself for one when it continues.
 func (r *simRun) pause() (resume func()) {
-	w, open := r.site.world, r.paused.close()
+	w := r.site.world
+	open := r.paused.close()
 	w.servers.Go(func() {
 		ctx, cancel := context.WithTimeout(w.ctx, time.Second)
 		defer cancel()
@@ -322,7 +330,8 @@ type gate struct {
 func (g *gate) close() (open func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.closers++; g.opened == nil {
+	g.closers++
+	if g.opened == nil {
 		g.opened = make(chan struct{})
 	}
 	return func() {

@@ -125,7 +125,8 @@ type twoSites struct {
 // settings returns the settings of a site that uses the instances of the other, and may follow it.
 func (s *twoSites) settings(other *centre, follows bool) func(*Config) {
 	return func(cfg *Config) {
-		cfg.Configs.HistoryAge, cfg.Configs.HistoryVersions = siteHistoryAge, 5
+		cfg.Configs.HistoryAge = siteHistoryAge
+		cfg.Configs.HistoryVersions = 5
 		other.fallbackFor(cfg)
 		if follows {
 			other.followed(cfg)

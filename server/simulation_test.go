@@ -110,9 +110,11 @@ func simulate(t *testing.T, seed int, faults []fault) {
 func (w *world) schedule(f fault, after time.Duration, random *rand.Rand) {
 	// The longer ones outlast the timeouts for silent clients and lost members.
 	duration := pick(random, 2*time.Second, 8*time.Second, 20*time.Second, 50*time.Second, 80*time.Second, 115*time.Second)
-	victim, hitsLeader := pick(random, w.sites...), random.IntN(3) == 0
+	victim := pick(random, w.sites...)
+	hitsLeader := random.IntN(3) == 0
 	w.after(after, func() {
-		leader, role := w.leader(), "a follower"
+		leader := w.leader()
+		role := "a follower"
 		if hitsLeader && leader != nil {
 			victim = leader
 		}

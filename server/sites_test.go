@@ -33,7 +33,8 @@ func wantList(t *testing.T, what string, got []string, want ...string) {
 func TestSiteFollows(t *testing.T) {
 	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
-		ctx, cause := context.Background(), command.Cause{}
+		ctx := context.Background()
+		cause := command.Cause{}
 		east := co.startPrimary("east", 1)
 		east.write(publishing("a", "1"), publishing("own", "east"), publishing("gone", "1"))
 		east.write(publishing("a", "2"), deleting("gone"))
@@ -239,7 +240,8 @@ func TestRestoredPrimaryNeedsConfirmation(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			inCompany(t, func(t *testing.T, co *company) {
-				ctx, cause := context.Background(), command.Cause{}
+				ctx := context.Background()
+				cause := command.Cause{}
 				east := co.startPrimary("east", 1)
 				east.write(publishing("a", "1"))
 				_, _, err := east.any().users.service.CreateToken(ctx, cause, "leaked", []auth.Grant{{Resource: "*", Action: "r"}}, 0)

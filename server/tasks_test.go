@@ -72,7 +72,8 @@ func TestTaskGroupReportsFaultOnce(t *testing.T) {
 // task fails while it stops.
 func TestTaskGroupReportsAllFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		full, gone := errors.New("disk full"), errors.New("socket gone")
+		full := errors.New("disk full")
+		gone := errors.New("socket gone")
 		c := newTaskGroup()
 		c.start(task{"log", func(ctx context.Context) error { <-ctx.Done(); return full }})
 		for i := range 100 { // more than any buffer holds

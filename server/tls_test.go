@@ -294,7 +294,8 @@ func TestLimitsWithinTLS(t *testing.T) {
 func TestProxyHeaderBeforeTLS(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t, func(c *server.Config) {
-		c.HTTP.ProxyProtocol, c.HTTP.TrustedProxies = true, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+		c.HTTP.ProxyProtocol = true
+		c.HTTP.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	})
 	// The load balancer sends the header before the data of the client.
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -349,7 +350,8 @@ func TestTLSSettings(t *testing.T) {
 	} {
 		cfg := server.DefaultConfig()
 		cfg.DataDir = filepath.Join(dir, "data")
-		cfg.TLS.Files.Cert, cfg.TLS.Files.Key = certFile, keyFile
+		cfg.TLS.Files.Cert = certFile
+		cfg.TLS.Files.Key = keyFile
 		tt.change(&cfg.TLS)
 		_, err := server.Check(cfg)
 		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {

@@ -56,7 +56,9 @@ func New(t testing.TB, options ...Option) *Server {
 	cfg.DataDir = t.TempDir()
 	cfg.Health.ProbeAllow = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	// Clients in a test may get little processor time.
-	cfg.HTTP.HeaderTimeout, cfg.HTTP.BodyTimeout, cfg.HTTP.WriteTimeout = 2*time.Minute, 2*time.Minute, 2*time.Minute
+	cfg.HTTP.HeaderTimeout = 2 * time.Minute
+	cfg.HTTP.BodyTimeout = 2 * time.Minute
+	cfg.HTTP.WriteTimeout = 2 * time.Minute
 	for _, option := range options {
 		option(&cfg)
 	}

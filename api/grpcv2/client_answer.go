@@ -260,7 +260,8 @@ func (r *reader) rawObject() []byte {
 		return nil
 	}
 	from := r.at
-	if r.pass(); r.err != nil {
+	r.pass()
+	if r.err != nil {
 		return nil
 	}
 	return r.data[from:r.at]
@@ -296,7 +297,8 @@ func closing(data []byte) int {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		}

@@ -33,7 +33,8 @@ func ReadServiceInfo(data []byte, info *ServiceInfo, host func(*Host)) error {
 	if !r.members(read) && r.err == nil {
 		r.fail(errShape)
 	}
-	if r.peek(); r.err == nil && r.at < len(r.data) {
+	r.peek()
+	if r.err == nil && r.at < len(r.data) {
 		r.fail(errSyntax)
 	}
 	return r.err

@@ -128,7 +128,8 @@ func (p *Payload) Headers() iter.Seq2[string, string] {
 func (p *Payload) Header(name string) (value string, ok bool) {
 	for k, v := range p.Headers() {
 		if k == name {
-			value, ok = v, true
+			value = v
+			ok = true
 		}
 	}
 	return value, ok
@@ -160,7 +161,8 @@ func eachField(data []byte, f func(protowire.Number, []byte) error, wanted ...pr
 		}
 		data = data[n:]
 		if !contains(wanted, number) || wireType != protowire.BytesType {
-			if n = protowire.ConsumeFieldValue(number, wireType, data); n < 0 {
+			n = protowire.ConsumeFieldValue(number, wireType, data)
+			if n < 0 {
 				return protowire.ParseError(n)
 			}
 			data = data[n:]

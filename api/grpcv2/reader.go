@@ -87,7 +87,8 @@ func (r *reader) enter(bracket byte) bool {
 	}
 	r.at++
 	r.fresh = true
-	if r.depth++; r.depth > maxDepth {
+	r.depth++
+	if r.depth > maxDepth {
 		r.fail(errDepth)
 		return false
 	}
@@ -161,7 +162,8 @@ func (r *reader) number(v *float64) {
 	case c == 'n' && r.literal("null"):
 		return
 	case c == '"':
-		if s = r.quoted(); s == "" {
+		s = r.quoted()
+		if s == "" {
 			return
 		}
 	case c == '-' || isDigit(c):
@@ -179,7 +181,8 @@ func (r *reader) number(v *float64) {
 func (r *reader) integer(v *int32) {
 	f := float64(*v)
 	r.number(&f)
-	if f = math.Trunc(f); f < math.MinInt32 || f > math.MaxInt32 {
+	f = math.Trunc(f)
+	if f < math.MinInt32 || f > math.MaxInt32 {
 		r.fail(errShape)
 		return
 	}

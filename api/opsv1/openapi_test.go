@@ -124,7 +124,8 @@ func (g *generator) operation(tag string, c call) object {
 		name, required, schema, description := g.parameter(key)
 		p := object{"name": name, "in": "query", "schema": schema, "description": description}
 		if strings.Contains(c.route, "{"+name+"}") {
-			p["in"], required = "path", true
+			p["in"] = "path"
+			required = true
 		}
 		if required {
 			p["required"] = true
@@ -265,7 +266,8 @@ func (g *generator) addFields(to object, s *ast.StructType) {
 		if _, hidden := to["properties"].(object)[name]; hidden || name == "-" {
 			continue
 		}
-		required, extra := !strings.Contains(options, "omit"), object{}
+		required := !strings.Contains(options, "omit")
+		extra := object{}
 		if _, named := field.Type.(*ast.Ident); required && !named {
 			extra["nullable"] = true // a nil pointer, slice or map
 		}

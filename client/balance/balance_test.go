@@ -208,7 +208,8 @@ func BenchmarkPick(b *testing.B) {
 
 // BenchmarkWatchPick measures a pick from a live watch, as programs do it.
 func BenchmarkWatchPick(b *testing.B) {
-	registry, orders := clienttest.New(), rollcall.Service{Name: "orders"}
+	registry := clienttest.New()
+	orders := rollcall.Service{Name: "orders"}
 	list := make([]rollcall.Instance, 0, 1000)
 	for in := range service(weights1000()...).All() {
 		list = append(list, *in)

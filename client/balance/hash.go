@@ -61,7 +61,8 @@ func (b consistentHash) Build(s *rollcall.Snapshot, previous rollcall.Picker) ro
 	}
 	bounded := &boundedPicker{hashPicker: p, factor: b.options.bound / c.total(), total: new(counter)}
 	if before, ok := previous.(*boundedPicker); ok {
-		bounded.total, bounded.inflight = before.total, before.inflight
+		bounded.total = before.total
+		bounded.inflight = before.inflight
 	}
 	bounded.inflight = bounded.inflight.follow(s)
 	bounded.candidates = bounded.inflight.of(&c)
@@ -190,7 +191,8 @@ func newCircle(c *candidates) circle {
 		for range int(float64(each)*c.weights[i]/unit + fraction) {
 			seed += gamma
 			hash := mix(seed)
-			slot, rest := hash>>shift, hash<<(64-shift)>>32
+			slot := hash >> shift
+			rest := hash << (64 - shift) >> 32
 			first[slot] = min(first[slot], rest<<32|uint64(i))
 		}
 	}

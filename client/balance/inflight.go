@@ -61,7 +61,8 @@ func (f inflight) follow(s *rollcall.Snapshot) inflight {
 		if c == nil {
 			c = new(counter)
 		}
-		next.all[a], next.present[in] = c, c
+		next.all[a] = c
+		next.present[in] = c
 	}
 	for a, c := range f.all {
 		if next.all[a] == nil && c.n.Load() > 0 {

@@ -46,7 +46,8 @@ func (p *leastPicker) Pick() (*rollcall.Instance, error) {
 		return nil, p.err
 	}
 	first, second := p.table.drawTwo(p.random())
-	chosen, other := &p.candidates[first], &p.candidates[second]
+	chosen := &p.candidates[first]
+	other := &p.candidates[second]
 	if other.load() < chosen.load() {
 		chosen = other
 	}

@@ -40,7 +40,8 @@ func (b preference) Build(s *rollcall.Snapshot, previous rollcall.Picker) rollca
 		}
 	}
 	local := rollcall.NewSnapshot(s.Info(), near...)
-	here, everywhere := candidatesOf(local, options{}), candidatesOf(s, options{})
+	here := candidatesOf(local, options{})
+	everywhere := candidatesOf(s, options{})
 	if len(here.instances) > 0 && here.total() >= b.least*everywhere.total() {
 		s = local
 	}

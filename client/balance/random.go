@@ -76,10 +76,12 @@ func newAlias(weights []float64) alias {
 		}
 	}
 	for len(small) > 0 && len(large) > 0 {
-		s, l := small[len(small)-1], large[len(large)-1]
+		s := small[len(small)-1]
+		l := large[len(large)-1]
 		small = small[:len(small)-1]
 		table[s] = column{uint64(share[s] * (1 << 63) * 2), l}
-		if share[l] -= 1 - share[s]; share[l] < 1 {
+		share[l] -= 1 - share[s]
+		if share[l] < 1 {
 			large = large[:len(large)-1]
 			small = append(small, l)
 		}

@@ -44,7 +44,10 @@ func chi2(t *testing.T, p rollcall.Picker, s *rollcall.Snapshot, n int) {
 		counts[in]++
 	}
 	c := candidatesOf(s, options{})
-	statistic, freedom, rare, rareCount := 0.0, -1, 0.0, 0
+	statistic := 0.0
+	freedom := -1
+	rare := 0.0
+	rareCount := 0
 	for i, in := range c.instances {
 		expected := float64(n) * c.weights[i] / c.total()
 		if expected < 5 { // too few for the χ² test: such instances are counted together

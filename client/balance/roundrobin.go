@@ -85,7 +85,8 @@ func newRound(c *candidates) []*rollcall.Instance {
 		}
 		w := heap.Pop(&open).(*window)
 		round[now] = w.instance
-		if w.turn++; w.turn < w.turns {
+		w.turn++
+		if w.turn < w.turns {
 			w.end = end(w.turn, w.turns, length)
 			begin := max(w.turn*length/w.turns, now+1)
 			waiting[begin] = append(waiting[begin], w)
@@ -99,7 +100,8 @@ func newRound(c *candidates) []*rollcall.Instance {
 func turnsOf(c *candidates) (turns []int, length int) {
 	limit := max(maxRound, 2*len(c.weights))
 	turns = make([]int, len(c.weights))
-	divisor, sum := 0, 0
+	divisor := 0
+	sum := 0
 	for i, w := range c.weights {
 		turns[i] = max(int(math.Round(w/grain)), 1)
 		divisor = gcd(divisor, turns[i])

@@ -186,7 +186,8 @@ func (t *transport) Services(ctx context.Context, namespace, group string, page,
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Name, b.Name))
 	})
 	from := min(max(page-1, 0)*size, len(all))
-	found.Services, found.Total = all[from:min(from+size, len(all))], len(all)
+	found.Services = all[from:min(from+size, len(all))]
+	found.Total = len(all)
 	found.Entries = len(found.Services)
 	return found, err
 }

@@ -33,7 +33,8 @@ func (e *entry) held() (md5 string) {
 		if config.FromDisk || !first && config.MD5 != md5 {
 			return "0"
 		}
-		md5, first = config.MD5, false
+		md5 = config.MD5
+		first = false
 	}
 	return md5
 }
@@ -44,7 +45,8 @@ func (e *entry) update(config Config) (changed bool) {
 	defer e.mu.Unlock()
 	for w, before := range e.watches {
 		if before.MD5 != config.MD5 || before.FromDisk {
-			e.watches[w], changed = Config{MD5: config.MD5}, true
+			e.watches[w] = Config{MD5: config.MD5}
+			changed = true
 			w.update(config)
 		}
 	}
@@ -67,7 +69,8 @@ func (c *Client) add(k configwire.Key, w watcher, config Config) {
 	e := &entry{watches: map[watcher]Config{}}
 	if old := c.entries[k]; old != nil {
 		old.mu.Lock()
-		e.watches, old.watches = old.watches, nil
+		e.watches = old.watches
+		old.watches = nil
 		old.mu.Unlock()
 	}
 	e.watches[w] = Config{MD5: config.MD5, FromDisk: config.FromDisk}
@@ -107,7 +110,8 @@ func (c *Client) listen() {
 			failures = 0
 			continue
 		}
-		if failures++; failures > 1 {
+		failures++
+		if failures > 1 {
 			c.setup.Logger.Warn("watches of configurations may be out of date", "err", c.setup.PublicError(err))
 		}
 		pause := time.NewTimer(c.setup.Backoff.Delay(failures))

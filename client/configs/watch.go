@@ -101,7 +101,8 @@ func (w *Watch[T]) update(config Config) {
 	value, err := w.convert(config)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.err = err; err != nil {
+	w.err = err
+	if err != nil {
 		// The error is left out, because it may quote the content.
 		w.client.setup.Logger.Warn("a configuration is missing or invalid, so its last good value stays; see Watch.Err", "data_id", w.key.DataID, "md5", config.MD5)
 		return

@@ -39,7 +39,8 @@ func (l *limits) Validate() error {
 
 func TestTypedWatchKeepsTheLastGoodValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, key := new(configstest.Server).Client(t), configs.Key{DataID: "limits"}
+		c := new(configstest.Server).Client(t)
+		key := configs.Key{DataID: "limits"}
 		if _, err := configs.WatchAs[limits](t.Context(), c, key, json.Unmarshal); !errors.Is(err, rollcall.ErrNotFound) {
 			t.Fatalf("a watch of a missing configuration began with %v", err)
 		}
@@ -91,7 +92,8 @@ func TestWatchesEndWithTheLastVersion(t *testing.T) {
 			defer receivers.Wait()
 			c := server.Client(t)
 			defer c.Close()
-			watches, last := map[*configs.Watch[configs.Config]]configs.Key{}, map[configs.Key]string{}
+			watches := map[*configs.Watch[configs.Config]]configs.Key{}
+			last := map[configs.Key]string{}
 			for n := range 300 {
 				key := configs.Key{DataID: strconv.Itoa(random.IntN(3))}
 				switch random.IntN(10) {
@@ -140,7 +142,8 @@ func TestDiskCache(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		var server configstest.Server
-		key, missing := configs.Key{Group: "..", DataID: strings.Repeat("a:", 128)}, configs.Key{DataID: "missing"}
+		key := configs.Key{Group: "..", DataID: strings.Repeat("a:", 128)}
+		missing := configs.Key{DataID: "missing"}
 		first := server.Client(t, rollcall.WithDiskCache(dir, 0))
 		must(t, first.Publish(t.Context(), key, "a: 1\r\n", configs.WithType("yaml")))
 		stored, err := first.Get(t.Context(), key)

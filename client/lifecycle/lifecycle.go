@@ -219,7 +219,8 @@ func (r *runner) leave(reg *rollcall.Registration, ended <-chan struct{}) error 
 func (r *runner) waitReady(ctx context.Context) (ready bool, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			ready, err = false, fmt.Errorf("the function of WithReady panicked: %v\n%s", cause, debug.Stack())
+			ready = false
+			err = fmt.Errorf("the function of WithReady panicked: %v\n%s", cause, debug.Stack())
 		}
 	}()
 	tick := time.NewTicker(readyPause)
@@ -248,7 +249,8 @@ func (r *runner) check(l net.Listener) {
 		return
 	}
 	in := r.instance
-	in.IP, in.Port = cmp.Or(in.IP, "127.0.0.1"), cmp.Or(in.Port, 1)
+	in.IP = cmp.Or(in.IP, "127.0.0.1")
+	in.Port = cmp.Or(in.Port, 1)
 	if err := r.client.CheckRegister(r.service, in, r.options...); err != nil {
 		r.faults = append(r.faults, err)
 	}

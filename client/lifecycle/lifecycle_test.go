@@ -253,7 +253,8 @@ func TestGraceEndsRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	asked, cut := make(chan struct{}), make(chan struct{})
+	asked := make(chan struct{})
+	cut := make(chan struct{})
 	server := &http.Server{ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		close(asked)
 		<-r.Context().Done()
@@ -350,7 +351,8 @@ func TestRealServers(t *testing.T) {
 				t.Fatal(err)
 			}
 			registry := clienttest.New()
-			watcher, c := registry.Client(t), registry.Client(t)
+			watcher := registry.Client(t)
+			c := registry.Client(t)
 			w, err := watcher.Watch(t.Context(), orders())
 			if err != nil {
 				t.Fatal(err)

@@ -117,7 +117,9 @@ func until(t *testing.T, h grpc_health_v1.HealthClient, done func(addr string, e
 
 func TestCallsAreDistributedByWeight(t *testing.T) {
 	r := clienttest.New()
-	light, heavy, drained := serve(t), serve(t, rollcall.Weighted(3)), serve(t, rollcall.Weighted(0))
+	light := serve(t)
+	heavy := serve(t, rollcall.Weighted(3))
+	drained := serve(t, rollcall.Weighted(0))
 	sick := rollcall.NewInstance("127.0.0.1", 1)
 	sick.Healthy = false
 	r.Set(orders(), light.instance, heavy.instance, drained.instance, sick)
@@ -157,7 +159,8 @@ func TestWeightsChange(t *testing.T) {
 	r.Set(orders(), a.instance, b.instance)
 	since := 0
 	until(t, h, func(addr string, err error) bool {
-		if since++; addr != a.instance.Addr() {
+		since++
+		if addr != a.instance.Addr() {
 			since = 0
 		}
 		return since > 50
@@ -310,7 +313,8 @@ func TestShutdownEndsCalls(t *testing.T) {
 // TestShutdownWithStuckHandler checks that Shutdown returns when its context ends, even if a
 // handler ignores that its call is cancelled.
 func TestShutdownWithStuckHandler(t *testing.T) {
-	entered, release := make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	release := make(chan struct{})
 	g := grpc.NewServer(grpc.UnaryInterceptor(func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) {
 		close(entered)
 		<-release

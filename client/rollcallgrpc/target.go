@@ -16,7 +16,8 @@ const Scheme = "rollcall"
 // The namespace is the host of the URL. If it is not a valid host, such as "a b" or "@",
 // the target has the form rollcall:///namespace/group/service.
 func Target(s rollcall.Service) string {
-	name, group := url.PathEscape(s.Name), url.PathEscape(s.Group)
+	name := url.PathEscape(s.Name)
+	group := url.PathEscape(s.Group)
 	path := name
 	if s.Group != "" {
 		path = group + "/" + name
@@ -39,7 +40,8 @@ func parse(u *url.URL) (s rollcall.Service, filters []rollcall.FilterOption, err
 			return s, nil, fmt.Errorf("target %q: %w", u, err)
 		}
 	}
-	s.Namespace, s.Name = u.Host, parts[len(parts)-1]
+	s.Namespace = u.Host
+	s.Name = parts[len(parts)-1]
 	if len(parts) > 1 {
 		s.Group = parts[len(parts)-2]
 	}

@@ -35,7 +35,8 @@ type target struct {
 // are known.
 func (t *targets) get(ctx context.Context, s rollcall.Service, b rollcall.Balancer) (*target, error) {
 	t.mu.RLock()
-	to, closed := t.open[s], t.closed
+	to := t.open[s]
+	closed := t.closed
 	t.mu.RUnlock()
 	if closed {
 		return nil, rollcall.ErrClosed
@@ -83,7 +84,8 @@ func (t *targets) evictOldest() {
 	least := int64(-1)
 	for s, to := range t.open {
 		if used := to.used.Load(); least < 0 || used < least {
-			oldest, least = s, used
+			oldest = s
+			least = used
 		}
 	}
 	_ = t.open[oldest].watch.Close() // never fails

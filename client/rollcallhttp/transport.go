@@ -31,7 +31,8 @@ type Option func(*Transport)
 // WithBase sets the transport that sends the requests. The default is [http.DefaultTransport].
 func WithBase(base http.RoundTripper) Option {
 	return func(t *Transport) {
-		if t.base = base; base == nil {
+		t.base = base
+		if base == nil {
 			t.base = http.DefaultTransport
 		}
 	}
@@ -40,7 +41,8 @@ func WithBase(base http.RoundTripper) Option {
 // WithBalancer sets the balancer. The default is [balance.WeightedRandom].
 func WithBalancer(b rollcall.Balancer) Option {
 	return func(t *Transport) {
-		if t.balancer = b; b == nil {
+		t.balancer = b
+		if b == nil {
 			t.balancer = balance.WeightedRandom()
 		}
 	}
@@ -51,7 +53,8 @@ func WithBalancer(b rollcall.Balancer) Option {
 // package. The function may be called concurrently.
 func WithNames(named func(*http.Request) (rollcall.Service, bool)) Option {
 	return func(t *Transport) {
-		if t.named = named; named == nil {
+		t.named = named
+		if named == nil {
 			t.named = byHost
 		}
 	}
@@ -122,7 +125,8 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		r = again
-		if in, p = t.other(r, to, tried); in == nil {
+		in, p = t.other(r, to, tried)
+		if in == nil {
 			closeBody(r)
 			return nil, err
 		}

@@ -156,7 +156,8 @@ func TestSecure(t *testing.T) {
 // to another one with its complete body.
 func TestDeadInstances(t *testing.T) {
 	r := clienttest.New()
-	heavy, other := dead(t), dead(t)
+	heavy := dead(t)
+	other := dead(t)
 	heavy.Weight, other.Weight = 10000, 10000 // so that the live instance is hardly ever picked first
 	r.Set(orders(), heavy, other, serve(t, "a"))
 	for name, options := range map[string][]rollcallhttp.Option{

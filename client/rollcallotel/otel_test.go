@@ -87,7 +87,8 @@ func (m *meter) Float64Histogram(name string, o ...metric.Float64HistogramOption
 }
 
 func TestMetrics(t *testing.T) {
-	recorded, r := &meter{values: map[string]int64{}}, clienttest.New()
+	recorded := &meter{values: map[string]int64{}}
+	r := clienttest.New()
 	m, err := rollcallotel.New(recorded)
 	if err != nil {
 		t.Fatal(err)

@@ -39,7 +39,8 @@ func number(m *dto.Metric) float64 {
 }
 
 func TestMetrics(t *testing.T) {
-	registry, r := prometheus.NewRegistry(), clienttest.New()
+	registry := prometheus.NewRegistry()
+	r := clienttest.New()
 	for range 2 { // two clients that share the metrics
 		m, err := rollcallprom.New(registry)
 		if err != nil {
@@ -76,7 +77,8 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestConnectionGauge(t *testing.T) {
-	registry, r := prometheus.NewRegistry(), clienttest.New()
+	registry := prometheus.NewRegistry()
+	r := clienttest.New()
 	m, err := rollcallprom.New(registry)
 	if err != nil {
 		t.Fatal(err)

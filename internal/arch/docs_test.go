@@ -146,7 +146,8 @@ var settingName = regexp.MustCompile(`^[a-z]+\.[a-z-]+$`)
 // setting that a document names. A word with a dot is a setting if it begins with the name of a
 // section of docs/settings.md.
 func TestSettingsExist(t *testing.T) {
-	sections, settings := make(map[string]bool), make(map[string]bool)
+	sections := make(map[string]bool)
+	settings := make(map[string]bool)
 	for _, line := range document(t, "docs/settings.md") {
 		if section, ok := strings.CutPrefix(line, "## `"); ok {
 			sections[strings.TrimSuffix(section, "`")] = true
@@ -198,7 +199,8 @@ func TestLinks(t *testing.T) {
 	for _, path := range paths {
 		for n, line := range document(t, path) {
 			for _, match := range link.FindAllStringSubmatch(line, -1) {
-				target, heading := match[1], match[2]
+				target := match[1]
+				heading := match[2]
 				if strings.Contains(target, "://") {
 					continue
 				}

@@ -114,7 +114,9 @@ func TestRoleKeepsItsPermissions(t *testing.T) {
 }
 
 func TestNamesAreChecked(t *testing.T) {
-	dir, ctx, cause := newRig(t).dir, t.Context(), command.Cause{}
+	dir := newRig(t).dir
+	ctx := t.Context()
+	cause := command.Cause{}
 	a := NewAccounts(dir, directLog{dir}, time.Now)
 	for _, bad := range []string{"a\x1b[2J", "a\u202eb", "\xff", strings.Repeat("a", 600_000)} {
 		_, keyErr := a.CreateAccessKey(ctx, cause, "eve", bad)
@@ -123,7 +125,8 @@ func TestNamesAreChecked(t *testing.T) {
 			"role": a.AddRole(ctx, cause, bad, "eve"), "resource": a.AddPermission(ctx, cause, Permission{"dev", bad + ":*", "r"}),
 			"subject": a.MapCertificate(ctx, cause, bad, "eve"), "region": keyErr, "grant": tokenErr,
 		} {
-			if wantReason(t, what, err, Invalid); err != nil && len(err.Error()) > 1000 {
+			wantReason(t, what, err, Invalid)
+			if err != nil && len(err.Error()) > 1000 {
 				t.Errorf("%s: the error has %d bytes", what, len(err.Error()))
 			}
 		}
@@ -144,7 +147,9 @@ func TestImportUser(t *testing.T) {
 }
 
 func TestRestoreKeepsRevocations(t *testing.T) {
-	r, ctx, cause := newRig(t), t.Context(), command.Cause{}
+	r := newRig(t)
+	ctx := t.Context()
+	cause := command.Cause{}
 	a := NewAccounts(r.dir, directLog{r.dir}, func() time.Time { return r.time })
 	newToken := func(name string) string {
 		token, _, err := a.CreateToken(ctx, cause, name, []Grant{{"*", "r"}}, 0)
@@ -165,7 +170,9 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 		_, err := r.Identify(Credentials{Token: token})
 		return err == nil
 	}
-	leaked, kept, session := newToken("leaked"), newToken("kept"), r.login(t, "eve", "eve-password").Token
+	leaked := newToken("leaked")
+	kept := newToken("kept")
+	session := r.login(t, "eve", "eve-password").Token
 	key, keyErr := a.CreateAccessKey(ctx, cause, "root", "")
 	early := snapshot(t, r.dir)
 	later := newToken("later")
@@ -184,7 +191,8 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 		r.login(t, "root", "a new password")
 		r.login(t, "eve", "eve-password")
 	}
-	if restore(undo); !valid(later) {
+	restore(undo)
+	if !valid(later) {
 		t.Error("a token that only the restore had removed is not back")
 	}
 }

@@ -36,7 +36,8 @@ func (c *cache[V]) put(key string, v V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.newer) >= c.half {
-		c.older, c.newer = c.newer, make(map[string]V)
+		c.older = c.newer
+		c.newer = make(map[string]V)
 	}
 	c.newer[key] = v
 }

@@ -63,7 +63,8 @@ func TestTokensOfNacos(t *testing.T) {
 		}
 		return Credentials{Token: text}
 	}
-	eve, root := token(jwt.SigningMethodHS256, secret, "eve"), token(jwt.SigningMethodHS384, key, "root")
+	eve := token(jwt.SigningMethodHS256, secret, "eve")
+	root := token(jwt.SigningMethodHS384, key, "root")
 	readDev := Access{Action: Read, Resource: Resource{Namespace: "dev"}}
 
 	a := r.authorizer()

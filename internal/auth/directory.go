@@ -119,7 +119,8 @@ func newMachine(t MachineToken) (*machine, error) {
 
 // addToken adds a machine token. The caller holds mu.
 func (d *Directory) addToken(m *machine) {
-	d.tokens[m.Name], d.tokenHashes[string(m.Hash)] = m, m
+	d.tokens[m.Name] = m
+	d.tokenHashes[string(m.Hash)] = m
 }
 
 // rightsOf returns the rights of a user, or nil if there is no such user.
@@ -420,7 +421,9 @@ func (d *Directory) replace(doc document, replaced *document) {
 	d.tokens = make(map[string]*machine, len(doc.Tokens))
 	d.tokenHashes = make(map[string]*machine, len(doc.Tokens))
 	d.subjects = make(map[string]string, len(doc.Certificates))
-	d.signing, d.revoked, d.replaced = doc.Signing, doc.Revoked, replaced
+	d.signing = doc.Signing
+	d.revoked = doc.Revoked
+	d.replaced = replaced
 	d.rights = make(map[string]*Rights, len(doc.Users))
 	for _, u := range doc.Users {
 		d.users[u.Name] = &u

@@ -158,7 +158,9 @@ func everything() []Command {
 // TestReplayGivesTheSameDirectory applies commands, their encoded forms and a
 // snapshot, and compares the three directories.
 func TestReplayGivesTheSameDirectory(t *testing.T) {
-	direct, replayed, restored := NewDirectory(), NewDirectory(), NewDirectory()
+	direct := NewDirectory()
+	replayed := NewDirectory()
+	restored := NewDirectory()
 	for _, c := range everything() {
 		change := Change{command.Instant{Wall: 7}, command.Cause{Kind: command.CauseRequest, Actor: "root"}, c}
 		data, err := EncodeChange(change)

@@ -139,7 +139,9 @@ func TestProviderDown(t *testing.T) {
 
 func TestExternalUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, ctx, cause := newCompany(t), t.Context(), command.Cause{}
+		c := newCompany(t)
+		ctx := t.Context()
+		cause := command.Cause{}
 		c.expect(c.accounts.AddPermission(ctx, cause, Permission{"dev", "dev:*:*", "r"}), "")
 		c.expect(c.accounts.AddPermission(ctx, cause, Permission{"typo", "dev:*:*", "r"}), "does not exist")
 		token := c.login("Alice", "right", "")

@@ -50,7 +50,9 @@ func TestRenamedAccount(t *testing.T) {
 }
 
 func TestAccountWithTwoNames(t *testing.T) {
-	c, ctx, cause := newCompany(t), t.Context(), command.Cause{}
+	c := newCompany(t)
+	ctx := t.Context()
+	cause := command.Cause{}
 	as := func(name, alias, role string) Credentials {
 		return c.signIn(Person{Source: SourceLDAP, Subject: "1", Name: name, Aliases: []string{alias}, Roles: []string{role}})
 	}
@@ -70,7 +72,9 @@ func TestAccountWithTwoNames(t *testing.T) {
 }
 
 func TestExternalUserOwnsItsNameInEveryCase(t *testing.T) {
-	c, ctx, cause := newCompany(t), t.Context(), command.Cause{}
+	c := newCompany(t)
+	ctx := t.Context()
+	cause := command.Cause{}
 	c.signIn(Person{Source: SourceLDAP, Subject: "1", Name: "ops1", Roles: []string{"dev"}})
 	_, err := c.accounts.CreateUser(ctx, cause, "OPS1", "a-long-password")
 	c.expect(err, "logs in through ldap")

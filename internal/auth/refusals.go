@@ -70,7 +70,8 @@ func (r *recorded) first(cause command.Cause, why string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if age := now.Sub(r.began); r.seen == nil || age < 0 || age >= refusalWindow {
-		r.began, r.seen = now, make(map[string]bool)
+		r.began = now
+		r.seen = make(map[string]bool)
 	}
 	key := cause.From.String() + " " + cause.Op + " " + cause.Actor + " " + why
 	if r.seen[key] || len(r.seen) >= maxRefusals {
@@ -95,7 +96,8 @@ func (n *notice) note(from netip.Addr, example string, now time.Time) (log bool)
 	if n.last == nil {
 		n.last = make(map[netip.Addr]time.Time)
 	}
-	if log = now.Sub(n.logged) >= noticeTime; log {
+	log = now.Sub(n.logged) >= noticeTime
+	if log {
 		n.logged = now
 		n.forget(now)
 	}

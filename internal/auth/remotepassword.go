@@ -56,9 +56,11 @@ func (g *Guard) checkRemotePassword(name string, c Credentials, login bool) (Use
 	}
 	// Directories ignore case, so another spelling must not give further guesses.
 	a := attempt{user: User{Name: strings.ToLower(name)}, addr: HostPrefix(c.Address)}
-	pair, place := g.fingerprint(User{Name: name}, password), g.fingerprint(a.user, a.addr.String())
+	pair := g.fingerprint(User{Name: name}, password)
+	place := g.fingerprint(a.user, a.addr.String())
 	_, a.familiar = g.familiar.get(place)
-	now, cacheTime := g.now(), g.remote.cacheTime
+	now := g.now()
+	cacheTime := g.remote.cacheTime
 
 	var user User
 	var usable bool

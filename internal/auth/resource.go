@@ -73,7 +73,9 @@ type Resource struct {
 
 // Clone returns a copy that shares no memory with r.
 func (r Resource) Clone() Resource {
-	r.Namespace, r.Group, r.Name = strings.Clone(r.Namespace), strings.Clone(r.Group), strings.Clone(r.Name)
+	r.Namespace = strings.Clone(r.Namespace)
+	r.Group = strings.Clone(r.Group)
+	r.Name = strings.Clone(r.Name)
 	return r
 }
 
@@ -194,6 +196,7 @@ func match(glob, text string) bool {
 		if at < 0 {
 			return false
 		}
-		text, rest = text[at+len(part):], after
+		text = text[at+len(part):]
+		rest = after
 	}
 }

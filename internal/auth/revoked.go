@@ -114,7 +114,8 @@ func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command)
 // backup that were revoked since, and returns a sentence about each. Users who were deleted since
 // come back with their passwords, because that is a reason to restore.
 func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes []string, err error) {
-	before, restored := a.takeReplaced(), a.document()
+	before := a.takeReplaced()
+	restored := a.document()
 	if before == nil {
 		return nil, nil
 	}
@@ -123,7 +124,8 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 	if len(c.Fingerprints) == 0 {
 		return nil, nil
 	}
-	revoked, stale := setOf(c.Fingerprints), restored.credentials()
+	revoked := setOf(c.Fingerprints)
+	stale := restored.credentials()
 	maps.DeleteFunc(stale, func(f, _ string) bool { return !revoked[f] })
 	for _, u := range restored.Users {
 		if !revoked[u.fingerprint()] {

@@ -131,7 +131,8 @@ func (t *throttle) add(n int, now time.Time, limits ...limit) {
 func (t *throttle) sweep(now time.Time) {
 	switch age := now.Sub(t.swept); {
 	case t.clearAt == nil, age < 0: // the clock was set back
-		t.clearAt, t.swept = make(map[limit]time.Time), now
+		t.clearAt = make(map[limit]time.Time)
+		t.swept = now
 	case age >= throttleWindow:
 		maps.DeleteFunc(t.clearAt, func(_ limit, at time.Time) bool { return !at.After(now) })
 		t.swept = now

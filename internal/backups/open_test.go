@@ -86,7 +86,8 @@ func newIdentity(t *testing.T) *age.X25519Identity {
 }
 
 func TestEncryption(t *testing.T) {
-	dir, keys := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	keys := t.TempDir()
 	first, second := newIdentity(t), newIdentity(t)
 	synctest.Test(t, func(t *testing.T) {
 		newMember(t, dir, "a").start(t).stop()

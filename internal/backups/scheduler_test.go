@@ -379,7 +379,8 @@ func TestExpired(t *testing.T) {
 		add(interval)
 	}
 	for i, e := range kept[:len(kept)-1] {
-		age, gap := now.Sub(e.time), kept[i+1].time.Sub(e.time)
+		age := now.Sub(e.time)
+		gap := kept[i+1].time.Sub(e.time)
 		if age <= time.Hour && gap > interval || age <= 23*time.Hour && gap > time.Hour || gap > 24*time.Hour {
 			t.Errorf("after the backup that is %v old, there is a gap of %v", age, gap)
 		}

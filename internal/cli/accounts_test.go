@@ -25,7 +25,8 @@ func TestAccountCommands(t *testing.T) {
 		}
 		return path
 	}
-	root, alice := write("root", "the-first-password\n"), write("alice", "what-alice-chose")
+	root := write("root", "the-first-password\n")
+	alice := write("alice", "what-alice-chose")
 	as := func(user, file string, code int, want string, args ...string) string {
 		t.Helper()
 		args = append(args, "--server", s.URL(), "--user", user, "--password-file", file)

@@ -111,7 +111,8 @@ func TestBenchWorkloads(t *testing.T) {
 // beside one in clear text.
 func TestBenchTLS(t *testing.T) {
 	t.Parallel()
-	dir, authority := t.TempDir(), certstest.NewAuthority(t)
+	dir := t.TempDir()
+	authority := certstest.NewAuthority(t)
 	certFile, keyFile := authority.Issue(t, 1, time.Now().Add(time.Hour)).Write(t, dir)
 	caFile := certstest.WriteFile(t, filepath.Join(dir, "ca.pem"), authority.PEM())
 	password := certstest.WriteFile(t, filepath.Join(dir, "password"), []byte("nacos\n"))
@@ -141,9 +142,11 @@ func TestBenchTLS(t *testing.T) {
 func TestBenchToken(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	password, token := filepath.Join(dir, "password"), filepath.Join(dir, "token")
+	password := filepath.Join(dir, "password")
+	token := filepath.Join(dir, "token")
 	writeFile(t, password, []byte("the-first-password"))
-	open, guarded := servertest.New(t), servertest.New(t, func(c *rollcall.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
+	open := servertest.New(t)
+	guarded := servertest.New(t, func(c *rollcall.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
 	created := run(t, Process{}, "tokens", "add", "bench", "--allow", "rw public:*:*", "-s", guarded.URL(), "--user", "nacos", "--password-file", password)
 	writeFile(t, token, []byte(created.stdout))
 	scenario := filepath.Join(dir, "scenario.yaml")

@@ -28,7 +28,10 @@ const patience = time.Minute
 func run(t *testing.T, p Process, args ...string) result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	p.Args, p.Stdout, p.Stderr, p.SDKTimeout = args, &stdout, &stderr, patience
+	p.Args = args
+	p.Stdout = &stdout
+	p.Stderr = &stderr
+	p.SDKTimeout = patience
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
 	code := Run(ctx, p)
@@ -99,7 +102,8 @@ func answering(t *testing.T, status int, body string) string {
 
 func TestReady(t *testing.T) {
 	t.Parallel()
-	up, down := answering(t, http.StatusOK, "ok"), answering(t, http.StatusServiceUnavailable, "loading\n")
+	up := answering(t, http.StatusOK, "ok")
+	down := answering(t, http.StatusServiceUnavailable, "loading\n")
 
 	if got := run(t, Process{}, "ready", "--server", up); got.code != exitOK || got.stdout != up+" is ready\n" {
 		t.Errorf("up: %+v", got)

@@ -222,9 +222,11 @@ func TestConfigEdit(t *testing.T) {
 	editing.waitFor("editing")
 	w.pipe("theirs: 4\n", "config publish a.yaml -m urgent", exitOK)
 	w.write("editor.done", "")
-	code, notes := <-editing.code, editing.stderr.String()
+	code := <-editing.code
+	notes := editing.stderr.String()
 	_, hint, _ := strings.Cut(notes, "to publish it: rollcall ")
-	if hint, _, _ = strings.Cut(hint, "\n"); code != exitFailed || !strings.Contains(notes, "+theirs: 4") || !strings.Contains(notes, "urgent") {
+	hint, _, _ = strings.Cut(hint, "\n")
+	if code != exitFailed || !strings.Contains(notes, "+theirs: 4") || !strings.Contains(notes, "urgent") {
 		t.Fatalf("got code %d and %s", code, notes)
 	}
 	w.wantContent("a.yaml", "theirs: 4\n")
@@ -320,7 +322,8 @@ func TestConfigPermissions(t *testing.T) {
 		got := run(t, Process{Environ: admin.environ}, "tokens", "add", name, "--allow", grant)
 		return w.with("ROLLCALL_TOKEN=" + strings.TrimSpace(got.stdout))
 	}
-	reviewer, pipeline := token("review", "r prod:*:config/*"), token("pipeline", "rw prod:*:config/*")
+	reviewer := token("review", "r prod:*:config/*")
+	pipeline := token("pipeline", "rw prod:*:config/*")
 	w.write("git/G/a", "1")
 	w.run("config list", exitFailed, "requires a login")
 	pipeline.run("config apply --prune --wait @git", exitOK, "1 created")

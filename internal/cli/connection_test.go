@@ -62,14 +62,16 @@ func (c *connection) acknowledge() {
 // TestGRPCPort: a command that is given the gRPC port says so, also with TLS.
 func TestGRPCPort(t *testing.T) {
 	t.Parallel()
-	plain, secure := httptest.NewUnstartedServer(http.NotFoundHandler()), httptest.NewUnstartedServer(http.NotFoundHandler())
+	plain := httptest.NewUnstartedServer(http.NotFoundHandler())
+	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
 	plain.Config.Protocols, secure.Config.Protocols = new(http.Protocols), new(http.Protocols)
 	plain.Config.Protocols.SetUnencryptedHTTP2(true)
 	plain.Start()
 	t.Cleanup(plain.Close)
 	secure.Config.Protocols.SetHTTP2(true)
 	secure.Config.ErrorLog = log.New(io.Discard, "", 0)
-	secure.EnableHTTP2, secure.TLS = true, &tls.Config{NextProtos: []string{"h2"}}
+	secure.EnableHTTP2 = true
+	secure.TLS = &tls.Config{NextProtos: []string{"h2"}}
 	secure.StartTLS()
 	t.Cleanup(secure.Close)
 	authority := certstest.WriteFile(t, filepath.Join(t.TempDir(), "ca.pem"),

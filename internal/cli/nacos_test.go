@@ -97,12 +97,15 @@ func nacos(t *testing.T, g *generation) string {
 	}
 	proxy := httputil.NewSingleHostReverseProxy(u)
 	front := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		status, body := http.StatusNotFound, htmlNotFound
+		status := http.StatusNotFound
+		body := htmlNotFound
 		switch path := r.URL.Path; {
 		case path == "/nacos/v1/console/server/state" && g.has(r.Method, path):
-			status, body = http.StatusOK, fmt.Sprintf(`{"version":%q,"standalone_mode":"standalone","function_mode":null}`, g.version)
+			status = http.StatusOK
+			body = fmt.Sprintf(`{"version":%q,"standalone_mode":"standalone","function_mode":null}`, g.version)
 		case path == "/nacos/v3/admin/core/state" && g.has(r.Method, path):
-			status, body = http.StatusOK, fmt.Sprintf(`{"code":0,"message":"success","data":{"version":%q}}`, g.version)
+			status = http.StatusOK
+			body = fmt.Sprintf(`{"code":0,"message":"success","data":{"version":%q}}`, g.version)
 		case g.has(r.Method, path):
 			proxy.ServeHTTP(w, r)
 			return
@@ -303,7 +306,9 @@ func TestDeregisterWordless(t *testing.T) {
 	proxy := httputil.NewSingleHostReverseProxy(u)
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if r.Request.URL.Path == "/nacos/v1/ns/instance" && r.Request.Method == http.MethodGet && r.StatusCode != http.StatusOK {
-			r.StatusCode, r.Body, r.ContentLength = http.StatusInternalServerError, io.NopCloser(strings.NewReader("error")), -1
+			r.StatusCode = http.StatusInternalServerError
+			r.Body = io.NopCloser(strings.NewReader("error"))
+			r.ContentLength = -1
 			r.Header.Del("Content-Length")
 		}
 		return nil

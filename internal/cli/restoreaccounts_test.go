@@ -16,7 +16,9 @@ func TestRestoreAndAccounts(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
 	dir := t.TempDir()
-	first, second, backup := filepath.Join(dir, "first"), filepath.Join(dir, "second"), filepath.Join(dir, "backup")
+	first := filepath.Join(dir, "first")
+	second := filepath.Join(dir, "second")
+	backup := filepath.Join(dir, "backup")
 	for _, path := range []string{first, second} {
 		if err := os.WriteFile(path, []byte("the-"+filepath.Base(path)+"-password \r\n"), 0o600); err != nil {
 			t.Fatal(err)

@@ -71,7 +71,8 @@ func TestListElsewhere(t *testing.T) {
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	address := foreign(t, servertest.New(t), "p%+&$#")
-	good, bad := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "bad")
+	good := filepath.Join(t.TempDir(), "good")
+	bad := filepath.Join(t.TempDir(), "bad")
 	writeFile(t, good, []byte("p%+&$#\n"))
 	writeFile(t, bad, []byte("guess"))
 	for _, tt := range []struct {

@@ -113,7 +113,9 @@ func startServe(t *testing.T, p Process, args ...string) *started {
 	t.Helper()
 	s := &started{make(chan os.Signal, 8), &watched{}, make(chan int, 1)}
 	p.Args = append([]string{"serve", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(t.TempDir(), "data")}, args...)
-	p.Stdout, p.Stderr, p.Signals = &bytes.Buffer{}, s.stderr, s.signals
+	p.Stdout = &bytes.Buffer{}
+	p.Stderr = s.stderr
+	p.Signals = s.signals
 	go func() { s.exit <- Run(t.Context(), p) }()
 	t.Cleanup(func() {
 		s.signals <- syscall.SIGTERM

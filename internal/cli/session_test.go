@@ -26,8 +26,10 @@ func passwordFile(t *testing.T, password string) string {
 
 func TestSession(t *testing.T) {
 	t.Parallel()
-	s, home := servertest.New(t, withLogin), t.TempDir()
-	right, wrong := passwordFile(t, testPassword), passwordFile(t, "another")
+	s := servertest.New(t, withLogin)
+	home := t.TempDir()
+	right := passwordFile(t, testPassword)
+	wrong := passwordFile(t, "another")
 	environ := []string{"HOME=" + home, "ROLLCALL_SERVER=" + s.URL()}
 	runSteps(t, environ,
 		step{"status", exitFailed, "or run `rollcall login`"},

@@ -36,7 +36,8 @@ func TestLoginThroughOIDC(t *testing.T) {
 	t.Parallel()
 	var s *servertest.Server
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "http", s.Addr()
+		r.Out.URL.Scheme = "http"
+		r.Out.URL.Host = s.Addr()
 	}})
 	t.Cleanup(proxy.Close)
 	provider := identitytest.StartOIDC(t, "http://"+proxy.Listener.Addr().String())
@@ -72,7 +73,8 @@ func TestLoginThroughLDAP(t *testing.T) {
 	t.Parallel()
 	directory := identitytest.StartLDAP(t)
 	s := servertest.New(t, withLogin, func(c *server.Config) { c.Auth.LDAP = directory.Config })
-	environ, password := []string{"HOME=" + t.TempDir(), "ROLLCALL_SERVER=" + s.URL()}, " --password-file "+passwordFile(t, identitytest.Password)
+	environ := []string{"HOME=" + t.TempDir(), "ROLLCALL_SERVER=" + s.URL()}
+	password := " --password-file " + passwordFile(t, identitytest.Password)
 	const doctor = "doctor --grpc off --account "
 	runSteps(t, environ,
 		step{"login --sso", exitFailed, "has no OpenID provider"},

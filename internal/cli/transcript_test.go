@@ -58,7 +58,8 @@ func TestTranscripts(t *testing.T) {
 
 // firstDifference shows where two texts part.
 func firstDifference(got, want string) string {
-	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
+	g := strings.Split(got, "\n")
+	w := strings.Split(want, "\n")
 	for i := range g {
 		if i >= len(w) || g[i] != w[i] {
 			line := ""
@@ -212,7 +213,8 @@ func (s *theatre) put(path string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if _ = resp.Body.Close(); resp.StatusCode != http.StatusOK {
+	_ = resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
 		s.t.Fatalf("PUT %s: %s", path, resp.Status)
 	}
 }

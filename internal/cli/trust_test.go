@@ -12,7 +12,8 @@ import (
 
 func TestServeTLS(t *testing.T) {
 	t.Parallel()
-	dir, authority := t.TempDir(), certstest.NewAuthority(t)
+	dir := t.TempDir()
+	authority := certstest.NewAuthority(t)
 	certFile, keyFile := authority.Issue(t, 1, time.Now().Add(time.Hour)).Write(t, dir)
 	caFile := certstest.WriteFile(t, filepath.Join(dir, "ca.pem"), authority.PEM())
 	s := startServe(t, Process{}, "--tls-cert", certFile, "--tls-key", keyFile)
@@ -57,7 +58,8 @@ func TestServeTLS(t *testing.T) {
 
 func TestServeTLSOnly(t *testing.T) {
 	t.Parallel()
-	dir, authority := t.TempDir(), certstest.NewAuthority(t)
+	dir := t.TempDir()
+	authority := certstest.NewAuthority(t)
 	certFile, keyFile := authority.Issue(t, 1, time.Now().Add(time.Hour)).Write(t, dir)
 	caFile := certstest.WriteFile(t, filepath.Join(dir, "ca.pem"), authority.PEM())
 	s := startServe(t, Process{Environ: []string{

@@ -42,7 +42,8 @@ func recordedCommit() string {
 	if !ok {
 		return ""
 	}
-	revision, changes := "", ""
+	revision := ""
+	changes := ""
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision" && len(s.Value) >= 12:

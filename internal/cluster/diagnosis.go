@@ -53,7 +53,8 @@ func (d *diagnosis) list() opsv1.Members {
 		if d.isUp(m) {
 			one.Problems = slices.Concat(d.contactProblems(m), d.ownProblems(m, one.Lag))
 		} else {
-			one.State, one.Problems = "down", []opsv1.MemberProblem{d.whyDown(m)}
+			one.State = "down"
+			one.Problems = []opsv1.MemberProblem{d.whyDown(m)}
 		}
 		if problem, found := d.versionProblem(m); found {
 			one.Problems = append(one.Problems, problem)
@@ -126,20 +127,23 @@ func (d *diagnosis) whyDown(m *consensus.MemberStatus) opsv1.MemberProblem {
 	p := opsv1.MemberProblem{Kind: opsv1.ProblemDown, Text: "it does not answer", Advice: "Check its process, its machine and the network to " + m.Address + "." + forGood}
 	switch err := d.contacts[m.ID].err; {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		p.Text, p.Advice = "nothing listens at "+m.Address, "Start it with its data directory. If it stops again, its log has the reason."+forGood
+		p.Text = "nothing listens at " + m.Address
+		p.Advice = "Start it with its data directory. If it stops again, its log has the reason." + forGood
 	case m.Problem.Kind != "" && m.Problem.Kind != consensus.ProblemLink:
 		return asMemberProblem(m.Problem)
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Text += ": it is paused or cut off, or its machine is lost"
 	case err != nil:
-		p.Text, p.Advice = "the connection to it fails: "+err.Error(), "Read the logs of both members, and keep their data directories."
+		p.Text = "the connection to it fails: " + err.Error()
+		p.Advice = "Read the logs of both members, and keep their data directories."
 	}
 	return p
 }
 
 // contactProblems returns the problems of a running member with the log and the other members.
 func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.MemberProblem) {
-	c, problem := d.contacts[m.ID], d.logProblem(m)
+	c := d.contacts[m.ID]
+	problem := d.logProblem(m)
 	if problem.Kind != "" {
 		list = append(list, asMemberProblem(problem))
 	}
@@ -261,7 +265,8 @@ func (d *diagnosis) usual(valueOf func(*status) (value string, has bool)) (usual
 	}
 	for value, n := range count {
 		if !ok || cmp.Or(cmp.Compare(n, count[usual]), cmp.Compare(value, usual)) > 0 {
-			usual, ok = value, true
+			usual = value
+			ok = true
 		}
 	}
 	return usual, ok

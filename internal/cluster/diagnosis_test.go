@@ -39,15 +39,20 @@ func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
 		}
 		for i, p := range polls {
 			member := &d.members[i]
-			member.ID, member.Self, member.Role, member.Problem = string(rune('a'+i)), i == 0, consensus.RoleVoter, p.noticed
+			member.ID = string(rune('a' + i))
+			member.Self = i == 0
+			member.Role = consensus.RoleVoter
+			member.Problem = p.noticed
 			member.UnknownCommands = p.unknown
 			member.Info, _ = json.Marshal(memberInfo{Host: member.ID, Port: 1, Drained: p.drained})
 			if !p.silent {
-				member.Seen, member.Applied = time.Now(), p.Applied
+				member.Seen = time.Now()
+				member.Applied = p.Applied
 			}
 			m.record(member.ID, p.status, p.trip, p.err)
 		}
-		if d.leader = ""; polls[0].HasLeader {
+		d.leader = ""
+		if polls[0].HasLeader {
 			d.leader = "b"
 		}
 	}
@@ -58,7 +63,9 @@ func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
 func TestDiagnosis(t *testing.T) {
 	lost := func(p *poll, err error) { p.err, p.silent = err, true }
 	fullDisk := func(p *poll) {
-		p.Problem, p.HasLeader, p.Applied = consensus.Problem{Kind: consensus.ProblemDisk, Text: "no space"}, false, 100
+		p.Problem = consensus.Problem{Kind: consensus.ProblemDisk, Text: "no space"}
+		p.HasLeader = false
+		p.Applied = 100
 	}
 	for _, tt := range []struct {
 		name      string
@@ -79,7 +86,8 @@ func TestDiagnosis(t *testing.T) {
 		}, "c:replaced", "another server", 0, true, ""},
 		{"port closed", func(_, _, c *poll) { c.err = context.DeadlineExceeded }, "c:unreachable", "reports", 1, true, ""},
 		{"port closed for the leader", func(_, _, c *poll) {
-			c.err, c.noticed = context.DeadlineExceeded, consensus.Problem{Kind: consensus.ProblemLink, Text: "firewall"}
+			c.err = context.DeadlineExceeded
+			c.noticed = consensus.Problem{Kind: consensus.ProblemLink, Text: "firewall"}
 		}, "c:link", "firewall", 0, true, ""},
 		{"distant", func(_, _, c *poll) { c.trip = 700 * time.Millisecond }, "c:distant", "700ms", 1, true, ""},
 		{"a little behind", func(_, _, c *poll) { c.Applied -= 50 }, "", "", 1, true, ""},
@@ -94,7 +102,8 @@ func TestDiagnosis(t *testing.T) {
 			lost(c, syscall.ECONNREFUSED)
 		}, "a:no-leader b:down c:down", "", 0, true, "no contact with a leader"},
 		{"refused", func(a, b, c *poll) {
-			a.HasLeader, a.Problem = false, consensus.Problem{Kind: consensus.ProblemJoin, Text: "secret"}
+			a.HasLeader = false
+			a.Problem = consensus.Problem{Kind: consensus.ProblemJoin, Text: "secret"}
 			lost(b, errors.New("secret"))
 			lost(c, errors.New("secret"))
 		}, "a:join b:down c:down", "", 0, false, "cannot join"},
@@ -105,10 +114,13 @@ func TestDiagnosis(t *testing.T) {
 		{"authentication off on all", func(a, b, c *poll) { a.Auth, b.Auth, c.Auth = false, false, false }, "", "", 1, true, ""},
 		{"first release", func(_, _, c *poll) { c.status = status{HasLeader: true} }, "c:version", "an earlier version", 1, true, ""},
 		{"cluster time ahead", func(a, b, c *poll) {
-			a.Offset, b.Offset, c.Offset = 4*time.Hour, 4*time.Hour, 4*time.Hour
+			a.Offset = 4 * time.Hour
+			b.Offset = 4 * time.Hour
+			c.Offset = 4 * time.Hour
 		}, "a:clock b:clock c:clock", "4h0m0s ahead", 1, true, ""},
 		{"copying", func(_, _, c *poll) {
-			c.Problem, c.Applied = consensus.Problem{Kind: consensus.ProblemCopying, Text: "41%"}, 100
+			c.Problem = consensus.Problem{Kind: consensus.ProblemCopying, Text: "41%"}
+			c.Applied = 100
 		}, "c:copying", "41%", 0, true, ""},
 		{"behind", func(a, _, _ *poll) { a.Behind = true }, "a:behind", "other members", 1, false, "behind"},
 		{"all behind", func(a, b, c *poll) { a.Behind, b.Behind, c.Behind = true, true, true }, "a:behind b:behind c:behind", "", 1, true, "behind"},
@@ -148,11 +160,15 @@ func TestDiagnosis(t *testing.T) {
 
 func TestOthersMayBeCurrent(t *testing.T) {
 	const patience = time.Minute
-	refused, silent := syscall.ECONNREFUSED, context.DeadlineExceeded
+	refused := syscall.ECONNREFUSED
+	silent := context.DeadlineExceeded
 	alone := func(errB, errC error) func(a, b, c *poll) {
 		return func(a, b, c *poll) {
-			a.HasLeader, b.HasLeader, c.HasLeader = false, false, false
-			b.err, c.err = errB, errC
+			a.HasLeader = false
+			b.HasLeader = false
+			c.HasLeader = false
+			b.err = errB
+			c.err = errC
 		}
 	}
 	for _, tt := range []struct {

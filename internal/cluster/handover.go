@@ -122,17 +122,21 @@ func (p redirectPause) next(now time.Time) redirectPause {
 func (r *redirects) due(open []naming.Connection) map[registry.ClientID]bool {
 	now := time.Now()
 	maps.DeleteFunc(r.programs, func(_ program, p redirectPause) bool { return now.Sub(p.end) > maxRedirectPause })
-	asked, due, pauses := map[registry.ClientID]bool{}, map[registry.ClientID]bool{}, map[program]redirectPause{}
+	asked := map[registry.ClientID]bool{}
+	due := map[registry.ClientID]bool{}
+	pauses := map[program]redirectPause{}
 	for _, c := range open {
 		key := program{c.IP, c.App}
 		if last := r.programs[key]; r.connections[c.ID] {
 			asked[c.ID] = true
 		} else if !now.Before(last.end) {
-			asked[c.ID], due[c.ID] = true, true
+			asked[c.ID] = true
+			due[c.ID] = true
 			pauses[key] = last.next(now)
 		}
 	}
-	if r.connections = asked; r.programs == nil {
+	r.connections = asked
+	if r.programs == nil {
 		r.programs = map[program]redirectPause{}
 	}
 	maps.Copy(r.programs, pauses)

@@ -91,7 +91,8 @@ func (t *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q que
 		if detoured {
 			continue
 		}
-		detoured, q.To = true, m.Run.Member
+		detoured = true
+		q.To = m.Run.Member
 		for _, via := range members {
 			if !via.Self && via.Run != m.Run {
 				send(via.Run.Member, q)

@@ -107,7 +107,8 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 		return nil
 	}
 	if term != t.term {
-		t.term, t.since = term, time.Now()
+		t.term = term
+		t.since = time.Now()
 		t.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
 		t.proposeAgain()
 	}
@@ -133,7 +134,8 @@ func (t *LeaderTasks) noteCall(lease time.Duration) {
 	} else if time.Since(t.called)-(lease-t.calledAt) > maxStall {
 		t.term = 0
 	}
-	t.called, t.calledAt = time.Now(), lease
+	t.called = time.Now()
+	t.calledAt = lease
 }
 
 // Questions returns for how many silent instances the leader has asked the other members for

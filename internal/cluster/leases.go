@@ -162,7 +162,8 @@ func (t *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
 	case stopped:
 		t.gaps.lost = max(t.gaps.lost, now-time.Since(t.lastSeen(m)))
 	case hung:
-		t.gaps.hungUntil, t.gaps.unreachableUntil = now+graceAfterAnswer, now+graceAfterAnswer
+		t.gaps.hungUntil = now + graceAfterAnswer
+		t.gaps.unreachableUntil = now + graceAfterAnswer
 	case unreachable:
 		t.gaps.unreachableUntil = now + graceAfterAnswer
 	}

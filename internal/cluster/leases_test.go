@@ -166,7 +166,8 @@ func (c *trio) run(d time.Duration, each func(elapsed time.Duration)) (healthy, 
 			}
 		}
 		if view := c.members[0].store.View(ordersKey()); view != nil && len(view.Instances) == 1 {
-			if listed = time.Since(began); view.Instances[0].Healthy {
+			listed = time.Since(began)
+			if view.Instances[0].Healthy {
 				healthy = listed
 			}
 		}
@@ -246,7 +247,8 @@ func TestLiveClientOutlastsItsMember(t *testing.T) {
 						c := newTrio(t)
 						c.register(registry.Owner{})
 						c.run(time.Duration(120+5*phase)*time.Second, func(time.Duration) { c.members[member].beat(tt.agent) })
-						c.members[member].state, c.leader = tt.state, 2*(1-member)
+						c.members[member].state = tt.state
+						c.leader = 2 * (1 - member)
 						healthy, _ := c.run(2*time.Minute, func(elapsed time.Duration) {
 							if elapsed >= tt.pause {
 								c.members[2].beat(tt.agent)

@@ -92,10 +92,14 @@ func (c *contact) record(s status, trip time.Duration, err error, highest uint64
 	track(&c.distant, err == nil && trip >= distantTrip)
 	track(&c.leaderless, err == nil && !s.HasLeader)
 	if !c.answers() || s.Applied >= c.goal || s.Version == "" {
-		c.goal, c.goalSet = highest, now
+		c.goal = highest
+		c.goalSet = now
 	}
-	if c.err = err; err == nil {
-		c.status, c.answered, c.trip = s, now, trip
+	c.err = err
+	if err == nil {
+		c.status = s
+		c.answered = now
+		c.trip = trip
 	}
 }
 
@@ -158,7 +162,8 @@ func (n *Node) answerStatus(context.Context, []byte) ([]byte, error) {
 
 // poll asks all members for their status. It waits for failing for those that did not answer last time.
 func (n *Node) poll(ctx context.Context, failing time.Duration) {
-	members, before := n.log.Members(), n.monitor.all()
+	members := n.log.Members()
+	before := n.monitor.all()
 	n.monitor.retain(members)
 	var asking sync.WaitGroup
 	for _, m := range members {
@@ -209,7 +214,8 @@ func (n *Node) watchMembers(ctx context.Context) {
 		for _, m := range n.Known().Members {
 			for _, p := range m.Problems {
 				key := memberProblem{m.ID, p.Kind}
-				if current[key] = true; !logged[key] && isLoggedHere(p.Kind) {
+				current[key] = true
+				if !logged[key] && isLoggedHere(p.Kind) {
 					n.logger.Warn("a member has a problem", "member", m.ID, "server", m.Server, "problem", p.Text, "advice", p.Advice)
 				}
 			}

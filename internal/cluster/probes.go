@@ -41,7 +41,8 @@ func (s *ProbeAssignment) IsOwn(service registry.ServiceKey, i registry.Instance
 	var highest uint64
 	for _, id := range *members {
 		if hash := xxhash.Sum64String(id + key); owner == "" || hash > highest {
-			owner, highest = id, hash
+			owner = id
+			highest = hash
 		}
 	}
 	return owner == s.self

@@ -26,7 +26,8 @@ func TestProbeAssignment(t *testing.T) {
 		}
 		return list
 	}
-	all, rest := owners("a", "b", "c"), owners("a", "c")
+	all := owners("a", "b", "c")
+	rest := owners("a", "c")
 	count := map[string]int{}
 	for n, owner := range all {
 		count[owner]++

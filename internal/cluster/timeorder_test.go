@@ -36,7 +36,8 @@ func (l *remoteLeader) Call(context.Context, string, string, []byte) ([]byte, er
 // earlier answer is still on its way.
 func TestOvertakenTimeIsIgnored(t *testing.T) {
 	const before, after = 1_000_000, 9_000_000
-	clock, leader := &stoppedClock{wall: before}, &remoteLeader{}
+	clock := &stoppedClock{wall: before}
+	leader := &remoteLeader{}
 	s := &TimeSync{Clock: clock, Peers: leader}
 	leader.wall = func() int64 {
 		leader.wall = func() int64 { return after }

@@ -130,10 +130,13 @@ func (s *TimeSync) awaitFounders(ctx context.Context) []Member {
 func (s *TimeSync) Run(ctx context.Context) error {
 	ticker := time.NewTicker(syncRetry)
 	defer ticker.Stop()
-	leader, synced, warned := "", time.Time{}, false
+	leader := ""
+	synced := time.Time{}
+	warned := false
 	for {
 		if now := s.Peers.Leader(); now != leader {
-			leader, synced = now, time.Time{}
+			leader = now
+			synced = time.Time{}
 			if s.Peers.IsLeader() {
 				s.advancePastRevisions()
 			}
@@ -197,7 +200,8 @@ func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
 
 // adopt sets the clock to the time of another member, and reports whether that one answered.
 func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
-	begun, number := time.Now(), s.asked.Add(1)
+	begun := time.Now()
+	number := s.asked.Add(1)
 	wall, err := s.ask(ctx, id, callTime, timeout)
 	if err != nil {
 		return false
@@ -209,7 +213,8 @@ func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) 
 	}
 	s.adopted = number
 	delay := time.Since(begun) / 2
-	if wall += delay.Milliseconds(); s.until(wall).Abs() > timeSlack+delay {
+	wall += delay.Milliseconds()
+	if s.until(wall).Abs() > timeSlack+delay {
 		s.Clock.SetWall(wall)
 	}
 	s.synced.Store(true)

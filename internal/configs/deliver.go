@@ -56,7 +56,8 @@ func (t *table) locked(f func() []*Listener) {
 // compareChanged compares the listeners of the changed topics. It returns how long until the
 // next of those that must wait is due, or 0.
 func (s *Store) compareChanged() (wait time.Duration) {
-	t, now := &s.table, time.Now()
+	t := &s.table
+	now := time.Now()
 	var ready []*topic
 	t.mu.Lock()
 	maps.DeleteFunc(t.busy, func(_ *topic, until time.Time) bool { return !now.Before(until) })
@@ -71,7 +72,8 @@ func (s *Store) compareChanged() (wait time.Duration) {
 	t.mu.Unlock()
 	for _, tp := range ready {
 		t.locked(func() (woken []*Listener) {
-			c, listeners := s.catalog.Get(tp.key()), 0
+			c := s.catalog.Get(tp.key())
+			listeners := 0
 			for e := tp.first; e != nil; e = e.next {
 				listeners++
 				if c.Choose(&e.listener.client).Sum() == e.held && e.flags&told == 0 {
@@ -125,7 +127,8 @@ func (t *table) allListeners() []*Listener {
 // checkTimed repeats the notices that are due, and closes the listeners of clients that have
 // stopped polling.
 func (s *Store) checkTimed() {
-	t, now := &s.table, time.Now()
+	t := &s.table
+	now := time.Now()
 	t.locked(func() (woken []*Listener) {
 		t.expirePolls(now)
 		for l := range t.timed {

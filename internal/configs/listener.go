@@ -71,7 +71,9 @@ func (l *Listener) close() {
 	for _, e := range l.entries {
 		t.remove(e)
 	}
-	l.entries, l.queue, l.watched = nil, nil, nil
+	l.entries = nil
+	l.queue = nil
+	l.watched = nil
 	delete(t.listeners, l)
 	delete(t.timed, l)
 }
@@ -98,7 +100,9 @@ func (l *Listener) Listen(ctx context.Context, keys []Held) (changed []catalog.K
 
 // register records what the client holds. If it returns true, report must follow.
 func (l *Listener) register(keys []Held) (differs bool, err error) {
-	s, t, now := l.store, &l.store.table, l.store.opts.Now()
+	s := l.store
+	t := &l.store.table
+	now := l.store.opts.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l.entries == nil {
@@ -154,7 +158,8 @@ func (s *Store) wanted(e *entry) catalog.MD5 {
 
 // report returns the keys that differ, if the member is current, and whether the client loops.
 func (l *Listener) report(keys []Held, current bool) (changed []catalog.Key, loops bool) {
-	s, t := l.store, &l.store.table
+	s := l.store
+	t := &l.store.table
 	if !current {
 		keys = nil
 	}
@@ -169,7 +174,8 @@ func (l *Listener) report(keys []Held, current bool) (changed []catalog.Key, loo
 			}
 			continue
 		case e != nil:
-			e.flags, e.tries = e.flags&^pending|told, 0
+			e.flags = e.flags&^pending | told
+			e.tries = 0
 			t.setReports(e, e.reports+1)
 			loops = loops && e.reports == loopReports // real news is not held up
 		}
@@ -204,7 +210,8 @@ func (l *Listener) Unlisten(keys ...catalog.Key) {
 		}
 	}
 	removed := func(e *entry) bool { return e.topic == nil }
-	l.queue, l.watched = slices.DeleteFunc(l.queue, removed), slices.DeleteFunc(l.watched, removed)
+	l.queue = slices.DeleteFunc(l.queue, removed)
+	l.watched = slices.DeleteFunc(l.watched, removed)
 }
 
 // Keys returns the listened keys in no order.
@@ -234,7 +241,8 @@ func (l *Listener) Unconfirmed() (keys []Held) {
 // Fetched records that the client's listener has read v, which is nil for "not found". Over gRPC,
 // that is a query with notify=true; other queries do not reach the SDK's listeners.
 func (l *Listener) Fetched(key catalog.Key, v *catalog.Version) {
-	s, t := l.store, &l.store.table
+	s := l.store
+	t := &l.store.table
 	t.mu.Lock()
 	e := l.entries[t.topic(key)]
 	wake := false
@@ -263,10 +271,12 @@ func (l *Listener) Take(keys []catalog.Key, limit int) []catalog.Key {
 	for limit > 0 && len(l.queue) > 0 && l.syncing == 0 && !l.store.behind.Load() {
 		e := l.queue[0]
 		l.queue[0], l.queue = nil, l.queue[1:]
-		if e.flags &^= queued; e.flags&pending == 0 {
+		e.flags &^= queued
+		if e.flags&pending == 0 {
 			continue
 		}
-		keys, limit = append(keys, e.topic.key()), limit-1
+		keys = append(keys, e.topic.key())
+		limit = limit - 1
 		t.notices++
 		e.flags = e.flags&^pending | told
 		e.due = ticks(time.Since(l.created) + l.repeat<<e.tries)

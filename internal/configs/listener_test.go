@@ -113,8 +113,10 @@ func (c *conn) notices(want ...catalog.Key) {
 
 func TestNoticesKeepTheSpelling(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		empty, public := key("a"), key("a").Canonical()
-		one, other := r.connect(catalog.Client{}), r.connect(catalog.Client{})
+		empty := key("a")
+		public := key("a").Canonical()
+		one := r.connect(catalog.Client{})
+		other := r.connect(catalog.Client{})
 		one.listen(held(empty, ""))
 		other.listen(held(public, "old"), public)
 		r.publish(public, "1")
@@ -130,7 +132,8 @@ func TestOnlyNewContentIsAnnounced(t *testing.T) {
 	bubble(t, nil, func(r rig) {
 		k := key("a")
 		r.publish(k, "1")
-		inside, outside := r.connect(catalog.Client{Address: "10.0.0.2"}), r.connect(catalog.Client{Address: "10.0.0.20"})
+		inside := r.connect(catalog.Client{Address: "10.0.0.2"})
+		outside := r.connect(catalog.Client{Address: "10.0.0.20"})
 		inside.listen(held(k, "1"))
 		outside.listen(held(k, "1"))
 		r.publish(k, "1")
@@ -155,7 +158,8 @@ func TestOnlyNewContentIsAnnounced(t *testing.T) {
 
 func TestChangeBackAfterAReport(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		k, c := key("a"), r.connect(catalog.Client{})
+		k := key("a")
+		c := r.connect(catalog.Client{})
 		r.publish(k, "2")
 		c.listen(held(k, "1"), k) // the client now reads "2" without telling
 		c.notices()
@@ -166,7 +170,8 @@ func TestChangeBackAfterAReport(t *testing.T) {
 
 func TestSlowListenerHasOneNotice(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		k, c := key("a"), r.connect(catalog.Client{})
+		k := key("a")
+		c := r.connect(catalog.Client{})
 		c.listen(held(k, ""))
 		for i := range 500 {
 			r.publish(k, fmt.Sprint(i))
@@ -199,7 +204,9 @@ func TestBusyKeyMerges(t *testing.T) {
 func TestRepeats(t *testing.T) {
 	bubble(t, nil, func(r rig) {
 		k := key("a")
-		deaf, listens, fetches := r.connect(catalog.Client{}), r.connect(catalog.Client{}), r.connect(catalog.Client{})
+		deaf := r.connect(catalog.Client{})
+		listens := r.connect(catalog.Client{})
+		fetches := r.connect(catalog.Client{})
 		for _, c := range []*conn{deaf, listens, fetches} {
 			c.listen(held(k, ""))
 		}
@@ -228,10 +235,13 @@ func TestRepeats(t *testing.T) {
 
 func TestMemberThatCannotSync(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		t, k, anyone := r.t, key("a"), &catalog.Client{}
+		t := r.t
+		k := key("a")
+		anyone := &catalog.Client{}
 		r.log.Clustered.Store(true)
 		r.publish(k, "1")
-		stays, moved := r.connect(catalog.Client{}), r.connect(catalog.Client{})
+		stays := r.connect(catalog.Client{})
+		moved := r.connect(catalog.Client{})
 		stays.listen(held(k, "1"))
 		r.log.Cut.Store(true)
 
@@ -274,7 +284,8 @@ func TestRestoreComparesListeners(t *testing.T) {
 			r.t.Fatal(err)
 		}
 		r.publish(key("a"), "2")
-		c, resets := r.connect(catalog.Client{}), 0
+		c := r.connect(catalog.Client{})
+		resets := 0
 		c.listen(append(held(key("a"), "2"), held(key("same"), "1")...))
 		defer r.Subscribe(configs.Subscriber{Reset: func() { resets++ }})()
 		install, err := r.Restore(&backup)
@@ -291,7 +302,9 @@ func TestRestoreComparesListeners(t *testing.T) {
 
 func TestPollsOfOneClient(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		t, k, client := r.t, key("a"), catalog.Client{Address: "10.0.0.1", App: "shop"}
+		t := r.t
+		k := key("a")
+		client := catalog.Client{Address: "10.0.0.1", App: "shop"}
 		r.publish(k, "1")
 		poll := func(content string, want time.Duration, changed ...catalog.Key) {
 			t.Helper()
@@ -319,7 +332,8 @@ func TestPollsOfOneClient(t *testing.T) {
 
 func TestLoopingClientIsSlowed(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		k, c := key("a"), r.connect(catalog.Client{})
+		k := key("a")
+		c := r.connect(catalog.Client{})
 		v := r.publish(k, "1")
 		start := time.Now()
 		for range 19 {

@@ -51,7 +51,8 @@ func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, ho
 	}
 	defer l.pausePoll()
 	for len(changed) == 0 {
-		if changed = l.Take(nil, math.MaxInt); len(changed) > 0 {
+		changed = l.Take(nil, math.MaxInt)
+		if len(changed) > 0 {
 			break
 		}
 		if s.refusesPolls() {

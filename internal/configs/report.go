@@ -142,7 +142,8 @@ func (s *Store) localReport(q HolderQuery) Report {
 		r.Count = r.plus(n)
 		count(r.Apps, h.App, n)
 		count(r.Releases, h.Gray, n)
-		if listed[h.rank()]++; listed[h.rank()] <= q.Limit {
+		listed[h.rank()]++
+		if listed[h.rank()] <= q.Limit {
 			r.Holders = append(r.Holders, h)
 		}
 	})

@@ -109,9 +109,11 @@ func (s *Store) holder(e *entry) Holder {
 	c := s.catalog.Get(h.Key)
 	wanted := c.Choose(&l.client)
 	if wanted != nil {
-		h.Wanted, h.Gray = wanted.Number, wanted.GrayName()
+		h.Wanted = wanted.Number
+		h.Gray = wanted.GrayName()
 	}
-	if h.Current = wanted.Sum() == e.held; h.Current {
+	h.Current = wanted.Sum() == e.held
+	if h.Current {
 		h.Version = h.Wanted
 	} else if v := c.WithMD5(e.held); v != nil {
 		h.Version = v.Number

@@ -129,7 +129,10 @@ func (s *Store) Stats() Stats {
 	t := &s.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	stats.Listeners, stats.Listens, stats.Looping, stats.Notices = len(t.listeners), t.listens, t.looping, t.notices
+	stats.Listeners = len(t.listeners)
+	stats.Listens = t.listens
+	stats.Looping = t.looping
+	stats.Notices = t.notices
 	stats.ListenQuota = t.quota()
 	return stats
 }

@@ -24,7 +24,8 @@ func (o *silentOthers) OthersMayBeCurrent(patience time.Duration) bool {
 
 func TestMemberThatIsBehindSendsClientsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		others, k := &silentOthers{}, key("a")
+		others := &silentOthers{}
+		k := key("a")
 		store, log := configstest.Start(t, configs.DefaultConfig(), configs.Options{Cluster: others})
 		log.Clustered.Store(true)
 		configstest.Publish(t, store, k, "1")

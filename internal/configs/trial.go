@@ -213,7 +213,8 @@ func (t *table) noteDeparture(e *entry) {
 	if len(t.trials) == 0 {
 		return
 	}
-	l, s := e.listener, e.listener.store
+	l := e.listener
+	s := e.listener.store
 	left := s.opts.Now()
 	isIdlePoll := l.poll != nil && !l.poll.idleSince.IsZero()
 	if isIdlePoll {
@@ -253,7 +254,8 @@ func (t *Tally) addFailure(e *entry, at int64, listens bool) {
 // TroubledTrials returns the trials in which a client of this member has recently gone away or
 // failed. failedAt may be nil if no instance has failed. It also forgets old trials.
 func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
-	t, now := &s.table, s.opts.Now().UnixMilli()
+	t := &s.table
+	now := s.opts.Now().UnixMilli()
 	var recent []TrialID
 	t.mu.Lock()
 	maps.DeleteFunc(t.trials, func(key catalog.Key, trials []*trial) bool {
@@ -285,7 +287,8 @@ func (s *Store) Tally(id TrialID, failedAt FailedAt) (Tally, bool) {
 	if v == nil {
 		return Tally{}, false
 	}
-	t, now := &s.table, s.opts.Now().UnixMilli()
+	t := &s.table
+	now := s.opts.Now().UnixMilli()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	tr := t.trial(id)

@@ -56,6 +56,7 @@ func (m *HostLoad) Load() Load {
 	if spent := s.total - m.last.total; !m.at.IsZero() && spent > 0 {
 		m.load.CPU = min(max((s.busy-m.last.busy)/spent, 0), 1)
 	}
-	m.at, m.last = now, s
+	m.at = now
+	m.last = s
 	return m.load
 }

@@ -120,7 +120,8 @@ func (n *nacosTimers) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	if clearNow {
-		n.before, n.cleared = longest, time.Now()
+		n.before = longest
+		n.cleared = time.Now()
 	}
 }
 

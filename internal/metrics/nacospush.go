@@ -30,7 +30,10 @@ func (p *pushCost) Collect(out chan<- prometheus.Metric) {
 	defer p.mu.Unlock()
 	now := timerTotals{p.times.count.Load(), p.times.nanos.Load()}
 	if time.Since(p.began) >= longestWindow {
-		p.began, p.last, p.current, p.longestBefore = time.Now(), p.current, now, p.times.longest.Swap(0)
+		p.began = time.Now()
+		p.last = p.current
+		p.current = now
+		p.longestBefore = p.times.longest.Swap(0)
 	}
 	desc := prometheus.NewDesc(legacyName, legacyHelp, []string{"module", "name"}, nil)
 	for name, nanos := range map[string]uint64{

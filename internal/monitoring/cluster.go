@@ -18,7 +18,8 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 	registerMembership(m, s.Log, true)
 	m.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 { return oneIf(s.Log.IsLeader()) })
 	m.Gauge("cluster_lag", "Entries of the log that another member has applied and this one has not.", func() float64 {
-		applied, most := s.Log.Stats().Applied, uint64(0)
+		applied := s.Log.Stats().Applied
+		most := uint64(0)
 		for _, member := range s.Log.Members() {
 			most = max(most, member.Applied)
 		}
@@ -87,10 +88,12 @@ func Joining(log *state.Log) *metrics.Metrics {
 // HostStats returns what a member tells the others about its machine.
 func HostStats(load *metrics.HostLoad, dir *datadir.Dir) (stats cluster.HostStats) {
 	if l := load.Load(); !math.IsNaN(l.CPU+l.Average) && !math.IsInf(l.CPU+l.Average, 0) { // JSON has neither
-		stats.CPU, stats.Load = l.CPU, l.Average
+		stats.CPU = l.CPU
+		stats.Load = l.Average
 	}
 	if space, err := dir.Space(); err == nil {
-		stats.DiskFree, stats.DiskLow = space.Free, space.Low()
+		stats.DiskFree = space.Free
+		stats.DiskLow = space.Low()
 	}
 	return stats
 }

@@ -6,7 +6,8 @@ import (
 
 // registerConfigs registers the metrics of configuration management.
 func (s *Sources) registerConfigs(m *metrics.Metrics) {
-	stats, cfg := s.Configs.Stats, s.Configs.Config()
+	stats := s.Configs.Stats
+	cfg := s.Configs.Config()
 	count := func() float64 { return float64(stats().Configs) }
 	reads := func() float64 { return float64(stats().Reads) }
 	writes := func() float64 { return float64(stats().Writes) }

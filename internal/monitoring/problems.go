@@ -80,18 +80,21 @@ func localProblem(w *opsv1.Warning) problem.Problem {
 	switch w.Kind {
 	case opsv1.WarnDurable:
 		_, reason, _ := strings.Cut(w.Text, ": ")
-		p.Kind, p.Subject = opsv1.KindStorageFailing, "data-dir"
+		p.Kind = opsv1.KindStorageFailing
+		p.Subject = "data-dir"
 		p.Severity = problem.Critical
 		p.Summary = problem.Textf("Persistent data cannot be changed.", "无法修改持久化数据。")
 		p.Cause = problem.Untranslated(sentence(reason))
 		p.Advice = diskAdvice
 	case opsv1.WarnDisk:
-		p.Kind, p.Subject = opsv1.KindDiskSpace, "data-dir"
+		p.Kind = opsv1.KindDiskSpace
+		p.Subject = "data-dir"
 		p.Summary = problem.Textf("Only %d MiB are free on the disk of the data directory.", "数据目录所在磁盘仅剩 %d MiB。", w.Free>>20)
 		p.Advice = diskAdvice
 	case opsv1.WarnCertificate:
 		end := time.UnixMilli(w.Time)
-		p.Kind, p.Subject = opsv1.KindCertificate, "tls.cert"
+		p.Kind = opsv1.KindCertificate
+		p.Subject = "tls.cert"
 		p.Summary = problem.Textf("The certificate of the server expires at %s.", "服务端证书将于 %s 过期。", end.UTC().Format(time.RFC3339))
 		if time.Now().After(end) {
 			p.Severity = problem.Critical
@@ -101,7 +104,8 @@ func localProblem(w *opsv1.Warning) problem.Problem {
 	default:
 		// The first words of a warning about logins tell it from the others, and never change.
 		words := strings.Fields(w.Text)
-		p.Kind, p.Subject = opsv1.KindLogin, strings.Join(words[:min(len(words), 3)], "-")
+		p.Kind = opsv1.KindLogin
+		p.Subject = strings.Join(words[:min(len(words), 3)], "-")
 		p.AdminOnly = true
 		p.Summary = problem.Textf("Logins or permissions of clients need attention.", "客户端的登录或权限需要处理。")
 		p.Cause = problem.Untranslated(sentence(w.Text))

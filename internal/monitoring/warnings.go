@@ -89,7 +89,8 @@ type nearLimit struct {
 }
 
 func (w Warner) nearLimits() (list []nearLimit) {
-	stats, cfg := w.Configs.Stats(), w.Configs.Config()
+	stats := w.Configs.Stats()
+	cfg := w.Configs.Config()
 	check := func(setting string, used, limit int64) {
 		if percent := 100 * used / limit; percent >= 80 {
 			list = append(list, nearLimit{setting, percent})

@@ -50,7 +50,8 @@ func (c *Core) Beat(ctx context.Context, cause command.Cause, key registry.Servi
 	if c.replica != nil && c.replica.beatsElsewhere.Load() {
 		return BeatAnswer{}, command.Refuse(command.Unavailable, "", "", "this server has no contact with the other members of its cluster: send heartbeats to another one")
 	}
-	answer.Known, answer.Unnamed = true, state.Unnamed
+	answer.Known = true
+	answer.Unnamed = state.Unnamed
 	if state.Interval > 0 {
 		answer.Interval = state.Interval
 	}
@@ -70,6 +71,7 @@ func (c *Core) reregister(ctx context.Context, cause command.Cause, full func() 
 	if err != nil {
 		return err
 	}
-	r.Instance.Weight, r.fromBeat = registry.FitWeight(r.Instance.Weight), true
+	r.Instance.Weight = registry.FitWeight(r.Instance.Weight)
+	r.fromBeat = true
 	return c.Register(ctx, cause, r)
 }

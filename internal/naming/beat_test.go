@@ -49,7 +49,8 @@ func TestLateBeatsOfADeregisteredInstance(t *testing.T) {
 		if r.lightBeat(k).Known {
 			t.Errorf("%s: a light heartbeat was accepted two seconds after the deregistration", tt.name)
 		}
-		if r.beat(k); r.instance(orders, k) == nil {
+		r.beat(k)
+		if r.instance(orders, k) == nil {
 			t.Errorf("%s: a full heartbeat two seconds after the deregistration did not register the instance", tt.name)
 		}
 		r.must(r.Deregister(t.Context(), testCause, orders, k, true))

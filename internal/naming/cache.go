@@ -131,7 +131,8 @@ func (e *Encoder) Encode(view *registry.View, key string, build func([]byte) []b
 		case mustBuild:
 			return e.build(id, p, build)
 		}
-		if p.done.Wait(); p.bytes != nil {
+		p.done.Wait()
+		if p.bytes != nil {
 			return p.bytes
 		}
 	}
@@ -163,14 +164,17 @@ func keptForm(view *registry.View, key string) []byte {
 func (e *Encoder) claim(id formID) (bytes []byte, p *pendingForm, mustBuild bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if p = e.pending[id]; p != nil {
+	p = e.pending[id]
+	if p != nil {
 		return nil, p, false
 	}
-	if bytes = keptForm(id.view, id.key); bytes != nil {
+	bytes = keptForm(id.view, id.key)
+	if bytes != nil {
 		return bytes, nil, false
 	}
 	if f, ok := e.large[id]; ok {
-		if bytes = f.bytes(); bytes != nil {
+		bytes = f.bytes()
+		if bytes != nil {
 			return bytes, nil, false
 		}
 	}

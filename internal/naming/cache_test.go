@@ -28,7 +28,8 @@ func TestEncodeBuildsOnce(t *testing.T) {
 
 func encodeTogether(t *testing.T, size int, fails bool) {
 	const askers = 40
-	e, view := NewEncoder(1<<20), &registry.View{}
+	e := NewEncoder(1 << 20)
+	view := &registry.View{}
 	var builds atomic.Int32
 	start := make(chan struct{})
 	answers := make(chan []byte, askers)
@@ -63,9 +64,11 @@ func encodeTogether(t *testing.T, size int, fails bool) {
 			t.Fatal("two callers got different copies")
 		}
 	}
-	want, failed := int32(1), 0
+	want := int32(1)
+	failed := 0
 	if fails {
-		want, failed = 2, 1
+		want = 2
+		failed = 1
 	}
 	if builds.Load() != want || none != failed {
 		t.Errorf("built %d times, %d failed; want %d, %d", builds.Load(), none, want, failed)
@@ -76,7 +79,8 @@ func encodeTogether(t *testing.T, size int, fails bool) {
 // when new ones arrive, even if there is room.
 func TestFormsOfOldViewsGo(t *testing.T) {
 	t.Parallel()
-	r, e := newRig(t), NewEncoder(1<<20)
+	r := newRig(t)
+	e := NewEncoder(1 << 20)
 	ask := func() int {
 		e.Encode(r.store.View(orders), "form", func(b []byte) []byte { return append(b, "hosts"...) })
 		return e.Used()
@@ -97,7 +101,8 @@ func TestFormsOfOldViewsGo(t *testing.T) {
 // The forms of a service with subscribers are built once, even without a budget. Their number is
 // limited, and they end with their view.
 func TestFormsOfSubscribedServicesStay(t *testing.T) {
-	e, view := NewEncoder(0), &registry.View{}
+	e := NewEncoder(0)
+	view := &registry.View{}
 	e.HasSubscribers = func(registry.ServiceKey) bool { return true }
 	builds := make([]int, maxPinnedForms+1)
 	for range 3 {
@@ -122,7 +127,8 @@ func TestFormsOfSubscribedServicesStay(t *testing.T) {
 
 // A form that is too large for the cache is shared while it is in use, and then released.
 func TestLargeFormIsSharedWhileInUse(t *testing.T) {
-	e, view := NewEncoder(1<<20), &registry.View{}
+	e := NewEncoder(1 << 20)
+	view := &registry.View{}
 	build := func(b []byte) []byte { return append(b, bytes.Repeat([]byte("x"), 1<<20)...) }
 	held := e.Encode(view, "form", build)
 	runtime.GC()

@@ -96,7 +96,8 @@ type candidate struct {
 // noteActivity records an activity of an address.
 func (s *candidate) noteActivity(at time.Duration, agent string) {
 	if at >= s.seen {
-		s.seen, s.agent = at, cmp.Or(agent, s.agent)
+		s.seen = at
+		s.agent = cmp.Or(agent, s.agent)
 	} else {
 		s.agent = cmp.Or(s.agent, agent)
 	}
@@ -106,8 +107,10 @@ func (s *candidate) client(now command.Instant) Client {
 	c := Client{ID: s.key.id(), Connection: s.connection, Recalled: s.recalled, Agent: s.agent, SDK: ParseSDK(s.agent)}
 	switch {
 	case s.connection != nil:
-		c.Protocol, c.Address = registry.ProtocolGRPC, s.connection.Peer.String()
-		c.Since, c.Seen = s.connection.Since, s.connection.LastActive
+		c.Protocol = registry.ProtocolGRPC
+		c.Address = s.connection.Peer.String()
+		c.Since = s.connection.Since
+		c.Seen = s.connection.LastActive
 		return c
 	case s.recalled:
 		c.Protocol = registry.ProtocolGRPC
@@ -158,7 +161,8 @@ func (g *search) run() []*candidate {
 
 // registrants returns the connections that have an instance in a service of the filter.
 func (g *search) registrants() []registry.ClientID {
-	f, store := &g.filter, g.roster.core.store
+	f := &g.filter
+	store := g.roster.core.store
 	if in := (registry.ServiceKey{Namespace: f.Namespace, Group: f.Group, Name: f.Service}); f.Visible == nil || f.Visible(in) {
 		return store.Registrants(in)
 	}

@@ -80,7 +80,9 @@ func New(cfg Config, store *registry.Store, log Log, clock Clock, logger *slog.L
 // NewClustered is [New] for a member of a cluster.
 func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, cluster Cluster, logger *slog.Logger) *Core {
 	c := New(cfg, store, log, clock, logger)
-	c.replica, c.clusterTime, c.askMembers = cluster.Replica, cluster.Time, cluster.AskSubscribers
+	c.replica = cluster.Replica
+	c.clusterTime = cluster.Time
+	c.askMembers = cluster.AskSubscribers
 	return c
 }
 

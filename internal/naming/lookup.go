@@ -95,7 +95,8 @@ func (c *Core) admitSubscription(s *registry.Subscriber) error {
 const warnInterval = time.Minute
 
 func (c *Core) warnOfLimit(limit int64) {
-	now, last := int64(c.clock.Now().Lease), c.warned.Load()
+	now := int64(c.clock.Now().Lease)
+	last := c.warned.Load()
 	if (last == 0 || now-last >= int64(warnInterval)) && c.warned.CompareAndSwap(last, max(now, 1)) {
 		c.slog.Warn("subscriptions are refused: the limit of limits.subscriptions is reached", "limit", limit)
 	}

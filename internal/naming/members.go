@@ -55,7 +55,8 @@ func (s *Standalone) SetAddress(host string, port int) {
 // Self returns this server. Its state is always UP.
 func (s *Standalone) Self() Member {
 	m := *s.address.Load()
-	m.State, m.Seen = MemberUp, s.clock.Now().Wall
+	m.State = MemberUp
+	m.Seen = s.clock.Now().Wall
 	return m
 }
 

@@ -54,7 +54,8 @@ func setField[T any](e *registry.OverrideChange, name registry.OverrideField, se
 // changedMetadata returns the metadata that readers see after a change. base is the
 // metadata that the client registered.
 func changedMetadata(base registry.Metadata, earlier *registry.Override, change *Change) registry.Metadata {
-	shown, m := earlier.Apply(base), change.Metadata
+	shown := earlier.Apply(base)
+	m := change.Metadata
 	switch change.MetadataOp {
 	case ReplaceMetadata:
 		return m

@@ -41,7 +41,9 @@ func (r Registration) Modern() Registration {
 	if r.Instance.Ephemeral {
 		r.Kind = registry.KindEphemeral
 	}
-	r.CheckService, r.TakeHealth, r.modern = registry.CheckServiceV2, true, true
+	r.CheckService = registry.CheckServiceV2
+	r.TakeHealth = true
+	r.modern = true
 	return r
 }
 

@@ -38,7 +38,8 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		time.Sleep(time.Minute)
 		expire(1)
 
-		store, clock := registry.NewStore(registry.DefaultConfig(), noEvents{}), bubbleClock{time.Now().Add(-time.Second)}
+		store := registry.NewStore(registry.DefaultConfig(), noEvents{})
+		clock := bubbleClock{time.Now().Add(-time.Second)}
 		restarted := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
 		restarted.catchUp()
 		restarted.replica.Join(restarted, registry.MemberRun{Member: "m0", Epoch: 2})

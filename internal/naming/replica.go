@@ -129,7 +129,9 @@ func NewReplica(store *registry.Store, clock ReplicaClock, logger *slog.Logger) 
 func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.log, r.self, r.restored = log, self, r.clock.Now().Lease
+	r.log = log
+	r.self = self
+	r.restored = r.clock.Now().Lease
 }
 
 // Pending returns the number of provisional changes.
@@ -317,7 +319,8 @@ func isUnknownToLog(key registry.RegistrationKey, p *pending) bool {
 func (r *Replica) addPending(key registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
 	next := &change
 	if p := r.pending[key]; p != nil {
-		next.committed, next.sent = p.committed, p.sent || next.sent
+		next.committed = p.committed
+		next.sent = p.sent || next.sent
 	} else {
 		if len(r.pending) >= maxPending {
 			return command.Refuse(command.Unavailable, "", "", "the cluster has no leader, and this member has reached the limit of provisional changes")
@@ -330,7 +333,9 @@ func (r *Replica) addPending(key registry.RegistrationKey, wanted *registry.Regi
 	if wanted != nil {
 		// Use the store's copy of the instance, to save memory.
 		next.wanted = registerOf(key, r.shown(key), next.meta)
-		next.wanted.Kind, next.wanted.TakeHealth, next.wanted.Changed = wanted.Kind, wanted.TakeHealth, wanted.Changed
+		next.wanted.Kind = wanted.Kind
+		next.wanted.TakeHealth = wanted.TakeHealth
+		next.wanted.Changed = wanted.Changed
 	}
 	r.pending[key] = next
 	return nil
@@ -359,7 +364,8 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 	key := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	have, p := r.shown(key), r.pending[key]
+	have := r.shown(key)
+	p := r.pending[key]
 	if have == nil || have.Instance.Healthy || p == nil && len(r.pending) >= maxPending {
 		return // with too many provisional changes, a later heartbeat tries again
 	}
@@ -370,7 +376,8 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 		wanted := *p.wanted
 		next = &pending{committed: p.committed, wanted: &wanted, meta: p.meta, asked: p.asked, repeats: p.repeats}
 	}
-	next.wanted.Instance.Healthy, next.wanted.TakeHealth = true, true
+	next.wanted.Instance.Healthy = true
+	next.wanted.TakeHealth = true
 	r.pending[key] = next
 	shown := *next.wanted
 	shown.Provisional = true

@@ -185,8 +185,10 @@ func (m *testMember) installFrom(source *testMember) {
 func TestSnapshotKeepsLiveInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		away, leader := c.members[1], c.members[0]
-		http, connected := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)), registration(key("10.0.0.2", 2, "DEFAULT"), generation(1))
+		away := c.members[1]
+		leader := c.members[0]
+		http := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1))
+		connected := registration(key("10.0.0.2", 2, "DEFAULT"), generation(1))
 		away.registerHTTP(http)
 		away.Open("c1")
 		if _, err := away.Publish(t.Context(), testCause, Slot{Service: orders, Client: "c1", Instances: []registry.Instance{connected.Instance}}); err != nil {
@@ -237,7 +239,8 @@ func TestForgottenConnectionsWaitForLeader(t *testing.T) {
 func TestPausedMemberKeepsClientsThatMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		paused, other := c.members[0], c.members[1]
+		paused := c.members[0]
+		other := c.members[1]
 		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
 		paused.connectWith(t, "before", instance)
 		paused.replica.clock = pausedClock{bubbleClock{c.start}}
@@ -280,7 +283,8 @@ func TestPausedMemberWaitsForClientsThatMove(t *testing.T) {
 func TestLonelyMemberKeepsClientsThatMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		lonely, other := c.members[0], c.members[1]
+		lonely := c.members[0]
+		other := c.members[1]
 		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
 		lonely.connectWith(t, "before", instance)
 		c.settle()
@@ -311,7 +315,8 @@ func (m *testMember) connectWith(t *testing.T, client registry.ClientID, i regis
 // settle links all members and waits until they have committed all changes.
 func (c *testCluster) settle() {
 	for _, m := range c.members {
-		m.linked, m.slow = true, false
+		m.linked = true
+		m.slow = false
 	}
 	for range 5 {
 		for _, m := range c.members {
@@ -407,7 +412,8 @@ func TestHeartbeatKeepsNewerRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 3)
 		k := key("10.0.0.1", 1, "DEFAULT")
-		old, latest := registration(k, generation(1)), registration(k, generation(2))
+		old := registration(k, generation(1))
+		latest := registration(k, generation(2))
 		c.members[0].registerHTTP(old)
 		time.Sleep(20 * time.Second)
 		c.members[0].expire(k, false)
@@ -432,7 +438,8 @@ func TestHeartbeatKeepsNewerRegistration(t *testing.T) {
 func TestSnapshotEndsOutdatedRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		away, leader := c.members[1], c.members[0]
+		away := c.members[1]
+		leader := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		away.registerHTTP(registration(k, generation(1)))
 		leader.catchUp()
@@ -457,7 +464,8 @@ func TestSnapshotEndsOutdatedRegistration(t *testing.T) {
 func TestHeartbeatMemoryIsCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 1)
-		m, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
+		m := c.members[0]
+		k := key("10.0.0.1", 1, "DEFAULT")
 		m.registerHTTP(registration(k, generation(1)))
 		time.Sleep(20 * time.Second)
 		m.expire(k, false)
@@ -491,7 +499,8 @@ func runReplicas(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := newTestCluster(t, 3)
 	k := key("10.0.0.1", 1, "DEFAULT")
-	alive, current := false, 0
+	alive := false
+	current := 0
 	var history strings.Builder
 	note := func(format string, args ...any) {
 		fmt.Fprintf(&history, "%6v "+format+"\n", append([]any{time.Since(c.start)}, args...)...)
@@ -584,7 +593,9 @@ func runConnections(t *testing.T, seed uint64) {
 		id registry.ClientID
 	}
 	var open []connection // the last one is in use; the members have not noticed the end of the others
-	alive, current, serial := false, 0, 0
+	alive := false
+	current := 0
+	serial := 0
 	var history strings.Builder
 	note := func(format string, args ...any) {
 		fmt.Fprintf(&history, "%6v "+format+"\n", append([]any{time.Since(c.start)}, args...)...)
@@ -707,7 +718,8 @@ func TestConnectionsWithoutLeaderLeaveNothing(t *testing.T) {
 			t.Error("the removal of committed instances is forgotten")
 		}
 		// A proposal whose result is unknown may be committed later.
-		m.linked, m.slow = true, true
+		m.linked = true
+		m.slow = true
 		m.Open("slow")
 		publish("slow", 3)
 		m.linked = false
@@ -725,7 +737,8 @@ func TestConnectionsWithoutLeaderLeaveNothing(t *testing.T) {
 func TestRevisionsWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		isolated, other := c.members[0], c.members[1]
+		isolated := c.members[0]
+		other := c.members[1]
 		publish := func(m *testMember, client registry.ClientID, port int32) {
 			t.Helper()
 			m.Open(client)

@@ -94,7 +94,8 @@ func (r *Replica) removeProvisionally(c *registry.CloseClient) {
 				continue
 			}
 			if p != nil {
-				next.committed, next.sent = p.committed, p.sent
+				next.committed = p.committed
+				next.sent = p.sent
 			} else {
 				next.committed = r.shown(key)
 			}

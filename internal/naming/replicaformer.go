@@ -18,7 +18,8 @@ import (
 func (c *Core) releaseFormer(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
 	// The kind lets a member that still has the connection keep the registration; see
 	// [Replica.keepIfConnected].
-	cause.Kind, cause.Detail = command.CauseDisconnect, "its client deregistered it with a new connection"
+	cause.Kind = command.CauseDisconnect
+	cause.Detail = "its client deregistered it with a new connection"
 	var commands []registry.Command
 	var connected map[registry.ClientID]bool
 	for _, instance := range instances {

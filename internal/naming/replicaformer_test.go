@@ -48,7 +48,8 @@ func TestDeregistrationSparesOtherClients(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTestCluster(t, 2)
 			k := key("10.0.0.1", 1, "DEFAULT")
-			old, successor := c.members[0], c.members[1]
+			old := c.members[0]
+			successor := c.members[1]
 			old.connectWith(t, "old", registration(k, generation(1)).Instance)
 			successor.connectWith(t, "new", registration(k, generation(2)).Instance)
 			c.settle()
@@ -93,7 +94,8 @@ func TestLateRegistration(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTestCluster(t, 2)
-				isolated, other := c.members[0], c.members[1]
+				isolated := c.members[0]
+				other := c.members[1]
 				other.registerHTTP(registration(k, generation(1)))
 				c.settle()
 				isolated.link(false)
@@ -112,7 +114,8 @@ func TestLateRegistration(t *testing.T) {
 func TestAdoptProposesPersistentHealth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		first, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
+		first := c.members[0]
+		k := key("10.0.0.1", 1, "DEFAULT")
 		durable := registry.Owner{Kind: registry.OwnerDurable}
 		first.ProposeAll(t.Context(), []registry.Command{
 			&registry.Register{Meta: first.meta(testCause), Service: orders, Owner: durable, Instance: registration(k, generation(1)).Instance},
@@ -146,7 +149,8 @@ func TestReturningMemberAssertsNothingThatHasEnded(t *testing.T) {
 
 func testReturningMember(t *testing.T, provisional bool, connection string, bySnapshot bool) {
 	c := newTestCluster(t, 2)
-	isolated, other := c.members[0], c.members[1]
+	isolated := c.members[0]
+	other := c.members[1]
 	isolated.replica.SetProber(func(_ registry.ClientID, answered func()) {
 		if connection == "answers" {
 			answered()

@@ -12,7 +12,8 @@ import (
 func TestChangeReplacesProvisionalOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		m, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
+		m := c.members[0]
+		k := key("10.0.0.1", 1, "DEFAULT")
 		m.linked = false
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.linked = true
@@ -30,7 +31,8 @@ func TestChangeReplacesProvisionalOne(t *testing.T) {
 func TestClosedConnectionIsProposedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2)
-		m, k := c.members[0], key("10.0.0.1", 1, "DEFAULT")
+		m := c.members[0]
+		k := key("10.0.0.1", 1, "DEFAULT")
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.Close(testCause, "client")
 		next := m.replica.nextProposal()

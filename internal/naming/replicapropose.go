@@ -84,17 +84,20 @@ func (r *Replica) nextProposal() (next proposal) {
 		if r.assertsConnection(key, p) && !r.checkConnection(key, p, &next) {
 			continue
 		}
-		p.proposed, p.sent = now, true
+		p.proposed = now
+		p.sent = true
 		r.markConnection(key.Client)
 		c := r.commandOf(key, p, now.Sub(p.asked).Milliseconds())
 		if r.isStale(key, p) {
 			if next.checks == nil {
 				next.checks = map[*pending]bool{}
 			}
-			next.checks[p], c = true, &registry.DetachClient{Meta: p.meta}
+			next.checks[p] = true
+			c = &registry.DetachClient{Meta: p.meta}
 		}
 		next.commands = append(next.commands, c)
-		next.keys, next.changes = append(next.keys, key), append(next.changes, p)
+		next.keys = append(next.keys, key)
+		next.changes = append(next.changes, p)
 	}
 	return next
 }

@@ -62,7 +62,8 @@ func (r *Replica) install(snap *registry.Snapshot) {
 // connected to this member or send heartbeats to it. The caller holds mu and has replaced ended.
 func (r *Replica) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
 	for _, key := range r.ephemeralKeys() {
-		have, next := r.shown(key), inSnapshot[key]
+		have := r.shown(key)
+		next := inSnapshot[key]
 		if r.pending[key] != nil || have == nil || next != nil && (next.Instance.Healthy || !have.Instance.Healthy) {
 			continue
 		}

@@ -293,7 +293,8 @@ func (r *Roster) collectInstances(index map[clientKey]*Client, offset, limit int
 	}
 	for n, page := range r.core.store.ClientPages(connections, offset, limit) {
 		c := index[clientKey{connection: connections[n]}]
-		c.Registered, c.Namespaces = page.Total, page.Namespaces
+		c.Registered = page.Total
+		c.Namespaces = page.Namespaces
 		for _, i := range page.Instances {
 			c.Publications = append(c.Publications, Publication{c.ID, i.Service, i.Instance})
 		}
@@ -342,7 +343,8 @@ func (s *Subscription) setWaiting(now command.Instant, waiting Waiting) {
 
 func (p *ClientPushes) add(s *Subscription) {
 	if s.Receipt.Took > 0 && s.Receipt.At > p.Acknowledged {
-		p.Acknowledged, p.Lag = s.Receipt.At, s.Receipt.Took
+		p.Acknowledged = s.Receipt.At
+		p.Lag = s.Receipt.Took
 	}
 	if s.Waiting {
 		p.Waiting++

@@ -44,7 +44,8 @@ func fleet(t *testing.T) (*rig, *Roster) {
 		return reg
 	}
 	from := func(reg Registration, agent string, client registry.ClientID) Registration {
-		reg.Agent, reg.Client = agent, client
+		reg.Agent = agent
+		reg.Client = client
 		return reg
 	}
 	r.store.OpenClient(javaConnection)
@@ -275,7 +276,8 @@ func BenchmarkRosterList(b *testing.B) {
 	for n := range 10_000 {
 		svc := registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: fmt.Sprint("s", n%100)}
 		reg := registration(key(fmt.Sprintf("10.0.%d.%d", n/250, n%250), 80, "DEFAULT"))
-		reg.Service, reg.Agent = svc, "Nacos-Java-Client:v1.4.2"
+		reg.Service = svc
+		reg.Agent = "Nacos-Java-Client:v1.4.2"
 		if err := core.Register(b.Context(), testCause, reg); err != nil {
 			b.Fatal(err)
 		}
@@ -305,7 +307,8 @@ func BenchmarkRosterConnections(b *testing.B) {
 	}
 	for n := range 100_000 {
 		reg := registration(key(fmt.Sprintf("10.%d.%d.%d", n>>16, n>>8&255, n&255), 80, "DEFAULT"))
-		reg.Service.Name, reg.Client = fmt.Sprint("s", n/10), conns[n%len(conns)].ID
+		reg.Service.Name = fmt.Sprint("s", n/10)
+		reg.Client = conns[n%len(conns)].ID
 		if err := core.Register(b.Context(), testCause, reg); err != nil {
 			b.Fatal(err)
 		}

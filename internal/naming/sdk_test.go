@@ -60,7 +60,8 @@ func TestCountSDKsIsBounded(t *testing.T) {
 		counts[fmt.Sprintf("someone/%d", n)] = 1
 	}
 	got := naming.CountSDKs(counts)
-	total, java25 := 0, 0
+	total := 0
+	java25 := 0
 	for _, c := range got {
 		total += c.Clients
 		if c.Name == "java" && c.Series == "2.5" {

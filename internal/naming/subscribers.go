@@ -123,7 +123,8 @@ func (d *subscriberSet) add(list []*registry.Subscriber) {
 	for _, s := range list {
 		row := subscriberRow{service: s.Service, addr: s.Addr, agent: s.Agent, app: s.App}
 		if s.Protocol == registry.ProtocolGRPC {
-			row.addr, row.member = netip.AddrPortFrom(s.Addr.Addr(), 0), d.members
+			row.addr = netip.AddrPortFrom(s.Addr.Addr(), 0)
+			row.member = d.members
 		}
 		if !d.seen[row] {
 			d.seen[row] = true

@@ -34,7 +34,8 @@ func (s chatStyle) digest(m *message) (title, text string) {
 	if s.markdown {
 		parts[0] = "**" + title + "**"
 	}
-	size, listed := len(parts[0]), 0
+	size := len(parts[0])
+	listed := 0
 	for i := range m.events[:min(len(m.events), maxListed)] {
 		lines := s.describe(&m.events[i], l, i < maxDetailed)
 		block := strings.Join(lines, s.lineBreak)

@@ -75,7 +75,8 @@ func (c Config) CheckFiles() error {
 
 // named returns the targets, each with a name.
 func (c Config) named() []Target {
-	targets, count := slices.Clone(c.Targets), map[string]int{}
+	targets := slices.Clone(c.Targets)
+	count := map[string]int{}
 	for i := range targets {
 		t := &targets[i]
 		if t.Name != "" {

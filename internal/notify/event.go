@@ -148,7 +148,8 @@ func (c composer) ended(id string, r record) event {
 
 func (c composer) changed(key catalog.Key, v *catalog.Version) event {
 	config := &problem.Config{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Version: v.Number, Gray: v.GrayName()}
-	name, author := problem.ConfigName(*config), v.Author().Name()
+	name := problem.ConfigName(*config)
+	author := v.Author().Name()
 	var summary string
 	switch {
 	case v.Gray != nil && v.Op == catalog.Deleted:

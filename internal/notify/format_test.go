@@ -70,7 +70,9 @@ func TestStandardWebhookSignature(t *testing.T) {
 
 func TestDingTalkSignature(t *testing.T) {
 	result := sendTest(t, Target{Format: "dingtalk", URL: "/robot/send?access_token=t0ken", Secret: "SEC1"}, "alice", func(w http.ResponseWriter, r *http.Request) {
-		q, mac, code := r.URL.Query(), hmac.New(sha256.New, []byte("SEC1")), 0
+		q := r.URL.Query()
+		mac := hmac.New(sha256.New, []byte("SEC1"))
+		code := 0
 		fmt.Fprintf(mac, "%s\nSEC1", q.Get("timestamp"))
 		if q.Get("sign") != base64.StdEncoding.EncodeToString(mac.Sum(nil)) || len(q.Get("timestamp")) != 13 || q.Get("access_token") != "t0ken" {
 			code = 310000

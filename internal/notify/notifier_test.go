@@ -56,7 +56,8 @@ func TestChanges(t *testing.T) {
 func TestFilters(t *testing.T) {
 	simulate(t, func(r *rig) {
 		hook := target("webhook")
-		hook.Namespaces, hook.Kinds = []string{"prod*"}, []string{"service-*"}
+		hook.Namespaces = []string{"prod*"}
+		hook.Kinds = []string{"service-*"}
 		r.start(hook)
 		r.openProblem("dev", "a")
 		r.openProblem("prod-eu", "b")

@@ -51,7 +51,8 @@ func (p *planner) problemEvents(open []problem.Problem, settled bool) (events []
 		if pr.Severity == problem.Note || isOwnFailure || !p.target.wants(pr.Kind, pr.Namespace()) {
 			continue
 		}
-		id, age := pr.ID(), p.now.Sub(pr.Opened)
+		id := pr.ID()
+		age := p.now.Sub(pr.Opened)
 		isOpen[id] = true
 		r, known := records[id]
 		if !known {

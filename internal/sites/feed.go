@@ -161,7 +161,8 @@ func (s *Site) Await(ctx context.Context, req *Request) {
 
 // isCurrent reports whether a follower with a position has all changes.
 func (s *Site) isCurrent(p Position, withAccounts bool) bool {
-	r, domains := s.record(), s.deps.State.domains
+	r := s.record()
+	domains := s.deps.State.domains
 	lastID, _ := s.deps.Configs.Reached(0, 0)
 	return r.Role != follower && p.Epoch == r.Epoch && p.ID == lastID &&
 		p.Namespaces == digest(domains.Registry.Namespaces()) &&
@@ -198,10 +199,14 @@ func (s *Site) capture(a *Answer, req *Request) {
 		have = req.Position
 	}
 	changes := s.deps.Configs.ChangesSince(have.ID)
-	a.since, a.configs = have.ID, changes.Configs
-	h, domains := &a.head, s.deps.State.domains
-	h.Keys, h.Complete = len(changes.Configs), changes.Complete
-	h.Position.ID, h.Position.Time = changes.LastID, changes.LastTime
+	a.since = have.ID
+	a.configs = changes.Configs
+	h := &a.head
+	domains := s.deps.State.domains
+	h.Keys = len(changes.Configs)
+	h.Complete = changes.Complete
+	h.Position.ID = changes.LastID
+	h.Position.Time = changes.LastTime
 
 	namespaces := domains.Registry.Namespaces()
 	h.Position.Namespaces = digest(namespaces)

@@ -126,7 +126,8 @@ func (s *Site) compare(r *reply, before *record, have Position, data *bundle) (o
 		if err := r.lines.Next(k); err != nil {
 			return c.plan, err
 		}
-		k.Key, k.Mark = k.Key.Canonical(), nil
+		k.Key = k.Key.Canonical()
+		k.Mark = nil
 		if s.isLocal(k.Key) {
 			continue
 		}
@@ -184,7 +185,8 @@ func (c *comparison) isFollowed(config *catalog.Config) bool {
 // checkLimits stops a copy that cannot fit before it uses more memory. It drops the history that this
 // site would prune at once.
 func (c *comparison) checkLimits(k *catalog.CopiedKey) error {
-	limits, totals := c.site.deps.Configs.Config(), c.site.deps.Configs.CopyLimits()
+	limits := c.site.deps.Configs.Config()
+	totals := c.site.deps.Configs.CopyLimits()
 	current, largest, old := k.Sizes()
 	if c.oldBytes+old > limits.HistorySize {
 		k.DropHistory()

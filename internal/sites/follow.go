@@ -128,7 +128,9 @@ func (s *Site) noteLeading(leads, newRole bool) {
 	if leads && !newRole && !s.leading.IsZero() {
 		return
 	}
-	s.link, s.merged, s.leading = link{}, nil, time.Time{}
+	s.link = link{}
+	s.merged = nil
+	s.leading = time.Time{}
 	if leads {
 		s.leading = s.deps.Now()
 	}
@@ -162,7 +164,8 @@ func (t *leaderTask) begin(ctx context.Context, r *record) time.Duration {
 	}
 	next, data := s.asFollower(r)
 	if primary != nil {
-		next.Primary, next.URL = primary.Site, primary.url
+		next.Primary = primary.Site
+		next.URL = primary.url
 	}
 	if err := s.commit(ctx, r, next, data); err != nil {
 		if ctx.Err() == nil && !errors.Is(err, errOvertaken) {
@@ -219,7 +222,8 @@ func (t *leaderTask) follow(ctx context.Context, r *record) time.Duration {
 	if err == nil || ctx.Err() != nil || errors.Is(err, errOvertaken) {
 		return 0
 	}
-	state, pause := opsv1.LinkFailing, checkPause
+	state := opsv1.LinkFailing
+	pause := checkPause
 	refusal, _ := errors.AsType[*command.Error](err)
 	_, waits := errors.AsType[*waitingError](err)
 	switch {
@@ -228,9 +232,11 @@ func (t *leaderTask) follow(ctx context.Context, r *record) time.Duration {
 		t.compareAll = true
 		return 0
 	case IsSilent(err):
-		state, pause = opsv1.LinkSilent, retryPause
+		state = opsv1.LinkSilent
+		pause = retryPause
 	case waits && r.Position.Epoch == "":
-		state, pause = opsv1.LinkWaiting, refetchPause
+		state = opsv1.LinkWaiting
+		pause = refetchPause
 	case waits:
 		state = opsv1.LinkWaiting
 	case refusal != nil && refusal.Code == command.LimitExceeded:
@@ -297,7 +303,8 @@ func (t *leaderTask) pull(ctx context.Context, r *record) error {
 func (s *Site) store(ctx context.Context, answer *reply, r *record, have Position) error {
 	s.setLink(func(l *link) {
 		if l.State != opsv1.LinkFailing && l.State != opsv1.LinkWaiting { // these last until a copy succeeds
-			l.State, l.Detail = opsv1.LinkBehind, ""
+			l.State = opsv1.LinkBehind
+			l.Detail = ""
 		}
 	})
 	if !s.cfg.FollowAccounts {

@@ -122,7 +122,9 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 		if next.Position.Epoch == epoch {
 			return false, nil, nil
 		}
-		next.Primary, next.URL, next.Position = primary.Site, primary.url, Position{Epoch: epoch}
+		next.Primary = primary.Site
+		next.URL = primary.url
+		next.Position = Position{Epoch: epoch}
 		return true, data, nil
 	})
 	if err != nil {

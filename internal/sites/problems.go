@@ -21,7 +21,8 @@ func (s *Site) Problems() (list []problem.Problem) {
 	isSilent := func(l opsv1.SiteLink) bool {
 		return s.millisSince(max(l.LastContact, leading.UnixMilli())) > SilentAfter.Milliseconds()
 	}
-	status, r := s.KnownStatus(), s.record()
+	status := s.KnownStatus()
+	r := s.record()
 	if l := status.Primary; l != nil {
 		switch {
 		case l.State == opsv1.LinkWaiting:

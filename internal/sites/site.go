@@ -110,7 +110,8 @@ func (s *Site) commit(ctx context.Context, before *record, next record, data *bu
 	case len(data.parts) == 1:
 		payload = data.parts[0]
 	default:
-		c.Upload, c.Parts = rand.Text(), len(data.parts)
+		c.Upload = rand.Text()
+		c.Parts = len(data.parts)
 		for i := range data.parts {
 			if err := s.propose(ctx, &part{Upload: c.Upload, Index: i}, data.parts[i]); err != nil {
 				return err

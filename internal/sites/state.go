@@ -91,7 +91,8 @@ func (s *State) stage(p *part, payload []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p.Index == 0 {
-		s.upload, s.parts = p.Upload, nil
+		s.upload = p.Upload
+		s.parts = nil
 	}
 	if p.Upload != s.upload || p.Index != len(s.parts) {
 		return errOvertaken
@@ -104,8 +105,10 @@ func (s *State) stage(p *part, payload []byte) error {
 func (s *State) takeParts(c *change) (parts []io.Reader, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	upload, staged := s.upload, s.parts
-	s.upload, s.parts = "", nil
+	upload := s.upload
+	staged := s.parts
+	s.upload = ""
+	s.parts = nil
 	if c.Parts == 0 {
 		return nil, nil
 	}
@@ -286,7 +289,8 @@ func (s *State) Restore(r io.Reader) (install func(), err error) {
 	}
 	return func() {
 		s.mu.Lock()
-		s.upload, s.parts = head.Upload, parts
+		s.upload = head.Upload
+		s.parts = parts
 		s.mu.Unlock()
 		s.install(head.Record)
 	}, nil

@@ -26,11 +26,14 @@ type contact struct {
 
 // noteContact records the request of a follower.
 func (s *Site) noteContact(req *Request, current bool) {
-	followers, now := s.record().Followers, s.deps.Now()
+	followers := s.record().Followers
+	now := s.deps.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.contacts[req.Site]
-	c.Position, c.WithAccounts, c.At = req.Position, req.WithAccounts, now
+	c.Position = req.Position
+	c.WithAccounts = req.WithAccounts
+	c.At = now
 	if current {
 		c.Current = now
 	}
@@ -61,7 +64,8 @@ func (s *Site) Report(context.Context, []byte) ([]byte, error) { return json.Mar
 // add merges the contacts of another member into r.
 func (r *report) add(contacts map[string]contact) {
 	for name, c := range contacts {
-		newest, other := r.Contacts[name], c
+		newest := r.Contacts[name]
+		other := c
 		if other.At.After(newest.At) {
 			newest, other = other, newest
 		}
@@ -117,7 +121,8 @@ func (s *Site) KnownStatus() opsv1.Sites {
 	s.mu.Unlock()
 	status := s.status(known)
 	if known.Link == nil {
-		status.Primary, status.Followers = nil, nil
+		status.Primary = nil
+		status.Followers = nil
 	}
 	return status
 }
@@ -173,11 +178,14 @@ func (s *Site) followerLink(r *record, name string, c contact) opsv1.SiteLink {
 	}
 	switch {
 	case c.At.IsZero():
-		status.State, status.Detail = opsv1.LinkUnknown, "it has not asked since the members of this site started"
+		status.State = opsv1.LinkUnknown
+		status.Detail = "it has not asked since the members of this site started"
 	case s.deps.Now().Sub(c.At) > SilentAfter:
-		status.State, status.Detail = opsv1.LinkSilent, "it is down, cannot reach this site, or cannot store the changes; ask it with `rollcall sites`"
+		status.State = opsv1.LinkSilent
+		status.Detail = "it is down, cannot reach this site, or cannot store the changes; ask it with `rollcall sites`"
 	case c.Position.Epoch != "" && c.Position.Epoch != r.Epoch:
-		status.State, status.Detail = opsv1.LinkWaiting, "it has another history; run `rollcall sites follow` there"
+		status.State = opsv1.LinkWaiting
+		status.Detail = "it has another history; run `rollcall sites follow` there"
 	case current:
 		status.State = opsv1.LinkCurrent
 	default:

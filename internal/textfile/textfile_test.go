@@ -55,7 +55,8 @@ func TestReadPEM(t *testing.T) {
 		rest, err := ReadPEM(textfiletest.Save(t, content))
 		for n := range 2 {
 			var got *pem.Block
-			if got, rest = pem.Decode(rest); got == nil || !bytes.Equal(got.Bytes, body) {
+			got, rest = pem.Decode(rest)
+			if got == nil || !bytes.Equal(got.Bytes, body) {
 				t.Errorf("%s: block %d is %v, error %v", name, n, got, err)
 			}
 		}

@@ -123,7 +123,8 @@ func TestWithoutMajority(t *testing.T) {
 	members := newCluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	service, ip := rollcall.Service{Name: "orders"}, members[0].neighbour(20)
+	service := rollcall.Service{Name: "orders"}
+	ip := members[0].neighbour(20)
 	if _, err := connect(t, rollcall.GRPC, members[0]).Register(ctx, service, rollcall.NewInstance(ip, 80)); err != nil {
 		t.Fatal(err)
 	}

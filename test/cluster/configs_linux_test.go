@@ -106,7 +106,8 @@ func TestConfigChangesSurviveWhole(t *testing.T) {
 	const keys = 200
 	members := newCluster(t, 3)
 	var mu sync.Mutex
-	acknowledged, stop := 0, false
+	acknowledged := 0
+	stop := false
 	state := func() (int, bool) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -178,11 +179,13 @@ func TestConfigCompareAndSet(t *testing.T) {
 	members := newCluster(t, 3)
 	var mu sync.Mutex
 	var history []porcupine.Operation
-	start, successes := time.Now(), 0
+	start := time.Now()
+	successes := 0
 	record := func(client int, c call, do func() result) result {
 		op := porcupine.Operation{ClientId: client, Input: c, Call: int64(time.Since(start))}
 		r := do()
-		op.Output, op.Return = r, int64(time.Since(start))
+		op.Output = r
+		op.Return = int64(time.Since(start))
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -229,7 +232,9 @@ func TestConfigCompareAndSet(t *testing.T) {
 	model := porcupine.Model{
 		Init: func() any { return int64(0) },
 		Step: func(state, input, output any) (bool, any) {
-			version, c, r := state.(int64), input.(call), output.(result)
+			version := state.(int64)
+			c := input.(call)
+			r := output.(result)
 			switch {
 			case !c.write:
 				return r.version == version, version

@@ -23,7 +23,8 @@ func TestWipedVoter(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	leader, followers := split(t, members)
-	wiped, behind := followers[0], followers[1]
+	wiped := followers[0]
+	behind := followers[1]
 	behind.Stop(syscall.SIGKILL)
 	var stored []string
 	until(t, "20 changes are stored", func() bool {

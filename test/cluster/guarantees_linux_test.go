@@ -151,7 +151,8 @@ func TestFullDisk(t *testing.T) {
 		leader = slices.IndexFunc(members, func(m *member) bool { return m.metric("rollcall_cluster_leads") == 1 })
 		return leader >= 0
 	})
-	full, other := members[leader], members[(leader+1)%len(members)]
+	full := members[leader]
+	other := members[(leader+1)%len(members)]
 	filler := fillDisk(t, full.Dir)
 	// The journal has 8 MiB that are allocated already.
 	large := "/nacos/v1/ns/instance?serviceName=large&port=80&ip=" + other.neighbour(50) + "&metadata=k%3D" + strings.Repeat("v", 60_000)

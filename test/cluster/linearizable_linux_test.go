@@ -80,12 +80,15 @@ func changeNamespaces(ctx context.Context, h *linearizable.History, members []*m
 
 // changeNamespace makes a change. void: it had no effect, and will have none.
 func (m *member) changeNamespace(id string, call linearizable.Call) (answer linearizable.Answer, void bool) {
-	method, path := http.MethodDelete, "/rollcall/v1/namespaces/"+id
+	method := http.MethodDelete
+	path := "/rollcall/v1/namespaces/" + id
 	switch call.Op {
 	case linearizable.Create:
-		method, path = http.MethodPost, "/rollcall/v1/namespaces?id="+id+"&name="+url.QueryEscape(call.Name)
+		method = http.MethodPost
+		path = "/rollcall/v1/namespaces?id=" + id + "&name=" + url.QueryEscape(call.Name)
 	case linearizable.Rename:
-		method, path = http.MethodPut, path+"?name="+url.QueryEscape(call.Name)
+		method = http.MethodPut
+		path = path + "?name=" + url.QueryEscape(call.Name)
 	case linearizable.Delete, linearizable.Read:
 	}
 	status, body, err := m.send(method, path)

@@ -31,7 +31,8 @@ func TestMovingClient(t *testing.T) {
 	t.Cleanup(func() { _ = c.Close() })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	service, ip := rollcall.Service{Name: "moving"}, members[0].neighbour(20)
+	service := rollcall.Service{Name: "moving"}
+	ip := members[0].neighbour(20)
 	if _, err := c.Register(ctx, service, rollcall.NewInstance(ip, 80)); err != nil {
 		t.Fatal(err)
 	}

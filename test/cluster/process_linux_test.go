@@ -93,7 +93,8 @@ func startCluster(t *testing.T, members []*member) {
 func freeNetwork(t *testing.T) (network string, port int) {
 	t.Helper()
 	for range 100 {
-		network, port = fmt.Sprintf("127.%d.%d.", 1+rand.N(254), rand.N(256)), 10000+rand.N(20000)
+		network = fmt.Sprintf("127.%d.%d.", 1+rand.N(254), rand.N(256))
+		port = 10000 + rand.N(20000)
 		l, err := net.Listen("tcp", net.JoinHostPort(network+"1", strconv.Itoa(port)))
 		if err == nil {
 			_ = l.Close()
@@ -118,7 +119,8 @@ func (m *member) start() {
 		m.Flags = append(m.Flags, "--join", address)
 	}
 	if m.Password != "" {
-		m.Flags, m.Env = append(m.Flags, "--auth", "on"), append(m.Env, "ROLLCALL_ADMIN_PASSWORD="+m.Password)
+		m.Flags = append(m.Flags, "--auth", "on")
+		m.Env = append(m.Env, "ROLLCALL_ADMIN_PASSWORD="+m.Password)
 	}
 	m.Flags = append(m.Flags, m.Settings...)
 	m.Start()

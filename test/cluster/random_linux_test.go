@@ -37,7 +37,8 @@ func TestRandomFaults(t *testing.T) {
 	l := startLoad(t, members)
 	want := map[string]bool{}
 	for n := range 2 * randomServices {
-		ip, service := members[0].neighbour(100+n), fmt.Sprint("random-", n%randomServices)
+		ip := members[0].neighbour(100 + n)
+		service := fmt.Sprint("random-", n%randomServices)
 		protocol := []rollcall.Protocol{rollcall.GRPC, rollcall.HTTP}[n/randomServices]
 		if _, err := connect(t, protocol, members...).Register(t.Context(), rollcall.Service{Name: service}, rollcall.NewInstance(ip, 1)); err != nil {
 			t.Fatal(err)
@@ -48,7 +49,8 @@ func TestRandomFaults(t *testing.T) {
 		l.running.Go(func() { l.churn(rand.New(rand.NewPCG(seed, uint64(worker+1)))) })
 	}
 	for end := time.Now().Add(randomTime); time.Now().Before(end); {
-		m, pause := random.IntN(len(members)), time.Duration(1+random.IntN(5))*time.Second
+		m := random.IntN(len(members))
+		pause := time.Duration(1+random.IntN(5)) * time.Second
 		switch random.IntN(3) {
 		case 0:
 			members[m].Stop(syscall.SIGKILL)

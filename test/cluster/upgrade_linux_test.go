@@ -22,7 +22,8 @@ func TestRollingUpgrade(t *testing.T) {
 	released := processtest.BuildReleased(t)
 	members := prepareMembers(t, 3)
 	for _, m := range members {
-		m.Binary, m.Password = released, "the password of this test"
+		m.Binary = released
+		m.Password = "the password of this test"
 	}
 	startCluster(t, members)
 	logIn(t, members)

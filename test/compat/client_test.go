@@ -101,7 +101,8 @@ func (c *client) handleLine(text []byte) {
 	case err != nil:
 		c.addOutput(string(text))
 	case l.Ready != "":
-		c.sdk, c.ready = l.Ready, true
+		c.sdk = l.Ready
+		c.ready = true
 	case l.DataID != "":
 		c.contents[l.DataID] = append(c.contents[l.DataID], l.Text)
 	case l.Service != "":
@@ -214,7 +215,8 @@ func (c *client) lookup(service, group string, within time.Duration, what string
 	var failure string
 	seen := func() bool {
 		l := c.try("lookup", Instance{Service: service, Group: group})
-		hosts, failure = l.Hosts, l.Error
+		hosts = l.Hosts
+		failure = l.Error
 		return failure == "" && right(hosts)
 	}
 	if !holds(within, seen) {

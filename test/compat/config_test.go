@@ -42,7 +42,9 @@ func config(t *testing.T, b *bench) {
 	// requests of the start are over after the first poll
 	throughout(t, pollWait, "the instance is there", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })
 
-	before, lines, logged := s.requests(), c.lines(), s.logged()
+	before := s.requests()
+	lines := c.lines()
+	logged := s.logged()
 	start := time.Now()
 	events := len(s.history(p, inst.addr()))
 	throughout(t, *configFor, "the instance is healthy", func() bool {
@@ -52,7 +54,8 @@ func config(t *testing.T, b *bench) {
 	minutes := time.Since(start).Minutes()
 	asked := 0
 	for route, n := range s.requests() {
-		if n -= before[route]; n > 0 && !strings.Contains(route, "/rollcall/") && !strings.Contains(route, "metrics") {
+		n -= before[route]
+		if n > 0 && !strings.Contains(route, "/rollcall/") && !strings.Contains(route, "metrics") {
 			t.Logf("%s: %d requests in %s", route, n, *configFor)
 			asked += n
 		}

@@ -229,7 +229,8 @@ func configForbidden(t *testing.T, b *bench) {
 func configBurst(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
 	namespace := b.driver.place("").namespace
-	c, p := b.client(t, s, namespace), s.publisher(namespace)
+	c := b.client(t, s, namespace)
+	p := s.publisher(namespace)
 	var dataIDs []string
 	for n := range 30 {
 		dataIDs = append(dataIDs, fmt.Sprintf("app-%d.yaml", n))
@@ -237,7 +238,9 @@ func configBurst(t *testing.T, b *bench) {
 	}
 	var times []time.Duration
 	for round := range *burstRounds + 1 {
-		content, begun, within := fmt.Sprint("round: ", round), time.Now(), noticeWait
+		content := fmt.Sprint("round: ", round)
+		begun := time.Now()
+		within := noticeWait
 		if round == 0 {
 			within = listenWait
 		}
@@ -327,7 +330,8 @@ func configMembers(t *testing.T, b *bench) {
 			other.ask("/rollcall/v1/members", nil, &all)
 			return slices.ContainsFunc(all.Members, func(m opsv1.Member) bool { return m.Role == "leader" && m.Server != s.addr })
 		})
-		begun, content := time.Now(), fmt.Sprint("without member ", n)
+		begun := time.Now()
+		content := fmt.Sprint("without member ", n)
 		other.publisher(namespace).publish("app.yaml", content)
 		c.awaitContent("app.yaml", content, listenWait+b.driver.redo)
 		t.Logf("%s: after %s", content, time.Since(begun).Round(time.Millisecond))
@@ -346,7 +350,8 @@ func configMembers(t *testing.T, b *bench) {
 // configFuzzy watches a pattern. The driver reports the kind of each change as content.
 func configFuzzy(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
-	c, p := b.client(t, s, "team-a"), s.publisher("team-a")
+	c := b.client(t, s, "team-a")
+	p := s.publisher("team-a")
 	for n := range 45 {
 		p.publish(fmt.Sprint("rule-", n), "a")
 	}

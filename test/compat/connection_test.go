@@ -84,8 +84,11 @@ func several(t *testing.T, b *bench) {
 	stable := withoutHeartbeats(9001)
 	s.register(p, stable)
 	sub := b.subscribe(t, s, p, stable.addr())
-	one, two := b.client(t, s, p.namespace), b.client(t, s, p.namespace)
-	first, second, third := b.driver.fullInstance(p, 8080), b.driver.fullInstance(p, 8081), b.driver.fullInstance(p, 8082)
+	one := b.client(t, s, p.namespace)
+	two := b.client(t, s, p.namespace)
+	first := b.driver.fullInstance(p, 8080)
+	second := b.driver.fullInstance(p, 8081)
+	third := b.driver.fullInstance(p, 8082)
 	one.do("register", first)
 	two.do("register", third)
 	want := []string{stable.addr(), first.addr(), third.addr()}
@@ -140,7 +143,8 @@ func persistent(t *testing.T, b *bench) {
 	}
 	defer l.Close()
 	inst := b.driver.fullInstance(p, l.Addr().(*net.TCPAddr).Port)
-	inst.IP, inst.Persistent = "127.0.0.1", true
+	inst.IP = "127.0.0.1"
+	inst.Persistent = true
 	provider.do("register", inst)
 	there := func() bool {
 		got, ok := s.candidate(p, inst.addr())

@@ -54,7 +54,8 @@ func configCutOff(t *testing.T, b *bench) {
 	namespace := b.driver.place("").namespace
 	c := b.clientAt(t, addrs, namespace)
 	c.config("listen", "app.yaml", "")
-	version, content := 0, ""
+	version := 0
+	content := ""
 	publish := func(s *server) {
 		version++
 		content = fmt.Sprintf("version %03d", version)

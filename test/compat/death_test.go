@@ -52,7 +52,8 @@ func silence(t *testing.T, b *bench) {
 	ill := sub.awaitChange(p.service, lastBeat, 20*time.Second+slack, "it is unhealthy",
 		where(inst.addr(), func(h Instance) bool { return !h.Healthy }))
 	gone := sub.awaitChange(p.service, ill.at, 20*time.Second+slack, "it is gone", only(stable.addr()))
-	unhealthy, removed := ill.at.Sub(lastBeat), gone.at.Sub(lastBeat)
+	unhealthy := ill.at.Sub(lastBeat)
+	removed := gone.at.Sub(lastBeat)
 	t.Logf("unhealthy %s and removed %s after the last heartbeat", unhealthy.Round(time.Millisecond), removed.Round(time.Millisecond))
 	if unhealthy < 14900*time.Millisecond || unhealthy > 20*time.Second+slack {
 		t.Errorf("unhealthy after %s, want 15 to 20 s", unhealthy)

@@ -31,7 +31,8 @@ func (b *bench) stage(t *testing.T, name string, latency time.Duration, piece in
 	s := serve(t, b.bin)
 	st := &stage{server: s, place: b.driver.place(name), stable: withoutHeartbeats(9001)}
 	st.inst = b.driver.fullInstance(st.place, 8080)
-	st.toProvider, st.toSub = between(t, s), between(t, s)
+	st.toProvider = between(t, s)
+	st.toSub = between(t, s)
 	st.proxies(func(p *faulttest.Proxy) { p.Delay(latency, piece) })
 	s.register(st.place, st.stable)
 	st.obs = b.subscribe(t, s, st.place, st.stable.addr())

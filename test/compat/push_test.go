@@ -112,7 +112,8 @@ func (b *bench) changesOverHTTP(t *testing.T, s *server, p place, sub *client, f
 	for i := range 5 {
 		inst := withoutHeartbeats(9100 + i)
 		await("a registration", func() { s.register(p, inst) }, only(first.addr(), inst.addr()))
-		inst.Weight, inst.Metadata["round"] = 7, fmt.Sprint(i)
+		inst.Weight = 7
+		inst.Metadata["round"] = fmt.Sprint(i)
 		await("a change", func() { s.call(http.MethodPut, "/nacos/v1/ns/instance", s.instanceParams(p, inst)) },
 			where(inst.addr(), func(h Instance) bool { return h.Weight == 7 && h.Metadata["round"] == fmt.Sprint(i) }))
 		await("a deregistration", func() { s.deregister(p, inst) }, only(first.addr()))

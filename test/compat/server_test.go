@@ -43,7 +43,9 @@ func serve(t *testing.T, bin string) *server {
 // serveWith does the same for s, whose binary, flags and environment are set.
 func serveWith(t *testing.T, s *server) *server {
 	t.Helper()
-	s.t, s.dir, s.addr = t, filepath.Join(t.TempDir(), "data"), freeAddr(t)
+	s.t = t
+	s.dir = filepath.Join(t.TempDir(), "data")
+	s.addr = freeAddr(t)
 	s.process = processtest.New(t)
 	s.start()
 	return s
@@ -88,7 +90,8 @@ func isFree(port int) bool {
 func (s *server) start() {
 	s.t.Helper()
 	p := s.process
-	p.Binary, p.Env = s.bin, s.env
+	p.Binary = s.bin
+	p.Env = s.env
 	p.Flags = append([]string{"--listen", s.addr, "--udp-host", "127.0.0.1", "--data-dir", s.dir}, s.flags...)
 	p.Start()
 	p.Await()

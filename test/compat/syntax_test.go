@@ -69,7 +69,8 @@ func samples() (all []sample) {
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	mistype := func(text, keys string) string {
-		chars, typed := []rune(text), []rune(keys)
+		chars := []rune(text)
+		typed := []rune(keys)
 		at := random.IntN(len(chars))
 		if random.IntN(4) == 0 {
 			return string(chars[:at]) + string(chars[at+1:])

@@ -116,7 +116,8 @@ func (r *route) join(client, server net.Conn) {
 		return
 	}
 	r.open[c] = struct{}{}
-	c.latency, c.piece = r.latency, r.piece
+	c.latency = r.latency
+	c.piece = r.piece
 	r.relays.Go(func() { c.relay(server, client, func(f Fault) bool { return f == BlackHole }, false) })
 	r.relays.Go(func() { c.relay(client, server, func(f Fault) bool { return f != Healthy }, true) })
 }

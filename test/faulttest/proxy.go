@@ -95,7 +95,8 @@ func (p *Proxy) Set(f Fault) { p.route.set(f) }
 func (p *Proxy) Delay(latency time.Duration, piece int) {
 	p.route.mu.Lock()
 	defer p.route.mu.Unlock()
-	p.route.latency, p.route.piece = latency, piece
+	p.route.latency = latency
+	p.route.piece = piece
 }
 
 // Dials returns the number of connections to the proxy.

@@ -233,7 +233,8 @@ func TestThresholdInPushes(t *testing.T) {
 	running := servertest.New(t)
 	s := connect(t, running)
 	s.http(t, "POST", "/v1/ns/service", query("serviceName=sick", "groupName=g", "protectThreshold=0.6"))
-	over, datagrams := subscribeGRPC(t, running.Addr(), "sick"), s.subscribeUDP(t, "sick")
+	over := subscribeGRPC(t, running.Addr(), "sick")
+	datagrams := s.subscribeUDP(t, "sick")
 	for port, want := range []string{
 		"[10.0.0.1:1 weight 1 healthy true]",
 		"[10.0.0.1:1 weight 1 healthy true 10.0.0.1:2 weight 1 healthy true]", // 1 of 2 is protected
@@ -278,7 +279,8 @@ func TestConnectionOverIPv6(t *testing.T) {
 	// an HTTP instance with the same timeouts and no heartbeats is removed meanwhile
 	s.http(t, "POST", "/v1/ns/instance", query("serviceName=six", "groupName=g", "ip=2001:db8::20", "port=80",
 		"metadata={"+times[len(`"metadata":{`):]))
-	list, deadline := query("serviceName=six", "groupName=g"), time.Now().Add(grpctest.Patience)
+	list := query("serviceName=six", "groupName=g")
+	deadline := time.Now().Add(grpctest.Patience)
 	for len(found(t, s.http(t, "GET", "/v1/ns/instance/list", list))) > 1 {
 		if time.Now().After(deadline) {
 			t.Fatal("the HTTP instance was not removed")

@@ -31,7 +31,8 @@ func (s *Step) call(ctx context.Context, address string, n names) Answer {
 	if err != nil {
 		return Answer{Body: fmt.Sprintf("no answer: %v", err)}
 	}
-	if answer.ZIP = unpack(body, n); answer.ZIP != nil {
+	answer.ZIP = unpack(body, n)
+	if answer.ZIP != nil {
 		return answer
 	}
 	// the conversion replaces invalid UTF-8 by the replacement character

@@ -267,7 +267,8 @@ func sameText(want, got string) bool {
 	if want == got || want == wordsOf2x.ReplaceAllString(got, "") {
 		return true
 	}
-	java, own := javaText.FindStringSubmatch(want), paramText.FindStringSubmatch(got)
+	java := javaText.FindStringSubmatch(want)
+	own := paramText.FindStringSubmatch(got)
 	if java == nil || own == nil || strings.HasPrefix(want, "caused: ") != (own[1] != "") {
 		return false
 	}

@@ -73,7 +73,8 @@ func TestConfigsAuth(t *testing.T) {
 			s := &c.Steps[i]
 			s.Wait = 0 // Nacos reloads its roles only every 15 s
 			if status := differs[c.ID][i+1]; status != 0 {
-				s.Expect.Status, s.Volatile = status, []string{volatileBody}
+				s.Expect.Status = status
+				s.Volatile = []string{volatileBody}
 			} else if strings.HasPrefix(s.Path, "/nacos/v1/auth/") { // they answer as in 1.4.8
 				s.Volatile = []string{volatileBody}
 			}

@@ -54,7 +54,9 @@ func model() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, output any) (bool, any) {
-			now, call, answer := state.(string), input.(Call), output.(Answer)
+			now := state.(string)
+			call := input.(Call)
+			answer := output.(Answer)
 			if call.Op == Read {
 				return answer.Name == now, now
 			}
@@ -86,7 +88,8 @@ func (h *History) Record(client int, id string, call Call, do func() (answer Ans
 	if void {
 		return
 	}
-	if o.Output, o.Return = answer, h.clock.Add(1); answer.Unknown {
+	o.Output, o.Return = answer, h.clock.Add(1)
+	if answer.Unknown {
 		o.Return = math.MaxInt64 // it may take effect at any later time
 	}
 	h.mu.Lock()

@@ -14,8 +14,11 @@ func TestModel(t *testing.T) {
 		from, till int64
 	}
 	create := func(name string) Call { return Call{Op: Create, Name: name} }
-	read, remove := Call{Op: Read}, Call{Op: Delete}
-	done, refused, unknown := Answer{}, Answer{Refused: true}, Answer{Unknown: true}
+	read := Call{Op: Read}
+	remove := Call{Op: Delete}
+	done := Answer{}
+	refused := Answer{Refused: true}
+	unknown := Answer{Unknown: true}
 	for name, tt := range map[string]struct {
 		steps []step
 		want  bool

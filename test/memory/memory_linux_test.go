@@ -63,7 +63,8 @@ func TestPeakMemory(t *testing.T) {
 	s := &server{client: &http.Client{Transport: &http.Transport{DisableCompression: true, DisableKeepAlives: true}, Timeout: 5 * time.Minute}}
 	// The gRPC clients of this test answer no probes.
 	s.Process = processtest.New(t, append(sc.flags, "--grpc-probe-after=10m", "--listen=127.0.0.1:0", "--grpc-listen=off", "--data-dir="+t.TempDir())...)
-	s.Binary, s.Env = *binary, sc.env
+	s.Binary = *binary
+	s.Env = sc.env
 	if s.Binary == "" {
 		s.Binary = processtest.Build(t)
 	}

@@ -78,12 +78,16 @@ func (p *Process) Start() {
 		p.t.Fatal(err)
 	}
 	defer log.Close()
-	env, binary := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROLLCALL_") }), p.Binary
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROLLCALL_") })
+	binary := p.Binary
 	if binary == "" {
-		env, binary = append(env, asProgram+"=1"), os.Args[0]
+		env = append(env, asProgram+"=1")
+		binary = os.Args[0]
 	}
 	cmd := exec.Command(binary, append([]string{"serve"}, p.Flags...)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(env, p.Env...), log, log
+	cmd.Env = append(env, p.Env...)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	p.begin = len(p.Output())
 	if _, err := cmd.StdinPipe(); err != nil { // stays open until Wait, see Main
 		p.t.Fatal(err)
@@ -91,7 +95,8 @@ func (p *Process) Start() {
 	if err := cmd.Start(); err != nil {
 		p.t.Fatal(err)
 	}
-	p.cmd, p.exited = cmd, make(chan struct{})
+	p.cmd = cmd
+	p.exited = make(chan struct{})
 	go func() {
 		p.err = cmd.Wait()
 		close(p.exited)
@@ -148,7 +153,8 @@ func (p *Process) Stop(s syscall.Signal) {
 	}
 	_ = p.cmd.Process.Signal(s) // fails if the server has ended by itself
 	<-p.exited
-	if p.cmd = nil; p.err != nil && s != syscall.SIGKILL {
+	p.cmd = nil
+	if p.err != nil && s != syscall.SIGKILL {
 		p.t.Errorf("the server ended with %v", p.err)
 	}
 }

@@ -167,7 +167,8 @@ func TestConfigsInARow(t *testing.T) {
 
 func TestConfigsAcrossARestart(t *testing.T) {
 	eachConfigProtocol(t, func(t *testing.T, protocol []rollcall.Option) {
-		key, data := configs.Key{DataID: "orders.yaml"}, servertest.WithDataDir(t.TempDir())
+		key := configs.Key{DataID: "orders.yaml"}
+		data := servertest.WithDataDir(t.TempDir())
 		s := servertest.New(t, data, servertest.WithOwnHost())
 		options := []rollcall.Option{rollcall.WithServers(s.Addr()), rollcall.WithDiskCache(t.TempDir(), 0), rollcall.WithBackoff(time.Millisecond, 100*time.Millisecond)}
 		running := configClient(t, protocol, options...)

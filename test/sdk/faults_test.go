@@ -133,7 +133,8 @@ func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 		options = append(options, rollcall.WithEmptyProtection(30*time.Second))
 	}
 	s := newSite(t, keep...)
-	provider, consumer := dial(t, s.options(t, p, options...)...), dial(t, s.options(t, p, options...)...)
+	provider := dial(t, s.options(t, p, options...)...)
+	consumer := dial(t, s.options(t, p, options...)...)
 	for port := range uint16(5) {
 		if _, err := provider.Register(within(t), orders, rollcall.NewInstance("10.0.0.7", 8080+port)); err != nil {
 			t.Fatal(err)

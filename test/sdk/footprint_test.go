@@ -81,7 +81,8 @@ func TestGoroutinesOfAClient(t *testing.T) {
 func BenchmarkPushLatency(b *testing.B) {
 	server := servertest.New(b)
 	options := onePort(rollcall.GRPC, server.Addr())
-	provider, consumer := dial(b, options...), dial(b, options...)
+	provider := dial(b, options...)
+	consumer := dial(b, options...)
 	w, err := consumer.Watch(within(b), orders)
 	if err != nil {
 		b.Fatal(err)

@@ -75,7 +75,8 @@ func TestGenerations(t *testing.T) {
 			options := []rollcall.Option{
 				rollcall.WithServers(front.URL), rollcall.WithProtocol(rollcall.HTTP), rollcall.WithUDP("off"), rollcall.WithNamespace("public"),
 			}
-			provider, consumer := dial(t, options...), dial(t, options...)
+			provider := dial(t, options...)
+			consumer := dial(t, options...)
 			w, err := consumer.Watch(within(t), orders)
 			if err != nil {
 				t.Fatal(err)

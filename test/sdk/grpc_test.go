@@ -68,7 +68,8 @@ func register(t testing.TB, c *rollcall.Client, port int) *rollcall.Registration
 func TestGRPC(t *testing.T) {
 	t.Parallel()
 	server := servertest.New(t)
-	provider, consumer := dial(t, overGRPC(server.Addr())...), dial(t, overGRPC(server.Addr())...)
+	provider := dial(t, overGRPC(server.Addr())...)
+	consumer := dial(t, overGRPC(server.Addr())...)
 	ctx := within(t)
 	w, err := consumer.Watch(ctx, orders)
 	if err != nil {
@@ -161,7 +162,8 @@ func TestGRPCOverwritingServer(t *testing.T) {
 func TestGRPCReset(t *testing.T) {
 	t.Parallel()
 	script := grpctest.Script{Negotiates: true, Abilities: []string{grpcv2.AbilityPersistent}}
-	from, next := scripted(t, script), scripted(t, script)
+	from := scripted(t, script)
+	next := scripted(t, script)
 	c := dial(t, overGRPC(from.Addr(), next.Addr(), "127.0.0.1:1")...)
 	register(t, c, 1)
 	w, err := c.Watch(within(t), orders)
@@ -298,7 +300,8 @@ func TestGRPCPushes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	two, one := `[{"ip":"10.0.0.7","port":1},{"ip":"10.0.0.7","port":2}]`, `[{"ip":"10.0.0.7","port":1}]`
+	two := `[{"ip":"10.0.0.7","port":1},{"ip":"10.0.0.7","port":2}]`
+	one := `[{"ip":"10.0.0.7","port":1}]`
 	push(1, 20, two)
 	see(t, w, "both instances", count(2))
 	revision := w.Snapshot().Revision()
@@ -359,7 +362,8 @@ func TestGRPCCloseLeavesNoGoroutines(t *testing.T) {
 // more instances.
 func benchmarked(b *testing.B, n int) (*rollcall.Watch, *rollcall.Registration) {
 	server := servertest.New(b)
-	provider, consumer := dial(b, overGRPC(server.Addr())...), dial(b, overGRPC(server.Addr())...)
+	provider := dial(b, overGRPC(server.Addr())...)
+	consumer := dial(b, overGRPC(server.Addr())...)
 	for i := range n {
 		in := rollcall.NewInstance(fmt.Sprintf("10.1.%d.%d", i>>8, i&255), 8080, rollcall.Tagged("version", "1.2.3"))
 		if _, err := provider.Register(within(b), orders, in, rollcall.WithAsync()); err != nil {
@@ -425,7 +429,8 @@ func BenchmarkGRPCPush(b *testing.B) {
 				b.Fatal(err)
 			}
 			see(b, w, "no instance", count(0))
-			peer, list := server.Peers()[0], listOf(n-1)
+			peer := server.Peers()[0]
+			list := listOf(n - 1)
 			port := uint16(0)
 			for b.Loop() {
 				b.StopTimer()

@@ -87,7 +87,8 @@ func TestMemoryOfWatches(t *testing.T) {
 			see(t, w, "three instances", count(3))
 		}
 		// Servers and clients of earlier tests may still use memory of the process for a while.
-		ctx, look := within(t), time.NewTicker(200*time.Millisecond)
+		ctx := within(t)
+		look := time.NewTicker(200 * time.Millisecond)
 		defer look.Stop()
 		each := (memory() - before) / watches
 		for each > most && ctx.Err() == nil {

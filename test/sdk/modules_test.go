@@ -64,7 +64,8 @@ func TestModulesOfAUser(t *testing.T) {
 			}
 			got := strings.Fields(built)
 			slices.Sort(got)
-			if got = slices.Compact(got); !slices.Equal(got, want) {
+			got = slices.Compact(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("the build needs %v, want %v", got, want)
 			}
 		})

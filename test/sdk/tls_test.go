@@ -90,6 +90,8 @@ func secureServer(t *testing.T) (authority *certstest.Authority, address string)
 	authority = certstest.NewAuthority(t)
 	cert, key := authority.Issue(t, 1, time.Now().Add(time.Hour)).Write(t, t.TempDir())
 	return authority, servertest.New(t, func(c *server.Config) {
-		c.TLS.Files.Cert, c.TLS.Files.Key, c.TLS.Mode = cert, key, "only"
+		c.TLS.Files.Cert = cert
+		c.TLS.Files.Key = key
+		c.TLS.Mode = "only"
 	}).Addr()
 }

@@ -143,7 +143,9 @@ func fill(t *testing.T, primary server) {
 				fmt.Fprintf(&content, "service.option%d=%x\n", random.IntN(1000), random.Uint64())
 			}
 			c := &request.Changes[i]
-			c.Group, c.DataID, c.Content = fmt.Sprint("group-", i%100), fmt.Sprint("application-", first+i), content.String()
+			c.Group = fmt.Sprint("group-", i%100)
+			c.DataID = fmt.Sprint("application-", first+i)
+			c.Content = content.String()
 		}
 		body, _ := json.Marshal(request)
 		primary.call(t, "POST", "/rollcall/v1/configs/apply", string(body))

@@ -90,7 +90,9 @@ func openMembers(t *testing.T, files release) {
 	ended := make(chan error, len(dirs))
 	for i, dir := range dirs {
 		cfg := server.DefaultConfig()
-		cfg.Listen, cfg.UDP.Host, cfg.DataDir = []string{"127.0.0.1:0"}, "127.0.0.1", dir
+		cfg.Listen = []string{"127.0.0.1:0"}
+		cfg.UDP.Host = "127.0.0.1"
+		cfg.DataDir = dir
 		cfg.Cluster = server.ClusterConfig{Listen: addresses[i], Secret: secret, Join: addresses[:2]}
 		withLogin(&cfg)
 		s, err := server.New(cfg, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
@@ -181,7 +183,8 @@ func freeAddress(t *testing.T) string {
 // with the stored hashes can take longer than an instance without heartbeats lasts.
 func withLogin(c *server.Config) {
 	c.Auth.Enabled = true
-	c.Expiry.Expire, c.Recovery.ReconnectTime = false, time.Hour
+	c.Expiry.Expire = false
+	c.Recovery.ReconnectTime = time.Hour
 	c.Health.ProbeDeny = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 }
 

@@ -84,7 +84,8 @@ func TestTurnAuthenticationOn(t *testing.T) {
 	for _, password := range []string{"the first administrator", "ignored, since there is an administrator"} {
 		s := servertest.New(t, servertest.WithDataDir(path), func(c *server.Config) {
 			c.Health.ProbeDeny = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
-			c.Auth.Enabled, c.Auth.AdminPassword = true, password
+			c.Auth.Enabled = true
+			c.Auth.AdminPassword = password
 		})
 		const list = "/nacos/v1/ns/instance/list?serviceName=shop@@orders"
 		got := get(t, s.URL()+list+"&username=nacos&password=the+first+administrator")

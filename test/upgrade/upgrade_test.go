@@ -130,7 +130,8 @@ func encode(t *testing.T, cmd catalog.Command) []byte {
 // writeConfigs makes every kind of command for configurations. The returned function makes the
 // second half of them, and commits a write whose first part is in the first half.
 func (d *durable) writeConfigs(t *testing.T) (rest func()) {
-	key, other := catalog.Key{Namespace: "staging", Group: "组", DataID: "orders.yaml"}, catalog.Key{Group: "g1", DataID: "other"}
+	key := catalog.Key{Namespace: "staging", Group: "组", DataID: "orders.yaml"}
+	other := catalog.Key{Group: "g1", DataID: "other"}
 	write := func(changes ...catalog.Change) []byte {
 		return encode(t, &catalog.Write{At: at.Wall, Author: catalog.Author{User: "ann", Source: "git"}, Message: "why", Changes: changes})
 	}
@@ -254,7 +255,8 @@ func write(t *testing.T) {
 		t.Fatal(err)
 	}
 	rest()
-	off, weight := false, 0.0
+	off := false
+	weight := 0.0
 	orders := register("g1", "orders", "192.0.2.3", nil)
 	d.apply(t,
 		orders,

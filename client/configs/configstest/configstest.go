@@ -29,7 +29,9 @@ func (s *Server) NewClient(options ...rollcall.Option) (*configs.Client, error) 
 	if err != nil {
 		return nil, err
 	}
-	setup.GRPC, setup.HTTP, setup.Refresh = transport{s}, nil, nil
+	setup.GRPC = transport{s}
+	setup.HTTP = nil
+	setup.Refresh = nil
 	return configs.NewFromSetup(setup), nil
 }
 

@@ -126,7 +126,8 @@ func (p *Provider) Refused(fields []Field) bool {
 		return false
 	}
 	p.refused = time.Now()
-	p.known, p.token = false, ""
+	p.known = false
+	p.token = ""
 	return true
 }
 
@@ -180,7 +181,8 @@ func (p *Provider) refresh(ctx context.Context) error {
 	if err != nil {
 		err = fmt.Errorf("credentials: %w", err)
 	}
-	token, ttl := c.Token, time.Duration(0)
+	token := c.Token
+	ttl := time.Duration(0)
 	if err == nil && token == "" && c.AccessKey == "" && c.Username != "" {
 		token, ttl, err = p.login(ctx, c.Username, c.Password)
 		if err == nil && token == "" {
@@ -192,12 +194,16 @@ func (p *Provider) refresh(ctx context.Context) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tried, p.failure = time.Now(), err
+	p.tried = time.Now()
+	p.failure = err
 	if err != nil {
 		return err
 	}
-	p.known, p.current, p.token = true, c, token
-	p.ends, p.renew = time.Time{}, time.Time{}
+	p.known = true
+	p.current = c
+	p.token = token
+	p.ends = time.Time{}
+	p.renew = time.Time{}
 	if ttl > 0 {
 		p.ends = p.tried.Add(ttl)
 		p.renew = p.ends.Add(-ttl/15 - rand.N(ttl/30+1)) // like Nacos clients: when a tenth to a fifteenth of ttl is left

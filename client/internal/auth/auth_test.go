@@ -223,7 +223,8 @@ func TestRefusedAtOnce(t *testing.T) {
 		if !p.Refused(fields()) {
 			t.Error("no retry after the pause")
 		}
-		if fields(); asked != 3 {
+		fields()
+		if asked != 3 {
 			t.Errorf("%d calls of the source, want 3", asked)
 		}
 	})

@@ -103,7 +103,8 @@ func TestTLS(t *testing.T) {
 	authority := certstest.NewAuthority(t)
 	pair := authority.Issue(t, 1, time.Now().Add(time.Hour))
 	dir := t.TempDir()
-	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	cert := filepath.Join(dir, "cert.pem")
+	key := filepath.Join(dir, "key.pem")
 	if err := errors.Join(os.WriteFile(cert, pair.Cert, 0o600), os.WriteFile(key, pair.Key, 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -245,7 +245,8 @@ func (t *Configs) compare(ctx context.Context, c *conn, held map[configwire.Key]
 	if _, err := listen(ctx, c, false, unwanted); err != nil {
 		return nil, err
 	}
-	t.listening, t.listened = c, held
+	t.listening = c
+	t.listened = held
 	return listen(ctx, c, true, wanted)
 }
 

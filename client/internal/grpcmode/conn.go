@@ -73,7 +73,8 @@ type handler struct {
 // fail ends the connection. Only the first cause is kept.
 func (c *conn) fail(cause error) {
 	c.mu.Lock()
-	first, good := c.cause == nil, c.good
+	first := c.cause == nil
+	good := c.good
 	if first {
 		c.cause = cause
 		close(c.ended)
@@ -324,7 +325,8 @@ func (c *conn) check() {
 		c.mu.Unlock()
 		return
 	}
-	c.checking, c.suspected = true, false
+	c.checking = true
+	c.suspected = false
 	c.running.Add(1) // while mu is held, so that close waits for this check
 	c.mu.Unlock()
 	defer c.running.Done()

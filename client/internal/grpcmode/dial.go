@@ -89,7 +89,8 @@ func (c *conn) connect(ctx context.Context) error {
 	}
 	once := make(chan net.Conn, 1)
 	once <- socket
-	c.socket, c.localIP = socket, c.cfg.LocalIP
+	c.socket = socket
+	c.localIP = c.cfg.LocalIP
 	if c.localIP == "" {
 		c.localIP = hostOf(socket.LocalAddr())
 	}

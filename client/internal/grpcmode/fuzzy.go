@@ -97,7 +97,9 @@ func (s *session) fuzzy(message *grpcv2.FuzzySync) {
 	}
 	for _, p := range s.patternsOf(message.Pattern, &change) {
 		part := change
-		part.Pattern, part.Added, part.Removed = p, matching(p, change.Added), matching(p, change.Removed)
+		part.Pattern = p
+		part.Added = matching(p, change.Added)
+		part.Removed = matching(p, change.Removed)
 		s.transport.deliver(s, func(events wire.Events) { events.ServicesChanged(part) })
 	}
 }

@@ -55,7 +55,9 @@ func TestSetup(t *testing.T) {
 				server := w.serve(first, tt.script)
 				begun := time.Now()
 				r := start(t, to(first), on(w), func(c *Config) {
-					c.AppName, c.Labels, c.LocalIP = "shop", map[string]string{"zone": "a"}, "192.0.2.7"
+					c.AppName = "shop"
+					c.Labels = map[string]string{"zone": "a"}
+					c.LocalIP = "192.0.2.7"
 				})
 				s := r.connected(t, 1)
 				if took := time.Since(begun); took < tt.least || took > tt.most {
@@ -446,7 +448,9 @@ func TestRefusingServers(t *testing.T) {
 		w := newWorld(t)
 		r := start(t, to(first, second, third), on(w), patient)
 		time.Sleep(20 * time.Second)
-		a, b, c := w.Dials(first), w.Dials(second), w.Dials(third)
+		a := w.Dials(first)
+		b := w.Dials(second)
+		c := w.Dials(third)
 		if a != b || b != c || a > 30 {
 			t.Errorf("dials %d %d %d", a, b, c)
 		}
@@ -502,7 +506,8 @@ func TestProxyThatSpreadsRequests(t *testing.T) {
 					if request.Type != grpcv2.HealthCheck {
 						return answer, false
 					}
-					answer.Type, answer.Body = "ErrorResponse", `{"resultCode":500,"errorCode":301,"message":"Connection is unregistered."}`
+					answer.Type = "ErrorResponse"
+					answer.Body = `{"resultCode":500,"errorCode":301,"message":"Connection is unregistered."}`
 					return answer, true
 				},
 			})

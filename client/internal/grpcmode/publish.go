@@ -163,7 +163,8 @@ func (s *session) deregister(ctx context.Context, service wire.Service, h held) 
 
 // change sends a request to register or deregister an instance.
 func (c *conn) change(ctx context.Context, service wire.Service, request, kind string, i *wire.Instance) error {
-	name, instance := grpcv2.ServiceName(service), published(i)
+	name := grpcv2.ServiceName(service)
+	instance := published(i)
 	_, err := c.call(ctx, request, resource(service), grpcv2.AppendInstanceRequest(nil, &name, kind, &instance))
 	return err
 }

@@ -199,7 +199,9 @@ func TestPublishedBodies(t *testing.T) {
 		r := start(t, to(first), on(w))
 		r.connected(t, 1)
 		i := instance(8080)
-		i.ID, i.Weight, i.Metadata = "x", 0.5, map[string]string{"b": "\"", "a": "é"}
+		i.ID = "x"
+		i.Weight = 0.5
+		i.Metadata = map[string]string{"b": "\"", "a": "é"}
 		s := wire.Service{Namespace: "ns", Group: "g", Name: "orders"}
 		for _, instances := range [][]wire.Instance{{i}, {i, instance(2)}, {instance(2)}, nil} {
 			if err := r.Publish(limited(t), s, instances); err != nil {
@@ -283,7 +285,8 @@ func TestNoSession(t *testing.T) {
 		r := start(t, to(first), on(w))
 		r.wait(t, "cause", func() bool { return len(r.causes) > 0 })
 		begun := time.Now()
-		ctx, s := limited(t), service("orders")
+		ctx := limited(t)
+		s := service("orders")
 		for what, f := range map[string]func() error{
 			"publish":     func() error { return r.Publish(ctx, s, set(1)) },
 			"subscribe":   func() error { _, err := r.Subscribe(ctx, s); return err },

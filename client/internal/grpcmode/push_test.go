@@ -122,7 +122,8 @@ func TestStopDuringQueryOfStaleService(t *testing.T) {
 		reads := 0
 		r := start(t, to(first), on(w), func(c *Config) {
 			c.Auth = auth.New(func(ctx context.Context) (auth.Credentials, error) {
-				if reads++; reads > 1 {
+				reads++
+				if reads > 1 {
 					<-ctx.Done()
 				}
 				return auth.Credentials{Token: "t"}, ctx.Err()

@@ -75,7 +75,8 @@ func (e *engine) Dropped(reason string) { e.note(func() { e.dropped = append(e.d
 func (e *engine) hear(ctx context.Context) {
 	for {
 		e.mu.Lock()
-		up, news := e.up, e.news
+		up := e.up
+		news := e.news
 		e.mu.Unlock()
 		if up {
 			return
@@ -95,7 +96,8 @@ func (e *engine) wait(t testing.TB, what string, done func() bool) {
 	defer timer.Stop()
 	for {
 		e.mu.Lock()
-		ok, news := done(), e.news
+		ok := done()
+		news := e.news
 		e.mu.Unlock()
 		if ok {
 			return

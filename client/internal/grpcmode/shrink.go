@@ -70,7 +70,8 @@ const probeKey = "rollcall.probe"
 // other instances of the connection for a moment. So probe publishes the instance once more with a
 // mark, withdraws it again, and looks whether the mark stays.
 func (s *session) probe(ctx context.Context, service wire.Service, set []wire.Instance, h held, publish func() error) error {
-	marked, mark := h.instance, rand.Text()[:8]
+	marked := h.instance
+	mark := rand.Text()[:8]
 	marked.Metadata = map[string]string{probeKey: mark}
 	maps.Copy(marked.Metadata, h.instance.Metadata)
 	if err := s.batch(ctx, service, append(slices.Clip(set), marked)); wire.Refused(err) {

@@ -109,7 +109,8 @@ func (b *batches) change(deregister bool, instances []port) {
 func (b *batches) said() (held, log string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	held, log = fmt.Sprint(b.held), strings.Join(b.log, " ")
+	held = fmt.Sprint(b.held)
+	log = strings.Join(b.log, " ")
 	b.log = nil
 	return held, log
 }

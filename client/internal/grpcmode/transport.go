@@ -99,7 +99,8 @@ func (t *Transport) Run(ctx context.Context, events wire.Events) error {
 			continue
 		}
 		s = fresh
-		if next = t.stay(ctx, s); ctx.Err() != nil {
+		next = t.stay(ctx, s)
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if next == nil {
@@ -183,7 +184,8 @@ func (t *Transport) session() (*session, error) {
 	cause := *t.cause.Load()
 	e := &wire.Error{Kind: wire.NotConnected, Err: cause}
 	if known, ok := errors.AsType[*wire.Error](cause); ok {
-		e.Server, e.Err = known.Server, known.Err
+		e.Server = known.Server
+		e.Err = known.Err
 		if e.Err == nil {
 			e.Err = known
 		}
@@ -285,7 +287,8 @@ func (t *Transport) stay(ctx context.Context, s *session) *move {
 	if time.Since(s.main.begun) >= t.cfg.Backoff.Max {
 		t.failures = 0
 	}
-	if t.failures++; next == nil || t.failures > 1 {
+	t.failures++
+	if next == nil || t.failures > 1 {
 		pause(ctx, t.cfg.Backoff.Delay(t.failures), t.cfg.Servers.Changed())
 	}
 	if s.main.over() != nil {

@@ -106,7 +106,8 @@ func (b *beat) run(ctx context.Context) time.Duration {
 		b.light = false // another server may not know the instance
 		return min(max(b.transport.cfg.Backoff.Delay(b.failures), leastBeat), period)
 	}
-	b.failures, b.light = 0, a.light
+	b.failures = 0
+	b.light = a.light
 	if a.unknown {
 		if err := b.register(ctx); err != nil {
 			b.failures++

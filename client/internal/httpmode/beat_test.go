@@ -116,7 +116,8 @@ func TestNoBeatAfterDeregistration(t *testing.T) {
 // clusters.
 func TestOneAddressInTwoClusters(t *testing.T) {
 	a, b := instance(1), instance(1)
-	a.Cluster, b.Cluster = "a", "b"
+	a.Cluster = "a"
+	b.Cluster = "b"
 	list := func(clusters ...string) string {
 		var hosts []string
 		for _, c := range clusters {
@@ -181,8 +182,10 @@ func listFails(w http.ResponseWriter, r *http.Request) bool {
 
 func TestPersistentAddressInTwoClusters(t *testing.T) {
 	a, b := instance(1), instance(1)
-	a.Cluster, b.Cluster = "a", "b"
-	a.Ephemeral, b.Ephemeral = false, false
+	a.Cluster = "a"
+	b.Cluster = "b"
+	a.Ephemeral = false
+	b.Ephemeral = false
 	inWorld(t, []string{first}, nil, func(t *testing.T, w *world) {
 		f := w.fakes[first]
 		f.set(func(f *fake) { f.list = `{"hosts":[{"ip":"10.1.0.1","port":1,"clusterName":"b"}]}` })
@@ -257,7 +260,8 @@ func TestPublishSendsOnlyChanges(t *testing.T) {
 		changed := instance(2)
 		changed.Weight = 0.5
 		publish(t, w, instance(1), changed, instance(4))
-		register, leave := f.of("POST /v1/ns/instance"), f.of("DELETE /v1/ns/instance")
+		register := f.of("POST /v1/ns/instance")
+		leave := f.of("DELETE /v1/ns/instance")
 		if len(register) != 5 || len(leave) != 1 || leave[0].form["port"] != "3" {
 			t.Errorf("%d registrations and %d deregistrations, want 5 and 1: %+v", len(register), len(leave), leave)
 		}
@@ -299,9 +303,11 @@ func TestBeatsGoToAnotherServer(t *testing.T) {
 	const second = "10.0.0.2:8848"
 	inWorld(t, []string{first, second}, nil, func(t *testing.T, w *world) {
 		publish(t, w, instance(1))
-		home, other := first, second
+		home := first
+		other := second
 		if !w.fakes[first].has("10.1.0.1:1") {
-			home, other = second, first
+			home = second
+			other = first
 		}
 		w.net.Set(home, faulttest.Refused)
 		time.Sleep(6 * time.Second)
@@ -316,7 +322,8 @@ func TestServerIsStarting(t *testing.T) {
 		f := w.fakes[first]
 		publish(t, w, instance(1))
 		f.set(func(f *fake) {
-			f.status, f.text = 503, "server is STARTING now, please try again later!"
+			f.status = 503
+			f.text = "server is STARTING now, please try again later!"
 			clear(f.instances)
 		})
 		_, err := w.Query(t.Context(), orders)

@@ -288,14 +288,16 @@ func cause(ctx context.Context, err error) error {
 // build creates the HTTP request. A token is sent in a header, because proxies log URLs;
 // signatures are parameters, where all servers read them.
 func (c *caller) build(ctx context.Context, server servers.Server, r *request, fields []auth.Field) (*http.Request, error) {
-	query, form := url.Values{}, url.Values{}
+	query := url.Values{}
+	form := url.Values{}
 	for k, v := range r.query {
 		query[k] = v
 	}
 	for k, v := range r.body {
 		form[k] = v
 	}
-	token, header := "", r.header.Clone()
+	token := ""
+	header := r.header.Clone()
 	for _, f := range fields {
 		switch {
 		case f.Name == auth.FieldToken:

@@ -23,7 +23,8 @@ func TestCopyLeavesClientAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, []string{first}, nil, func(t *testing.T, w *world) {
-				f, i := w.fakes[first], instance(1)
+				f := w.fakes[first]
+				i := instance(1)
 				f.set(func(f *fake) {
 					f.list = fmt.Sprintf(`{"name":"DEFAULT_GROUP@@orders","lastRefTime":1,"hosts":[{"ip":%q,"port":%d,"clusterName":%q,"metadata":%s}]}`,
 						i.IP, c.port, c.cluster, c.metadata)

@@ -60,7 +60,10 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	line := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/nacos")
 	f.calls = append(f.calls, call{time.Since(f.began), line, form, form["beat"] != ""})
-	status, text, handle, token := f.status, f.text, f.handle, f.token
+	status := f.status
+	text := f.text
+	handle := f.handle
+	token := f.token
 	f.mu.Unlock()
 	switch {
 	case handle != nil && handle(w, r):

@@ -62,7 +62,9 @@ func (t *Transport) Subscribe(ctx context.Context, s wire.Service) (wire.List, e
 	}
 	t.mu.Unlock()
 	sub.mu.Lock()
-	sub.polled, sub.from, sub.pushed = time.Now(), from, false
+	sub.polled = time.Now()
+	sub.from = from
+	sub.pushed = false
 	sub.mu.Unlock()
 	sub.job.Within(firstPoll)
 	return list, nil
@@ -128,7 +130,8 @@ func (t *Transport) address(ctx context.Context) string {
 // subscription.
 func (s *subscription) run(ctx context.Context) time.Duration {
 	s.mu.Lock()
-	s.pushed, s.polled = false, time.Now()
+	s.pushed = false
+	s.polled = time.Now()
 	s.mu.Unlock()
 	d, err := s.transport.connected()
 	if err != nil {

@@ -207,7 +207,8 @@ func TestPushOfAnotherServer(t *testing.T) {
 			other = netip.MustParseAddrPort("10.0.0.2:40000")
 		}
 		w.caller.learn(net.TCPAddrFromAddrPort(other)) // the client has sent requests to this server before
-		before, polled := w.events.pushes(), len(w.fakes[first].of(listLine))+len(w.fakes[second].of(listLine))
+		before := w.events.pushes()
+		polled := len(w.fakes[first].of(listLine)) + len(w.fakes[second].of(listLine))
 		r := &receiver{transport: w.Transport, events: w.events}
 		if ack, dropped := r.handle(push("DEFAULT_GROUP@@orders", 5), other); ack == nil || dropped != "" {
 			t.Errorf("%s, %s", ack, dropped)
@@ -234,7 +235,8 @@ func TestOneNameInTwoNamespaces(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		before, polled := w.events.pushes(), len(f.of(listLine))
+		before := w.events.pushes()
+		polled := len(f.of(listLine))
 		r := &receiver{transport: w.Transport, events: w.events}
 		if ack, dropped := r.handle(push("DEFAULT_GROUP@@orders", 5), server); ack == nil || dropped != "" {
 			t.Fatalf("%s, %s", ack, dropped)

@@ -93,7 +93,8 @@ func (t *Transport) Run(ctx context.Context, events wire.Events) error {
 	t.probe.Wake()
 	t.queue.Run(ctx)
 	t.mu.Lock()
-	t.events, t.up = nil, false
+	t.events = nil
+	t.up = false
 	t.mu.Unlock()
 	return context.Cause(ctx)
 }
@@ -163,8 +164,10 @@ func (t *Transport) afterFailure() time.Duration {
 // found records that a server, host:port, has answered.
 func (t *Transport) found(server string) {
 	t.mu.Lock()
-	t.answered, t.failures = time.Now(), 0
-	events, was := t.events, t.up
+	t.answered = time.Now()
+	t.failures = 0
+	events := t.events
+	was := t.up
 	known := was && t.session.Server == server
 	t.up = events != nil
 	t.session.Server = server
@@ -195,7 +198,8 @@ func (t *Transport) wake() {
 // lost records that no server answers, and reports whether one answered before.
 func (t *Transport) lost(err error) (was bool) {
 	t.mu.Lock()
-	events, was := t.events, t.up
+	events := t.events
+	was = t.up
 	t.up = false
 	t.mu.Unlock()
 	if events != nil {

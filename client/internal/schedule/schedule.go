@@ -240,7 +240,8 @@ func (j *Job) Within(d time.Duration) {
 		}
 	case runs:
 		if !j.again || due.Before(j.due) {
-			j.again, j.due = true, due
+			j.again = true
+			j.due = due
 		}
 	case isReady, stopped:
 	}

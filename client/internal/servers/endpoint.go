@@ -55,7 +55,8 @@ func lines(text string) []string {
 	var entries []string
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			entries = append(entries, line)
 		}
 	}

@@ -161,7 +161,8 @@ func (l *List) set(fresh []Server) {
 	if len(fresh) == len(l.servers) && !slices.ContainsFunc(fresh, func(s Server) bool { return !slices.Contains(l.servers, s) }) {
 		return
 	}
-	l.servers, l.members = fresh, nil
+	l.servers = fresh
+	l.members = nil
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
@@ -192,7 +193,8 @@ func (l *List) AddMember(entry string, secure bool) {
 // then those outside the list, the latest first. The caller owns the slice.
 func (l *List) Round() []Server {
 	l.mu.Lock()
-	round, members := slices.Clone(l.servers), slices.Clone(l.members)
+	round := slices.Clone(l.servers)
+	members := slices.Clone(l.members)
 	l.mu.Unlock()
 	rand.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
 	slices.Reverse(members)

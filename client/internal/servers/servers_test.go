@@ -53,7 +53,8 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		again, err := Parse(s.HTTP(), Ports{Offset: 1000})
-		if again.Secure = s.Secure; err != nil || again != s {
+		again.Secure = s.Secure
+		if err != nil || again != s {
 			t.Errorf("%q is %+v, but its address is parsed as %+v, %v", entry, s, again, err)
 		}
 	})
@@ -130,7 +131,8 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestEndpoint(t *testing.T) {
-	status, body := http.StatusOK, "10.0.0.1:8848\r\n\n# comment\n10.0.0.2 # second\n"
+	status := http.StatusOK
+	body := "10.0.0.1:8848\r\n\n# comment\n10.0.0.2 # second\n"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/nacos/serverlist" {
 			w.WriteHeader(http.StatusNotFound)

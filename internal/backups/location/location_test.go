@@ -50,7 +50,8 @@ func TestStores(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			store, ctx := open(t, where(t)), t.Context()
+			store := open(t, where(t))
+			ctx := t.Context()
 			if files, err := store.List(ctx, "f"); err != nil || len(files) > 0 {
 				t.Fatalf("a new location has %v, %v", files, err)
 			}

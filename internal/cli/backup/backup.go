@@ -109,7 +109,8 @@ func download(ctx context.Context, c *remote.Client, path, target string, recipi
 	case err != nil:
 		return err
 	}
-	if warnIfBehind(ctx, c); target == stdio {
+	warnIfBehind(ctx, c)
+	if target == stdio {
 		return nil
 	}
 	answer := struct {

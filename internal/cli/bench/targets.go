@@ -142,7 +142,8 @@ func (s *benchServer) options(server *url.URL) (options []target.Option, grpc st
 		if scheme != "http" && scheme != "https" {
 			return nil, "", fmt.Errorf("grpc: %q: write host:port, or http:// or https:// before it", grpc)
 		}
-		overGRPC, grpc = scheme, address
+		overGRPC = scheme
+		grpc = address
 	}
 	secure := func(scheme string) *tls.Config {
 		if scheme == "https" {

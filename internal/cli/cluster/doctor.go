@@ -154,7 +154,8 @@ func (d *doctor) examine(ctx context.Context) []finding {
 			continue
 		}
 		for _, f := range check.run(ctx) {
-			if f.Check = cmp.Or(f.Check, check.name); f.Result != "" {
+			f.Check = cmp.Or(f.Check, check.name)
+			if f.Result != "" {
 				findings = append(findings, f)
 			}
 		}
@@ -185,7 +186,8 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 	}
 	// A member that load balancers should avoid still answers, and can say why.
 	avoided := resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(string(text), "this member ")
-	d.resp, d.serves = resp, avoided || resp.StatusCode != http.StatusServiceUnavailable
+	d.resp = resp
+	d.serves = avoided || resp.StatusCode != http.StatusServiceUnavailable
 	const seeMembers = "`rollcall members` shows the state of each member, and what to do."
 	if avoided {
 		return action(seeMembers, "%s is not ready: %s", d.server, text)

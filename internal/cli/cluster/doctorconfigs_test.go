@@ -9,7 +9,8 @@ import (
 )
 
 func TestConfigFindings(t *testing.T) {
-	now, key := time.UnixMilli(1e9), opsv1.ConfigKey{Namespace: "dev", Group: "G", DataID: "a"}
+	now := time.UnixMilli(1e9)
+	key := opsv1.ConfigKey{Namespace: "dev", Group: "G", DataID: "a"}
 	for _, test := range []struct {
 		health opsv1.ConfigHealth
 		want   string

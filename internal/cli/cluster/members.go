@@ -99,7 +99,8 @@ func listMembers(ctx context.Context, c *remote.Client) error {
 	return c.Show(all, func(w io.Writer) {
 		table.Row(w, "ID", "SERVER", "ADDRESS", "ROLE", "STATE", "LAG", "SEEN", "VERSION", "CLIENTS")
 		for _, m := range all.Members {
-			seen, clients := "never", "-"
+			seen := "never"
+			clients := "-"
 			if m.Seen > 0 {
 				seen = max(time.Since(time.UnixMilli(m.Seen)).Round(time.Second), 0).String() + " ago"
 			}

@@ -75,7 +75,8 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 	}
 	switch err := c.Get(ctx, "/self", nil, s.Login); {
 	case remote.NotRollcall(err):
-		s.Product, s.Login = c.Product(ctx), nil
+		s.Product = c.Product(ctx)
+		s.Login = nil
 		return s, nil
 	case err != nil:
 		return nil, err
@@ -173,7 +174,8 @@ func describeLogin(self *opsv1.Self) string {
 }
 
 func describeMembers(all *opsv1.Members) string {
-	up, leader := 0, "no leader"
+	up := 0
+	leader := "no leader"
 	for _, m := range all.Members {
 		if m.Role == "standalone" {
 			return "standalone"

@@ -92,7 +92,8 @@ func setSwitch(ctx context.Context, c *remote.Client, name, value string) error 
 	if value, err = switchValue(was, value); err != nil {
 		return program.Usagef("%s: %q %w", name, value, err)
 	}
-	entry, text := cmp.Or(switchEntries[name], name), value
+	entry := cmp.Or(switchEntries[name], name)
+	text := value
 	if kind := pushVersions[name]; kind != "" {
 		entry = "pushVersion"
 		text = kind + ":" + value

@@ -63,7 +63,8 @@ type batch struct {
 
 // add adds a draft to a batch, unless --group excludes it.
 func (s *session) add(b *batch, d *draft) {
-	if d.Namespace = s.NamespaceID(); s.group == "" || s.group == d.Group {
+	d.Namespace = s.NamespaceID()
+	if s.group == "" || s.group == d.Group {
 		b.drafts = append(b.drafts, d)
 	}
 }
@@ -160,7 +161,8 @@ func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv
 	var awaited []opsv1.ConfigOutcome
 	for i := range outcomes {
 		o := &outcomes[i]
-		if result.Counts[o.Change]++; o.Change != opsv1.ConfigUnchanged {
+		result.Counts[o.Change]++
+		if o.Change != opsv1.ConfigUnchanged {
 			text.WriteString(s.formatOutcome(o, f.dryRun))
 		}
 		// Unchanged ones count too, so that a repeated run does not succeed while clients are behind.

@@ -37,7 +37,8 @@ type changeFlags struct {
 }
 
 func addChangeFlags(cmd *cobra.Command) *changeFlags {
-	f, flags := addMessageFlag(cmd), cmd.Flags()
+	f := addMessageFlag(cmd)
+	flags := cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show the difference and change nothing. The exit code is 3 if something would change.")
 	flags.BoolVar(&f.diff, "diff", false, "Show the difference. Contents may have secrets, so they are not printed by default.")
 	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. Name those that have not, and fail.")
@@ -127,7 +128,8 @@ func isChange(o *opsv1.ConfigOutcome) bool {
 
 // formatOutcome returns a line for an outcome, followed by its difference.
 func (s *session) formatOutcome(o *opsv1.ConfigOutcome, dryRun bool) string {
-	change, what := s.paintChange(o.Change), s.name(o.ConfigKey)
+	change := s.paintChange(o.Change)
+	what := s.name(o.ConfigKey)
 	if o.Gray != "" {
 		change = strings.Replace(change, opsv1.ConfigDeleted, "ended", 1)
 		what = "gray release " + table.Printable(o.Gray) + " of " + what

@@ -139,12 +139,16 @@ func (c *cohorts) verdict() (v verdict) {
 		case h.hasOwnApp && !h.hasOtherApp: // in neither group
 		case h.failedAfterFetch():
 			f := *h.failure
-			f.App, f.Fetched = h.app, h.fetched
-			v.Fetched, v.Failures = v.Fetched+1, append(v.Failures, f)
+			f.App = h.app
+			f.Fetched = h.fetched
+			v.Fetched = v.Fetched + 1
+			v.Failures = append(v.Failures, f)
 		case h.fetched != 0:
-			v.Fetched, v.undecided = v.Fetched+1, v.undecided || !h.absent.IsZero()
+			v.Fetched = v.Fetched + 1
+			v.undecided = v.undecided || !h.absent.IsZero()
 		case h.failure != nil:
-			v.Others, v.OthersFailed = v.Others+1, v.OthersFailed+1
+			v.Others = v.Others + 1
+			v.OthersFailed = v.OthersFailed + 1
 		default:
 			v.Others++
 		}

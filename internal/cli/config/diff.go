@@ -196,10 +196,12 @@ func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) er
 	var outcomes []opsv1.ConfigOutcome
 	for _, c := range sides[1] {
 		d := copyOf(c)
-		if d.Namespace = s.NamespaceID(); o.server != "" {
+		d.Namespace = s.NamespaceID()
+		if o.server != "" {
 			d.file = other.Server().Host + " " + d.file
 		}
-		if d.Type = given(c.Type); sides[0].of(d.ConfigKey).Type == "" { // Nacos may have no type
+		d.Type = given(c.Type)
+		if sides[0].of(d.ConfigKey).Type == "" { // Nacos may have no type
 			d.Type = nil
 		}
 		outcomes = append(outcomes, compare(sides[0].of(d.ConfigKey), d))

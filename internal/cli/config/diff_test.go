@@ -10,9 +10,11 @@ import (
 
 func TestDiffRefusesAnEmptySource(t *testing.T) {
 	server := fakeServer(func(r *http.Request) any {
-		namespace, isList := r.URL.Query().Get("namespace"), strings.HasSuffix(r.URL.Path, "/configs")
+		namespace := r.URL.Query().Get("namespace")
+		isList := strings.HasSuffix(r.URL.Path, "/configs")
 		c := opsv1.Config{ConfigKey: opsv1.ConfigKey{Namespace: namespace, Group: "G", DataID: "in-" + namespace}}
-		c.MD5, c.Content = "sum", "1"
+		c.MD5 = "sum"
+		c.Content = "1"
 		switch {
 		case isList && namespace == "typo":
 			return opsv1.Configs{}

@@ -92,7 +92,8 @@ func (s *session) editUntilPublished(ctx context.Context, f *changeFlags, base *
 		if d.Content == base.Content {
 			return &opsv1.ConfigOutcome{ConfigKey: base.ConfigKey, Change: opsv1.ConfigUnchanged, Version: base.Version}, base, nil
 		}
-		if d.ifUnchanged = true; !s.nacos {
+		d.ifUnchanged = true
+		if !s.nacos {
 			d.IfVersion = &base.Version
 		}
 		done, err := s.publish(ctx, f, d, base)
@@ -135,12 +136,16 @@ func (s *session) runEditor(file string) error {
 	}
 	words := []string{"sh", "-c", cmp.Or(editor, "vi") + ` "$@"`, "sh"}
 	if runtime.GOOS == "windows" {
-		if words = strings.Fields(cmp.Or(editor, "notepad")); isFile(strings.Trim(editor, `"`)) {
+		words = strings.Fields(cmp.Or(editor, "notepad"))
+		if isFile(strings.Trim(editor, `"`)) {
 			words = []string{strings.Trim(editor, `"`)}
 		}
 	}
 	cmd := exec.Command(words[0], append(words[1:], file)...) //nolint:gosec,noctx // the user chooses the editor, and ends it
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Environ, p.Stdin, p.Stdout, p.Stderr
+	cmd.Env = p.Environ
+	cmd.Stdin = p.Stdin
+	cmd.Stdout = p.Stdout
+	cmd.Stderr = p.Stderr
 	if locked, ok := p.Stderr.(*program.LockedWriter); ok {
 		cmd.Stderr = locked.W // editors want the terminal itself
 	}

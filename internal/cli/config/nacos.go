@@ -94,8 +94,10 @@ func (s *session) nacosSelect(ctx context.Context, all []*opsv1.Config, f filter
 		return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(cmp.Or(pattern, "*"), "?")), `\*`, ".*") + "$").MatchString
 	}
 	contains := func(text, part string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(part)) }
-	inGroup, hasID := matches(f.group), matches(f.dataID)
-	found, progress := []opsv1.Config{}, s.progress("read %d configurations")
+	inGroup := matches(f.group)
+	hasID := matches(f.dataID)
+	found := []opsv1.Config{}
+	progress := s.progress("read %d configurations")
 	for i, c := range all {
 		if !inGroup(c.Group) || !hasID(c.DataID) || !contains(c.DataID, f.search) && !contains(c.Group, f.search) {
 			continue
@@ -113,7 +115,8 @@ func (s *session) nacosSelect(ctx context.Context, all []*opsv1.Config, f filter
 			c.Matches = findLines(c.Content, func(line string) bool { return contains(line, f.text) })
 		}
 		if !f.content {
-			c.Content, c.DataKey = "", ""
+			c.Content = ""
+			c.DataKey = ""
 		}
 		if (f.text == "" || len(c.Matches) > 0) && (f.typ == "" || slices.Contains(strings.Split(f.typ, ","), c.Type)) {
 			found = append(found, *c)

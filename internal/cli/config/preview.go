@@ -106,10 +106,12 @@ func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 	label := strings.TrimSuffix(current.String()+" version "+number(current.Version), " version ")
 	switch {
 	case d == nil:
-		o.Change, o.Diff = opsv1.ConfigDeleted, unified(label, noFile, current.Content, "")
+		o.Change = opsv1.ConfigDeleted
+		o.Diff = unified(label, noFile, current.Content, "")
 		return o
 	case current.MD5 == "":
-		o.Change, o.Diff = opsv1.ConfigCreated, unified(noFile, d.file, "", d.Content)
+		o.Change = opsv1.ConfigCreated
+		o.Diff = unified(noFile, d.file, "", d.Content)
 		return o
 	}
 	for _, a := range []struct {
@@ -131,7 +133,8 @@ func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 		}
 	}
 	if current.Content != d.Content || len(o.Attributes) > 0 {
-		o.Change, o.Diff = opsv1.ConfigUpdated, unified(label, d.file, current.Content, d.Content)
+		o.Change = opsv1.ConfigUpdated
+		o.Diff = unified(label, d.file, current.Content, d.Content)
 	}
 	return o
 }

@@ -29,7 +29,8 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
   rollcall config publish --gray addresses=10.0.0.7 SHOP/flags.json < flags.json`,
 		Args: program.Args(1, 2),
 	}
-	f, flags := addChangeFlags(cmd).addForce(cmd), cmd.Flags()
+	f := addChangeFlags(cmd).addForce(cmd)
+	flags := cmd.Flags()
 	flags.String("type", "", "The `type`: text, json, xml, yaml, html, properties or toml.")
 	flags.String("app", "", "The `name` of the application.")
 	flags.String("description", "", "The `text` that describes the configuration.")
@@ -50,7 +51,8 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 		if err := d.setAttributes(cmd); err != nil {
 			return err
 		}
-		if d.Gray = rule; flags.Changed("if-version") {
+		d.Gray = rule
+		if flags.Changed("if-version") {
 			d.IfVersion = ifVersion
 		}
 		current, err := s.lookUp(ctx, key)
@@ -79,13 +81,15 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 func (d *draft) setAttributes(cmd *cobra.Command) error {
 	for name, attribute := range map[string]**string{"type": &d.Type, "app": &d.App, "description": &d.Description, "tags": &d.Tags} {
 		if flag := cmd.Flags().Lookup(name); flag.Changed {
-			if *attribute = new(flag.Value.String()); !utf8.ValidString(**attribute) {
+			*attribute = new(flag.Value.String())
+			if !utf8.ValidString(**attribute) {
 				return program.Usagef("%s: it is not valid UTF-8; check the encoding of the terminal", name)
 			}
 		}
 	}
 	if d.Type != nil {
-		if *d.Type = strings.Replace(strings.ToLower(*d.Type), "yml", "yaml", 1); !configs.IsType(*d.Type) {
+		*d.Type = strings.Replace(strings.ToLower(*d.Type), "yml", "yaml", 1)
+		if !configs.IsType(*d.Type) {
 			return program.Usagef("type: %q is not a type; write text, json, xml, yaml, html, properties or toml", *d.Type)
 		}
 	}

@@ -32,7 +32,8 @@ func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
 	f.group = cmp.Or(f.group, s.group)
 	q := remote.Query("namespace", s.Namespace, "group", f.group, "dataId", f.dataID, "search", f.search, "text", f.text, "app", f.app, "tag", f.tag, "type", f.typ,
 		"gray", strconv.FormatBool(f.gray), "deleted", strconv.FormatBool(f.deleted), "content", strconv.FormatBool(f.content), "limit", "5000")
-	all, progress := []opsv1.Config{}, s.progress("read %d configurations")
+	all := []opsv1.Config{}
+	progress := s.progress("read %d configurations")
 	for {
 		var page opsv1.Configs
 		switch err := s.ask(ctx, "/configs", q, &page); {
@@ -45,7 +46,8 @@ func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
 		case page.Stale && len(all) == 0:
 			s.note("note: %s has no contact with a leader; recent changes may be missing", s.Server())
 		}
-		if all = append(all, page.Configs...); page.Next == "" {
+		all = append(all, page.Configs...)
+		if page.Next == "" {
 			return all, nil
 		}
 		q.Set("after", page.Next)
@@ -101,7 +103,8 @@ group, or a whole NAME in which * stands for any text.`,
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		pattern := strings.Join(args, "")
 		if group, dataID, ok := strings.Cut(pattern, "/"); ok {
-			f.group, f.dataID = group, dataID
+			f.group = group
+			f.dataID = dataID
 		} else if strings.Contains(pattern, "*") {
 			f.dataID = pattern
 		} else {
@@ -209,7 +212,8 @@ case. Gray releases are searched too. The first three lines with the text are sh
 	}
 	addFilterFlags(cmd, &f)
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
-		if f.text = args[0]; f.text == "" || strings.Contains(f.text, "\n") {
+		f.text = args[0]
+		if f.text == "" || strings.Contains(f.text, "\n") {
 			return program.Usagef("search: the text must be one line and not empty")
 		}
 		found, err := s.list(ctx, f)

@@ -43,7 +43,8 @@ continue, or finish with "config promote" or "config abort".`,
 		Example: `  rollcall config rollout --steps 10%,50% --hold 2m -m "new pool size" orders.yaml ./orders.yaml`,
 		Args:    program.Args(2, 2),
 	}
-	r, flags := &rollout{flags: addMessageFlag(cmd).addForce(cmd)}, cmd.Flags()
+	r := &rollout{flags: addMessageFlag(cmd).addForce(cmd)}
+	flags := cmd.Flags()
 	steps := flags.String("steps", "10%,50%", "The `shares` of the clients, in rising order.")
 	flags.DurationVar(&r.hold, "hold", 2*time.Minute, "How long to watch each step.")
 	flags.BoolVar(&r.keep, "keep", false, "If clients fail, leave them the new content, to examine them.")
@@ -57,7 +58,8 @@ continue, or finish with "config promote" or "config abort".`,
 		if r.draft, err = s.readDraft(ctx, key, rest); err != nil {
 			return err
 		}
-		r.session, r.result.ConfigKey = s, key
+		r.session = s
+		r.result.ConfigKey = key
 		if err = r.run(ctx); s.JSON && r.result.State != "" {
 			return cmp.Or(err, s.Show(&r.result, nil))
 		}
@@ -152,12 +154,14 @@ func (r *rollout) releaseFlag() []string {
 
 // prepare checks that the rollout can start, or continue one with the same content.
 func (r *rollout) prepare(ctx context.Context) error {
-	key, sum := r.draft.ConfigKey, catalog.Sum(r.draft.Content).String()
+	key := r.draft.ConfigKey
+	sum := catalog.Sum(r.draft.Content).String()
 	if err := r.awaitMembers(ctx); err != nil {
 		return err
 	}
 	c := r.status.Config
-	normal, gray := liveVersion(c, ""), liveVersion(c, rolloutRelease)
+	normal := liveVersion(c, "")
+	gray := liveVersion(c, rolloutRelease)
 	if normal == nil {
 		_, err := r.get(ctx, key)
 		return fmt.Errorf("%w; a rollout changes an existing configuration", r.withNamesakes(ctx, cmp.Or(err, errors.New("it was created just now"))))
@@ -179,7 +183,8 @@ func (r *rollout) prepare(ctx context.Context) error {
 			return err
 		}
 	case normal.MD5 == sum:
-		r.result.State, r.result.Version = opsv1.ConfigUnchanged, normal.Version
+		r.result.State = opsv1.ConfigUnchanged
+		r.result.Version = normal.Version
 		r.say("%s already has this content, as version %d", r.name(key), normal.Version)
 		return nil
 	case r.status.Total < r.flags.minListeners:
@@ -286,10 +291,13 @@ func (r *rollout) findStart(ctx context.Context, gray *opsv1.ConfigVersion) erro
 			if v.MD5 != gray.MD5 {
 				break
 			}
-			r.since, r.versions = v.Time, append(r.versions, v.Version)
+			r.since = v.Time
+			r.versions = append(r.versions, v.Version)
 		}
 	}
-	r.release, r.result.State, r.result.Percent = gray.Version, "unfinished", gray.Gray.Percent
+	r.release = gray.Version
+	r.result.State = "unfinished"
+	r.result.Percent = gray.Gray.Percent
 	return err
 }
 
@@ -303,7 +311,8 @@ func (r *rollout) noteBlindness(ctx context.Context) {
 
 func (r *rollout) runSteps(ctx context.Context) error {
 	for i := 0; i < len(r.steps); i++ {
-		percent, fetchedBefore := r.steps[i], r.judge().Fetched
+		percent := r.steps[i]
+		fetchedBefore := r.judge().Fetched
 		if err := r.publishStep(ctx, i); err != nil {
 			return err
 		}
@@ -480,7 +489,8 @@ func (r *rollout) promote(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.result.State, r.result.Version = "promoted", done.Version
+	r.result.State = "promoted"
+	r.result.Version = done.Version
 	r.say("%s %s to all clients as version %d", r.paint(green, "promoted"), r.name(done.ConfigKey), done.Version)
 	defer r.note("to go back: %s", r.hint("rollback", done.ConfigKey, nil, number(r.base)))
 	return r.awaitEverywhere(ctx, []opsv1.ConfigOutcome{done}, r.flags, &r.result.delivery)
@@ -488,7 +498,8 @@ func (r *rollout) promote(ctx context.Context) error {
 
 // stop takes the content back, unless --keep is given, and names the failures.
 func (r *rollout) stop(ctx context.Context) error {
-	v, key := &r.result.verdict, r.draft.ConfigKey
+	v := &r.result.verdict
+	key := r.draft.ConfigKey
 	reason := fmt.Sprintf("%d of %s failed with the new content, and %d of %d without it", v.Failed, count(v.Fetched, "client"), v.OthersFailed, v.Others)
 	var err error
 	if !r.keep {
@@ -536,7 +547,8 @@ func (c *historyCursor) read(ctx context.Context, s *session, q url.Values, visi
 			visit(&page.Events[i])
 			last = max(last, page.Events[i].Seq)
 		}
-		if c.at = cmp.Or(page.Position, number(int64(last)), c.at); page.Next == 0 { //nolint:gosec // sequence numbers stay far below 2^63
+		c.at = cmp.Or(page.Position, number(int64(last)), c.at)
+		if page.Next == 0 { //nolint:gosec // sequence numbers stay far below 2^63
 			return page.Unanswered, nil
 		}
 	}

@@ -37,14 +37,18 @@ client that does not name its application, the service at its address is shown i
 		if *limit < 1 {
 			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
 		}
-		path, q, title := "/configs/listeners", remote.Query("namespace", s.Namespace), ""
+		path := "/configs/listeners"
+		q := remote.Query("namespace", s.Namespace)
+		title := ""
 		var key opsv1.ConfigKey
 		if len(args) > 0 {
 			var err error
 			if key, err = s.key(args[0]); err != nil {
 				return err
 			}
-			path, q, title = "/config/status", keyQuery(key), s.name(key)
+			path = "/config/status"
+			q = keyQuery(key)
+			title = s.name(key)
 		} else if s.group != "" {
 			return program.Usagef("group: it needs a NAME; the listeners of a namespace are shown for all groups")
 		}
@@ -149,7 +153,8 @@ func (s *session) servicesByAddress(ctx context.Context, listeners []opsv1.Confi
 	services := map[string]string{}
 	for i := range found.Clients {
 		for _, in := range found.Clients[i].Instances {
-			address, name := canonical(in.IP), in.Service.Service
+			address := canonical(in.IP)
+			name := in.Service.Service
 			if other, seen := services[address]; seen && other != name {
 				name = ""
 			}

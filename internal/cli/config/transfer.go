@@ -189,10 +189,12 @@ A dump of Nacos's MySQL database (FILE.sql or FILE.sql.gz) is imported with all 
 		var conflicts []*opsv1.Config
 		for _, d := range b.drafts {
 			c := current.of(d.ConfigKey)
-			if d.KeepExisting = *skip; *skip || *overwrite {
+			d.KeepExisting = *skip
+			if *skip || *overwrite {
 				continue
 			}
-			if d.ifUnchanged = true; !s.nacos {
+			d.ifUnchanged = true
+			if !s.nacos {
 				d.IfVersion = &c.Version
 			}
 			if c.MD5 != "" && c.Content != d.Content {

@@ -57,7 +57,8 @@ func (known stragglers) update(list *listenerList) (lost int) {
 	for i := range list.Listeners {
 		l := &list.Listeners[i]
 		id := listenerID{l.ConfigKey, canonical(l.Address), l.App}
-		if delete(gone, id); !l.Current {
+		delete(gone, id)
+		if !l.Current {
 			known[id] = *l
 		}
 	}
@@ -71,7 +72,8 @@ func (known stragglers) update(list *listenerList) (lost int) {
 	sorted := slices.SortedFunc(maps.Values(gone), func(a, b opsv1.ConfigListener) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.App, b.App), cmp.Compare(a.String(), b.String()))
 	})
-	list.Listeners, list.Total = append(sorted, list.Listeners...), list.Total+len(gone)
+	list.Listeners = append(sorted, list.Listeners...)
+	list.Total = list.Total + len(gone)
 	return len(gone)
 }
 
@@ -230,7 +232,8 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 			return all, err
 		}
 	}
-	all, progress := new(listenerList), s.progress("asked for the listeners of %d configurations")
+	all := new(listenerList)
+	progress := s.progress("asked for the listeners of %d configurations")
 	for i := 0; i < len(outcomes) && len(all.Unanswered) == 0; i++ {
 		var status opsv1.ConfigStatus
 		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey, "limit", strconv.Itoa(maxPage)), &status); err != nil {

@@ -34,7 +34,8 @@ func (f fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 func (f fakeServer) session() (*session, *strings.Builder) {
 	c := &remote.Client{Servers: []*url.URL{{Scheme: "http", Host: "127.0.0.1:1"}}, HTTP: &http.Client{Transport: f}, Namespace: "dev"}
 	printed := new(strings.Builder)
-	c.Out, c.Notes = printed, printed
+	c.Out = printed
+	c.Notes = printed
 	return &session{Client: c}, printed
 }
 
@@ -46,7 +47,8 @@ func TestWaitForListenersThatLeave(t *testing.T) {
 			Listeners:   []opsv1.ConfigListener{{ConfigKey: key, Address: address, App: app, Current: current == 1}},
 		}
 	}
-	late, nobody := one("127.0.0.7", "shop", 0), opsv1.ConfigStatus{}
+	late := one("127.0.0.7", "shop", 0)
+	nobody := opsv1.ConfigStatus{}
 	for name, tt := range map[string]struct {
 		answers  []opsv1.ConfigStatus // the last one repeats
 		lost     bool

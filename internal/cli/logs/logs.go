@@ -127,14 +127,16 @@ func (c *counts) take(m message, now time.Time) (suppressed int, pass bool) {
 		c.byMessage[m] = n
 	}
 	if now.Sub(n.start) >= limitWindow {
-		n.start, n.passed = now, 0
+		n.start = now
+		n.passed = 0
 	}
 	if n.passed >= limitLines {
 		n.suppressed++
 		return 0, false
 	}
 	n.passed++
-	suppressed, n.suppressed = n.suppressed, 0
+	suppressed = n.suppressed
+	n.suppressed = 0
 	return suppressed, true
 }
 

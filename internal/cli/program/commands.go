@@ -95,7 +95,9 @@ func addHiddenFlags(to, from *cobra.Command) {
 // AliasFlag makes old a hidden second name of an existing flag.
 func AliasFlag(flags *pflag.FlagSet, name, old string) {
 	alias := *flags.Lookup(name)
-	alias.Name, alias.Shorthand, alias.Hidden = old, "", true
+	alias.Name = old
+	alias.Shorthand = ""
+	alias.Hidden = true
 	flags.AddFlag(&alias)
 }
 

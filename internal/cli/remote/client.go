@@ -196,7 +196,9 @@ func tableWidth(p *program.Process, flags *pflag.FlagSet) (int, error) {
 // servers and its own login, which may be nil.
 func (c *Client) Source(servers []*url.URL, login *Login) *Client {
 	other := *c
-	other.Servers, other.Login, other.source = servers, login, true
+	other.Servers = servers
+	other.Login = login
+	other.source = true
 	other.paths = newPathFinder(c.paths.next, servers, "")
 	other.HTTP = &http.Client{Transport: other.paths}
 	return &other

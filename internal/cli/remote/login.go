@@ -28,7 +28,8 @@ func (s *Settings) Login() (*Login, error) {
 	if token != "" || err != nil {
 		return &Login{Token: token}, err
 	}
-	user, file := s.Get(FlagUser), s.Get(FlagPassword)
+	user := s.Get(FlagUser)
+	file := s.Get(FlagPassword)
 	switch {
 	case user == "" && file == "":
 		return nil, nil //nolint:nilnil // nobody is not an error

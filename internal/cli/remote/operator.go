@@ -112,7 +112,9 @@ func (c *Client) Services(ctx context.Context, group string) (opsv1.Services, er
 			return all, err
 		}
 		c.NoteUnanswered(page.Unanswered)
-		all.Services, all.Total, all.Unanswered = append(all.Services, page.Services...), page.Total, page.Unanswered
+		all.Services = append(all.Services, page.Services...)
+		all.Total = page.Total
+		all.Unanswered = page.Unanswered
 	}
 	return all, nil
 }

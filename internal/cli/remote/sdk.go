@@ -78,7 +78,8 @@ func (c *Client) open(ctx context.Context, servers ...*url.URL) (*rollcall.Clien
 	sdk, err := c.connect(ctx, c.Via, servers...)
 	refused, ok := errors.AsType[*rollcall.ServerError](err)
 	if ok && refused.HTTPStatus == http.StatusNotFound || errors.Is(err, rollcall.ErrUnsupported) {
-		if c.findContextPath(ctx, servers[0]); c.paths.contextPath() != tried {
+		c.findContextPath(ctx, servers[0])
+		if c.paths.contextPath() != tried {
 			return c.connect(ctx, c.Via, servers...)
 		}
 	}
@@ -132,7 +133,8 @@ func (c *Client) SDKOptions(via rollcall.Protocol, servers []*url.URL) []rollcal
 func (c *Client) awaitConnection(ctx context.Context, sdk *rollcall.Client, via rollcall.Protocol, servers []*url.URL) error {
 	limited, cancel := c.RequestContext(ctx)
 	defer cancel()
-	last, probed := rollcall.Status{}, false
+	last := rollcall.Status{}
+	probed := false
 	for last = range sdk.StatusChanges(limited) {
 		switch {
 		case last.State == rollcall.Connected:

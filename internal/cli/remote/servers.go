@@ -48,12 +48,14 @@ const nacosPath = "/nacos"
 // of all requests; a trailing /nacos, which addresses of Nacos servers often have, is
 // removed.
 func ServerURL(text string) (*url.URL, error) {
-	whole, port := text, ""
+	whole := text
+	port := ""
 	if !strings.Contains(text, "://") {
 		if ip, err := netip.ParseAddr(text); err == nil && ip.Is6() {
 			whole = "[" + text + "]"
 		}
-		whole, port = "http://"+whole, defaultPort
+		whole = "http://" + whole
+		port = defaultPort
 	}
 	u, err := url.Parse(escapeZone(whole))
 	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.RawQuery != "" {

@@ -32,7 +32,8 @@ type sessions map[string]Session
 
 // readSessions returns the stored sessions. It is no error if there are none.
 func readSessions(p *program.Process) (sessions, error) {
-	all, path := sessions{}, userFile(p, sessionsFile)
+	all := sessions{}
+	path := userFile(p, sessionsFile)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return all, nil //nolint:nilerr // commands work without a home folder; write reports the cause

@@ -106,7 +106,8 @@ func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
 	s := &Settings{flags: flags, env: p.Getenv}
 	path := s.Get(flagFile)
 	if path == "" {
-		if path = userFile(p, "client.yaml"); path == "" {
+		path = userFile(p, "client.yaml")
+		if path == "" {
 			return s, nil
 		}
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -152,7 +153,8 @@ func userFile(p *program.Process, name string) string {
 func (s *Settings) Get(name string) string {
 	var given, unset string
 	if f := s.flags.Lookup(name); f != nil {
-		if unset = f.DefValue; unset == "[]" {
+		unset = f.DefValue
+		if unset == "[]" {
 			unset = "" // of a list
 		}
 		if f.Changed {

@@ -61,7 +61,8 @@ func (c *Client) clone() Client {
 }
 
 func (s *shared) call(ctx context.Context, r admin.Request) ([]byte, error) {
-	start, renewed := time.Now(), false
+	start := time.Now()
+	renewed := false
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
 		c, err := s.session(ctx)
 		if err == nil {
@@ -108,7 +109,8 @@ func (s *shared) session(ctx context.Context) (Client, error) {
 func (s *shared) succeeded(c *Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answered, s.client.Servers = true, c.Servers
+	s.answered = true
+	s.client.Servers = c.Servers
 }
 
 // dropToken handles a refusal of the token of c. It reports whether another token may help.

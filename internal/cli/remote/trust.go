@@ -14,7 +14,10 @@ import (
 // TLS returns the TLS settings. By default the certificate authorities of the system are
 // trusted, and the certificate must match the host in the URL.
 func (s *Settings) TLS() (*tls.Config, error) {
-	caFile, certFile, keyFile, serverName := s.Get(FlagCA), s.Get(FlagCert), s.Get(FlagKey), s.Get(FlagServerName)
+	caFile := s.Get(FlagCA)
+	certFile := s.Get(FlagCert)
+	keyFile := s.Get(FlagKey)
+	serverName := s.Get(FlagServerName)
 	trust := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: serverName}
 	if caFile != "" {
 		var err error

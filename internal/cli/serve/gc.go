@@ -74,7 +74,8 @@ func tuneGC(ctx context.Context, ready <-chan struct{}) {
 	}
 	ticker := time.NewTicker(gcQuiet)
 	defer ticker.Stop()
-	headroom, percent := uint64(gcLeastHeadroom), 0
+	headroom := uint64(gcLeastHeadroom)
+	percent := 0
 	adapt := func() {
 		heap.read()
 		if next := gcPercent(heap.live(), headroom); next != percent {
@@ -152,6 +153,7 @@ func (f heapFigures) allocated() uint64 { return f[1].Value.Uint64() }
 // spare returns the bytes that could be returned to the system: free memory and garbage
 // since the latest collection.
 func (f heapFigures) spare() uint64 {
-	objects, free := f[2].Value.Uint64(), f[3].Value.Uint64()
+	objects := f[2].Value.Uint64()
+	free := f[3].Value.Uint64()
 	return free + objects - min(objects, f.live())
 }

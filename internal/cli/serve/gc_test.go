@@ -32,7 +32,8 @@ func TestGCPercent(t *testing.T) {
 
 func TestHeadroomGrowsWhileCollectionsAreFrequent(t *testing.T) {
 	headroom := uint64(gcLeastHeadroom)
-	if headroom = nextHeadroom(headroom, gcSpacedBytes, gcSpacing); headroom != gcLeastHeadroom {
+	headroom = nextHeadroom(headroom, gcSpacedBytes, gcSpacing)
+	if headroom != gcLeastHeadroom {
 		t.Errorf("a second after the last collection: got %d, want %d", headroom, gcLeastHeadroom)
 	}
 	if got := nextHeadroom(headroom, 3*gcSpacedBytes, 2*gcSpacing); got != 2*headroom {

@@ -61,7 +61,8 @@ func (s *supervision) wait(parent context.Context) error {
 				return errors.New("a second signal ended the server before everything was flushed")
 			default:
 				stop(fmt.Errorf("signal %v", sig))
-				overdue, asked = time.After(stopGrace), time.Now()
+				overdue = time.After(stopGrace)
+				asked = time.Now()
 			}
 		}
 	}

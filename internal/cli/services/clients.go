@@ -187,7 +187,9 @@ func fetchClients(ctx context.Context, c *remote.Client, f *clientFlags) (opsv1.
 			return all, err
 		}
 		c.NoteUnanswered(page.Unanswered)
-		all.Clients, all.Total, all.Unanswered = append(all.Clients, page.Clients...), page.Total, page.Unanswered
+		all.Clients = append(all.Clients, page.Clients...)
+		all.Total = page.Total
+		all.Unanswered = page.Unanswered
 	}
 	return all, nil
 }

@@ -103,7 +103,8 @@ func (f *feed) latest(ctx context.Context, limit int) ([]entry, error) {
 			return nil, err
 		}
 		all = append(all, p.entries...)
-		if cursor = p.next; cursor == "" || len(all) >= limit {
+		cursor = p.next
+		if cursor == "" || len(all) >= limit {
 			return all, nil
 		}
 	}
@@ -190,7 +191,8 @@ func (e *entry) row(w io.Writer, shown entryColumns) {
 	if service.Service != "" {
 		name = nameOf(service)
 	} else if e.event != nil && e.event.Config != nil {
-		name, service.Namespace = configName(e.event.Config), e.event.Config.Namespace
+		name = configName(e.event.Config)
+		service.Namespace = e.event.Config.Namespace
 	}
 	if after := e.afterFetch(); after != "" {
 		why = after + "; " + why

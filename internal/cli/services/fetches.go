@@ -37,7 +37,8 @@ func linkFetches(ctx context.Context, c *remote.Client, entries []entry) {
 		var found opsv1.History
 		q := remote.Query("kind", kindFetched, "ip", e.Instance.IP, "limit", "1",
 			"since", strconv.FormatInt(e.Time-fetchWindow, 10), "until", strconv.FormatInt(e.Time, 10))
-		if asked++; asked > maxLinked || c.Get(ctx, "/history", q, &found) != nil {
+		asked++
+		if asked > maxLinked || c.Get(ctx, "/history", q, &found) != nil {
 			return
 		}
 		if len(found.Events) > 0 && found.Events[0].Config != nil {

@@ -103,7 +103,8 @@ func (f *historyFlags) read(args []string) error {
 		*filter = args[i]
 	}
 	if group, dataID, ok := strings.Cut(f.config, "/"); ok {
-		f.group, f.config = group, dataID
+		f.group = group
+		f.config = dataID
 	}
 	if _, err := netip.ParseAddr(f.ip); f.ip == "" || err == nil {
 		return nil
@@ -115,7 +116,8 @@ func (f *historyFlags) read(args []string) error {
 	if at.port != "" && f.port != "" && at.port != f.port {
 		return program.Usagef("port: %s is not the port of %s; leave out --port", f.port, f.ip)
 	}
-	f.ip, f.port = at.host, cmp.Or(at.port, f.port)
+	f.ip = at.host
+	f.port = cmp.Or(at.port, f.port)
 	return nil
 }
 

@@ -32,7 +32,8 @@ a client gets from a look-up: no disabled instances, owners or heartbeats.`,
 		Args: program.Args(1, 1),
 	}
 	cmd.ValidArgsFunction = program.Completer(p, completeService)
-	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	group := addGroupFlag(cmd)
+	filter := addInstanceFilter(cmd)
 	run := func(ctx context.Context, c *remote.Client, args []string) error {
 		s, err := group.service(args)
 		if err != nil {
@@ -56,7 +57,8 @@ Nacos gives only what clients see.`,
 		Args:    program.Args(0, 1),
 	}
 	cmd.ValidArgsFunction = program.Completer(p, completeService)
-	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	group := addGroupFlag(cmd)
+	filter := addInstanceFilter(cmd)
 	remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
 		lookUp := len(args) == 0 // of the service with the name "list"
 		if lookUp {

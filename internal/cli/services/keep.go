@@ -87,9 +87,11 @@ func (t *reporter) connection(s *rollcall.Status) {
 		if t.lost || t.server != "" && t.server != s.Server {
 			fmt.Fprintf(t.c.Notes, "%s connected to %s over %s\n", table.Now(), s.Server, s.Protocol)
 		}
-		t.lost, t.server = false, s.Server
+		t.lost = false
+		t.server = s.Server
 	case s.State == rollcall.Connecting && !t.lost:
-		t.lost, t.missing = true, true
+		t.lost = true
+		t.missing = true
 		fmt.Fprintf(t.c.Notes, "%s not connected, going on: %v\n", table.Now(), s.LastError)
 	}
 }

@@ -118,7 +118,9 @@ func listInstances(ctx context.Context, c *remote.Client, s serviceName, filter 
 	}
 	empty := "has no instances"
 	if kept := slices.DeleteFunc(all.Instances, filter.drops); len(kept) < len(all.Instances) {
-		all.Instances, all.Total, empty = kept, len(kept), "has no such instances"
+		all.Instances = kept
+		all.Total = len(kept)
+		empty = "has no such instances"
 	}
 	return c.Show(all, func(w io.Writer) {
 		if len(all.Instances) == 0 {

@@ -71,7 +71,8 @@ func (r *registration) atAddress(ctx context.Context, c *remote.Client) (states 
 	}
 	for _, in := range all.Instances {
 		if sameHost(strings.Trim(in.IP, "[]"), r.instance.host) && in.Port == int32(r.instance.number) {
-			states, clusters = append(states, in), append(clusters, in.Cluster)
+			states = append(states, in)
+			clusters = append(clusters, in.Cluster)
 		}
 	}
 	return states, clusters, nil

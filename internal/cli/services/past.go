@@ -60,7 +60,8 @@ func showPast(ctx context.Context, c *remote.Client, q map[string][]string) erro
 		if offset > 0 && q["service"] != nil {
 			page.Services = nil // each page has the service
 		}
-		page.Services, page.Instances = append(all.Services, page.Services...), append(all.Instances, page.Instances...)
+		page.Services = append(all.Services, page.Services...)
+		page.Instances = append(all.Instances, page.Instances...)
 		all = page
 		q["at"] = []string{strconv.FormatInt(all.At, 10)}
 	}
@@ -99,9 +100,11 @@ func pastServices(w io.Writer, list []opsv1.PastService) {
 func pastInstances(w io.Writer, list []opsv1.PastInstance) {
 	table.Row(w, "INSTANCE", "CLUSTER", "THEN", "NOW", "SINCE THEN", "AT", "WHY")
 	for i := range list {
-		at, why := "", ""
+		at := ""
+		why := ""
 		if e := list[i].Event; e != nil {
-			at, why = table.Stamp(e.Time), e.Cause.Text
+			at = table.Stamp(e.Time)
+			why = e.Cause.Text
 		}
 		table.Row(w, table.HostPort(list[i].IP, list[i].Port), list[i].Cluster, pastState(list[i].Then), pastState(list[i].Now),
 			string(list[i].Difference), at, why)

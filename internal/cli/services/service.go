@@ -200,7 +200,8 @@ func settingRows(w io.Writer, s *opsv1.ServiceSettings) {
 	table.Row(w, "CLUSTER", "PROBE", "PORT", "PATH", "STATUS")
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		port, status := "of the instance", ""
+		port := "of the instance"
+		status := ""
 		if c.Port != 0 {
 			port = strconv.Itoa(int(c.Port))
 		}

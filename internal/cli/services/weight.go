@@ -86,7 +86,9 @@ if the server does not know that one, as Nacos does not. Other changes by operat
 
 // setWeight gives the instance in the weight of r, and waits until look-ups show it.
 func setWeight(ctx context.Context, c *remote.Client, r *registration, in *rollcall.Instance) error {
-	r.metadata, r.disabled, r.persistent = in.Metadata, !in.Enabled, !in.Ephemeral
+	r.metadata = in.Metadata
+	r.disabled = !in.Enabled
+	r.persistent = !in.Ephemeral
 	if err := c.Nacos().PutInstance(ctx, r.target(), r.values()); err != nil {
 		return err
 	}

@@ -34,7 +34,8 @@ failed. The exit code is 1 if the service or the given instance does not exist.`
 		ValidArgsFunction: program.Completer(p, completeInstance),
 	}
 	flags := cmd.Flags()
-	group, filter := addGroupFlag(cmd), addInstanceFilter(cmd)
+	group := addGroupFlag(cmd)
+	filter := addInstanceFilter(cmd)
 	program.AliasFlag(flags, "cluster", "clusters")
 	program.AliasFlag(flags, "healthy", "healthy-only")
 	api := flags.String("api", "v1", "Explain a look-up over this API: v1, v2, v3 or grpc. Their rules differ.")
@@ -115,7 +116,8 @@ func subscriberRows(w io.Writer, e *opsv1.Explanation) {
 	table.Row(w, slices.Concat([]string{"SUBSCRIBER"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "CLUSTERS", "THE CHANGE", "AT", "REMARKS"})...)
 	for i := range e.Subscribers {
 		s := &e.Subscribers[i]
-		at, remarks := "", s.Learned.Problem
+		at := ""
+		remarks := s.Learned.Problem
 		if s.Learned.Time > 0 {
 			at = table.Stamp(s.Learned.Time)
 		}

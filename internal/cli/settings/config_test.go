@@ -145,7 +145,10 @@ func TestLoad(t *testing.T) {
 }
 
 func everyKind(c *sample) {
-	c.Listen, c.Port, c.Auth, c.Check = []string{":1", ":2", "[::1]:3"}, 7, "off", true
+	c.Listen = []string{":1", ":2", "[::1]:3"}
+	c.Port = 7
+	c.Auth = "off"
+	c.Check = true
 	c.Push = pushSample{
 		MinWindow: 90 * time.Minute,
 		Ranges:    []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::1/128")},
@@ -235,7 +238,9 @@ func TestLoadSavedFile(t *testing.T) {
 		return string(content)
 	}
 	want := defaults()
-	want.Auth, want.Push.Gzip, want.Push.MinWindow = "off", false, time.Second
+	want.Auth = "off"
+	want.Push.Gzip = false
+	want.Push.MinWindow = time.Second
 	for name, yaml := range map[string]string{
 		"plain":              text,
 		"byte-order mark":    "\ufeff" + text,
@@ -350,7 +355,9 @@ func TestReference(t *testing.T) {
 func TestAdopt(t *testing.T) {
 	s := sampleSchema(t)
 	next := defaults()
-	next.Push.MinWindow, next.Port, next.Listen = time.Second, 9, []string{":1"}
+	next.Push.MinWindow = time.Second
+	next.Port = 9
+	next.Listen = []string{":1"}
 	got, changed, restart := s.Adopt(defaults(), next)
 	want := defaults()
 	want.Push.MinWindow = time.Second

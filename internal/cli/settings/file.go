@@ -156,7 +156,8 @@ func entryOf(key string, line int, value *yaml.Node) Entry {
 	case value.Kind == yaml.SequenceNode:
 		e.list = true
 		for _, item := range value.Content {
-			if item = resolve(item); item.Kind != yaml.ScalarNode || item.Tag == "!!null" {
+			item = resolve(item)
+			if item.Kind != yaml.ScalarNode || item.Tag == "!!null" {
 				e.Problem = "must be a list of plain values"
 			}
 			e.Texts = append(e.Texts, item.Value)

@@ -154,7 +154,8 @@ func (s *Schema[T]) fromEnv(environ []string, out *Loaded[T]) map[string]given {
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
 		setting := s.byEnv[name]
-		switch value = strings.TrimSpace(value); {
+		value = strings.TrimSpace(value)
+		switch {
 		case !strings.HasPrefix(name, EnvPrefix):
 		case setting == nil:
 			if !kubernetesEnv.MatchString(name) {
@@ -222,7 +223,8 @@ func (n *Setting) set(root reflect.Value, v given, getenv func(string) string) e
 			continue
 		}
 		for part := range strings.FieldsFuncSeq(text, n.isSeparator) {
-			if part = strings.TrimSpace(part); part != "" {
+			part = strings.TrimSpace(part)
+			if part != "" {
 				texts = append(texts, part)
 			}
 		}

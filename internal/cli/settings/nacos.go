@@ -94,7 +94,9 @@ var property = regexp.MustCompile(`^\s*([\w.\[\]-]+)\s*=`)
 func explainProperties(text string) error {
 	var advice []string
 	var last string
-	number, first, ofNacos := 0, 0, false
+	number := 0
+	first := 0
+	ofNacos := false
 	for line := range strings.Lines(text) {
 		number++
 		m := property.FindStringSubmatch(line)
@@ -107,7 +109,8 @@ func explainProperties(text string) error {
 		n := nacosSettingOf(m[1])
 		ofNacos = ofNacos || n != nil || strings.HasPrefix(m[1], "nacos.")
 		if n != nil && n.advice != last {
-			advice, last = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, m[1], n.advice)), n.advice
+			advice = append(advice, fmt.Sprintf("\n  line %d, %s: %s", number, m[1], n.advice))
+			last = n.advice
 		}
 	}
 	switch {

@@ -9,9 +9,11 @@ import (
 // over, restart ones were not and wait for a restart.
 func (s *Schema[T]) Adopt(running, next T) (adopted T, changed, restart []string) {
 	adopted = running
-	to, from := reflect.ValueOf(&adopted).Elem(), reflect.ValueOf(&next).Elem()
+	to := reflect.ValueOf(&adopted).Elem()
+	from := reflect.ValueOf(&next).Elem()
 	for _, n := range s.settings {
-		was, now := to.FieldByIndex(n.index), from.FieldByIndex(n.index)
+		was := to.FieldByIndex(n.index)
+		now := from.FieldByIndex(n.index)
 		switch {
 		case reflect.DeepEqual(was.Interface(), now.Interface()):
 		case n.Reload:

@@ -189,7 +189,9 @@ func (s *Schema[T]) add(n *Setting) error {
 		return fmt.Errorf("the keys %s and %s have the same variable %s", old.Key, n.Key, n.Env)
 	}
 	s.settings = append(s.settings, n)
-	s.byKey[n.Key], s.byFlag[n.Flag], s.byEnv[n.Env] = n, n, n
+	s.byKey[n.Key] = n
+	s.byFlag[n.Flag] = n
+	s.byEnv[n.Env] = n
 	return nil
 }
 

@@ -53,7 +53,8 @@ func parseSize(text string) (int64, bool) {
 	unit := int64(1)
 	for _, u := range sizeUnits() {
 		if at := len(text) - len(u.name); at > 0 && strings.EqualFold(text[at:], u.name) {
-			text, unit = strings.TrimSpace(text[:at]), u.bytes
+			text = strings.TrimSpace(text[:at])
+			unit = u.bytes
 			break
 		}
 	}

@@ -15,13 +15,15 @@ func (s *Schema[T]) advice(key string) string {
 		return "it belongs to Nacos: " + n.advice
 	}
 	var within []string
-	best, distance := "", len(key)/3+1
+	best := ""
+	distance := len(key)/3 + 1
 	for _, n := range s.settings {
 		if strings.HasPrefix(n.Key, key+".") {
 			within = append(within, n.Key)
 		}
 		if d := editDistance(key, n.Key); d <= distance {
-			best, distance = n.Key, d-1
+			best = n.Key
+			distance = d - 1
 		}
 	}
 	switch {

@@ -127,7 +127,8 @@ replaces or deletes stay as earlier versions.`,
 
 func confirm(p *program.Process, plan *opsv1.SitePlan) error {
 	answer, err := p.Ask(fmt.Sprintf("Make site %s follow site %s? [y/N] ", plan.Site, plan.Primary))
-	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	switch {
 	case errors.Is(err, program.ErrNoTerminal):
 		return errors.New("nothing was changed; confirm with --yes")
 	case err != nil:
@@ -183,7 +184,8 @@ func writeFollowing(w io.Writer, plan *opsv1.SitePlan) {
 
 func writeDifferences(w io.Writer, plan *opsv1.SitePlan) {
 	table.Row(w, "CHANGE", "KIND", "NAME", "NOTE")
-	shown, additions := 0, 0
+	shown := 0
+	additions := 0
 	for _, d := range plan.Differences {
 		if d.Change == opsv1.SiteAdd && d.Kind == "configuration" {
 			additions++

@@ -234,7 +234,8 @@ func (l *Layout) measure(row []string, content bool) {
 func (l *Layout) fit() {
 	for n := range l.columns {
 		c := &l.columns[n]
-		c.fitted, c.below = c.natural, false
+		c.fitted = c.natural
+		c.below = false
 	}
 	if l.Width == 0 {
 		for n := range l.columns {
@@ -254,7 +255,8 @@ func (l *Layout) fit() {
 	}
 	l.narrow()
 	if last := l.last(); last != nil && last.kind == sentenceColumn && last.fitted < min(last.natural, readableText) {
-		last.below, last.fitted = true, -1
+		last.below = true
+		last.fitted = -1
 		for n := range l.columns {
 			if c := &l.columns[n]; c.fitted >= 0 && c.kind != timeColumn {
 				c.fitted = c.natural
@@ -326,7 +328,8 @@ func cutMiddle(text string, columns int) string {
 	end := len(text)
 	for kept := 0; ; {
 		r, size := utf8.DecodeLastRuneInString(text[:end])
-		if kept += runeColumns(r); kept > columns/2 {
+		kept += runeColumns(r)
+		if kept > columns/2 {
 			break
 		}
 		end -= size
@@ -341,7 +344,8 @@ func Cut(text string, columns int) string {
 	}
 	used := columnsOf(cutMark)
 	for n, r := range text {
-		if used += runeColumns(r); used > columns {
+		used += runeColumns(r)
+		if used > columns {
 			return text[:n] + cutMark
 		}
 	}

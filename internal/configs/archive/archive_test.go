@@ -68,7 +68,8 @@ func TestExportsOfNacos(t *testing.T) {
 				c.AppName = ""
 				fallthrough
 			case strings.HasSuffix(name, "-meta.zip"):
-				c.Type, c.Desc = strings.TrimPrefix(configs.TypeByEnding(c.DataID), "text"), ""
+				c.Type = strings.TrimPrefix(configs.TypeByEnding(c.DataID), "text")
+				c.Desc = ""
 			}
 			want = append(want, Config{Group: c.Group, DataID: c.DataID, Content: c.Content, Type: c.Type, App: c.AppName, Description: c.Desc})
 		}

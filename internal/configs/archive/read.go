@@ -241,7 +241,8 @@ func findRoot(files []entry) (root string, metadata *entry) {
 	for _, format := range []Format{Current, Old} {
 		for i, f := range files {
 			if dir, base := path.Split(f.name); base == format.metadataName() && (metadata == nil || len(dir) < len(root)) {
-				root, metadata = dir, &files[i]
+				root = dir
+				metadata = &files[i]
 			}
 		}
 	}
@@ -252,7 +253,8 @@ func findRoot(files []entry) (root string, metadata *entry) {
 	for _, f := range files {
 		if group := path.Dir(f.name); group != "." {
 			dir, _ := path.Split(group)
-			if votes[dir]++; votes[dir] > votes[root] || votes[dir] == votes[root] && len(dir) < len(root) {
+			votes[dir]++
+			if votes[dir] > votes[root] || votes[dir] == votes[root] && len(dir) < len(root) {
 				root = dir
 			}
 		}
@@ -309,7 +311,8 @@ func (r *reader) described(ctx context.Context, metadata string, found []Config,
 		case byName[name].File == nil:
 			r.skip(name, ReasonNoFile)
 		default:
-			listed[name], both = true, append(both, c)
+			listed[name] = true
+			both = append(both, c)
 		}
 	}
 	for _, c := range found {
@@ -345,7 +348,8 @@ func (r *reader) text(ctx context.Context, f entry, limit int64) (string, error)
 	if f.UncompressedSize64 > uint64(limit) {
 		return "", fmt.Errorf("%w: %.300q has %d bytes, and the limit is %d", ErrTooLarge, f.name, f.UncompressedSize64, limit)
 	}
-	if r.unpacked += int64(f.UncompressedSize64); r.unpacked > r.limits.Total {
+	r.unpacked += int64(f.UncompressedSize64)
+	if r.unpacked > r.limits.Total {
 		return "", fmt.Errorf("%w: it unpacks to more than %d bytes; split it", ErrTooLarge, r.limits.Total)
 	}
 	if f.Flags&1 != 0 {
@@ -367,7 +371,8 @@ func (r *reader) text(ctx context.Context, f entry, limit int64) (string, error)
 	}
 	number := 0
 	for line := range strings.Lines(text) {
-		if number++; !utf8.ValidString(line) {
+		number++
+		if !utf8.ValidString(line) {
 			return "", fmt.Errorf("%w: line %d of %.300q; save the file as UTF-8", ErrEncoding, number, f.name)
 		}
 	}

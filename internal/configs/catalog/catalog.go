@@ -147,7 +147,8 @@ func (c *Catalog) List(namespace, dataID string) []*Config {
 	for len(slots) > 0 {
 		want := slots[0].config.Key
 		want.DataID = dataID
-		if slots = skip(slots, func(k Key) bool { return k.Compare(want) < 0 }); len(slots) > 0 && slots[0].config.Key == want {
+		slots = skip(slots, func(k Key) bool { return k.Compare(want) < 0 })
+		if len(slots) > 0 && slots[0].config.Key == want {
 			found = append(found, slots[0].config)
 		}
 		slots = skip(slots, func(k Key) bool { return k.Group == want.Group && k.Namespace == want.Namespace })
@@ -207,7 +208,8 @@ func (s *state) sortSlots() {
 	for i, next := range slices.Backward(s.added) {
 		at := sort.Search(end, func(j int) bool { return s.sorted[j].config.Key.Compare(next.config.Key) > 0 })
 		copy(s.sorted[at+i+1:], s.sorted[at:end])
-		s.sorted[at+i], end = next, at
+		s.sorted[at+i] = next
+		end = at
 	}
 	s.added = nil
 }
@@ -215,7 +217,9 @@ func (s *state) sortSlots() {
 func (s *state) dropEmptySlots() {
 	if s.removed > 0 {
 		empty := func(s *slot) bool { return s.config == nil }
-		s.sorted, s.added, s.removed = slices.DeleteFunc(s.sorted, empty), slices.DeleteFunc(s.added, empty), 0
+		s.sorted = slices.DeleteFunc(s.sorted, empty)
+		s.added = slices.DeleteFunc(s.added, empty)
+		s.removed = 0
 	}
 }
 
@@ -224,7 +228,8 @@ func (s *state) put(next *Config) {
 	at := s.slots[next.Key]
 	if at == nil {
 		at = new(slot)
-		s.slots[next.Key], s.added = at, append(s.added, at)
+		s.slots[next.Key] = at
+		s.added = append(s.added, at)
 		s.indexIDs(at, nil, next.Versions)
 	} else {
 		s.count(at.config, -1)
@@ -250,7 +255,8 @@ func (s *state) count(c *Config, sign int) {
 		delete(s.namespaces, c.Key.Namespace)
 	}
 	if c.Current != nil {
-		if s.counts[c.Key.Namespace] += sign; s.counts[c.Key.Namespace] == 0 {
+		s.counts[c.Key.Namespace] += sign
+		if s.counts[c.Key.Namespace] == 0 {
 			delete(s.counts, c.Key.Namespace)
 		}
 	}

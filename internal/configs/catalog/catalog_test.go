@@ -57,7 +57,8 @@ func TestStoredForms(t *testing.T) {
 }
 
 func TestAttributesAndIDs(t *testing.T) {
-	c, k := New(), named("a")
+	c := New()
+	k := named("a")
 	first := write(t, c, 1, Change{Key: k, Content: "1", DataKey: "key", IfMD5: "0", Patch: Patch{Type: new("yaml"), Tags: new("x"), App: new("shop")}}).Version
 	second := write(t, c, 2, Change{Key: k, Content: "2", Patch: Patch{Tags: new("")}}).Version
 	if second.Attributes() != (Attributes{Type: "yaml", App: "shop"}) || second.DataKey != "" || second.ConfigID != first.ConfigID {
@@ -77,7 +78,8 @@ func TestAttributesAndIDs(t *testing.T) {
 }
 
 func TestChoose(t *testing.T) {
-	c, k := New(), named("a")
+	c := New()
+	k := named("a")
 	publish(t, c, k, "normal", 1)
 	for _, rule := range []Rule{{Percent: 100}, {Label: "zone=a"}, {Tag: "t"}, {Addresses: "10.0.0.2, 0:0:0:0:0:0:0:1,"}} {
 		write(t, c, 1, Change{Key: k, Content: rule.Name(), Gray: &rule})
@@ -160,7 +162,8 @@ func TestIncompleteUploadHasNoEffect(t *testing.T) {
 }
 
 func TestEncodedIsSharedAndReleased(t *testing.T) {
-	v, calls := publish(t, New(), named("a"), "1", 1), 0
+	v := publish(t, New(), named("a"), "1", 1)
+	calls := 0
 	encode := func() []byte { calls++; return make([]byte, 100) }
 	kept := v.Encoded("x", encode)
 	runtime.GC()
@@ -169,7 +172,8 @@ func TestEncodedIsSharedAndReleased(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.GC()
-	if v.Encoded("x", encode); calls != 2 {
+	v.Encoded("x", encode)
+	if calls != 2 {
 		t.Errorf("%d calls; unused bytes should have been released", calls)
 	}
 }
@@ -182,12 +186,14 @@ func TestMemoryOfAConfiguration(t *testing.T) {
 		return stats.HeapAlloc
 	}
 	const count, size = 10_000, 1024
-	c, before := New(), heap()
+	c := New()
+	before := heap()
 	for i := range count {
 		publish(t, c, Key{"prod", "DEFAULT_GROUP", fmt.Sprint("application-", i, ".yaml")}, strings.Repeat("x", size), 1)
 	}
 	overhead := (heap()-before)/count - size
-	if t.Logf("%d bytes besides the content", overhead); overhead > 600 {
+	t.Logf("%d bytes besides the content", overhead)
+	if overhead > 600 {
 		t.Error("want at most 600")
 	}
 	runtime.KeepAlive(c)
@@ -195,12 +201,15 @@ func TestMemoryOfAConfiguration(t *testing.T) {
 
 // A list by data ID has what a scan of all keys finds, with groups of any size.
 func TestListByDataID(t *testing.T) {
-	r, c, w := rand.New(rand.NewPCG(1, 0)), New(), &Write{}
+	r := rand.New(rand.NewPCG(1, 0))
+	c := New()
+	w := &Write{}
 	for range 2 * maxUnsorted {
 		key := Key{fmt.Sprint("n", r.IntN(3)), fmt.Sprint(r.IntN(1 + r.IntN(200))), fmt.Sprint(r.IntN(1 + r.IntN(300)))}
 		w.Changes = append(w.Changes, Change{Key: key, Content: "x"})
 	}
-	if c.Apply(encode(t, w)); len(c.added) > 0 {
+	c.Apply(encode(t, w))
+	if len(c.added) > 0 {
 		t.Errorf("%d keys are left for the first list to sort", len(c.added))
 	}
 	all := c.List("", "")
@@ -217,7 +226,8 @@ func TestListByDataID(t *testing.T) {
 }
 
 func BenchmarkRestore(b *testing.B) {
-	c, w := New(), &Write{At: 1.7e12, Author: Author{User: "deploy", From: netip.MustParseAddr("10.0.0.1"), API: "grpc"}}
+	c := New()
+	w := &Write{At: 1.7e12, Author: Author{User: "deploy", From: netip.MustParseAddr("10.0.0.1"), API: "grpc"}}
 	for i := range 20_000 {
 		w.Changes = append(w.Changes, Change{Key: named(fmt.Sprint("application-", i)), Content: strings.Repeat("shop.orders.pool.timeout=30s\n", 7)})
 	}
@@ -231,7 +241,9 @@ func BenchmarkRestore(b *testing.B) {
 }
 
 func TestPromoteTakesTheAttributesThatTheReleaseChanged(t *testing.T) {
-	c, k, rule := New(), named("a"), &Rule{Percent: 10}
+	c := New()
+	k := named("a")
+	rule := &Rule{Percent: 10}
 	write(t, c, 1, Change{Key: k, Content: "1", Patch: Patch{Type: new("yaml"), Description: new("old"), Tags: new("x"), App: new("shop")}})
 	write(t, c, 2, Change{Key: k, Content: "2", Gray: rule, Patch: Patch{Type: new("json"), Tags: new("")}})
 	write(t, c, 3, Change{Key: k, Content: "1", Patch: Patch{Description: new("new")}})

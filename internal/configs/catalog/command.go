@@ -158,7 +158,8 @@ func decode(pieces ...[]byte) (Command, error) {
 		return nil, fmt.Errorf("%d sizes for %d contents", len(h.Sizes), len(contents))
 	}
 	for i, size := range h.Sizes {
-		if left -= size; size < 0 || left < 0 {
+		left -= size
+		if size < 0 || left < 0 {
 			return nil, errors.New("a content is cut short")
 		}
 		*contents[i] = r.text(size)
@@ -173,7 +174,8 @@ type pieceReader [][]byte
 func (r *pieceReader) line() (line []byte, ok bool) {
 	for i, piece := range *r {
 		if end, rest, found := bytes.Cut(piece, []byte("\n")); found {
-			if line = end; i > 0 {
+			line = end
+			if i > 0 {
 				line = slices.Concat(append((*r)[:i:i], end)...)
 			}
 			*r = (*r)[i:]
@@ -192,7 +194,8 @@ func (r *pieceReader) text(size int) string {
 		piece := &(*r)[0]
 		n := min(size-s.Len(), len(*piece))
 		s.Write((*piece)[:n])
-		if *piece = (*piece)[n:]; len(*piece) == 0 {
+		*piece = (*piece)[n:]
+		if len(*piece) == 0 {
 			*r = (*r)[1:]
 		}
 	}

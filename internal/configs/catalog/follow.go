@@ -217,7 +217,8 @@ func (k *CopiedKey) Matches(c *Config) bool {
 		return false
 	}
 	for _, name := range k.Live {
-		r, v := k.live(name), c.Live(name)
+		r := k.live(name)
+		v := c.Live(name)
 		if r == nil {
 			continue
 		}

@@ -63,7 +63,8 @@ func liveState(c *catalog.Catalog) (lines []string) {
 func TestFollowerEqualsPrimary(t *testing.T) {
 	for seed := range uint64(40) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		primary, follower := catalog.New(), catalog.New()
+		primary := catalog.New()
+		follower := catalog.New()
 		var position int64
 		for now := int64(1); now < 300; now++ {
 			change := catalog.Change{Key: catalog.Key{Group: "g", DataID: fmt.Sprint(random.IntN(5))}, Content: fmt.Sprint(random.IntN(3))}
@@ -74,13 +75,15 @@ func TestFollowerEqualsPrimary(t *testing.T) {
 			case 1:
 				change.Gray = &catalog.Rule{Percent: 1 + random.IntN(2)}
 			case 2:
-				change.Action, change.GrayName = catalog.Delete, "percent"
+				change.Action = catalog.Delete
+				change.GrayName = "percent"
 			case 3:
 				change.Action = catalog.Promote
 			case 4:
 				change.Patch.Description = new(fmt.Sprint(now))
 			case 5:
-				write.Author.Source, write.Adopt = fmt.Sprint("folder", random.IntN(2)), true
+				write.Author.Source = fmt.Sprint("folder", random.IntN(2))
+				write.Adopt = true
 			case 6:
 				_ = applyTo(t, primary, &catalog.Prune{Before: now - int64(random.IntN(10)), Bytes: int64(1 + random.IntN(3000))})
 			}
@@ -98,7 +101,8 @@ func TestFollowerEqualsPrimary(t *testing.T) {
 
 func TestCopyIsWholeOrAbsent(t *testing.T) {
 	a, b := catalog.Key{Group: "g", DataID: "a"}, catalog.Key{Group: "g", DataID: "b"}
-	primary, follower := catalog.New(), catalog.New()
+	primary := catalog.New()
+	follower := catalog.New()
 	if err := applyTo(t, primary, &catalog.Write{Changes: []catalog.Change{{Key: a, Content: "1"}, {Key: b, Content: "1"}}}); err != nil {
 		t.Fatal(err)
 	}

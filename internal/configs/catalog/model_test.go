@@ -65,7 +65,8 @@ func (m model) set(r release, content string) {
 		return
 	}
 	m.last[r.key]++
-	if m.live[r] = (modelVersion{m.last[r.key], content}); content == "" {
+	m.live[r] = (modelVersion{m.last[r.key], content})
+	if content == "" {
 		delete(m.live, r)
 	}
 }
@@ -88,7 +89,8 @@ func (m model) write(w *Write, before *Catalog) (model, bool) {
 			}
 			next.set(r, c.Content)
 		case Delete:
-			if next.set(release{r.key, "tag_a"}, ""); r.gray == "" {
+			next.set(release{r.key, "tag_a"}, "")
+			if r.gray == "" {
 				next.set(normal, "")
 			}
 		case Promote:
@@ -132,18 +134,23 @@ func randomWrite(r *rand.Rand, now int64) *Write {
 		case 0:
 			c.Action = Delete
 		case 1:
-			c.Action, c.GrayName = Delete, "tag_a"
+			c.Action = Delete
+			c.GrayName = "tag_a"
 		case 2:
-			c.Action, c.GrayName = Promote, "tag_a"
+			c.Action = Promote
+			c.GrayName = "tag_a"
 			c.Overwrite = r.Int64N(now/30 + 1)
 		case 3:
-			c.Action, c.ToVersion = Rollback, 1+r.Int64N(now/30+1)
+			c.Action = Rollback
+			c.ToVersion = 1 + r.Int64N(now/30+1)
 		case 4, 5:
-			c.Content, c.Gray = content(), &Rule{Tag: "a"}
+			c.Content = content()
+			c.Gray = &Rule{Tag: "a"}
 		case 6:
 			c.Content, c.IfMD5 = content(), Sum(content()).String()
 		case 7:
-			c.Content, c.IfVersion = content(), new(r.Int64N(3))
+			c.Content = content()
+			c.IfVersion = new(r.Int64N(3))
 		default:
 			c.Content = content()
 		}
@@ -157,7 +164,9 @@ func randomWrite(r *rand.Rand, now int64) *Write {
 func TestModel(t *testing.T) {
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		c, twin, m := New(), New(), model{map[release]modelVersion{}, map[Key]int64{}, map[Key]string{}}
+		c := New()
+		twin := New()
+		m := model{map[release]modelVersion{}, map[Key]int64{}, map[Key]string{}}
 		both := func(cmd Command) Applied {
 			twin.Apply(encode(t, cmd))
 			if r.IntN(20) == 0 {
@@ -169,7 +178,8 @@ func TestModel(t *testing.T) {
 			now := 100 + 10*step
 			if r.IntN(25) == 0 {
 				prune := &Prune{Before: now - r.Int64N(500), Versions: 5 + r.IntN(20), Bytes: 2000 + r.Int64N(30000), Legacy: r.IntN(4) == 0}
-				needed, usage := c.NeedsPruning(prune), c.Usage()
+				needed := c.NeedsPruning(prune)
+				usage := c.Usage()
 				both(prune)
 				if needed != (c.Usage() != usage) || c.NeedsPruning(prune) {
 					t.Fatalf("seed %d: pruning was needed: %v; usage went from %+v to %+v", seed, needed, usage, c.Usage())
@@ -207,9 +217,11 @@ func TestModel(t *testing.T) {
 
 // compare checks the live versions against the model, and the indexes against the versions.
 func compare(c *Catalog, m model) error {
-	live, counts := map[release]modelVersion{}, map[string]int{}
+	live := map[release]modelVersion{}
+	counts := map[string]int{}
 	var usage Usage
-	all, ids := c.List("", ""), map[int64]bool{}
+	all := c.List("", "")
+	ids := map[int64]bool{}
 	for _, config := range all {
 		usage.add(config, 1)
 		for _, gray := range []string{"", "tag_a"} {
@@ -221,7 +233,8 @@ func compare(c *Catalog, m model) error {
 			counts[config.Key.Namespace]++
 		}
 		for _, v := range config.Versions {
-			if ids[v.ID], ids[v.ConfigID] = true, true; c.ByID(v.ID) != config || c.ByID(v.ConfigID) != config {
+			ids[v.ID], ids[v.ConfigID] = true, true
+			if c.ByID(v.ID) != config || c.ByID(v.ConfigID) != config {
 				return fmt.Errorf("version %d of %s is not found by its IDs", v.Number, config.Key)
 			}
 		}
@@ -259,7 +272,8 @@ func FuzzApply(f *testing.F) {
 }
 
 func FuzzRestore(f *testing.F) {
-	c, r := New(), rand.New(rand.NewPCG(1, 0))
+	c := New()
+	r := rand.New(rand.NewPCG(1, 0))
 	for range 8 {
 		c.Apply(encode(f, randomWrite(r, 100)))
 	}

@@ -54,7 +54,8 @@ func (rw *recordWriter) writePart(value any, prefix, suffix string) {
 		return
 	}
 	rw.buffer.Reset()
-	if rw.err = rw.encoder.Encode(value); rw.err != nil {
+	rw.err = rw.encoder.Encode(value)
+	if rw.err != nil {
 		return
 	}
 	_, rw.err = rw.w.Write(rw.buffer.Bytes()[len(prefix) : rw.buffer.Len()-len(suffix)])

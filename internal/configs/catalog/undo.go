@@ -18,7 +18,8 @@ func (c *Config) UndoSince(at int64) (changes []Change, known bool) {
 		}
 	}
 	for _, name := range names {
-		if former[name], known = c.liveBefore(cut, name); !known {
+		former[name], known = c.liveBefore(cut, name)
+		if !known {
 			return nil, false
 		}
 	}

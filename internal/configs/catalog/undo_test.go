@@ -40,12 +40,14 @@ func randomChange(random *rand.Rand, key Key) Change {
 // TestUndoSince compares the result of an undo with the state that was noted at its time. With a short
 // history, the undo may give up, but must not be wrong about the normal version.
 func TestUndoSince(t *testing.T) {
-	key, unknown := named("a"), 0
+	key := named("a")
+	unknown := 0
 	for seed := range uint64(1000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		limit := []int{0, 3}[seed%2]
 		c := New()
-		states, normals := []string{liveState(nil)}, []MD5{{}}
+		states := []string{liveState(nil)}
+		normals := []MD5{{}}
 		for at := range int64(1 + random.IntN(12)) {
 			c.Apply(encode(t, &Write{At: at + 1, Limits: Limits{Versions: limit}, Changes: []Change{randomChange(random, key)}}))
 			states = append(states, liveState(c.Get(key)))
@@ -77,7 +79,8 @@ func TestUndoSince(t *testing.T) {
 }
 
 func TestUndoOfImport(t *testing.T) {
-	c, key := New(), named("a")
+	c := New()
+	key := named("a")
 	write(t, c, 50, Change{Key: key, Content: "imported", Original: &Original{At: 10}})
 	if changes, known := c.Get(key).UndoSince(20); !known || len(changes) != 1 || changes[0].Action != Delete {
 		t.Errorf("got %+v, %v; want the deletion of what was imported later, whatever its original time", changes, known)

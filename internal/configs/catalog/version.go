@@ -162,7 +162,8 @@ func (v *Version) Encoded(format string, encode func() []byte) []byte {
 	}
 	b := encode()
 	if len(b) > 0 {
-		e.first, e.size = weak.Make(&b[0]), len(b)
+		e.first = weak.Make(&b[0])
+		e.size = len(b)
 	}
 	return slices.Clip(b)
 }

@@ -31,7 +31,8 @@ const (
 func Paths(names []Name) map[Name]string {
 	// A prefix of a path is ambiguous if it has several spellings.
 	type sibling struct{ parent, folded string }
-	first, ambiguous := map[sibling]string{}, map[sibling]bool{}
+	first := map[sibling]string{}
+	ambiguous := map[sibling]bool{}
 	each := func(n Name, visit func(s sibling, element string)) {
 		parent := ""
 		for _, element := range slices.Concat(split(n.Group), split(n.DataID)) {
@@ -74,14 +75,18 @@ func NameOf(file string) (Name, error) {
 
 // split cuts a name into elements that fit into [maxElement] bytes when they are escaped.
 func split(name string) (elements []string) {
-	start, size := 0, 0
+	start := 0
+	size := 0
 	for i, r := range name {
 		n := len(string(r))
 		if needsEscape(r, true) {
 			n *= len("%XX")
 		}
-		if size += n; size > maxElement {
-			elements, start, size = append(elements, name[start:i]+continued), i, n
+		size += n
+		if size > maxElement {
+			elements = append(elements, name[start:i]+continued)
+			start = i
+			size = n
 		}
 	}
 	return append(elements, name[start:])

@@ -132,13 +132,15 @@ func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
 	}
 	spellings := map[string]string{}
 	for _, e := range entries {
-		if r.entries++; r.entries > 2*configs.MaxChanges || r.room < 0 {
+		r.entries++
+		if r.entries > 2*configs.MaxChanges || r.room < 0 {
 			return r.tooLarge()
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		name, entry := e.Name(), path.Join(dir, e.Name())
+		name := e.Name()
+		entry := path.Join(dir, e.Name())
 		if r.skip(entry) {
 			continue
 		}

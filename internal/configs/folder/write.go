@@ -72,14 +72,16 @@ func Write(ctx context.Context, dir string, files []File, overwrite bool, progre
 // merge returns the old files with the new ones, whether each new one has to be written, and an
 // error for each old one that would change.
 func merge(old, files []File) (all map[Name]File, changed map[Name]bool, conflicts []error) {
-	all, changed = map[Name]File{}, map[Name]bool{}
+	all = map[Name]File{}
+	changed = map[Name]bool{}
 	for i := range old {
 		all[old[i].Name] = old[i]
 	}
 	for i := range files {
 		f := &files[i]
 		was, exists := all[f.Name]
-		all[f.Name], changed[f.Name] = *f, !exists || was.Content != f.Content
+		all[f.Name] = *f
+		changed[f.Name] = !exists || was.Content != f.Content
 		if exists && (was.Content != f.Content || was.Attributes != Attributes{} && !reflect.DeepEqual(was.Attributes, f.Attributes)) {
 			conflicts = append(conflicts, fmt.Errorf("%s: %w", was.Path, ErrDiffers))
 		}

@@ -147,7 +147,8 @@ func checkXML(text string) *Error {
 	// The content is UTF-8, whatever it declares.
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	decoder.Entity = map[string]string{}
-	depth, roots := 0, 0
+	depth := 0
+	roots := 0
 	for {
 		start := int(decoder.InputOffset())
 		token, err := decoder.Token()
@@ -161,7 +162,8 @@ func checkXML(text string) *Error {
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
-			if depth++; depth == 1 {
+			depth++
+			if depth == 1 {
 				roots++
 			}
 			if roots > 1 {

@@ -94,7 +94,8 @@ func findTab(text string) *Error {
 	if found == nil || !slices.Contains([]string{reservedProblem, escapeProblem, "did not find expected comment or line break"}, found.Problem) {
 		return nil
 	}
-	column, markedColumn := 0, 0
+	column := 0
+	markedColumn := 0
 	for _, r := range lineOf(text, found.Line) {
 		column++
 		markedColumn++
@@ -157,7 +158,8 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 	field := func(path ...string) int {
 		v := reflect.ValueOf(decoder)
 		for _, name := range path {
-			if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			v = reflect.Indirect(v)
+			if v.Kind() != reflect.Struct {
 				return 0
 			}
 			v = v.FieldByName(name)
@@ -172,10 +174,13 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 	if strings.HasPrefix(problem, "line ") {
 		_, problem, _ = strings.Cut(problem, ": ")
 	}
-	part, mark := "parser", "problem_mark"
+	part := "parser"
+	mark := "problem_mark"
 	switch {
 	case strings.Contains(problem, "anchor '"):
-		part, mark, problem = "event", "start_mark", "an alias refers to an unknown anchor; quote a text that begins with *"
+		part = "event"
+		mark = "start_mark"
+		problem = "an alias refers to an unknown anchor; quote a text that begins with *"
 	case strings.Contains(problem, "control characters"), strings.Contains(problem, "UTF-"), strings.Contains(problem, "Unicode character") && !strings.Contains(problem, "escape"):
 		return errorAt(text, field("parser", "parser", "problem_offset"), problem)
 	case problem == "did not find expected alphabetic or numeric character":
@@ -197,7 +202,8 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 // runeAt returns the character of text with an index, or 0.
 func runeAt(text string, index int) rune {
 	for _, r := range text {
-		if index--; index < 0 {
+		index--
+		if index < 0 {
 			return r
 		}
 	}

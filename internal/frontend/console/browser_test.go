@@ -61,7 +61,8 @@ type tab struct {
 func newTab(t testing.TB, browser context.Context, url string, allowed ...string) *tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
-	messages, read := chromedp.Console(ctx), make(chan struct{})
+	messages := chromedp.Console(ctx)
+	read := make(chan struct{})
 	go func() {
 		defer close(read)
 		for m, err := range messages {

@@ -123,7 +123,8 @@ var (
 // that they have every key that a page uses and every verdict of the registry.
 func TestTexts(t *testing.T) {
 	t.Parallel()
-	en, zh := catalog(t, "en"), catalog(t, "zh")
+	en := catalog(t, "en")
+	zh := catalog(t, "zh")
 	values := func(text string) []string {
 		var names []string
 		for _, match := range value.FindAllStringSubmatch(text, -1) {

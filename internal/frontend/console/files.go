@@ -34,7 +34,8 @@ type file struct {
 // of all of them.
 func readFiles() (files map[string]file, version string, err error) {
 	types := map[string]string{".js": "text/javascript;charset=UTF-8", ".css": "text/css;charset=UTF-8", ".svg": "image/svg+xml"}
-	files, sum := make(map[string]file), sha256.New()
+	files = make(map[string]file)
+	sum := sha256.New()
 	err = fs.WalkDir(web, "web", func(name string, entry fs.DirEntry, err error) error {
 		contentType := types[path.Ext(name)]
 		if err != nil || entry.IsDir() || contentType == "" { // licences of libraries are not served

@@ -82,8 +82,11 @@ func (f *fleet) startMembers() {
 		address := f.closedPort()
 		f.members = append(f.members, servertest.New(f.t, func(c *server.Config) {
 			c.Listen = []string{f.host + ":0"}
-			c.Cluster.Listen, c.Cluster.Secret, c.Cluster.Join = address, secret, first
-			c.Auth.Enabled, c.Auth.AdminPassword = true, password
+			c.Cluster.Listen = address
+			c.Cluster.Secret = secret
+			c.Cluster.Join = first
+			c.Auth.Enabled = true
+			c.Auth.AdminPassword = password
 			c.GRPC.ProbeAfter = time.Hour // the clients do not reconnect
 		}))
 		if first == nil {
@@ -225,7 +228,8 @@ func (f *fleet) addServices() {
 		{application{name: "user-service", version: "2.2.0"}, 2},
 	} {
 		for i := range a.copies {
-			a.namespace, a.ip = production, fmt.Sprintf("10.20.%d.%d", 2+n, 11+i)
+			a.namespace = production
+			a.ip = fmt.Sprintf("10.20.%d.%d", 2+n, 11+i)
 			f.connect(a.application)
 		}
 	}
@@ -235,11 +239,14 @@ func (f *fleet) addServices() {
 	orders := application{namespace: production, name: "order-service", version: "2.4.1", calls: calls("inventory-service", "user-service", "sms-sender", dubboService), configs: calls("order-service.yaml")}
 	var old []func()
 	for i := range 6 {
-		orders.ip, orders.stuck = fmt.Sprint("10.20.1.", 11+i), i == 5
+		orders.ip = fmt.Sprint("10.20.1.", 11+i)
+		orders.stuck = i == 5
 		old = append(old, f.connect(orders))
 	}
 	for i := range 2 {
-		orders.ip, orders.version, orders.stuck = fmt.Sprint("10.20.1.", 21+i), "2.5.0", false
+		orders.ip = fmt.Sprint("10.20.1.", 21+i)
+		orders.version = "2.5.0"
+		orders.stuck = false
 		f.connect(orders)
 		old[i]()
 	}

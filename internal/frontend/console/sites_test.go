@@ -15,7 +15,8 @@ func testSites(t *testing.T, chromium context.Context) {
 	east := servertest.New(t, func(c *server.Config) { c.Sites.Name = "east" })
 	west := servertest.New(t, func(c *server.Config) {
 		c.Sites.Name = "west"
-		c.Sites.Follow, c.Sites.Fallback = []string{east.URL()}, []string{east.URL()}
+		c.Sites.Follow = []string{east.URL()}
+		c.Sites.Fallback = []string{east.URL()}
 		c.Sites.FallbackServices = []string{"*"}
 	})
 	done := func(resp *http.Response, err error) {

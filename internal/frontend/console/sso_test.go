@@ -16,7 +16,8 @@ import (
 func TestCompanyLogin(t *testing.T) {
 	var s *servertest.Server
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "http", s.Addr()
+		r.Out.URL.Scheme = "http"
+		r.Out.URL.Host = s.Addr()
 	}})
 	t.Cleanup(proxy.Close)
 	public := "http://" + strings.Replace(proxy.Listener.Addr().String(), "127.0.0.1", "localhost", 1)

@@ -97,7 +97,8 @@ func fit(reply *dns.Msg, addresses []dns.RR, size int) {
 		return
 	}
 	without := reply.Extra
-	if reply.Extra = slices.Concat(addresses, without); reply.Len() > size {
+	reply.Extra = slices.Concat(addresses, without)
+	if reply.Len() > size {
 		reply.Extra = without
 	}
 }

@@ -68,7 +68,8 @@ func sample() services {
 
 func config() Config {
 	cfg := DefaultConfig()
-	cfg.Listen, cfg.Namespaces = "127.0.0.1:0", []string{"public", "dev"}
+	cfg.Listen = "127.0.0.1:0"
+	cfg.Namespaces = []string{"public", "dev"}
 	return cfg
 }
 

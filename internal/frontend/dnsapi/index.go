@@ -71,7 +71,8 @@ func (x *index) remove(key registry.ServiceKey) {
 		if !found {
 			continue
 		}
-		if x.services[name] = slices.Delete(x.services[name], at, at+1); len(x.services[name]) == 0 {
+		x.services[name] = slices.Delete(x.services[name], at, at+1)
+		if len(x.services[name]) == 0 {
 			delete(x.services, name)
 		}
 		x.countParents(name, -1)
@@ -81,10 +82,12 @@ func (x *index) remove(key registry.ServiceKey) {
 func (x *index) countParents(k indexKey, change int) {
 	for {
 		var dot bool
-		if _, k.name, dot = strings.Cut(k.name, "."); !dot {
+		_, k.name, dot = strings.Cut(k.name, ".")
+		if !dot {
 			return
 		}
-		if x.parents[k] += change; x.parents[k] == 0 {
+		x.parents[k] += change
+		if x.parents[k] == 0 {
 			delete(x.parents, k)
 		}
 	}
@@ -123,7 +126,8 @@ func (x *index) find(name labels) (key registry.ServiceKey, found, parent bool) 
 	name, namespace := x.cutNamespace(name)
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	if key, found = x.service(namespace, name); found {
+	key, found = x.service(namespace, name)
+	if found {
 		return key, true, false
 	}
 	at := slices.IndexFunc(name, isProtocol)
@@ -131,7 +135,8 @@ func (x *index) find(name labels) (key registry.ServiceKey, found, parent bool) 
 		return key, false, x.isParent(namespace, name)
 	}
 	before, after := name[:at], name[at+1:]
-	if key, found = x.withProtocol(namespace, before, after); found {
+	key, found = x.withProtocol(namespace, before, after)
+	if found {
 		return key, true, false
 	}
 	if at == 0 {
@@ -147,7 +152,8 @@ func (x *index) withProtocol(namespace string, before, after labels) (key regist
 	if !marked {
 		return key, false
 	}
-	if key, found = x.service(namespace, after); found && len(before) == 1 {
+	key, found = x.service(namespace, after)
+	if found && len(before) == 1 {
 		return key, true
 	}
 	key, found = x.service(namespace, append(labels{service}, after...))

@@ -36,7 +36,8 @@ func splitName(name string) labels {
 	var l labels
 	for rest := string(wire[:end]); len(rest) > 1; {
 		size := int(rest[0])
-		l, rest = append(l, fold(rest[1:1+size])), rest[1+size:]
+		l = append(l, fold(rest[1:1+size]))
+		rest = rest[1+size:]
 	}
 	return l
 }
@@ -61,7 +62,8 @@ func (l labels) cut(suffix string) (rest labels, found bool) {
 		if ok && before == "" {
 			return l[:at], true
 		}
-		if suffix, found = strings.CutSuffix(before, "."); !ok || !found {
+		suffix, found = strings.CutSuffix(before, ".")
+		if !ok || !found {
 			break
 		}
 	}

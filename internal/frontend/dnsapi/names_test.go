@@ -73,7 +73,8 @@ func TestNames(t *testing.T) {
 func TestIndexFollowsChanges(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
-	all, x := services{}, newIndex(config().Namespaces)
+	all := services{}
+	x := newIndex(config().Namespaces)
 	for step := range 2000 {
 		e := registry.Event{Kind: registry.ServiceCreated, Service: key(
 			pick("public", "dev", "secret"), pick(registry.DefaultGroup, "default_group", "g", "b.g"), pick("a", "A", "a.b", "a.b.g.group"),

@@ -70,9 +70,11 @@ func TestAnswerSizes(t *testing.T) {
 
 func TestTruncatedAnswerIsStableForAClient(t *testing.T) {
 	a := web(numbered(100)...)
-	one, other := client{addr: netip.MustParseAddr("10.1.0.1")}, client{addr: netip.MustParseAddr("10.1.0.2")}
+	one := client{addr: netip.MustParseAddr("10.1.0.1")}
+	other := client{addr: netip.MustParseAddr("10.1.0.2")}
 	for _, qtype := range []uint16{dns.TypeA, dns.TypeSRV} {
-		first, again := askFor(a, qtype, 1232, one).Answer, askFor(a, qtype, 1232, one).Answer
+		first := askFor(a, qtype, 1232, one).Answer
+		again := askFor(a, qtype, 1232, one).Answer
 		if !slices.Equal(sorted(first), sorted(again)) {
 			t.Errorf("a client got other instances the second time:\n%v\n%v", first, again)
 		}
@@ -111,14 +113,16 @@ func TestWeightsKeepTheirRatio(t *testing.T) {
 		for _, rr := range askFor(web(list...), dns.TypeSRV, 0, client{}).Answer {
 			got = append(got, rr.(*dns.SRV).Weight)
 		}
-		if slices.Sort(got); !slices.Equal(got, tt.want) {
+		slices.Sort(got)
+		if !slices.Equal(got, tt.want) {
 			t.Errorf("%v: got %v, want %v", tt.weights, got, tt.want)
 		}
 	}
 }
 
 func TestHostNames(t *testing.T) {
-	named, numeric := instance("db.example.com", 80, 1, true), instance("10.0.0.7", 80, 1, true)
+	named := instance("db.example.com", 80, 1, true)
+	numeric := instance("10.0.0.7", 80, 1, true)
 	const alias = "[web.svc.rollcall.\t0\tIN\tCNAME\tdb.example.com.]"
 	for _, tt := range []struct {
 		a     *answers

@@ -60,7 +60,8 @@ func (s *Server) Listen(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("dns.listen: %w", err), tcp.Close())
 	}
-	s.tcp, s.udp = &limitedListener{tcp, make(chan struct{}, maxConns)}, udp
+	s.tcp = &limitedListener{tcp, make(chan struct{}, maxConns)}
+	s.udp = udp
 	return nil
 }
 

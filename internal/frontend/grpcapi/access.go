@@ -98,13 +98,17 @@ func (x *call) deny(refusal *auth.Error) {
 	var text, text3 string
 	switch refusal.Reason {
 	case auth.NoCredentials, auth.BadCredentials:
-		text, text3 = "user not found!", "Code: 401, Message: User not found! Please check user exist or password is right!."
+		text = "user not found!"
+		text3 = "Code: 401, Message: User not found! Please check user exist or password is right!."
 	case auth.BadToken:
-		text, text3 = "token invalid!", "Code: 401, Message: token invalid!."
+		text = "token invalid!"
+		text3 = "Code: 401, Message: token invalid!."
 	case auth.TokenExpired:
-		text, text3 = "token expired!", "Code: 401, Message: token expired!."
+		text = "token expired!"
+		text3 = "Code: 401, Message: token expired!."
 	case auth.Forbidden:
-		text, text3 = "authorization failed!", "Code: 403, Message: authorization failed!."
+		text = "authorization failed!"
+		text3 = "Code: 403, Message: authorization failed!."
 	case auth.Throttled, auth.Unavailable, auth.Invalid, auth.NotFound, auth.Exists:
 		x.refuse(grpcv2.CodeOverThreshold, refusal.Text)
 		return

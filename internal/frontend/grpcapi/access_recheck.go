@@ -120,7 +120,8 @@ func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
 		if w.sub == nil || c.mayRead(w.caller, serviceResource(key)) != w.suspended {
 			continue
 		}
-		if w.suspended = !w.suspended; w.suspended {
+		w.suspended = !w.suspended
+		if w.suspended {
 			c.dropQueuedPush(w)
 			suspended = append(suspended, w.sub)
 		} else {
@@ -140,7 +141,8 @@ func (c *client) reportSuspended() {
 	for key, w := range c.services.watches {
 		// The choice is always the same, so that the history gets one entry a minute.
 		if r := serviceResource(key); w.suspended && (service.Name == "" || r.String() < service.String()) {
-			caller, service = w.caller, r
+			caller = w.caller
+			service = r
 		}
 	}
 	c.mu.Unlock()

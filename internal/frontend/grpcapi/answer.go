@@ -63,7 +63,8 @@ func (x *call) dispatch() (kind string) {
 		x.answer.Buf = grpcv2.AppendServerCheck(x.answer.Buf, string(x.client.id))
 		return grpcv2.ServerCheck
 	}
-	if x.route = x.find(); x.route == nil {
+	x.route = x.find()
+	if x.route == nil {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeNoHandler, "RequestHandler Not Found")
 		return other
 	}

@@ -257,7 +257,8 @@ func TestConcurrentCalls(t *testing.T) {
 					for range 30 {
 						service := []string{"f", "g"}[rand.IntN(2)]
 						members := fmt.Sprintf(`{"namespace":"public","serviceName":%q,"groupName":"g"`, service)
-						body, kind := members+`,"subscribe":`+fmt.Sprint(rand.IntN(2) == 0)+`}`, grpcv2.SubscribeService
+						body := members + `,"subscribe":` + fmt.Sprint(rand.IntN(2) == 0) + `}`
+						kind := grpcv2.SubscribeService
 						if op := rand.IntN(3); op < 2 {
 							kind = grpcv2.InstanceType
 							body = members + `,"type":"` + []string{grpcv2.Register, grpcv2.Deregister}[op] + fmt.Sprintf(`","instance":{"ip":"10.1.1.1","port":%d}}`, n)

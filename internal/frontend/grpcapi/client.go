@@ -104,7 +104,8 @@ func (c *client) leave(why string) bool {
 	c.gone = true
 	who := c.identity.Swap(nil)
 	pending := c.pending
-	c.pending, c.requests = nil, nil
+	c.pending = nil
+	c.requests = nil
 	c.services.clear()
 	c.configs.close()
 	c.mu.Unlock()
@@ -175,7 +176,8 @@ func (c *client) evict(why string) {
 // checkSilence sends a ClientDetectionRequest to a silent client, and evicts one that
 // does not answer. A client without a stream cannot be asked.
 func (c *client) checkSilence(now command.Instant) {
-	silence, cfg := c.silence(now), &c.api.cfg
+	silence := c.silence(now)
+	cfg := &c.api.cfg
 	switch {
 	case c.identity.Load() == nil:
 		if silence >= cfg.SetupTimeout && !c.sharesConnection() {

@@ -26,7 +26,8 @@ func readsWait(a *API, _ *grpcv2.Payload) bool { return a.configs.ReadsWait() }
 
 // reader returns how the client appears to gray rules and to operators. The result is shared.
 func (x *call) reader() *catalog.Client {
-	c, who := x.client, x.who
+	c := x.client
+	who := x.who
 	if r := c.configs.reader.Load(); r != nil {
 		return r
 	}
@@ -69,7 +70,9 @@ func (x *call) configQuery() error {
 	if err != nil {
 		return decoded(err)
 	}
-	a, key, reader := x.client.api, configKey(&q.ConfigKey), x.reader()
+	a := x.client.api
+	key := configKey(&q.ConfigKey)
+	reader := x.reader()
 	if err := a.checkConfigKey(key); isMissing(err) {
 		x.configMissing(q.Tag)
 		return nil
@@ -81,7 +84,8 @@ func (x *call) configQuery() error {
 	}
 	if !isBlank(q.Tag) {
 		tagged := *reader
-		tagged.Tag, tagged.TagRequired = q.Tag, true
+		tagged.Tag = q.Tag
+		tagged.TagRequired = true
 		reader = &tagged
 	}
 	found, err := a.configs.Read(x.ctx, key, reader)
@@ -134,7 +138,8 @@ func (x *call) configFound(found configs.Answer) error {
 		EncryptedDataKey: grpcv2.Optional{Value: v.DataKey, Given: v.Gray == nil || v.DataKey != ""},
 	}
 	if v.Gray != nil {
-		head.Beta, head.Tag = v.Gray.Addresses != "", x.who.readableTag(v.Gray.Tag)
+		head.Beta = v.Gray.Addresses != ""
+		head.Tag = x.who.readableTag(v.Gray.Tag)
 		if head.ContentType == "" && x.who.isSDK("Rust") { // it panics without a type
 			head.ContentType = "text"
 		}
@@ -147,7 +152,8 @@ func (x *call) configFound(found configs.Answer) error {
 
 // configMissing answers a query with "not found". SDKs then delete their local copy.
 func (x *call) configMissing(tag string) {
-	x.code, x.answer.Type = grpcv2.CodeConfigNotFound, x.route.response
+	x.code = grpcv2.CodeConfigNotFound
+	x.answer.Type = x.route.response
 	f := grpcv2.Failure{Result: grpcv2.ResultFailure, Code: x.code, Message: "config data not exist"}
 	x.answer.Buf = grpcv2.AppendTagMissing(x.answer.Buf, &f, shorten(x.who.readableTag(tag)))
 }
@@ -204,7 +210,8 @@ func (x *call) configRemove() error {
 	change := catalog.Change{Action: catalog.Delete, Key: configKey(&q.ConfigKey), GrayName: trimBlank(q.Tag)}
 	if change.GrayName != "" && change.GrayName != "beta" {
 		rule := catalog.Rule{Tag: strings.TrimPrefix(q.Tag, "tag_")}
-		change.GrayName, err = rule.Name(), configs.CheckTag(rule.Tag)
+		change.GrayName = rule.Name()
+		err = configs.CheckTag(rule.Tag)
 	}
 	if err == nil {
 		err = x.writeConfig(change, "")

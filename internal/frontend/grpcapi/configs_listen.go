@@ -129,7 +129,8 @@ func (c *client) withLostNotices(l *configs.Listener, entries []grpcv2.ConfigLis
 	for _, h := range unconfirmed {
 		if _, ok := asked[h.Key]; !ok {
 			c.configs.expected.add(h.Key)
-			entries, held = append(entries, grpcv2.ConfigListenEntry{ConfigKey: wireKey(h.Key)}), append(held, h)
+			entries = append(entries, grpcv2.ConfigListenEntry{ConfigKey: wireKey(h.Key)})
+			held = append(held, h)
 		}
 	}
 	return entries, held
@@ -191,7 +192,8 @@ func (x *call) listener() (*configs.Listener, error) {
 	if c.gone {
 		return nil, c.closed()
 	}
-	c.configs.caller, c.configs.prompted = x.caller, false
+	c.configs.caller = x.caller
+	c.configs.prompted = false
 	l := c.configs.listener.Load()
 	if l == nil {
 		repeat := configs.DefaultRepeat
@@ -206,7 +208,8 @@ func (x *call) listener() (*configs.Listener, error) {
 
 // permitted removes the entries that the caller may not read from held and from l.
 func (x *call) permitted(l *configs.Listener, held []configs.Held) []configs.Held {
-	c, rights := x.client, x.caller.Rights()
+	c := x.client
+	rights := x.caller.Rights()
 	var forbidden []catalog.Key
 	held = slices.DeleteFunc(held, func(h configs.Held) bool {
 		allowed := rights.Allow(auth.Read, configResource(h.Key))
@@ -308,7 +311,8 @@ func (c *client) queueNotices() {
 // nextNotice returns the key of the next notice, and has the client's further streams repeat it.
 // The caller holds c.mu.
 func (c *client) nextNotice() (key catalog.Key, found bool) {
-	m, l := &c.configs, c.configs.listener.Load()
+	m := &c.configs
+	l := c.configs.listener.Load()
 	if !m.waiting || l == nil {
 		return key, false
 	}
@@ -319,7 +323,8 @@ func (c *client) nextNotice() (key catalog.Key, found bool) {
 			return key, false
 		}
 		key = one[0]
-		if found = c.mayRead(m.caller, configResource(key)); !found {
+		found = c.mayRead(m.caller, configResource(key))
+		if !found {
 			c.forbid(l, key)
 		}
 	}
@@ -332,7 +337,8 @@ func (c *client) nextNotice() (key catalog.Key, found bool) {
 
 // writeNotice writes a ConfigChangeNotifyRequest.
 func (c *client) writeNotice(m *grpcconn.Message, key catalog.Key) {
-	m.Type, m.ClientIP = grpcv2.ConfigNotify, c.local
+	m.Type = grpcv2.ConfigNotify
+	m.ClientIP = c.local
 	named := wireKey(key)
 	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &named)
 }
@@ -342,5 +348,8 @@ func (m *configListens) close() {
 	if l := m.listener.Swap(nil); l != nil {
 		l.Close()
 	}
-	m.waiting, m.forbidden, m.prompts, m.expected = false, nil, nil, nil
+	m.waiting = false
+	m.forbidden = nil
+	m.prompts = nil
+	m.expected = nil
 }

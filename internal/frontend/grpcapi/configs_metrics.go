@@ -16,7 +16,8 @@ const maxAsked = 64
 // disk. Other SDKs do not know the request. It returns their reports by the IDs that the SDKs give
 // themselves, and leaves out those that do not answer in time.
 func (a *API) ClientCaches(ctx context.Context, address string, key catalog.Key) map[string]json.RawMessage {
-	answers, asked := make(chan map[string]json.RawMessage, maxAsked), 0
+	answers := make(chan map[string]json.RawMessage, maxAsked)
+	asked := 0
 	for _, c := range a.snapshot() {
 		who := c.identity.Load()
 		if who == nil || who.ip != address || who.module != "config" || !who.isSDK("Java") || asked == maxAsked {

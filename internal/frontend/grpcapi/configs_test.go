@@ -178,7 +178,9 @@ func TestConfigNamespaceSpellings(t *testing.T) {
 		noticeOf := map[string]string{"-": "-", "": "-", " ": "-", "public": "public"}
 		for writes := range noticeOf {
 			for reads, notice := range noticeOf {
-				writer, reader, key := r.java(), r.java(), reads+"/g/d"
+				writer := r.java()
+				reader := r.java()
+				key := reads + "/g/d"
 				expect(t, "missing", reader.listen(key), "")
 				writer.publish(writes+"/g/d", "a", "")
 				expect(t, "notice", reader.noticed(), notice+"/g/d")
@@ -239,7 +241,8 @@ func TestConfigNoticesAreRepeated(t *testing.T) {
 func TestConfigListenNamesLostNotices(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		for language, want := range map[string]string{"Go": "n/Go/b n/Go/a", "Java": "n/Java/b"} {
-			c, prefix := r.configClient(language, "10.1.1.1", ""), "n/"+language+"/"
+			c := r.configClient(language, "10.1.1.1", "")
+			prefix := "n/" + language + "/"
 			c.listen(prefix+"a", prefix+"b", prefix+"fetched", prefix+"unchanged")
 			for _, name := range []string{"a", "b", "fetched"} {
 				r.set(prefix+name, "new")
@@ -280,7 +283,9 @@ func TestConfigPythonListenerIsCurrentAfterItsQuery(t *testing.T) {
 // end.
 func TestConfigListenerThatDoesNotRead(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
-		slow, dead, quick := r.java(), r.java(), r.java()
+		slow := r.java()
+		dead := r.java()
+		quick := r.java()
 		var keys []string
 		for n := range 3 * maxRequests {
 			keys = append(keys, fmt.Sprintf("n/g/d%03d", n))
@@ -415,7 +420,8 @@ func TestConfigOnMemberThatIsBehind(t *testing.T) {
 func TestConfigLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := configs.DefaultConfig()
-		cfg.MaxContent, cfg.MaxClientListens = 8, 2
+		cfg.MaxContent = 8
+		cfg.MaxClientListens = 2
 		c := newRig(t, func(p *Deps) { p.Configs, _ = configstest.Start(t, cfg, configs.Options{}) }).java()
 		got := c.publish("n/g/d", "secret-12", "")
 		if got.kind != grpcv2.ConfigPublishResponse || !strings.Contains(got.text, "9 bytes, and the limit is 8") || strings.Contains(got.text, "secret") {
@@ -618,7 +624,8 @@ func TestConfigFuzzyWatchFollowsPermissions(t *testing.T) {
 
 func TestClientCaches(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
-		asked, silent := r.java(), r.java()
+		asked := r.java()
+		silent := r.java()
 		others := []*configClient{r.configClient("Go", "10.1.1.1", ""), r.configClient("Java", "10.1.1.2", "")}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -56,7 +56,8 @@ type fuzzies struct {
 
 func (fs *fuzzies) init(m fuzzyModule) {
 	fs.fuzzyModule = m
-	fs.byPattern, fs.byClient = map[string]map[*client]*fuzzy{}, map[*client][]string{}
+	fs.byPattern = map[string]map[*client]*fuzzy{}
+	fs.byClient = map[*client][]string{}
 	fs.changed = map[auth.Resource]struct{}{}
 	fs.signal = make(chan struct{}, 1)
 }
@@ -90,7 +91,8 @@ func (fs *fuzzies) add(f *fuzzy) bool {
 		fs.byPattern[text] = watches
 		fs.active.Add(1)
 	}
-	watches[f.client], fs.byClient[f.client] = f, append(fs.byClient[f.client], text)
+	watches[f.client] = f
+	fs.byClient[f.client] = append(fs.byClient[f.client], text)
 	return true
 }
 
@@ -109,7 +111,8 @@ func (fs *fuzzies) drop(text string, c *client) {
 		delete(fs.byPattern, text)
 		fs.active.Add(-1)
 	}
-	if fs.byClient[c] = slices.DeleteFunc(fs.byClient[c], func(s string) bool { return s == text }); len(fs.byClient[c]) == 0 {
+	fs.byClient[c] = slices.DeleteFunc(fs.byClient[c], func(s string) bool { return s == text })
+	if len(fs.byClient[c]) == 0 {
 		delete(fs.byClient, c)
 	}
 }
@@ -199,7 +202,8 @@ func (fs *fuzzies) run(ctx context.Context) {
 			}
 		}
 		for r := range fs.take() {
-			key, exists := fs.key(r), fs.exists(r)
+			key := fs.key(r)
+			exists := fs.exists(r)
 			for _, f := range fs.all(func(p *pattern) bool { return p.matches(r) }) {
 				visible := exists && fs.visible(f, r)
 				f.update(func(s *fuzzyState) { s.note(key, visible) })

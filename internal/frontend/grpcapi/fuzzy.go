@@ -52,7 +52,9 @@ func (f *fuzzy) stop() {
 		if s.large {
 			f.of.large.Add(-1)
 		}
-		s.active, s.large, s.enlarge = false, false, nil
+		s.active = false
+		s.large = false
+		s.enlarge = nil
 	})
 }
 
@@ -110,7 +112,8 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 	}
 	f := &fuzzy{of: watches, client: x.client, pattern: parsePattern(strings.Clone(q.Pattern)), caller: x.caller}
 	f.rights.Store(x.caller.Rights())
-	f.state.enlarge, f.state.batch = watches.enlarge, watches.batch
+	f.state.enlarge = watches.enlarge
+	f.state.batch = watches.batch
 	f.state.singleRemovals = x.Type == grpcv2.FuzzyWatch && x.who.isSDK("Java")
 	if !watches.add(f) {
 		x.refuse(grpcv2.CodePatternLimit, "fuzzy watch pattern over limit")

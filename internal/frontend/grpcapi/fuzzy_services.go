@@ -32,7 +32,8 @@ func (a *API) matchingServices(_ context.Context, f *fuzzy) (list []auth.Resourc
 	services, _ := a.core.Services(f.pattern.namespace, f.pattern.exactGroup(), 0, -1)
 	for _, key := range services {
 		if r := serviceResource(key); f.pattern.matches(r) && a.serviceExists(r) {
-			if list = append(list, r); len(list) > largeMatches {
+			list = append(list, r)
+			if len(list) > largeMatches {
 				break
 			}
 		}

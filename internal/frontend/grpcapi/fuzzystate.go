@@ -122,7 +122,8 @@ func (s *fuzzyState) full(n int) bool {
 
 func (s *fuzzyState) init() {
 	if s.known == nil {
-		s.known, s.changed = map[string]bool{}, map[string]bool{}
+		s.known = map[string]bool{}
+		s.changed = map[string]bool{}
 	}
 }
 
@@ -159,7 +160,8 @@ func (s *fuzzyState) next() (m fuzzyMessage, ok bool) {
 	}
 	switch {
 	case len(s.initial) > 0:
-		m, ok = s.initial[0], true
+		m = s.initial[0]
+		ok = true
 	case s.large:
 		m, ok = s.nextChanges()
 	default:

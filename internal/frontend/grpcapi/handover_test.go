@@ -132,7 +132,8 @@ func TestHandOver(t *testing.T) {
 		var streams []*stream
 		for range 6 {
 			c, s := r.join()
-			clients, streams = append(clients, c), append(streams, s)
+			clients = append(clients, c)
+			streams = append(streams, s)
 		}
 		clients[5].register(1)
 		start := time.Now()

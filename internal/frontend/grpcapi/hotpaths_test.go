@@ -184,7 +184,8 @@ func hotPaths() []hotPath {
 		{"push and its acknowledgement", 0, func(c *counted, runs int) func(int) {
 			c.fill()
 			c.call(encoded(grpcv2.SubscribeService, `{"namespace":"public","serviceName":"orders","groupName":"g","subscribe":true,"clusters":""}`))
-			view, subs := c.store.View(orders), c.store.Subscribers(orders)
+			view := c.store.View(orders)
+			subs := c.store.Subscribers(orders)
 			first := c.api.requests.Load()
 			acks := requests(runs, func(run int) []byte {
 				return encoded("NotifySubscriberResponse", fmt.Sprintf(`{"resultCode":200,"errorCode":0,"success":true,"requestId":"%d"}`, first+uint64(run)+1))

@@ -190,7 +190,8 @@ func checkService(s *grpcv2.Service) error {
 			// Recorded: register-grouped-name.
 			return registry.CheckServiceNameV2(s.Name.Value)
 		}
-		s.Group, s.Name.Value = grpcv2.Optional{Value: group, Given: true}, name
+		s.Group = grpcv2.Optional{Value: group, Given: true}
+		s.Name.Value = name
 	}
 	if err := registry.CheckServiceNameV2(trimBlank(s.Name.Value)); err != nil {
 		return err
@@ -257,7 +258,8 @@ func instanceOf(i *grpcv2.Instance, key registry.ServiceKey) (registry.Instance,
 		Healthy: i.Healthy, Enabled: i.Enabled, Ephemeral: true,
 	}
 	if isBlank(out.Cluster) {
-		out.Cluster, out.Unclustered = registry.DefaultCluster, registry.NullCluster
+		out.Cluster = registry.DefaultCluster
+		out.Unclustered = registry.NullCluster
 		if i.Cluster.Given {
 			out.Unclustered = registry.BlankCluster
 		}

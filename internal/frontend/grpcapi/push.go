@@ -133,7 +133,8 @@ func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
 	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
 	d.readView()
 	if w.sent != 0 {
-		d.superseded, d.before = true, w.sentChange
+		d.superseded = true
+		d.before = w.sentChange
 		delete(c.pending, w.sent)
 	}
 	// The pending request is a copy of d, because it may finish while the caller still uses d.
@@ -141,7 +142,8 @@ func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
 	w.clearPush()
-	w.sent, w.sentChange = d.id, d.changed
+	w.sent = d.id
+	w.sentChange = d.changed
 	w.sentLarge = hosts.IsLarge(d.view)
 	if len(c.streams) > 1 {
 		c.copyPush(w)
@@ -152,11 +154,13 @@ func (c *client) nextPush(now command.Instant) (d delivery, found bool) {
 // write writes the push. It returns false, and drops the push, if the client does not
 // accept such a large message.
 func (d *delivery) write(m *grpcconn.Message) bool {
-	c, a := d.client, d.client.api
+	c := d.client
+	a := d.client.api
 	if d.superseded {
 		a.observer.PushEnded(Superseded, a.since(d.before))
 	}
-	m.Type, m.ClientIP = grpcv2.NotifySubscriber, c.local
+	m.Type = grpcv2.NotifySubscriber
+	m.ClientIP = c.local
 	if d.view != nil {
 		a.setTail(m, d.view, hosts.Filter{Clusters: d.sub.Clusters})
 	} else {
@@ -188,7 +192,8 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 // drop ends a push that is too large. It is not repeated: the client gets the next
 // state that is small enough.
 func (d *delivery) drop(size int) {
-	c, a := d.client, d.client.api
+	c := d.client
+	a := d.client.api
 	c.mu.Lock()
 	delete(c.pending, d.id)
 	c.mu.Unlock()
@@ -218,9 +223,11 @@ func (d *delivery) finished(how outcome) {
 		a.observer.PushEnded(Acked, took)
 		d.record(registry.PushAcknowledged, "", took)
 	case refused, timedOut:
-		result, problem := Failed, "not acknowledged within 5s"
+		result := Failed
+		problem := "not acknowledged within 5s"
 		if how == refused {
-			result, problem = Refused, "the client says that it failed"
+			result = Refused
+			problem = "the client says that it failed"
 		}
 		a.observer.PushEnded(result, took)
 		d.record(registry.PushFailed, problem, took)
@@ -265,7 +272,8 @@ func (d *delivery) end() bool {
 	if w.sent != d.id {
 		return false
 	}
-	w.sent, w.sentChange = 0, command.Instant{}
+	w.sent = 0
+	w.sentChange = command.Instant{}
 	if w.queued {
 		d.client.schedulePush(w, d.client.api.core.Now())
 	}

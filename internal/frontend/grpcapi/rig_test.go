@@ -50,7 +50,8 @@ func (h *history) count(kind registry.EventKind) (n int, last registry.Event) {
 	defer h.mu.Unlock()
 	for _, e := range h.events {
 		if e.Kind == kind {
-			n, last = n+1, e
+			n = n + 1
+			last = e
 		}
 	}
 	return n, last
@@ -253,7 +254,8 @@ func (c *connection) callAs(ctx context.Context, from grpcv2.Head, requestType, 
 func (c *connection) write() {
 	c.mu.Lock()
 	written := c.unwritten
-	c.unwritten, c.holdBack = nil, false
+	c.unwritten = nil
+	c.holdBack = false
 	c.mu.Unlock()
 	for _, f := range written {
 		f()

@@ -167,7 +167,8 @@ func TestRegisterAtOnce(t *testing.T) {
 	}
 	n := 0
 	for port := range registered {
-		if n++; !listed[fmt.Sprint(port)] {
+		n++
+		if !listed[fmt.Sprint(port)] {
 			t.Errorf("%d was registered and is not listed", port)
 		}
 	}

@@ -156,7 +156,8 @@ func (c *client) register(who *identity) bool {
 
 // ackSetup writes the acknowledgement of a setup, with the server's abilities.
 func (c *client) ackSetup(m *grpcconn.Message) {
-	m.Type, m.ClientIP = grpcv2.SetupAck, c.local
+	m.Type = grpcv2.SetupAck
+	m.ClientIP = c.local
 	who := c.identity.Load()
 	if who != nil && who.newer {
 		m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)

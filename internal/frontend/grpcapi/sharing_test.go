@@ -106,7 +106,8 @@ func TestSharedConnection(t *testing.T) {
 func TestModulesShareConnection(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c := r.connect()
-		config, naming := c.pool("10.0.0.1", "shop", configModule), c.pool("10.0.0.1", "shop", namingModule)
+		config := c.pool("10.0.0.1", "shop", configModule)
+		naming := c.pool("10.0.0.1", "shop", namingModule)
 		naming.register(1)
 		config.ask(grpcv2.ConfigListen, "")
 		for range 60 { // a health check counts for both clients

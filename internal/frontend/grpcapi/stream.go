@@ -105,7 +105,8 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		c.requests = c.requests[1:]
 		id := c.expectAnswer(r, r.timeout, now)
 		c.mu.Unlock()
-		m.Type, m.ClientIP = r.kind, c.local
+		m.Type = r.kind
+		m.ClientIP = c.local
 		m.Buf = r.write(m.Buf, id)
 		return true
 	}
@@ -144,7 +145,8 @@ func (s *clientStream) nextCopy(m *grpcconn.Message) bool {
 		d := &delivery{client: c, watch: w, sub: w.sub, copied: true}
 		d.readView()
 		// An answer to the copy counts as one to the push, if that still waits for one.
-		if d.id = w.sent; d.id == 0 {
+		d.id = w.sent
+		if d.id == 0 {
 			d.id = c.api.requests.Add(1)
 		}
 		c.mu.Unlock()

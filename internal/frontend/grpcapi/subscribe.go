@@ -29,7 +29,8 @@ type serviceWatches struct {
 
 // clear drops all watches and their pushes.
 func (s *serviceWatches) clear() {
-	s.watches, s.pushes = nil, nil
+	s.watches = nil
+	s.pushes = nil
 	s.batch.stopTimer()
 }
 
@@ -68,7 +69,8 @@ func (w *watch) sendable() bool { return w.held == 0 && (w.sent == 0 || !w.sentL
 
 // clearPush notes that the queued push has been sent or dropped.
 func (w *watch) clearPush() {
-	w.queued, w.removal = false, false
+	w.queued = false
+	w.removal = false
 	w.view = nil
 	w.changed = command.Instant{}
 }
@@ -117,7 +119,8 @@ func (x *call) subscribe() error {
 // beginSubscription subscribes the client, or changes the clusters of its subscription. Only a
 // new subscription gets a first push.
 func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error {
-	c, core := x.client, x.client.api.core
+	c := x.client
+	core := x.client.api.core
 	if !x.who.naming {
 		return c.closed()
 	}
@@ -269,11 +272,13 @@ func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber
 	if w == nil || w.sub == nil {
 		return nil, nil
 	}
-	sub, unanswered := w.sub, c.pending[w.sent].request
+	sub := w.sub
+	unanswered := c.pending[w.sent].request
 	c.dropQueuedPush(w)
 	delete(c.pending, w.sent)
 	w.sub = nil
-	w.sent, w.sentChange = 0, command.Instant{}
+	w.sent = 0
+	w.sentChange = command.Instant{}
 	w.failures = 0
 	if w.held == 0 {
 		delete(c.services.watches, key)

@@ -24,7 +24,8 @@ func TestMayReconnect(t *testing.T) {
 		{"Go", "Nacos-Go-Client:v2.3.0", 10 * time.Second, time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			clock, log := bubbleClock{time.Now()}, slog.New(slog.DiscardHandler)
+			clock := bubbleClock{time.Now()}
+			log := slog.New(slog.DiscardHandler)
 			store := registry.NewStore(registry.DefaultConfig(), &history{})
 			replica := naming.NewReplica(store, clock, log)
 			lost, err := registry.EncodeCommand(&registry.MemberLost{

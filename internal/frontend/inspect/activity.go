@@ -90,8 +90,12 @@ func (h *Activity) read(now int64) []opsv1.Minute {
 		if m.number.Load() != number {
 			continue
 		}
-		out.Changes, out.Registered, out.Removed, out.Unhealthy = m.changes.Load(), m.registered.Load(), m.removed.Load(), m.unhealthy.Load()
-		if out.Pushes = m.pushes.Load(); out.Pushes > 0 {
+		out.Changes = m.changes.Load()
+		out.Registered = m.registered.Load()
+		out.Removed = m.removed.Load()
+		out.Unhealthy = m.unhealthy.Load()
+		out.Pushes = m.pushes.Load()
+		if out.Pushes > 0 {
 			out.PushTime = millis(time.Duration(m.nanos.Load() / out.Pushes))
 			out.SlowestPush = millis(time.Duration(m.slowest.Load()))
 		}
@@ -153,7 +157,8 @@ func addOverview(out, other *opsv1.Overview, server string) {
 		pushes[other.Minutes[i].Time] = &other.Minutes[i]
 	}
 	for i := range out.Minutes {
-		m, o := &out.Minutes[i], pushes[out.Minutes[i].Time]
+		m := &out.Minutes[i]
+		o := pushes[out.Minutes[i].Time]
 		if o == nil || o.Pushes == 0 {
 			continue
 		}

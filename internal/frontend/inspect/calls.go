@@ -103,7 +103,8 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 	slices.SortFunc(out.Callees, func(a, b opsv1.Callee) int {
 		return cmp.Or(cmp.Compare(b.Clients, a.Clients), compareService(a.Service, b.Service))
 	})
-	out.Callers, out.Callees = page(out.Callers, q.Offset, q.Limit), page(out.Callees, q.Offset, q.Limit)
+	out.Callers = page(out.Callers, q.Offset, q.Limit)
+	out.Callees = page(out.Callees, q.Offset, q.Limit)
 	return out
 }
 
@@ -122,7 +123,8 @@ func summarizeCalls(calls []naming.Call, q *CallsQuery) opsv1.Calls {
 			count(s).Callees++
 		}
 	}
-	list, selected := []opsv1.CallsSummary{}, searchFor(q.Search)
+	list := []opsv1.CallsSummary{}
+	selected := searchFor(q.Search)
 	for key, s := range found {
 		if (q.Service.Namespace == "" || q.Service.Namespace == key.Namespace) && (q.Service.Group == "" || q.Service.Group == key.Group) &&
 			selected(key) {

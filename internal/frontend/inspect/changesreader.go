@@ -142,7 +142,8 @@ func recordOf(e *opsv1.Event) *history.Record {
 			Metadata: registry.NewMetadata(i.Metadata),
 		}
 		if i.Weight != nil && i.Enabled != nil {
-			r.Event.Instance.Weight, r.Event.Instance.Enabled = *i.Weight, *i.Enabled
+			r.Event.Instance.Weight = *i.Weight
+			r.Event.Instance.Enabled = *i.Enabled
 		}
 	}
 	return r

@@ -46,31 +46,36 @@ func (in *Inspector) limitClients(f naming.ClientFilter) naming.ClientFilter {
 // visiblePage leaves a page of the visible instances and one of the visible subscriptions in c.
 func (v visibility) visiblePage(c *opsv1.Client, offset, limit int) {
 	v.hideDetails(c)
-	c.Instances, c.Subscriptions = page(c.Instances, offset, limit), page(c.Subscriptions, offset, limit)
+	c.Instances = page(c.Instances, offset, limit)
+	c.Subscriptions = page(c.Subscriptions, offset, limit)
 }
 
 // ownClient is [Inspector.Client] for this server alone.
 func (in *Inspector) ownClient(ctx context.Context, id string, offset, limit int) (out opsv1.Client, ok bool, err error) {
 	visible := in.visibility()
-	from, count := offset, limit
+	from := offset
+	count := limit
 	if visible.all() {
 		offset = 0
 	} else {
-		from, count = 0, searchedDetails
+		from = 0
+		count = searchedDetails
 	}
 	c, ok, err := in.cfg.Roster.Client(ctx, id, from, count)
 	if !ok || err != nil {
 		return out, false, err
 	}
 	out = wireClient(&c, in.cfg.Naming.Now().Wall)
-	if visible.visiblePage(&out, offset, limit); !visible.showsClient(&out) {
+	visible.visiblePage(&out, offset, limit)
+	if !visible.showsClient(&out) {
 		return opsv1.Client{}, false, nil
 	}
 	return out, true, nil
 }
 
 func (in *Inspector) wireClients(list []naming.Client) []opsv1.Client {
-	now, visible := in.cfg.Naming.Now().Wall, in.visibility()
+	now := in.cfg.Naming.Now().Wall
+	visible := in.visibility()
 	out := make([]opsv1.Client, len(list))
 	for i := range list {
 		out[i] = wireClient(&list[i], now)
@@ -91,8 +96,10 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 	answers, missing := askOthers[opsv1.Client](ctx, in, &question{Client: &clientQuestion{ID: id, Offset: offset, Limit: limit}})
 	for i := range answers {
 		p := &answers[i]
-		if visible.hideDetails(&p.answer); p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
-			out, ok = p.answer, true
+		visible.hideDetails(&p.answer)
+		if p.answer.ID != "" && visible.showsClient(&p.answer) && (!ok || p.answer.LastSeen > out.LastSeen) {
+			out = p.answer
+			ok = true
 			out.Member = p.Server
 		}
 	}
@@ -129,7 +136,8 @@ func (in *Inspector) clientsInCluster(ctx context.Context, f naming.ClientFilter
 		if err != nil {
 			return out, err
 		}
-		out.Clients, out.Unanswered = append(out.Clients, list...), append(out.Unanswered, missing...)
+		out.Clients = append(out.Clients, list...)
+		out.Unanswered = append(out.Unanswered, missing...)
 	}
 	return out, nil
 }
@@ -161,7 +169,8 @@ func (in *Inspector) describeClients(ctx context.Context, ids []string, except [
 	visible := in.visibility()
 	for _, id := range ids {
 		if c := latest[id]; c != nil {
-			if visible.hideDetails(c); visible.showsClient(c) {
+			visible.hideDetails(c)
+			if visible.showsClient(c) {
 				list = append(list, *c)
 			}
 		}
@@ -213,7 +222,10 @@ func wireClient(c *naming.Client, now int64) opsv1.Client {
 		out.SinceSeen = new(max(now-c.Seen, 0))
 	}
 	if conn := c.Connection; conn != nil {
-		out.IP, out.Module, out.Namespace, out.Labels = conn.IP, conn.Module, conn.Tenant, conn.Labels
+		out.IP = conn.IP
+		out.Module = conn.Module
+		out.Namespace = conn.Tenant
+		out.Labels = conn.Labels
 		if conn.App != noApp {
 			out.App = conn.App
 		}

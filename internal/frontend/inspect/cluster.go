@@ -20,7 +20,8 @@ func (in *Inspector) heartbeatsOf(q *serviceQuestion) []opsv1.InstanceState {
 	for _, key := range q.Instances {
 		wanted[key] = true
 	}
-	names, list := in.agents(), []opsv1.InstanceState{}
+	names := in.agents()
+	list := []opsv1.InstanceState{}
 	for _, st := range in.cfg.Naming.InstanceStatuses(q.Service, in.cfg.Naming.Now()) {
 		if !wanted[st.Instance.Key()] {
 			continue
@@ -61,7 +62,8 @@ func (in *Inspector) addHeartbeats(ctx context.Context, service registry.Service
 // complete adds to an instance what another member knows better.
 func complete(i, other *opsv1.InstanceState) {
 	if i.SinceBeat != nil && other.SinceBeat != nil && *other.SinceBeat < *i.SinceBeat {
-		i.SinceBeat, i.ExpiresIn = other.SinceBeat, other.ExpiresIn
+		i.SinceBeat = other.SinceBeat
+		i.ExpiresIn = other.ExpiresIn
 	}
 	for k := range i.Owners {
 		o := &i.Owners[k]
@@ -136,7 +138,8 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		candidates[instanceName(&out.Candidates[i].Instance)] = &out.Candidates[i].InstanceState
 	}
 	for n := range answers {
-		p, other := &answers[n], &answers[n].answer
+		p := &answers[n]
+		other := &answers[n].answer
 		m.add(p.PeerName, historyPage[opsv1.Event]{Entries: other.History}, Position{})
 		out.HistoryPartial = out.HistoryPartial || other.HistoryPartial
 		if other.Change != nil && (out.Change == nil || other.Change.Time > out.Change.Time) {

@@ -41,7 +41,8 @@ func (in *Inspector) explain(ctx context.Context, q *Question) (opsv1.Explanatio
 	if err != nil {
 		return out, err
 	}
-	out.History, out.HistoryPartial = wireEvents(past.records), past.partial
+	out.History = wireEvents(past.records)
+	out.HistoryPartial = past.partial
 	if past.change != nil {
 		change := wireEvent(past.change)
 		out.Change = &change
@@ -67,22 +68,29 @@ func (in *Inspector) present(q *Question) opsv1.Explanation {
 	if view == nil {
 		return out
 	}
-	out.Exists, out.Disabled = true, view.Info.Disabled
-	out.ProtectThreshold, out.Revision, out.ExpiryHeld = view.Info.ProtectThreshold, view.Revision, in.cfg.Naming.IsExpiryHeld(q.Service)
-	out.Total, out.Healthy = len(view.Instances), countHealthy(view.Instances)
+	out.Exists = true
+	out.Disabled = view.Info.Disabled
+	out.ProtectThreshold = view.Info.ProtectThreshold
+	out.Revision = view.Revision
+	out.ExpiryHeld = in.cfg.Naming.IsExpiryHeld(q.Service)
+	out.Total = len(view.Instances)
+	out.Healthy = countHealthy(view.Instances)
 
 	var matched []*registry.Instance
 	var verdicts []registry.Verdict
 	selection := registry.Explain(view, q.Query, func(inst *registry.Instance, verdict registry.Verdict) {
 		if q.matches(inst) {
-			matched, verdicts = append(matched, inst), append(verdicts, verdict)
+			matched = append(matched, inst)
+			verdicts = append(verdicts, verdict)
 		}
 	})
 	out.Protected = selection.Protected
 	if over := len(matched) - q.Limit; over > 0 {
-		out.Omitted, matched = over, matched[:q.Limit]
+		out.Omitted = over
+		matched = matched[:q.Limit]
 	}
-	standings, names := in.standings(q.Service), in.agents()
+	standings := in.standings(q.Service)
+	names := in.agents()
 	for n, inst := range matched {
 		c := opsv1.Candidate{
 			InstanceState: wireStatus(&registry.InstanceStatus{Instance: inst, SinceBeat: -1}),

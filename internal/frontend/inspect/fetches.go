@@ -53,7 +53,8 @@ func (in *Inspector) addFetches(ctx context.Context, out *opsv1.Explanation, fai
 		return // the explanation is complete without them
 	}
 	out.Fetches = found.Events
-	last, fate := &found.Events[0], "marked unhealthy"
+	last := &found.Events[0]
+	fate := "marked unhealthy"
 	if failure.Kind == string(registry.InstanceRemoved) {
 		fate = "removed"
 	}

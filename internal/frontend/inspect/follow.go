@@ -115,8 +115,11 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 		return err
 	}
 	filter := f.Filter
-	filter.OldestFirst, filter.Limit, filter.Before = true, followPage, 0
-	idle, pause := time.NewTimer(f.Idle), time.NewTimer(0)
+	filter.OldestFirst = true
+	filter.Limit = followPage
+	filter.Before = 0
+	idle := time.NewTimer(f.Idle)
+	pause := time.NewTimer(0)
 	defer idle.Stop()
 	defer pause.Stop()
 	for live := f.After == 0 && f.Position == nil; ; {
@@ -133,13 +136,15 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 				return err
 			}
 		}
-		filter.After, filter.Visible = update.Seq, in.entryFilter()
+		filter.After = update.Seq
+		filter.Visible = in.entryFilter()
 		page, err := in.cfg.Changes.Query(ctx, filter)
 		if err != nil {
 			return err
 		}
 		update.Seq = max(update.Seq, page.Cursor)
-		at, update.Events = update.Seq, wireEvents(page.Records)
+		at = update.Seq
+		update.Events = wireEvents(page.Records)
 		if len(update.Events) > 0 || update.Missed {
 			if err := send(update); err != nil {
 				return err
@@ -156,7 +161,8 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 			continue
 		case found := <-others:
 			position.Seqs = found.seqs
-			update.Events, update.Unanswered = found.events, found.unanswered
+			update.Events = found.events
+			update.Unanswered = found.unanswered
 		case <-idle.C:
 		case <-f.Stop:
 			return nil

@@ -20,7 +20,8 @@ func (h *numbers) Query(_ context.Context, f history.Filter) (history.Page, erro
 	}
 	var page history.Page
 	for seq := max(h.first, f.After+1); seq <= h.last; seq++ {
-		page.Records, page.Cursor = append(page.Records, history.Record{Seq: seq}), seq
+		page.Records = append(page.Records, history.Record{Seq: seq})
+		page.Cursor = seq
 		if len(page.Records) == f.Limit {
 			page.Truncated = true
 			break
@@ -31,7 +32,8 @@ func (h *numbers) Query(_ context.Context, f history.Filter) (history.Page, erro
 
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		history, feed := &numbers{first: 11, last: 20}, &Feed{}
+		history := &numbers{first: 11, last: 20}
+		feed := &Feed{}
 		in := New(Config{Changes: history, Feed: feed})
 		stop := make(chan struct{})
 		updates := make(chan Update)

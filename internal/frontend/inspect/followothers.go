@@ -43,7 +43,11 @@ func (in *Inspector) followOthers(ctx context.Context, f *Follow) (others <-chan
 		return nil, func() {}
 	}
 	o := othersFollower{in: in, filter: f.Filter, position: Position{Time: in.now() - clockSlack}}
-	o.filter.Kinds, o.filter.OldestFirst, o.filter.Limit, o.filter.Before, o.filter.After = kinds, true, othersPage, 0, 0
+	o.filter.Kinds = kinds
+	o.filter.OldestFirst = true
+	o.filter.Limit = othersPage
+	o.filter.Before = 0
+	o.filter.After = 0
 	if f.Position != nil {
 		o.position = *f.Position
 	}
@@ -109,7 +113,8 @@ func (o *othersFollower) ask(ctx context.Context) (next found, ok bool) {
 		ids[i] = m.ID
 	}
 	if !slices.Equal(ids, o.missing) {
-		o.missing, next.unanswered = ids, emptyIfNil(missing)
+		o.missing = ids
+		next.unanswered = emptyIfNil(missing)
 	}
 	return next, ok || next.unanswered != nil
 }

@@ -64,7 +64,9 @@ func (in *Inspector) changes() historyKind[opsv1.Event] {
 				time: e.Time, kind: e.Kind, cause: e.Cause.Text, detail: e.Detail, service: e.Service, owner: e.Owner, client: e.Client,
 			}
 			if e.Instance != nil {
-				c.ip, c.port, c.cluster = e.Instance.IP, e.Instance.Port, e.Instance.Cluster
+				c.ip = e.Instance.IP
+				c.port = e.Instance.Port
+				c.cluster = e.Instance.Cluster
 			}
 			m.change = c
 			return m
@@ -111,8 +113,10 @@ func (c *historyKind[E]) readForPeer(ctx context.Context, q *pageQuestion, self 
 		if err != nil {
 			return page, err
 		}
-		if size += len(text) + 1; size > maxAnswer/2 && i > 0 {
-			page.Entries, page.More = page.Entries[:i], true
+		size += len(text) + 1
+		if size > maxAnswer/2 && i > 0 {
+			page.Entries = page.Entries[:i]
+			page.More = true
 			page.Cursor = c.mark(&page.Entries[i-1]).seq
 			break
 		}
@@ -152,7 +156,8 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 		limit = history.DefaultLimit
 	}
 	f.Limit = limit + lookahead
-	self, q := in.self(), pageQuestion{Filter: f, Position: from}
+	self := in.self()
+	q := pageQuestion{Filter: f, Position: from}
 	own, err := c.read(ctx, q, self.ID)
 	if err != nil {
 		return merged[E]{}, err

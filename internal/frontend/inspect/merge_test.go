@@ -31,7 +31,8 @@ func (h recorded) Query(_ context.Context, f history.Filter) (page history.Page,
 			page.Truncated = true
 			break
 		}
-		page.Records, page.Cursor = append(page.Records, r), r.Seq
+		page.Records = append(page.Records, r)
+		page.Cursor = r.Seq
 	}
 	return page, nil
 }

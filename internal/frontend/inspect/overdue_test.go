@@ -14,7 +14,9 @@ func TestWhyOverdue(t *testing.T) {
 		explains  bool
 	}{{0, opsv1.WarnMember, true}, {1, opsv1.WarnMember, false}, {0, opsv1.WarnCertificate, false}} {
 		var c opsv1.Candidate
-		c.IP, c.SinceBeat, c.ExpiresIn = "10.0.0.7", new(int64(242_000)), &tt.expiresIn
+		c.IP = "10.0.0.7"
+		c.SinceBeat = new(int64(242_000))
+		c.ExpiresIn = &tt.expiresIn
 		got := whyOverdue([]opsv1.Candidate{c}, func() []opsv1.Warning { return []opsv1.Warning{{Kind: tt.kind, Text: "member b is down"}} })
 		if explains := strings.Contains(got, "4m2s ago") && strings.Contains(got, "member b is down"); explains != tt.explains {
 			t.Errorf("%+v: got %q", tt, got)

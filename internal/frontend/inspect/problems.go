@@ -61,7 +61,8 @@ func (in *Inspector) problems() *detect.List {
 
 // problemFilter returns a function that gives a problem as the user may see it, or nil.
 func (in *Inspector) problemFilter() func(*problem.Problem) *problem.Problem {
-	visible, isAdmin := in.visibility(), in.isAdmin()
+	visible := in.visibility()
+	isAdmin := in.isAdmin()
 	mayRead := func(c *problem.Config) bool {
 		return isAdmin || in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: c.Namespace, Group: c.Group, Name: c.DataID})
 	}
@@ -128,7 +129,8 @@ func compareKeys(a, b registry.ServiceKey) int {
 // problemWarnings returns the problems for which the overview has no warnings of their own. Programs
 // that know only the overview see them this way.
 func (in *Inspector) problemWarnings() (warnings []opsv1.Warning) {
-	list, visible := in.problems(), in.problemFilter()
+	list := in.problems()
+	visible := in.problemFilter()
 	for i := range list.Problems {
 		p := visible(&list.Problems[i])
 		if p != nil && p.Severity != problem.Note && !hasOwnWarning(p.Kind) && len(warnings) < maxWarnedProblems {

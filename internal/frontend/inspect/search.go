@@ -11,7 +11,8 @@ import (
 func (in *Inspector) servicesByName(q *ServiceQuery) (found []registry.ServiceKey, total int) {
 	for _, namespace := range in.namespacesOf(q.Namespace) {
 		keys, there := in.cfg.Naming.Services(namespace, q.Group, max(q.Offset-total, 0), q.Limit-len(found))
-		found, total = append(found, keys...), total+there
+		found = append(found, keys...)
+		total = total + there
 	}
 	return found, total
 }
@@ -40,7 +41,8 @@ func searchFor(text string) func(registry.ServiceKey) bool {
 	group, found := "", strings.Contains("", text) // of the latest group: most services share one
 	return func(key registry.ServiceKey) bool {
 		if key.Group != group {
-			group, found = key.Group, strings.Contains(strings.ToLower(key.Group), text)
+			group = key.Group
+			found = strings.Contains(strings.ToLower(key.Group), text)
 		}
 		return found || strings.Contains(strings.ToLower(key.Name), text)
 	}

@@ -238,7 +238,8 @@ func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.
 	for _, target := range targets {
 		wanted[target] = true
 	}
-	names, list := in.agents(), make([]opsv1.InstanceState, 0, len(targets))
+	names := in.agents()
+	list := make([]opsv1.InstanceState, 0, len(targets))
 	for _, st := range in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now()) {
 		if wanted[st.Instance.Key()] {
 			state := wireStatus(&st)

@@ -52,14 +52,17 @@ func (in *Inspector) Namespaces() opsv1.Namespaces {
 	}
 	for _, id := range in.cfg.Naming.ServiceNamespaces() {
 		ns := byID[id]
-		ns.ID, ns.Name = id, cmp.Or(ns.Name, id)
+		ns.ID = id
+		ns.Name = cmp.Or(ns.Name, id)
 		_, ns.Services = in.cfg.Naming.Services(id, "", 0, 0)
 		byID[id] = ns
 	}
 	if in.cfg.ConfigCounts != nil {
 		for id, count := range in.cfg.ConfigCounts() {
 			ns := byID[id]
-			ns.ID, ns.Name, ns.Configs = id, cmp.Or(ns.Name, id), count
+			ns.ID = id
+			ns.Name = cmp.Or(ns.Name, id)
+			ns.Configs = count
 			byID[id] = ns
 		}
 	}

@@ -124,7 +124,8 @@ func (t *trace) follow(e *registry.Event, first bool) {
 			t.wasHealthy = e.Instance.Healthy
 		}
 	}
-	t.is, t.isHealthy = e.Kind != registry.InstanceRemoved, e.Instance.Healthy
+	t.is = e.Kind != registry.InstanceRemoved
+	t.isHealthy = e.Instance.Healthy
 	switch e.Kind {
 	case registry.InstanceHealthy, registry.InstanceUnhealthy, registry.InstanceRemoved:
 	case registry.OwnerAdded, registry.OwnerRemoved:
@@ -148,7 +149,8 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 		trace
 		service *pastOf
 	}
-	traces, seed := map[uint64]*traced{}, maphash.MakeSeed()
+	traces := map[uint64]*traced{}
+	seed := maphash.MakeSeed()
 	services := map[registry.ServiceKey]*pastOf{}
 	selected := in.selector(q.Search)
 	var err error
@@ -164,7 +166,8 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 			services[key] = s
 		}
 		if !s.known {
-			s.was, s.known = e.Kind != registry.ServiceCreated, true
+			s.was = e.Kind != registry.ServiceCreated
+			s.known = true
 		}
 		if e.Instance == nil {
 			return nil
@@ -189,7 +192,8 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 		t.service.count(t.difference())
 	}
 	list := in.compareServices(q, services, selected)
-	out.Services, out.Total = page(list, q.Offset, q.Limit), len(list)
+	out.Services = page(list, q.Offset, q.Limit)
+	out.Total = len(list)
 	return nil
 }
 
@@ -297,7 +301,8 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 			return nil // later than the view that it is compared with
 		}
 		if !s.known {
-			s.was, s.known = e.Kind != registry.ServiceCreated, true
+			s.was = e.Kind != registry.ServiceCreated
+			s.known = true
 		}
 		if e.Instance == nil {
 			return nil
@@ -350,8 +355,10 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	case s.Added+s.Removed+s.Changed > 0:
 		s.Difference = opsv1.Changed
 	}
-	out.Services, out.Total = append(out.Services, s.PastService), 1
-	out.Instances, out.TotalInstances = page(instances, q.Offset, q.Limit), len(instances)
+	out.Services = append(out.Services, s.PastService)
+	out.Total = 1
+	out.Instances = page(instances, q.Offset, q.Limit)
+	out.TotalInstances = len(instances)
 	return nil
 }
 
@@ -435,13 +442,17 @@ func (t *instanceTrace) wire() (out opsv1.PastInstance, ok bool) {
 	if shown == nil {
 		return out, false
 	}
-	out.IP, out.Port, out.Cluster = shown.IP, shown.Port, shown.Cluster
+	out.IP = shown.IP
+	out.Port = shown.Port
+	out.Cluster = shown.Cluster
 	cause := t.latest
 	switch {
 	case !t.was:
-		out.Difference, cause = opsv1.Added, t.decisive
+		out.Difference = opsv1.Added
+		cause = t.decisive
 	case t.now == nil:
-		out.Difference, cause = opsv1.Removed, t.decisive
+		out.Difference = opsv1.Removed
+		cause = t.decisive
 	case t.wasHealthy != t.now.Healthy || t.then != nil && !sameDetails(t.then, t.now):
 		out.Difference = opsv1.Changed
 	}

@@ -209,13 +209,15 @@ func happened(kind string) string {
 // learned says how many subscribers know of the change.
 func (s *sentences) learned(e *opsv1.Explanation) {
 	count := map[opsv1.LearnedState]int{}
-	slowest, refusal := 0.0, ""
+	slowest := 0.0
+	refusal := ""
 	for _, sub := range e.Subscribers {
 		count[sub.Learned.State]++
 		refusal = cmp.Or(refusal, sub.Refused)
 		slowest = max(slowest, sub.Learned.Took)
 	}
-	acknowledged, failed := count[opsv1.Acknowledged], count[opsv1.Failed]
+	acknowledged := count[opsv1.Acknowledged]
+	failed := count[opsv1.Failed]
 	if pushed := acknowledged + failed + count[opsv1.Waiting]; pushed > 0 {
 		text := fmt.Sprintf("%d of %s acknowledged it", acknowledged, plural(pushed, "subscriber"))
 		if slowest > 0 {

@@ -84,7 +84,8 @@ func (v visibility) hides(s opsv1.Service) bool {
 
 // selector is [searchFor] among the visible services.
 func (in *Inspector) selector(search string) func(registry.ServiceKey) bool {
-	found, visible := searchFor(search), in.visibility()
+	found := searchFor(search)
+	visible := in.visibility()
 	return func(key registry.ServiceKey) bool { return found(key) && visible(key) }
 }
 
@@ -129,7 +130,8 @@ func (v visibility) hideDetails(c *opsv1.Client) {
 	if v.all() {
 		return
 	}
-	registered, subscribed := len(c.Instances), len(c.Subscriptions)
+	registered := len(c.Instances)
+	subscribed := len(c.Subscriptions)
 	c.Instances = slices.DeleteFunc(c.Instances, func(i opsv1.ClientInstance) bool { return v.hides(i.Service) })
 	c.Subscriptions = slices.DeleteFunc(c.Subscriptions, func(s opsv1.ClientSubscription) bool { return v.hides(s.Service) })
 	c.Registered -= registered - len(c.Instances)

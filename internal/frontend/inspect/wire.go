@@ -84,7 +84,8 @@ func wireEvent(r *history.Record) opsv1.Event {
 	}
 	if e.Instance != nil {
 		out.Instance = wireChanged(e.Kind, e.Instance)
-		out.Owner, out.Client = e.Owner.Kind.String(), string(e.Owner.Client)
+		out.Owner = e.Owner.Kind.String()
+		out.Client = string(e.Owner.Client)
 	}
 	return out
 }
@@ -95,7 +96,8 @@ func wireChanged(kind registry.EventKind, i *registry.Instance) *opsv1.ChangedIn
 	if kind == registry.InstanceRemoved || kind == registry.InstanceHealthy || kind == registry.InstanceUnhealthy {
 		return out
 	}
-	out.Weight, out.Enabled = new(i.Weight), new(i.Enabled)
+	out.Weight = new(i.Weight)
+	out.Enabled = new(i.Enabled)
 	if i.Metadata != "" {
 		out.Metadata = i.Metadata.Map()
 	}

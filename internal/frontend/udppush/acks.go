@@ -75,15 +75,18 @@ func (a *acks) add(d delivery, alias netip.AddrPort, now time.Time) (older *unac
 	if a.byKey[u.key] != nil {
 		return nil, nil, false
 	}
-	if older = a.bySub[d.sub]; older != nil {
+	older = a.bySub[d.sub]
+	if older != nil {
 		a.remove(older)
 	}
-	a.byKey[u.key], a.bySub[d.sub] = u, u
+	a.byKey[u.key] = u
+	a.bySub[d.sub] = u
 	if alias.IsValid() {
 		a.byAlias[u.alias] = u
 	}
 	u.at = a.attempts[0].PushBack(u)
-	if a.packets[d.packet]++; a.packets[d.packet] == 1 {
+	a.packets[d.packet]++
+	if a.packets[d.packet] == 1 {
 		a.bytes += len(d.packet.bytes)
 	}
 	for len(a.byKey) > maxUnacked || a.bytes > maxUnackedBytes {
@@ -121,7 +124,8 @@ func (a *acks) remove(u *unacked) {
 		delete(a.byAlias, u.alias)
 	}
 	a.attempts[u.attempt()].Remove(u.at)
-	if a.packets[u.packet]--; a.packets[u.packet] == 0 {
+	a.packets[u.packet]--
+	if a.packets[u.packet] == 0 {
 		delete(a.packets, u.packet)
 		a.bytes -= len(u.packet.bytes)
 	}
@@ -193,7 +197,8 @@ func (a *acks) expire(now time.Time) (again, failed []*unacked, next time.Time) 
 	}
 	for u := a.due(0, now); u != nil; u = a.due(0, now) {
 		a.attempts[0].Remove(u.at)
-		u.again, u.due = true, now.Add(ackTimeout)
+		u.again = true
+		u.due = now.Add(ackTimeout)
 		u.at = a.attempts[1].PushBack(u)
 		again = append(again, u)
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 func TestAcksSendAgainOnceThenGiveUp(t *testing.T) {
-	a, start := newAcks(), time.Now()
+	a := newAcks()
+	start := time.Now()
 	sub := subscribers(1)[0]
 	if _, waiting := a.waiting(sub); waiting {
 		t.Error("it waits before it was sent")
@@ -46,7 +47,8 @@ func TestAcksSendAgainOnceThenGiveUp(t *testing.T) {
 }
 
 func TestAcksAreBounded(t *testing.T) {
-	a, now := newAcks(), time.Now()
+	a := newAcks()
+	now := time.Now()
 	subs := subscribers(maxUnacked + 100)
 	lost := 0
 	for i, s := range subs {
@@ -85,7 +87,8 @@ func TestAcksAreBounded(t *testing.T) {
 }
 
 func TestAcksOfTwoSubscriptionsOfOneClient(t *testing.T) {
-	a, now := newAcks(), time.Now()
+	a := newAcks()
+	now := time.Now()
 	subs := subscribers(2)
 	subs[1].Addr = subs[0].Addr
 	p := &packet{1, []byte("x")}
@@ -101,7 +104,8 @@ func TestAcksOfTwoSubscriptionsOfOneClient(t *testing.T) {
 }
 
 func TestAcksFromAnotherAddressOfThisMachine(t *testing.T) {
-	a, now := newAcks(), time.Now()
+	a := newAcks()
+	now := time.Now()
 	var h hosts
 	subs := subscribers(2)
 	subs[0].Addr = netip.MustParseAddrPort("127.0.0.1:7")
@@ -138,7 +142,8 @@ func TestAcksFromAnotherAddressOfThisMachine(t *testing.T) {
 func TestAcksLeaveNothing(t *testing.T) {
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
-		a, now := newAcks(), time.Now()
+		a := newAcks()
+		now := time.Now()
 		subs := subscribers(30)
 		for i, s := range subs { // some share a target, some are on one machine
 			s.Addr = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, byte(i % 3)}), uint16(i%10))
@@ -179,7 +184,9 @@ func TestAcksLeaveNothing(t *testing.T) {
 
 func check(t *testing.T, a *acks) {
 	t.Helper()
-	listed, bytes, refs := 0, 0, 0
+	listed := 0
+	bytes := 0
+	refs := 0
 	for i := range a.attempts {
 		var last time.Time
 		for e := a.attempts[i].Front(); e != nil; e = e.Next() {

@@ -8,7 +8,8 @@ import (
 )
 
 func TestAdmission(t *testing.T) {
-	on, off := registry.DefaultSwitches(), registry.DefaultSwitches()
+	on := registry.DefaultSwitches()
+	off := registry.DefaultSwitches()
 	off.PushEnabled = false
 	type result struct {
 		target string // empty: not subscribed
@@ -94,7 +95,8 @@ func TestAdmission(t *testing.T) {
 			if v := a.Decide(r); v.Subscribe {
 				t.Errorf("an agent that cannot be pushed to is subscribed: %+v", v)
 			}
-			r.Eligible, r.Switches = true, off
+			r.Eligible = true
+			r.Switches = off
 			if v := a.Decide(r); v.Subscribe {
 				t.Errorf("subscribed while pushes are switched off: %+v", v)
 			}

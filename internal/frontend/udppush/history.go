@@ -36,7 +36,8 @@ func (s *Sender) record(outcome string, d delivery, since time.Duration) {
 			return
 		}
 	} else {
-		e.Kind, e.Detail = registry.PushFailed, problem(outcome)
+		e.Kind = registry.PushFailed
+		e.Detail = problem(outcome)
 		if e.Detail == "" || !d.sub.PushFailed(d.revision, e.Detail) {
 			return
 		}

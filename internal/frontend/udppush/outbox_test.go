@@ -26,7 +26,8 @@ func deliveries(subs []*registry.Subscriber, p *packet) []delivery {
 
 func TestOutboxServesServicesInTurn(t *testing.T) {
 	o := newOutbox()
-	large, small := subscribers(1000), subscribers(3)
+	large := subscribers(1000)
+	small := subscribers(3)
 	o.add(serviceKey("large"), deliveries(large, &packet{1, []byte("x")}))
 	o.add(serviceKey("small"), deliveries(small, &packet{2, []byte("x")}))
 	batch, full := o.take(nil, 64, 1<<20)
@@ -69,7 +70,8 @@ func TestOutboxKeepsTheNewest(t *testing.T) {
 		o := newOutbox()
 		subs := subscribers(20)
 		want := map[*registry.Subscriber]int64{}
-		added, replaced := 0, 0
+		added := 0
+		replaced := 0
 		for range 200 {
 			p := &packet{rnd.Int64N(1000) + 1, []byte("x")}
 			var some []*registry.Subscriber

@@ -212,7 +212,8 @@ func (s *Sender) receive() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			if failed++; failed > readErrors {
+			failed++
+			if failed > readErrors {
 				time.Sleep(readErrorPause)
 			}
 			s.handleDatagram(nil, from)

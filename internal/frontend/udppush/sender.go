@@ -184,7 +184,8 @@ func bindAddress(clients []netip.Addr) netip.Addr {
 	if len(clients) == 0 {
 		return netip.Addr{}
 	}
-	first, loopback := clients[0], true
+	first := clients[0]
+	loopback := true
 	same := true
 	for _, a := range clients {
 		same = same && a == first

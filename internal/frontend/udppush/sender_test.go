@@ -255,7 +255,8 @@ func TestEncodedOnce(t *testing.T) {
 			return plain(view, key, sub)
 		}
 		for n := range 300 {
-			agent, clusters := javaAgent, ""
+			agent := javaAgent
+			clusters := ""
 			switch n % 3 {
 			case 1:
 				clusters = "c1"

@@ -77,7 +77,8 @@ func TestAcks(t *testing.T) {
 		{"otherport", `{"type":"push-ack","lastRefTime":"%d","data":""}`, true, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c, other := newClient(t, "127.0.0.1"), newClient(t, "127.0.0.1")
+			c := newClient(t, "127.0.0.1")
+			other := newClient(t, "127.0.0.1")
 			r, stop := bound(t, DefaultConfig())
 			defer stop()
 			r.subscribe("svc", c.addr(), javaAgent, "")
@@ -176,7 +177,8 @@ func TestLargeLists(t *testing.T) {
 // TestInvalidDatagrams: what strangers send does not disturb.
 func TestInvalidDatagrams(t *testing.T) {
 	r, stop := bound(t, DefaultConfig())
-	c, stranger := newClient(t, "127.0.0.1"), newClient(t, "127.0.0.1")
+	c := newClient(t, "127.0.0.1")
+	stranger := newClient(t, "127.0.0.1")
 	large := make([]byte, 65507)
 	for i := range large {
 		large[i] = byte(rand.Uint32())
@@ -215,7 +217,8 @@ func TestInvalidDatagrams(t *testing.T) {
 
 // TestUnreachableSubscribers: most have gone, and their port is closed.
 func TestUnreachableSubscribers(t *testing.T) {
-	c, gone := newClient(t, "127.0.0.1"), newClient(t, "127.0.0.1")
+	c := newClient(t, "127.0.0.1")
+	gone := newClient(t, "127.0.0.1")
 	port := gone.addr().Port()
 	_ = gone.conn.Close()
 	r, stop := bound(t, DefaultConfig())

@@ -32,13 +32,17 @@ type OIDC struct {
 // folder in which npm has installed oidc-provider.
 func StartOIDC(t testing.TB, publicURL string) *OIDC {
 	t.Helper()
-	modules, dir := os.Getenv("OIDC_PROVIDER"), t.TempDir()
+	modules := os.Getenv("OIDC_PROVIDER")
+	dir := t.TempDir()
 	if modules == "" {
 		t.Skip("no OpenID provider: run `npm install --prefix DIR oidc-provider` and set OIDC_PROVIDER to DIR, to test OpenID Connect")
 	}
 	cfg := oidc.DefaultConfig()
-	cfg.ClientID, cfg.ClientSecretFile = "rollcall", write(t, dir, "secret", "secret of the client\n")
-	cfg.RedirectURL, cfg.Roles, cfg.Timeout = publicURL+opsv1.OIDCCallback, []string{"developers=dev", "admins=ROLE_ADMIN"}, patience/2
+	cfg.ClientID = "rollcall"
+	cfg.ClientSecretFile = write(t, dir, "secret", "secret of the client\n")
+	cfg.RedirectURL = publicURL + opsv1.OIDCCallback
+	cfg.Roles = []string{"developers=dev", "admins=ROLE_ADMIN"}
+	cfg.Timeout = patience / 2
 	p, err := startAndWait(t, exec.CommandContext(t.Context(), "node", write(t, dir, "provider.mjs", providerScript), modules, cfg.RedirectURL), " is ready")
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +91,8 @@ func (b Browser) Send(t testing.TB, req *http.Request) Page {
 // Visit opens a page, and submits forms as user until it arrives at a page without one.
 func (b Browser) Visit(t testing.TB, address, user string) (page Page) {
 	t.Helper()
-	method, form := http.MethodGet, url.Values{}
+	method := http.MethodGet
+	form := url.Values{}
 	for range 10 {
 		req, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(form.Encode()))
 		if err != nil {
@@ -99,7 +104,9 @@ func (b Browser) Visit(t testing.TB, address, user string) (page Page) {
 		if action == nil {
 			return page
 		}
-		method, address, form = http.MethodPost, action[1], url.Values{"user": {user}}
+		method = http.MethodPost
+		address = action[1]
+		form = url.Values{"user": {user}}
 		for _, input := range hiddenInput.FindAllStringSubmatch(page.Text, -1) {
 			form.Set(input[1], input[2])
 		}

@@ -90,7 +90,8 @@ func entries() string {
 // not installed.
 func StartLDAP(t testing.TB) *LDAP {
 	t.Helper()
-	root, dir := cmp.Or(os.Getenv("SLAPD_ROOT"), "/"), t.TempDir()
+	root := cmp.Or(os.Getenv("SLAPD_ROOT"), "/")
+	dir := t.TempDir()
 	program := filepath.Join(root, "usr/sbin/slapd")
 	if _, err := os.Stat(program); err != nil {
 		t.Skip("no slapd: install Debian's package, or set SLAPD_ROOT, to test LDAP")
@@ -103,14 +104,18 @@ func StartLDAP(t testing.TB) *LDAP {
 		return cmd
 	}
 	cfg := ldap.DefaultConfig()
-	cfg.CA, cfg.Base, cfg.Timeout = writeCertificate(t, dir), "dc=example,dc=com", time.Minute
-	cfg.BindDN, cfg.BindPasswordFile = "uid=search,dc=example,dc=com", write(t, dir, "password", Password+"\r\n")
+	cfg.CA = writeCertificate(t, dir)
+	cfg.Base = "dc=example,dc=com"
+	cfg.Timeout = time.Minute
+	cfg.BindDN = "uid=search,dc=example,dc=com"
+	cfg.BindPasswordFile = write(t, dir, "password", Password+"\r\n")
 	cfg.Roles = []string{"Developers=dev", "CN=admins, ou=groups,dc=example,dc=com=ROLE_ADMIN"}
 	if out, err := slapd("-T", "add", "-l", write(t, dir, "entries.ldif", entries())).CombinedOutput(); err != nil {
 		t.Fatalf("fill the directory: %v: %s", err, out)
 	}
 	for attempt := 1; ; attempt++ { // another process may take a free port first
-		secure, plain := freeAddress(t), freeAddress(t)
+		secure := freeAddress(t)
+		plain := freeAddress(t)
 		cfg.URLs = []string{"ldaps://" + secure}
 		stop, err := startAndWait(t, slapd("-d", "none", "-h", "ldaps://"+secure+" ldap://"+plain), "slapd starting")
 		if err == nil {
@@ -126,7 +131,8 @@ func StartLDAP(t testing.TB) *LDAP {
 // awaitListeners waits until addresses accept connections.
 func awaitListeners(t testing.TB, addresses ...string) {
 	t.Helper()
-	tick, deadline := time.NewTicker(10*time.Millisecond), time.Now().Add(patience)
+	tick := time.NewTicker(10 * time.Millisecond)
+	deadline := time.Now().Add(patience)
 	defer tick.Stop()
 	for len(addresses) > 0 {
 		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", addresses[0])
@@ -169,8 +175,10 @@ func (p *process) text() string {
 // startAndWait starts a program, which ends with the test, and waits until it prints want.
 func startAndWait(t testing.TB, cmd *exec.Cmd, want string) (*process, error) {
 	t.Helper()
-	p, ended := &process{want: want, ready: make(chan struct{})}, make(chan struct{})
-	cmd.Stdout, cmd.Stderr = p, p
+	p := &process{want: want, ready: make(chan struct{})}
+	ended := make(chan struct{})
+	cmd.Stdout = p
+	cmd.Stderr = p
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}

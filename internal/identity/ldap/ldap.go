@@ -180,7 +180,8 @@ func (d *Directory) use(ctx context.Context, server *url.URL, f func(*goldap.Con
 			err = fmt.Errorf("no answer within %s (ldap.timeout)", d.cfg.Timeout)
 		}
 	}()
-	secure, port := server.Scheme == "ldaps", goldap.DefaultLdapPort
+	secure := server.Scheme == "ldaps"
+	port := goldap.DefaultLdapPort
 	if secure {
 		port = goldap.DefaultLdapsPort
 	}

@@ -153,7 +153,9 @@ func TestValidate(t *testing.T) {
 		"not of the form GROUP=RO": func(c *ldap.Config) { c.Roles = []string{"developers"} },
 	} {
 		cfg := ldap.DefaultConfig()
-		cfg.URLs, cfg.Base, cfg.Roles = []string{"ldaps://127.0.0.1"}, "dc=example", []string{"a=b"}
+		cfg.URLs = []string{"ldaps://127.0.0.1"}
+		cfg.Base = "dc=example"
+		cfg.Roles = []string{"a=b"}
 		change(&cfg)
 		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -83,7 +83,10 @@ func newFaultyProvider(t *testing.T) (*faultyProvider, Config) {
 	}))
 	t.Cleanup(f.Close)
 	cfg := DefaultConfig()
-	cfg.Issuer, cfg.ClientID, cfg.Roles, cfg.Timeout = f.URL, "rollcall", []string{"developers=dev"}, time.Minute
+	cfg.Issuer = f.URL
+	cfg.ClientID = "rollcall"
+	cfg.Roles = []string{"developers=dev"}
+	cfg.Timeout = time.Minute
 	cfg.RedirectURL = "http://127.0.0.1/rollcall/v1/oidc/callback"
 	return f, cfg
 }
@@ -96,7 +99,8 @@ func (f *faultyProvider) rotate(t *testing.T) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.key, f.kid = key, rand.Text()
+	f.key = key
+	f.kid = rand.Text()
 }
 
 // token returns an ID token that is valid except for the changes.
@@ -170,7 +174,8 @@ func TestIDTokens(t *testing.T) {
 	expect(t, p, signed(nil), "alice [dev]")
 	expect(t, p, old, "failed to verify signature")
 
-	cfg.UserClaim, cfg.GroupsClaim = "email", "realm_access.roles"
+	cfg.UserClaim = "email"
+	cfg.GroupsClaim = "realm_access.roles"
 	nested := jwt.MapClaims{"email": "a@example.com", "realm_access": map[string]any{"roles": []any{1, "developers"}}}
 	expect(t, open(t, cfg), signed(nested), "a@example.com [dev]")
 	nested["email_verified"] = false
@@ -233,9 +238,11 @@ func host(n int) netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 1, byte(n)}
 func TestDeviceLoginsDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	f, cfg := newFaultyProvider(t)
-	f.held, f.release = make(chan struct{}, 2*maxLogins), make(chan struct{})
+	f.held = make(chan struct{}, 2*maxLogins)
+	f.release = make(chan struct{})
 	p := open(t, cfg)
-	ctx, release := t.Context(), sync.OnceFunc(func() { close(f.release) })
+	ctx := t.Context()
+	release := sync.OnceFunc(func() { close(f.release) })
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer release()
@@ -278,7 +285,9 @@ func TestDeviceLoginsDoNotBlockOthers(t *testing.T) {
 func TestValidate(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
-	cfg.Issuer, cfg.RedirectURL, cfg.ClientSecretFile = "http://login.example.com", "https://rollcall.example.com", t.TempDir()+"/none"
+	cfg.Issuer = "http://login.example.com"
+	cfg.RedirectURL = "https://rollcall.example.com"
+	cfg.ClientSecretFile = t.TempDir() + "/none"
 	err := cfg.Validate()
 	for _, setting := range []string{"issuer", "redirect-url", "client-id", "client-secret-file", "roles"} {
 		if err == nil || !strings.Contains(err.Error(), "oidc."+setting+": ") {

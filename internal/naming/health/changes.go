@@ -47,5 +47,6 @@ func (c *changes) take() map[registry.ServiceKey]struct{} {
 func (c *changes) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.keys, c.closed = nil, true
+	c.keys = nil
+	c.closed = true
 }

@@ -113,7 +113,8 @@ func (c *Checker) Run(ctx context.Context) error {
 	p := newScheduler(c)
 	defer p.end()
 	p.readAll(ctx)
-	launch, gather := time.NewTimer(0), time.NewTimer(0)
+	launch := time.NewTimer(0)
+	gather := time.NewTimer(0)
 	defer launch.Stop()
 	defer gather.Stop()
 	for {

@@ -106,8 +106,10 @@ func TestCheckTimesIsLive(t *testing.T) {
 func TestSamePlaceInTwoNamespaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newField(t)
-		one, two := persistent("svc-hb", 1), persistent("svc-hb", 1)
-		one.Service.Namespace, two.Service.Namespace = "n1", "n2"
+		one := persistent("svc-hb", 1)
+		two := persistent("svc-hb", 1)
+		one.Service.Namespace = "n1"
+		two.Service.Namespace = "n2"
 		apply(t, f.store, one)
 		apply(t, f.store, two)
 		defer f.run()()
@@ -173,7 +175,8 @@ func TestClusterSettingsCountAtOnce(t *testing.T) {
 		}
 		f.answer("10.0.0.1:99", refuses)
 		c := registry.NewCluster(registry.DefaultCluster)
-		c.CheckPort, c.UseInstancePort = 99, false
+		c.CheckPort = 99
+		c.UseInstancePort = false
 		c.Checker = registry.HealthCheck{Type: registry.CheckHTTP, Path: "/up", Headers: "a:b", ExpectedCode: 204}
 		apply(t, f.store, &registry.SetCluster{Service: r.Service, Cluster: *c})
 		if took := f.wait(r, false); took > 1200*time.Millisecond {
@@ -314,7 +317,9 @@ func TestMarkedAndEphemeralAreLeftAlone(t *testing.T) {
 func TestEventsMayBeMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newField(t)
-		one, two, gone := persistent("orders", 1), persistent("orders", 2), persistent("orders", 3)
+		one := persistent("orders", 1)
+		two := persistent("orders", 2)
+		gone := persistent("orders", 3)
 		apply(t, f.store, one)
 		apply(t, f.store, gone)
 		defer f.run()()
@@ -361,7 +366,9 @@ func TestOverridesSurviveFlips(t *testing.T) {
 		f := newField(t)
 		r := persistent("orders", 1)
 		apply(t, f.store, r)
-		weight, enabled, metadata := 0.0, false, registry.Metadata(`{"v":"2"}`)
+		weight := 0.0
+		enabled := false
+		metadata := registry.Metadata(`{"v":"2"}`)
 		apply(t, f.store, &registry.SetOverride{Service: r.Service, Entries: []registry.TargetOverride{{
 			Target: r.Instance.Key(), Override: registry.Override{Weight: &weight, Enabled: &enabled, Metadata: &metadata},
 		}}})
@@ -444,7 +451,8 @@ func TestReportsAreRepeated(t *testing.T) {
 func TestSlowServerBlamesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newField(t)
-		slow, denied := persistent("orders", 1), persistent("orders", 2)
+		slow := persistent("orders", 1)
+		denied := persistent("orders", 2)
 		apply(t, f.store, slow)
 		apply(t, f.store, denied)
 		f.answer("10.0.0.1:8080", down)

@@ -36,7 +36,8 @@ func (m *machine) run(c *Clock, d time.Duration) {
 
 func testClock(t *testing.T) (*Clock, *machine, *bytes.Buffer) {
 	t.Helper()
-	m, log := &machine{}, &bytes.Buffer{}
+	m := &machine{}
+	log := &bytes.Buffer{}
 	m.wall.Store(1_700_000_000_000)
 	return newClock(DefaultConfig(), slog.New(slog.NewTextHandler(log, nil)), m.read), m, log
 }

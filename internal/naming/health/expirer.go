@@ -96,7 +96,8 @@ func (e *Expirer) tick(ctx context.Context) {
 
 // logOutcome logs when calls begin to fail, and when they succeed again.
 func (e *Expirer) logOutcome(err error) {
-	waited, waits := errors.Is(e.failure, ErrNoLeader), errors.Is(err, ErrNoLeader)
+	waited := errors.Is(e.failure, ErrNoLeader)
+	waits := errors.Is(err, ErrNoLeader)
 	switch {
 	case waits && !waited:
 		e.log.Info("silent instances stay listed until the cluster has a leader")
@@ -144,8 +145,10 @@ func (e *Expirer) noteBrake(ev *registry.Event) {
 
 func (e *Expirer) logBrake() {
 	e.mu.Lock()
-	notes, lost := e.notes, e.lost
-	e.notes, e.lost = nil, 0
+	notes := e.notes
+	lost := e.lost
+	e.notes = nil
+	e.lost = 0
 	e.mu.Unlock()
 	for _, n := range notes {
 		log := e.log.With("namespace", n.service.Namespace, "group", n.service.Group, "service", n.service.Name)

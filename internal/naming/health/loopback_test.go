@@ -31,11 +31,14 @@ func TestRealSockets(t *testing.T) {
 
 	f := newField(t)
 	cfg := DefaultConfig()
-	cfg.ProbeMinInterval, cfg.ProbeTimeout = 100*time.Millisecond, time.Minute
+	cfg.ProbeMinInterval = 100 * time.Millisecond
+	cfg.ProbeTimeout = time.Minute
 	f.checker = NewChecker(cfg, f.store, f, nil, slog.New(slog.DiscardHandler))
 	f.checker.random = func() float64 { return 0 } // the first probes after 2 s
 	f.out.set(f.checker)
-	tcp, asked, absent := persistent("tcp", 0), persistent("web", 0), persistent("tcp", 0)
+	tcp := persistent("tcp", 0)
+	asked := persistent("web", 0)
+	absent := persistent("tcp", 0)
 	place(tcp, plain.Addr())
 	place(asked, web.Listener.Addr())
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
@@ -74,7 +77,8 @@ func TestRealSockets(t *testing.T) {
 
 func place(r *registry.Register, at net.Addr) {
 	addr := at.(*net.TCPAddr)
-	r.Instance.IP, r.Instance.Port = addr.IP.String(), int32(addr.Port)
+	r.Instance.IP = addr.IP.String()
+	r.Instance.Port = int32(addr.Port)
 }
 
 // eventually waits for a condition in real time.

@@ -89,7 +89,8 @@ func TestRateIsBounded(t *testing.T) {
 		stop := f.run()
 		time.Sleep(102 * time.Second) // 2 s until the first
 		stop()
-		total, seconds := 0, map[int64]int{}
+		total := 0
+		seconds := map[int64]int{}
 		for _, times := range f.probes {
 			if n := len(times); n < 9 || n > 11 {
 				t.Errorf("%d probes of an instance, want 10", n)

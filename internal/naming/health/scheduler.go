@@ -158,7 +158,8 @@ func (p *scheduler) reportHealth(t *target, f *runningProbe) {
 		log.Warn("a probe's result was not taken", "healthy", healthy, "err", err)
 		return
 	}
-	t.healthy, t.streak = healthy, 0
+	t.healthy = healthy
+	t.streak = 0
 	p.flips.Add(1)
 	log.Info("a persistent instance changed its health", "healthy", healthy, "why", f.result.Detail)
 }

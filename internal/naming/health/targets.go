@@ -51,7 +51,8 @@ type candidate struct {
 
 // read updates the targets of a service to match the store.
 func (p *scheduler) read(key registry.ServiceKey, now time.Time) {
-	w, wanted := p.services[key], p.candidates(key)
+	w := p.services[key]
+	wanted := p.candidates(key)
 	if w == nil && len(wanted) == 0 {
 		return
 	}
@@ -95,7 +96,8 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 			continue
 		}
 		if view == nil {
-			if view = p.source.View(key); view == nil || unprobed(view.Info) {
+			view = p.source.View(key)
+			if view == nil || unprobed(view.Info) {
 				return nil
 			}
 		}
@@ -146,7 +148,8 @@ func (p *scheduler) addTarget(w *watched, c candidate, now time.Time) *target {
 // the running probe and discards earlier results.
 func (p *scheduler) updateTarget(t *target, c candidate, now time.Time) {
 	if t.healthy != c.healthy {
-		t.healthy, t.streak = c.healthy, 0
+		t.healthy = c.healthy
+		t.streak = 0
 	}
 	before := t.probeTarget()
 	t.cluster = c.cluster

@@ -70,7 +70,8 @@ func (t *timings) record(key registry.ServiceKey, cluster string, cost time.Dura
 		list = append(list, clusterRT{cluster, t.unprobed(key, cluster)})
 		t.services[key] = list
 	}
-	rt, ms := &list[i].RT, cost.Milliseconds()
+	rt := &list[i].RT
+	ms := cost.Milliseconds()
 	rt.BestMillis = min(rt.BestMillis, ms)
 	rt.WorstMillis = max(rt.WorstMillis, ms)
 	rt.NormalizedMillis = smooth(time.Duration(rt.NormalizedMillis)*time.Millisecond, cost, p).Milliseconds()

@@ -30,7 +30,8 @@ func BenchmarkEmit(b *testing.B) {
 			i := 0
 			for b.Loop() {
 				h.pusher.Emit(&events[i])
-				if i++; i == len(events) {
+				i++
+				if i == len(events) {
 					i = 0
 				}
 			}

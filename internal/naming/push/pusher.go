@@ -191,7 +191,8 @@ func (p *Pusher) enqueue(s *service) {
 	switch {
 	case s.busy:
 	case s.actionable():
-		s.busy, s.queuedAt = true, time.Now()
+		s.busy = true
+		s.queuedAt = time.Now()
 		p.queue = append(p.queue, s)
 		p.signal()
 	case s.unused():
@@ -209,7 +210,8 @@ func (p *Pusher) forget(s *service) {
 	}
 	delete(p.services, s.key)
 	if len(p.services) == 0 && p.peak > mapKept {
-		p.services, p.peak = map[registry.ServiceKey]*service{}, 0
+		p.services = map[registry.ServiceKey]*service{}
+		p.peak = 0
 	}
 }
 

@@ -220,7 +220,8 @@ func (p *Pusher) abandonWindows() []*service {
 	for _, s := range p.services {
 		s.window = nil
 		if s.actionable() {
-			s.busy, s.queuedAt = true, time.Now()
+			s.busy = true
+			s.queuedAt = time.Now()
 			left = append(left, s)
 		}
 	}

@@ -68,10 +68,14 @@ func (s *service) addChange(e *registry.Event) {
 
 // takeChanges returns the recorded changes and resets them.
 func (s *service) takeChanges() (changes, commands int, changed command.Instant) {
-	changes, commands, changed = s.changes, s.commands, s.changed
-	s.changes, s.commands = 0, 0
+	changes = s.changes
+	commands = s.commands
+	changed = s.changed
+	s.changes = 0
+	s.commands = 0
 	s.changed = command.Instant{}
-	s.instances, s.removal = false, false
+	s.instances = false
+	s.removal = false
 	return changes, commands, changed
 }
 
@@ -125,7 +129,8 @@ type job struct {
 // the state is read.
 func (s *service) begin(now time.Time) job {
 	j := job{service: s, all: s.dirty(), targets: s.due, left: s.left, joined: s.joined, late: now.Sub(s.queuedAt)}
-	s.due, s.left = nil, false
+	s.due = nil
+	s.left = false
 	if j.all {
 		j.settings = !s.instances
 		j.removal = s.removal

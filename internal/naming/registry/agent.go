@@ -69,7 +69,8 @@ func (a *agents) add(text string) agent {
 		if len(t.texts) >= maxAgents {
 			return otherAgent
 		}
-		next.numbers, next.texts = maps.Clone(t.numbers), t.texts
+		next.numbers = maps.Clone(t.numbers)
+		next.texts = t.texts
 	}
 	n := firstAgent + agent(len(next.texts))
 	next.numbers[text] = n

@@ -305,7 +305,8 @@ func bytesPerInstance(instances int, shared bool, kind OwnerKind) float64 {
 	empty := heap()
 	for n := range instances {
 		c := registration(n%(instances/10), n/(instances/10))
-		if c.Owner.Kind = kind; kind == OwnerConnection {
+		c.Owner.Kind = kind
+		if kind == OwnerConnection {
 			c.Owner.Client = ClientID("1795996800000_10.0.0.1_" + strconv.Itoa(n))
 			s.OpenClient(c.Owner.Client)
 		}

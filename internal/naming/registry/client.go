@@ -166,7 +166,8 @@ func (c *client) removeRecord(r *record, place uint32) {
 	if namespace == c.first.key.Namespace {
 		return
 	}
-	if c.elsewhere[namespace]--; c.elsewhere[namespace] == 0 {
+	c.elsewhere[namespace]--
+	if c.elsewhere[namespace] == 0 {
 		delete(c.elsewhere, namespace)
 	}
 }

@@ -61,7 +61,8 @@ func TestMarkClientUnhealthy(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("silent")
 	w.OpenClient("alive")
-	alone, shared := at("10.0.0.1", 1), at("10.0.0.1", 2)
+	alone := at("10.0.0.1", 1)
+	shared := at("10.0.0.1", 2)
 	w.register(connection("silent"), alone)
 	w.register(connection("silent"), shared)
 	w.register(connection("alive"), shared)
@@ -124,7 +125,8 @@ func TestOwnershipsFollowTheInstances(t *testing.T) {
 func TestSubscriptionsOfAConnectionAreForgotten(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("c1")
-	sub, other := grpcSubscriber("c1"), grpcSubscriber("c1")
+	sub := grpcSubscriber("c1")
+	other := grpcSubscriber("c1")
 	other.Clusters = "c9"
 	for range 3 {
 		for _, s := range []*Subscriber{sub, sub, other} { // one of them twice

@@ -95,7 +95,8 @@ func (s *Store) ClientPages(ids []ClientID, offset, limit int) []ClientPage {
 		}
 		p := &pages[n]
 		c.mu.Lock()
-		p.Total, p.Namespaces = c.records.len(), c.namespaces()
+		p.Total = c.records.len()
+		p.Namespaces = c.namespaces()
 		c.mu.Unlock()
 		missing := min(limit, p.Total-offset)
 		if missing <= 0 {
@@ -158,7 +159,8 @@ func (s *Store) fill(open map[*client]*unfilled, svc *service) {
 				p.skip--
 			default:
 				p.Instances = append(p.Instances, Registered{svc.key, r.key()})
-				if p.missing--; p.missing == 0 {
+				p.missing--
+				if p.missing == 0 {
 					delete(open, c)
 				}
 			}

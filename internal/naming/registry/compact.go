@@ -217,11 +217,16 @@ func (r *compactReader) register(kind OwnerKind) *Register {
 	i := &c.Instance
 	var key InstanceKey
 	c.Meta, c.Service, c.Owner, key = r.head(kind)
-	i.IP, i.Port, i.Cluster = key.IP, key.Port, key.Cluster
+	i.IP = key.IP
+	i.Port = key.Port
+	i.Cluster = key.Cluster
 	flags := r.unsigned()
 	c.TakeHealth = flags&flagTakeHealth != 0
-	i.Healthy, i.Enabled = flags&flagHealthy != 0, flags&flagEnabled != 0
-	i.Ephemeral, i.Marked, i.HideID = flags&flagEphemeral != 0, flags&flagMarked != 0, flags&flagHideID != 0
+	i.Healthy = flags&flagHealthy != 0
+	i.Enabled = flags&flagEnabled != 0
+	i.Ephemeral = flags&flagEphemeral != 0
+	i.Marked = flags&flagMarked != 0
+	i.HideID = flags&flagHideID != 0
 	c.Kind = Kind(r.small(8))
 	i.Unclustered = Unclustered(r.small(8))
 	c.Changed = Tick(r.small(32))
@@ -267,8 +272,10 @@ func (r *compactReader) deregister(kind OwnerKind) *Deregister {
 func (r *compactReader) head(kind OwnerKind) (m Meta, service ServiceKey, o Owner, i InstanceKey) {
 	m.At.Wall = r.number()
 	m.Cause.Kind = command.CauseKind(r.text())
-	m.Cause.API, m.Cause.Op = r.text(), r.text()
-	m.Cause.Actor, m.Cause.Detail = r.text(), r.text()
+	m.Cause.API = r.text()
+	m.Cause.Op = r.text()
+	m.Cause.Actor = r.text()
+	m.Cause.Detail = r.text()
 	m.Cause.From = r.address()
 	service = ServiceKey{Namespace: r.text(), Group: r.text(), Name: r.text()}
 	o = Owner{Kind: kind, Client: ClientID(r.text()), Run: MemberRun{Member: r.text(), Epoch: r.unsigned()}}

@@ -13,7 +13,8 @@ func TestDetachClient(t *testing.T) {
 	for _, id := range []ClientID{"old", "early", "new"} {
 		w.OpenClient(id)
 	}
-	second, third := at("10.0.0.2", 1), at("10.0.0.3", 1)
+	second := at("10.0.0.2", 1)
+	third := at("10.0.0.3", 1)
 	w.register(connection("old"), first)
 	w.register(connection("old"), second)
 	w.register(connection("old"), third)
@@ -44,7 +45,8 @@ func TestDetachClient(t *testing.T) {
 // A member that has missed the return of a detached connection learns of it from a snapshot.
 // Otherwise other connections would take over its instances on this member alone.
 func TestSnapshotEndsDetachment(t *testing.T) {
-	leader, follower := newWorld(t), newWorld(t)
+	leader := newWorld(t)
+	follower := newWorld(t)
 	for _, w := range []*world{leader, follower} {
 		for id, instance := range map[ClientID]InstanceKey{"back": first, "gone": at("10.0.0.2", 1)} {
 			w.OpenClient(id)

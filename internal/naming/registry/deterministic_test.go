@@ -18,7 +18,8 @@ import (
 func TestDurableStateDependsOnTheLogAlone(t *testing.T) {
 	durableSteps := []string{"register", "deregister", "override", "drop-override", "create", "update", "delete", "cluster", "check"}
 	rapid.Check(t, func(t *rapid.T) {
-		plain, busy := newPair(t, true), newPair(t, true)
+		plain := newPair(t, true)
+		busy := newPair(t, true)
 		steps := rapid.SliceOfN(rapid.Custom(drawStep), 1, 200).Draw(t, "steps")
 		for n, s := range steps {
 			if !slices.Contains(durableSteps, s.Do) || s.Do == "register" && s.owner() != durableOwner || s.Do == "deregister" && s.owner() != durableOwner {
@@ -30,7 +31,8 @@ func TestDurableStateDependsOnTheLogAlone(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			plainErr, busyErr := plain.applyEncoded(data), busy.applyEncoded(data)
+			plainErr := plain.applyEncoded(data)
+			busyErr := busy.applyEncoded(data)
 			if (plainErr == nil) != (busyErr == nil) {
 				t.Fatalf("after these commands:\n%s%s\nreturned %v without ephemeral data, %v with it", printSteps(steps[:n]), data, plainErr, busyErr)
 			}

@@ -48,10 +48,12 @@ func (d *directory) after(namespace string, svc *service) []*service {
 	if list == nil {
 		return nil
 	}
-	chunk, at := 0, 0
+	chunk := 0
+	at := 0
 	if svc != nil {
 		var found bool
-		if chunk, at, found = list.find(svc.grouped, svc.key.Group); found {
+		chunk, at, found = list.find(svc.grouped, svc.key.Group)
+		if found {
 			at++
 		}
 	}

@@ -87,7 +87,8 @@ func (s *Store) configure(sh *shard, svc *service, key ServiceKey, info ServiceI
 		s.setInfo(sh, svc, shown, m)
 	}
 	state := s.changeDurable(svc, m.At)
-	state.info, state.configured = &info, true
+	state.info = &info
+	state.configured = true
 }
 
 func (s *Store) setInfo(sh *shard, svc *service, info *ServiceInfo, m Meta) {
@@ -109,7 +110,8 @@ func describeSettings(before, after *ServiceInfo) string {
 		changes = append(changes, "selector "+cmp.Or(after.Selector.Expression, SelectorNone))
 	}
 	if before.Metadata != after.Metadata {
-		was, is := before.Metadata.Map(), after.Metadata.Map()
+		was := before.Metadata.Map()
+		is := after.Metadata.Map()
 		var keys []string
 		for key, value := range is {
 			if old, ok := was[key]; !ok || old != value {
@@ -141,7 +143,8 @@ func (s *Store) configureCluster(sh *shard, key ServiceKey, cluster *Cluster, m 
 		svc = s.newService(sh, key, s.blank[KindAny], m)
 	}
 	state := s.changeDurable(svc, m.At)
-	state.clusters, state.configured = withCluster(state.clusters, cluster), true
+	state.clusters = withCluster(state.clusters, cluster)
+	state.configured = true
 	svc.clusters = withCluster(svc.clusters, cluster)
 	s.emit(sh, Event{
 		Kind: ClusterUpdated, At: m.At, Cause: m.Cause, Service: svc.key,

@@ -46,7 +46,8 @@ func checkStore(t reporter, s *Store) {
 					if h.client == nil {
 						continue
 					}
-					if held[h.client]++; h.client.closed {
+					held[h.client]++
+					if h.client.closed {
 						t.Errorf("%s: %v belongs to the closed connection %s", key, r.key(), h.client.id)
 					}
 					if place := int(h.number); place == 0 || place > len(h.client.records.places) || h.client.records.places[place-1] != r {
@@ -56,12 +57,14 @@ func checkStore(t reporter, s *Store) {
 			}
 		}
 		for key, overs := range sh.overlays {
-			if counted.Overridden++; len(overs) == 0 {
+			counted.Overridden++
+			if len(overs) == 0 {
 				t.Errorf("%s: an empty list of overrides", key)
 			}
 		}
 		for key, subs := range sh.subs {
-			if counted.Subscribers += int64(len(subs)); len(subs) == 0 {
+			counted.Subscribers += int64(len(subs))
+			if len(subs) == 0 {
 				t.Errorf("%s: an empty list of subscribers", key)
 			}
 		}

@@ -156,7 +156,8 @@ func TestCheckNames(t *testing.T) {
 		{"no weight", CheckWeight(math.NaN()), command.InvalidWeight},
 	} {
 		var refusal *command.Error
-		if errors.As(tt.err, &refusal); tt.code == 0 && tt.err != nil || tt.code != 0 && (refusal == nil || refusal.Code != tt.code) {
+		errors.As(tt.err, &refusal)
+		if tt.code == 0 && tt.err != nil || tt.code != 0 && (refusal == nil || refusal.Code != tt.code) {
 			t.Errorf("%s: got %v, want code %d", tt.what, tt.err, tt.code)
 		}
 	}

@@ -144,7 +144,8 @@ func (i *modelInstance) take(o Owner) (mine *modelOwner) {
 // shown returns an instance as it appears in views.
 func (m *model) shown(key ServiceKey, i *modelInstance) Instance {
 	s := i.owners[0].base
-	s.Serial, s.Healthy = i.serial, false
+	s.Serial = i.serial
+	s.Healthy = false
 	for _, o := range i.owners {
 		s.Healthy = s.Healthy || o.healthy
 	}
@@ -262,7 +263,8 @@ func (m *model) release(key ServiceKey, k InstanceKey, o Owner, now time.Duratio
 	svc.instances = slices.DeleteFunc(svc.instances, func(other *modelInstance) bool { return other == i })
 	svc.emptied = now
 	if over := m.overrides[key][i.key]; over != nil {
-		over.there, over.gone = false, now
+		over.there = false
+		over.gone = now
 	}
 }
 
@@ -315,7 +317,8 @@ func (m *model) setService(key ServiceKey, info ServiceInfo) {
 	}
 	info.Set = true
 	d := svc.ofLog()
-	d.info, d.kept = info, true
+	d.info = info
+	d.kept = true
 	info.Kind = cmp.Or(info.Kind, svc.info.Kind)
 	svc.info = info
 }
@@ -419,9 +422,12 @@ func (m *model) dropOverride(key ServiceKey, k InstanceKey) {
 
 func (m *model) expireService(key ServiceKey, svc *modelService, now time.Duration) {
 	var due []*modelInstance
-	beating, silent, shortest := 0, 0, time.Duration(1<<62)
+	beating := 0
+	silent := 0
+	shortest := time.Duration(1 << 62)
 	for _, i := range svc.instances {
-		o, s := i.ownerOf(OwnerHTTP), m.shown(key, i)
+		o := i.ownerOf(OwnerHTTP)
+		s := m.shown(key, i)
 		if o == nil || s.Marked {
 			continue
 		}
@@ -441,7 +447,9 @@ func (m *model) expireService(key ServiceKey, svc *modelService, now time.Durati
 	}
 	brake := m.cfg.Brake
 	if brake.Enabled && now >= svc.rearm && silent >= brake.MinInstances && float64(silent) >= brake.MinShare*float64(beating) {
-		svc.held, svc.until, svc.rearm = true, now+shortest, now+2*shortest
+		svc.held = true
+		svc.until = now + shortest
+		svc.rearm = now + 2*shortest
 		return
 	}
 	for _, i := range due {
@@ -467,8 +475,11 @@ func (m *model) restart() {
 				}
 			}
 		}
-		svc.held, svc.until, svc.rearm = false, 0, 0
-		svc.clusters, svc.info = clusters, ServiceInfo{Selector: Selector{Type: SelectorNone}}
+		svc.held = false
+		svc.until = 0
+		svc.rearm = 0
+		svc.clusters = clusters
+		svc.info = ServiceInfo{Selector: Selector{Type: SelectorNone}}
 		if svc.durable != nil {
 			svc.info = svc.durable.info
 			maps.Copy(clusters, svc.durable.clusters)

@@ -74,7 +74,9 @@ func (o *Override) change(c *OverrideChange) {
 		case FieldApp:
 			o.App = nil
 		case FieldMetadata:
-			o.Metadata, o.Extra, o.Hidden = nil, nil, nil
+			o.Metadata = nil
+			o.Extra = nil
+			o.Hidden = nil
 		}
 	}
 	if c.Set.Weight != nil {
@@ -109,7 +111,8 @@ func (o *Override) changeMetadata(c *OverrideChange) {
 		hidden = append(hidden, c.Set.Hidden...)
 		slices.Sort(hidden)
 	}
-	o.Extra, o.Hidden = nil, nil
+	o.Extra = nil
+	o.Hidden = nil
 	if extra != "" {
 		o.Extra = &extra
 	}

@@ -148,7 +148,9 @@ func TestOwnAndComputedIDs(t *testing.T) {
 		"10.0.0.1#1##g@@s":        {Unclustered: BlankCluster},
 		"mine":                    {Rare: &Rare{ID: "mine"}},
 	} {
-		i.IP, i.Port, i.Cluster = "10.0.0.1", 1, DefaultCluster
+		i.IP = "10.0.0.1"
+		i.Port = 1
+		i.Cluster = DefaultCluster
 		if got := i.ID("g@@s"); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -153,7 +153,8 @@ func (s step) override() Override {
 func (s step) subscriber() *Subscriber {
 	sub := &Subscriber{Service: s.service(), Protocol: ProtocolUDP, SubscriberKey: SubscriberKey{Addr: netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(s.Port+1))}}
 	if s.Flag {
-		sub.Protocol, sub.Client = ProtocolGRPC, s.client()
+		sub.Protocol = ProtocolGRPC
+		sub.Client = s.client()
 	}
 	if s.Marked {
 		sub.Refused = "not its address"
@@ -269,7 +270,8 @@ func (m *model) setCluster(c *SetCluster) {
 	}
 	svc.clusters[c.Cluster.Name] = true
 	d := svc.ofLog()
-	d.clusters[c.Cluster.Name], d.kept = true, true
+	d.clusters[c.Cluster.Name] = true
+	d.kept = true
 }
 
 // apply applies a command to the store, durable ones after encoding and decoding them, and

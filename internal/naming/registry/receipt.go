@@ -31,7 +31,9 @@ func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 	if revision <= r.Revision {
 		return false
 	}
-	r.Revision, r.At, r.Took = revision, at, took
+	r.Revision = revision
+	r.At = at
+	r.Took = took
 	return true
 }
 
@@ -45,6 +47,7 @@ func (s *Subscriber) PushFailed(revision int64, problem string) bool {
 	if revision <= max(r.Revision, r.Failed) {
 		return false
 	}
-	r.Failed, r.Problem = revision, problem
+	r.Failed = revision
+	r.Problem = problem
 	return true
 }

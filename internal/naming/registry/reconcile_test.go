@@ -21,7 +21,8 @@ func TestSnapshotGivesTheSameDurableState(t *testing.T) {
 		return Meta{At: command.Instant{Wall: wall0 + int64(millis)}, Cause: command.Cause{Kind: command.CauseRequest, API: "test"}}
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		leader, follower := newPair(t, true), newPair(t, true)
+		leader := newPair(t, true)
+		follower := newPair(t, true)
 		steps := rapid.SliceOfN(rapid.Custom(drawStep), 1, 200).Draw(t, "steps")
 		loaded := rapid.IntRange(0, len(steps)-1).Draw(t, "loaded")
 		cut := rapid.IntRange(0, loaded).Draw(t, "cut")

@@ -204,7 +204,8 @@ func (r *record) silence(now time.Duration) time.Duration {
 // shown returns what readers see: the registration that [record.seen] returns, with the fields
 // of the override and the health of the instance.
 func (r *record) shown(o *Override) *Instance {
-	healthy, base := r.healthy(), r.seen().base
+	healthy := r.healthy()
+	base := r.seen().base
 	if o == nil && base.Healthy == healthy {
 		return base
 	}

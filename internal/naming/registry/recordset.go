@@ -15,7 +15,8 @@ func (s *recordSet) len() int { return len(s.places) - len(s.free) }
 // add adds a record and returns its place.
 func (s *recordSet) add(r *record) (place uint32) {
 	if n := len(s.free); n > 0 {
-		place, s.free = s.free[n-1], s.free[:n-1]
+		place = s.free[n-1]
+		s.free = s.free[:n-1]
 		s.places[place-1] = r
 		return place
 	}

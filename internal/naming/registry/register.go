@@ -74,7 +74,8 @@ func (c *Register) checkKind(svc *service, kind Kind) error {
 	if c.Kind == KindAny || kind == KindAny || kind == c.Kind {
 		return nil
 	}
-	is, not := "ephemeral", "persistent"
+	is := "ephemeral"
+	not := "persistent"
 	if kind == KindPersistent {
 		is, not = not, is
 	}
@@ -111,7 +112,8 @@ func (c *Register) completeBeat(s *Store, sh *shard) bool {
 		return false
 	}
 	if was, ok := sh.expired.get(id, c.At.Lease, s.cfg.OverrideMemory); ok {
-		c.Instance.App, c.Instance.Enabled = was.app, was.enabled
+		c.Instance.App = was.app
+		c.Instance.Enabled = was.enabled
 	}
 	return true
 }
@@ -135,7 +137,8 @@ func (c *Register) register(s *Store, sh *shard) error {
 		h.agent = s.agents.number(c.Agent)
 	}
 	if h.kind == OwnerConnection {
-		if h.client = s.clients.lockOwner(c.Owner); h.client == nil {
+		h.client = s.clients.lockOwner(c.Owner)
+		if h.client == nil {
 			return clientClosed(c.Owner.Client)
 		}
 		h.number = 0
@@ -204,9 +207,11 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 
 // renew registers an instance that exists, for a known or another owner.
 func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Register) {
-	kind, known := OwnerAdded, r.top.base
+	kind := OwnerAdded
+	known := r.top.base
 	if before := r.ownershipOf(c.Owner); before != nil {
-		kind, known = InstanceUpdated, before.base
+		kind = InstanceUpdated
+		known = before.base
 		if !c.TakeHealth {
 			h.healthy = before.healthy
 		}
@@ -251,13 +256,15 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 		}
 		old = *known
 	}
-	if i.IP = old.IP; i.IP != c.Instance.IP {
+	i.IP = old.IP
+	if i.IP != c.Instance.IP {
 		i.IP = strings.Clone(c.Instance.IP)
 	}
 	i.App = sh.interner.intern(i.App)
 	id := i.OwnID()
 	if i.Metadata == old.Metadata && id == old.OwnID() {
-		i.Metadata, i.Rare = old.Metadata, old.Rare
+		i.Metadata = old.Metadata
+		i.Rare = old.Rare
 	} else {
 		i.Metadata = sh.metadata(svc, i.Metadata)
 		i.Rare = rareOf(strings.Clone(id), i.Metadata)
@@ -364,8 +371,10 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 	if kind == InstanceUpdated || kind == OwnerAdded {
 		e.Base = r.top.base
 	}
-	was, now := r.inst, r.shown(over)
-	same, flipped := sameRegistration(was, now), was.Healthy != now.Healthy
+	was := r.inst
+	now := r.shown(over)
+	same := sameRegistration(was, now)
+	flipped := was.Healthy != now.Healthy
 	if !same || flipped {
 		s.count(was, -1)
 		s.count(now, 1)

@@ -46,7 +46,8 @@ func registrationKey(service ServiceKey, instance InstanceKey, o Owner) Registra
 // Clone returns a copy that shares no memory with p.
 func (p RegistrationKey) Clone() RegistrationKey {
 	p.Service, _ = p.Service.clone(strings.Clone(p.Service.Namespace))
-	p.Instance, p.Client = p.Instance.clone(), ClientID(strings.Clone(string(p.Client)))
+	p.Instance = p.Instance.clone()
+	p.Client = ClientID(strings.Clone(string(p.Client)))
 	return p
 }
 
@@ -340,7 +341,8 @@ func (r *reconciler) entry(e *entry) {
 	case e.Namespace != nil:
 		r.names[e.Namespace.ID] = *e.Namespace
 	case e.Service != nil:
-		r.durable[e.Service.ServiceKey], r.shown[e.Service.ServiceKey] = true, true
+		r.durable[e.Service.ServiceKey] = true
+		r.shown[e.Service.ServiceKey] = true
 		r.service(e)
 	case e.Instance != nil:
 		r.registration(e)

@@ -191,7 +191,8 @@ func (s *scenario) explain(a *arguments) string {
 		return "no such service\n"
 	}
 	standings := s.InstanceStatuses(key, s.now)
-	out, n := "", 0
+	out := ""
+	n := 0
 	if s.Held(key) {
 		out = "expiry is held\n"
 	}
@@ -309,7 +310,8 @@ func (a *arguments) service() ServiceKey {
 	key := ServiceKey{Namespace: DefaultNamespace, Group: DefaultGroup}
 	text := a.next()
 	if ns, rest, found := strings.Cut(text, "##"); found {
-		key.Namespace, text = ns, rest
+		key.Namespace = ns
+		text = rest
 	}
 	group, name, found := ParseGrouped(text)
 	if found {
@@ -385,7 +387,8 @@ func (a *arguments) subscriber() *Subscriber {
 	s := &Subscriber{Service: a.service(), Protocol: ProtocolUDP, Refused: a.text("refused", "")}
 	s.Clusters = a.text("clusters", "")
 	if client, ok := a.find("client"); ok {
-		s.Protocol, s.Client = ProtocolGRPC, ClientID(client)
+		s.Protocol = ProtocolGRPC
+		s.Client = ClientID(client)
 	}
 	addr, err := netip.ParseAddrPort(a.text("to", "10.0.0.9:50000"))
 	a.need(err)
@@ -420,7 +423,8 @@ func (a *arguments) command(m Meta) Command {
 	case "set-health":
 		c := &SetHealth{Meta: m, Service: a.service(), Instance: a.key(), Healthy: a.bool("healthy", true)}
 		_, ofOne := a.find("by")
-		c.All, c.Kind = !ofOne, a.owner().Kind
+		c.All = !ofOne
+		c.Kind = a.owner().Kind
 		return c
 	case "override":
 		return &SetOverride{Meta: m, Service: a.service(), Entries: []TargetOverride{{Target: a.key(), Override: a.override()}}}

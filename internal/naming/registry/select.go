@@ -202,7 +202,8 @@ func protected(v *View, list []*Instance, q Query) bool {
 	if q.Policy == PolicyV2 && !v.Info.Set {
 		return false
 	}
-	healthy, total := 0, 0
+	healthy := 0
+	total := 0
 	for _, i := range list {
 		if q.Policy == PolicyV2 && (!i.Enabled || (q.HealthyOnly && !i.Healthy)) {
 			continue

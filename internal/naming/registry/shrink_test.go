@@ -8,7 +8,8 @@ import (
 // A map that was large releases memory when it shrinks, without losing entries.
 func TestRemoveShrinks(t *testing.T) {
 	const most, left = 100_000, 10
-	m, peak := map[int]int{}, 0
+	m := map[int]int{}
+	peak := 0
 	for i := range most {
 		m[i] = -i
 	}

@@ -128,7 +128,8 @@ func blankOut(services []entry, registered *registrations) {
 		h := &registered.held[i]
 		instance := *h.base
 		instance.Healthy = false
-		h.base, h.healthy = &instance, false
+		h.base = &instance
+		h.healthy = false
 	}
 }
 
@@ -197,7 +198,8 @@ func (r *registrations) add(h *ownership) { r.held = append(r.held, *h) }
 
 func (r *registrations) end() bool {
 	last := &r.services[len(r.services)-1]
-	if last.to = len(r.held); last.to > last.from {
+	last.to = len(r.held)
+	if last.to > last.from {
 		return true
 	}
 	r.services = r.services[:len(r.services)-1]

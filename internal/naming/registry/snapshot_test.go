@@ -152,7 +152,8 @@ func withoutFirst(state string) string {
 func TestSnapshotIsOfItsTime(t *testing.T) {
 	w := busyWorld(t)
 	durable, ephemeral := snapshots(t, w.Store)
-	writeDurable, writeEphemeral := w.Durable(), w.Ephemeral()
+	writeDurable := w.Durable()
+	writeEphemeral := w.Ephemeral()
 	w.register(httpOwner, first, weight(8))
 	w.must(&DeleteService{Meta: w.meta(), Service: orders()})
 	w.must(&SetSwitch{Meta: w.meta(), Entry: "clientBeatInterval", Value: "1"})

@@ -86,14 +86,17 @@ func (r *entryReader) entry(line string) (e entry, err error) {
 	}
 	service, settings, plain := r.service(line)
 	if plain && r.settings.info != nil && settings == r.settings.text {
-		service.Info, service.Clusters = r.settings.info, r.settings.clusters
+		service.Info = r.settings.info
+		service.Clusters = r.settings.clusters
 		return entry{Service: service}, nil
 	}
 	if err := json.Unmarshal([]byte(line), &e); err != nil {
 		return e, err
 	}
 	if plain && e.Service != nil {
-		r.settings.text, r.settings.info, r.settings.clusters = strings.Clone(settings), e.Service.Info, e.Service.Clusters
+		r.settings.text = strings.Clone(settings)
+		r.settings.info = e.Service.Info
+		r.settings.clusters = e.Service.Clusters
 	}
 	return e, e.check()
 }
@@ -112,7 +115,8 @@ func (r *entryReader) service(line string) (e *serviceEntry, settings string, ok
 	if at < 0 {
 		return nil, "", false
 	}
-	settings, l.rest = l.rest[:at], l.rest[at+len(end):]
+	settings = l.rest[:at]
+	l.rest = l.rest[at+len(end):]
 	e.Revision = l.number(64)
 	e.Kept = l.skip(`,"kept":true`)
 	l.expect("}}\n")
@@ -130,7 +134,8 @@ func (r *entryReader) instance(line string) (e *instanceEntry, ok bool) {
 		entry    instanceEntry
 		instance Instance
 	}{}
-	e, i := &both.entry, &both.instance
+	e = &both.entry
+	i := &both.instance
 	e.Instance = i
 	e.ServiceKey = l.serviceKey()
 	l.expect(`,"owner":{"kind":`)
@@ -204,7 +209,8 @@ func (l *lineReader) expect(text string) {
 // text reads a string without escapes.
 func (l *lineReader) text() string {
 	text, rest, ok := cutPlainString(l.rest)
-	l.rest, l.failed = rest, l.failed || !ok
+	l.rest = rest
+	l.failed = l.failed || !ok
 	return l.texts.intern(text)
 }
 

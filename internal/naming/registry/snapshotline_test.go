@@ -39,7 +39,8 @@ func jsonLine(t testing.TB, e *entry) string {
 // decoder can read them.
 func TestInstanceLine(t *testing.T) {
 	bare := plainInstance
-	bare.App, bare.Metadata = "", ""
+	bare.App = ""
+	bare.Metadata = ""
 	for name, h := range map[string]*ownership{
 		"plain":      {base: &plainInstance, healthy: true},
 		"bare":       {base: &bare, kind: OwnerDurable},

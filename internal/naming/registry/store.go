@@ -183,11 +183,14 @@ func (s *Store) Check(c Command) error {
 	var check func(*service) error // its argument may be nil
 	switch c := c.(type) {
 	case *Register:
-		key, check = c.Service, c.check
+		key = c.Service
+		check = c.check
 	case *CreateService:
-		key, check = c.Service, c.check
+		key = c.Service
+		check = c.check
 	case *DeleteService:
-		key, check = c.Service, c.check
+		key = c.Service
+		check = c.check
 	default:
 		return nil
 	}
@@ -337,7 +340,8 @@ func (s *Store) dropService(sh *shard, svc *service, m Meta) {
 
 // clone copies the strings, so that a key made of request memory may be kept.
 func (k InstanceKey) clone() InstanceKey {
-	k.IP, k.Cluster = strings.Clone(k.IP), strings.Clone(k.Cluster)
+	k.IP = strings.Clone(k.IP)
+	k.Cluster = strings.Clone(k.Cluster)
 	return k
 }
 

@@ -69,7 +69,8 @@ func TestSubscribers(t *testing.T) {
 func TestSubscribersExpire(t *testing.T) {
 	w := newWorld(t)
 	w.OpenClient("c1")
-	early, late := udpSubscriber("10.0.0.1:1"), udpSubscriber("10.0.0.2:1")
+	early := udpSubscriber("10.0.0.1:1")
+	late := udpSubscriber("10.0.0.2:1")
 	for _, s := range []*Subscriber{early, late, grpcSubscriber("c1")} {
 		w.must(&Subscribe{Meta: w.meta(), Subscriber: s})
 	}

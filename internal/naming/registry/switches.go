@@ -382,8 +382,11 @@ func (s *Switches) batch(value string) (*Switches, error) {
 			return nil, err
 		}
 	}
-	n.EnableStandalone, n.PushCSharpVersion = s.EnableStandalone, s.PushCSharpVersion
-	n.HealthCheckWhiteList, n.Name, n.Checksum = s.HealthCheckWhiteList, s.Name, s.Checksum
+	n.EnableStandalone = s.EnableStandalone
+	n.PushCSharpVersion = s.PushCSharpVersion
+	n.HealthCheckWhiteList = s.HealthCheckWhiteList
+	n.Name = s.Name
+	n.Checksum = s.Checksum
 	if n.LimitedURLMap == nil {
 		n.LimitedURLMap = map[string]int{}
 	}

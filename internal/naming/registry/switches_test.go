@@ -145,7 +145,8 @@ func TestSwitchesBatch(t *testing.T) {
 	w.must(&SetSwitch{Meta: w.meta(), Entry: "batch", Value: ` {"checkTimes":4,"pushCSharpVersion":"9.9.9","enableStandalone":false,` +
 		`"healthCheckWhiteList":["a"],"name":"x","checksum":"y","limitedUrlMap":null,"overriddenServerStatus":"DOWN"} `})
 	want := DefaultSwitches() // everything is replaced, except for these fields
-	want.CheckTimes, want.OverriddenServerStatus = 4, new("DOWN")
+	want.CheckTimes = 4
+	want.OverriddenServerStatus = new("DOWN")
 	if got := w.Switches(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%+v\nwant\n%+v", got, want)
 	}

@@ -188,7 +188,8 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 		}
 		if o := sh.overlay(key, r.key()); o != nil {
 			over := o.Override
-			st.Override, st.RegisteredWeight = &over, r.seen().base.Weight
+			st.Override = &over
+			st.RegisteredWeight = r.seen().base.Weight
 		}
 		out[i] = st
 	}

@@ -64,7 +64,8 @@ func (w *wheel) advance(now time.Duration, visit func(*record)) {
 	w.at = max(w.at, reached)
 	for tick := from; tick <= reached; tick++ {
 		slot := &w.slots[tick%wheelSlots]
-		w.visiting, *slot = *slot, nil
+		w.visiting = *slot
+		*slot = nil
 		if w.visiting != nil {
 			w.visiting.timer.prev = &w.visiting
 		}

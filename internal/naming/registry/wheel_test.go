@@ -18,7 +18,10 @@ func wheelRecord(name string) *record { return &record{inst: &Instance{IP: name}
 
 func TestWheel(t *testing.T) {
 	var w wheel
-	a, b, c, d := wheelRecord("a"), wheelRecord("b"), wheelRecord("c"), wheelRecord("d")
+	a := wheelRecord("a")
+	b := wheelRecord("b")
+	c := wheelRecord("c")
+	d := wheelRecord("d")
 	w.schedule(a, time.Second)
 	w.schedule(b, time.Second)
 	w.schedule(c, 999*time.Millisecond)
@@ -45,7 +48,9 @@ func TestWheel(t *testing.T) {
 
 func TestWheelMovesEarlierAndForgets(t *testing.T) {
 	var w wheel
-	a, b, c := wheelRecord("a"), wheelRecord("b"), wheelRecord("c")
+	a := wheelRecord("a")
+	b := wheelRecord("b")
+	c := wheelRecord("c")
 	for _, r := range []*record{a, b, c} {
 		w.schedule(r, 10*time.Second)
 	}
@@ -69,11 +74,13 @@ func TestWheelMovesEarlierAndForgets(t *testing.T) {
 func TestWheelPutsBack(t *testing.T) {
 	for _, gap := range []time.Duration{0, wheelTick, 63 * time.Second, 64 * time.Second, 65 * time.Second, time.Hour} {
 		var w wheel
-		r, other := wheelRecord("r"), wheelRecord("other")
+		r := wheelRecord("r")
+		other := wheelRecord("other")
 		w.advance(time.Second, func(*record) {})
 		w.schedule(r, time.Second)
 		w.schedule(other, time.Second)
-		now, times := time.Second+gap, 0
+		now := time.Second + gap
+		times := 0
 		w.advance(now, func(at *record) {
 			if at == r {
 				times++

@@ -230,7 +230,8 @@ func (s *services) apply(c *change) {
 }
 
 func (svc *service) applyToInstance(c *change, hasRoom bool) {
-	key, at := c.instance.Key(), c.at.Wall
+	key := c.instance.Key()
+	at := c.at.Wall
 	_, hadFailed := svc.failed[key]
 	switch c.kind {
 	case registry.InstanceRegistered:
@@ -427,7 +428,8 @@ type shortage struct {
 
 func (svc *service) shortage() shortage {
 	short := shortage{healthy: svc.healthy}
-	lost, closed := len(svc.failed), 0
+	lost := len(svc.failed)
+	closed := 0
 	noteLoss := func(at int64) {
 		if short.since == 0 || at < short.since {
 			short.since = at

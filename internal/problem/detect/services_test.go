@@ -247,7 +247,8 @@ func TestProblemsOfOtherMembers(t *testing.T) {
 
 func TestManyServicesFailAtOnce(t *testing.T) {
 	simulate(t, 2, func(r *rig) {
-		provider, caller := r.process(0), r.process(1)
+		provider := r.process(0)
+		caller := r.process(1)
 		for i := range 500 {
 			key := registry.ServiceKey{Namespace: "prod", Group: "g", Name: strconv.Itoa(i)}
 			provider.provide(key)

@@ -114,7 +114,8 @@ type suspectVersion struct {
 }
 
 func (s *suspectVersion) reference() *problem.Config {
-	key, v := s.config.Key, s.version
+	key := s.config.Key
+	v := s.version
 	return &problem.Config{
 		Namespace: key.Namespace, Group: key.Group, DataID: key.DataID,
 		Version: v.Number, Gray: v.GrayName(), RollbackTo: rollbackTarget(s.config, v),
@@ -122,7 +123,8 @@ func (s *suspectVersion) reference() *problem.Config {
 }
 
 func (s *suspectVersion) problem() problem.Problem {
-	ref, v := s.reference(), s.version
+	ref := s.reference()
+	v := s.version
 	p := problem.Problem{
 		Kind: opsv1.KindHarmfulVersion, Severity: problem.Critical, Config: ref,
 		Subject: ref.Namespace + "/" + ref.Group + "/" + ref.DataID + "/" + strconv.FormatInt(v.Number, 10),

@@ -101,7 +101,8 @@ func TestInstancesFailWhileClientsListen(t *testing.T) {
 func TestPollingClientCrashes(t *testing.T) {
 	simulate(t, 1, func(r *rig) {
 		r.write(catalog.Change{Content: "pool: 10"})
-		store, client := r.members[0].configs, catalog.Client{Address: "10.0.0.1"}
+		store := r.members[0].configs
+		client := catalog.Client{Address: "10.0.0.1"}
 		go func() {
 			_, _ = store.Poll(context.Background(), client, []configs.Held{{Key: ordersYAML, MD5: catalog.Sum("pool: 10")}}, 30*time.Second)
 			_, _ = store.Read(context.Background(), ordersYAML, &client)
@@ -179,7 +180,8 @@ func TestNoFalseAlarmForVersions(t *testing.T) {
 		"another service on the same machine stops": func(r *rig) {
 			client := r.listeners(1)[0]
 			other := r.process(50)
-			other.ip, other.port = client.ip, 9090
+			other.ip = client.ip
+			other.port = 9090
 			other.provide(registry.ServiceKey{Namespace: "public", Group: "g", Name: "other"}).exit()
 		},
 	} {

@@ -264,7 +264,8 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 	switch {
 	case wanted:
 		next.from, next.site, instances = c.want(key, local.addresses)
-		next.digest, next.count = digestOf(instances), len(instances)
+		next.digest = digestOf(instances)
+		next.count = len(instances)
 		cause.Detail = "no other site that answers has an available instance"
 		if next.from != nil {
 			cause.Detail = "site " + next.site + " serves the service, because this site has no available instance"

@@ -26,9 +26,11 @@ func (c *Copier) Status() []opsv1.FallbackSite {
 			s.State = opsv1.LinkUnknown
 		case r.err == nil:
 		case sites.IsSilent(r.err):
-			s.State, s.Detail = opsv1.LinkSilent, r.err.Error()
+			s.State = opsv1.LinkSilent
+			s.Detail = r.err.Error()
 		default:
-			s.State, s.Detail = opsv1.LinkFailing, r.err.Error()
+			s.State = opsv1.LinkFailing
+			s.Detail = r.err.Error()
 		}
 		list[i] = s
 	}
@@ -37,7 +39,8 @@ func (c *Copier) Status() []opsv1.FallbackSite {
 		switch {
 		case i < 0:
 		case state.err != nil:
-			list[i].State, list[i].Detail = opsv1.LinkFailing, fmt.Sprintf("its instances cannot be registered: %v", state.err)
+			list[i].State = opsv1.LinkFailing
+			list[i].Detail = fmt.Sprintf("its instances cannot be registered: %v", state.err)
 		case state.count > 0:
 			list[i].Services++
 			list[i].Instances += state.count

@@ -166,7 +166,8 @@ func TestRestoreInvalidBackupChangesNothing(t *testing.T) {
 type failingWriter int
 
 func (w *failingWriter) Write(p []byte) (int, error) {
-	if *w -= failingWriter(len(p)); *w < 0 {
+	*w -= failingWriter(len(p))
+	if *w < 0 {
 		return 0, errors.New("connection reset")
 	}
 	return len(p), nil

@@ -23,9 +23,11 @@ const (
 
 // batchLength returns how many of n commands fit into one batch; size returns the length of each.
 func batchLength(n int, size func(i int) int) int {
-	n, sum := min(n, maxBatchCommands), 0
+	n = min(n, maxBatchCommands)
+	sum := 0
 	for i := range n {
-		if sum += size(i); i > 0 && sum > maxBatchBytes {
+		sum += size(i)
+		if i > 0 && sum > maxBatchBytes {
 			return i
 		}
 	}
@@ -59,7 +61,8 @@ func appendBatch(b []byte, h batchHead, commands [][]byte) []byte {
 func readBatch(data []byte) (h batchHead, commands [][]byte, err error) {
 	r := batchReader{rest: data}
 	h.member = string(r.bytes())
-	h.epoch, h.seq = r.number(), r.number()
+	h.epoch = r.number()
+	h.seq = r.number()
 	for len(r.rest) > 0 && !r.failed {
 		commands = append(commands, r.bytes())
 	}
@@ -79,7 +82,8 @@ type batchReader struct {
 func (r *batchReader) number() uint64 {
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 {
-		r.failed, r.rest = true, nil
+		r.failed = true
+		r.rest = nil
 		return 0
 	}
 	r.rest = r.rest[size:]
@@ -89,7 +93,8 @@ func (r *batchReader) number() uint64 {
 func (r *batchReader) signed() int64 {
 	n, size := binary.Varint(r.rest)
 	if size <= 0 {
-		r.failed, r.rest = true, nil
+		r.failed = true
+		r.rest = nil
 		return 0
 	}
 	r.rest = r.rest[size:]
@@ -109,7 +114,8 @@ func (r *batchReader) octet() byte {
 func (r *batchReader) bytes() []byte {
 	n := r.number()
 	if n > uint64(len(r.rest)) {
-		r.failed, r.rest = true, nil
+		r.failed = true
+		r.rest = nil
 		return nil
 	}
 	b := r.rest[:n:n]

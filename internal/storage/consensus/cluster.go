@@ -153,7 +153,8 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	if err != nil {
 		return nil, err
 	}
-	if c.address = cfg.Cluster.Advertise; c.address == "" {
+	c.address = cfg.Cluster.Advertise
+	if c.address == "" {
 		c.address = c.peers.Addr().String()
 	}
 	if err := c.countStart(ctx); err != nil {
@@ -162,7 +163,9 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
 	fsm.used.known = cfg.Cluster.Commands
 	c.digests.captured = make(chan capturedState, 1)
-	fsm.own, fsm.fatal, fsm.digest = c.own, c.stopFor, c.captureDigest
+	fsm.own = c.own
+	fsm.fatal = c.stopFor
+	fsm.digest = c.captureDigest
 	c.peers.Handle(callReport, c.handleReport)
 	c.peers.Handle(callPropose, c.handlePropose)
 	c.peers.Handle(callMeet, c.handleMeet)
@@ -286,7 +289,9 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 	address, err := c.locate(to.id)
 	hops := final
 	if via := c.relay.Load(); via != nil && via.leadership == to {
-		address, hops, err = via.address, passOn, nil
+		address = via.address
+		hops = passOn
+		err = nil
 	}
 	if err != nil {
 		return err

@@ -40,7 +40,9 @@ func (c *trio) config(id string, join ...string) Config {
 	cfg.Cluster = &ClusterConfig{Listen: "127.0.0.1:0", Join: join, Security: &peer.Security{Secret: testSecret}}
 	if c.net != nil {
 		cfg.Simulated = true
-		cfg.Cluster.Listen, cfg.Cluster.Security, cfg.Cluster.Network = at(id), nil, c.net.Host(at(id))
+		cfg.Cluster.Listen = at(id)
+		cfg.Cluster.Security = nil
+		cfg.Cluster.Network = c.net.Host(at(id))
 	}
 	return cfg
 }
@@ -74,7 +76,8 @@ func (c *trio) start(cfg Config) *running {
 	}
 	r.end = ended
 	c.tb.Cleanup(func() { _ = r.stop() })
-	c.members[cfg.ID], c.configs[cfg.ID] = r, cfg
+	c.members[cfg.ID] = r
+	c.configs[cfg.ID] = cfg
 	return r
 }
 
@@ -325,7 +328,8 @@ func TestRestartAllMembersAtNewAddresses(t *testing.T) {
 		for _, id := range []string{"a", "b", "c"} {
 			cfg := c.configs[id]
 			moved := *cfg.Cluster
-			moved.Listen, moved.Join = at("new-"+id), []string{at("new-a"), at("new-b"), at("new-c")}
+			moved.Listen = at("new-" + id)
+			moved.Join = []string{at("new-a"), at("new-b"), at("new-c")}
 			moved.Network = c.net.Host(moved.Listen)
 			cfg.Cluster = &moved
 			c.start(cfg)
@@ -373,7 +377,8 @@ func TestWipedMemberReplacesItsPredecessor(t *testing.T) {
 		}
 		delete(c.members, "c")
 		cfg := c.config("d", at("a"), at("b"))
-		cfg.Cluster.Listen, cfg.Cluster.Network = at("c"), c.net.Host(at("c"))
+		cfg.Cluster.Listen = at("c")
+		cfg.Cluster.Network = c.net.Host(at("c"))
 		wiped := c.start(cfg)
 		until(t, "the wiped member is ready", wiped.isReady)
 		until(t, "three voters without the predecessor", func() bool {

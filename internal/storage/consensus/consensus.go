@@ -249,7 +249,8 @@ func (l *Log) advance(from, to phase, n *node) bool {
 	if l.phase != from {
 		return false
 	}
-	l.phase, l.node = to, n
+	l.phase = to
+	l.node = n
 	return true
 }
 

@@ -60,7 +60,8 @@ func (c *counts) Apply(cmd []byte, index uint64, at int64) any {
 func (c *counts) Snapshot() (func(io.Writer) error, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	seen, last := maps.Clone(c.seen), c.last
+	seen := maps.Clone(c.seen)
+	last := c.last
 	return func(w io.Writer) error {
 		b := binary.AppendUvarint(nil, last)
 		b = binary.AppendUvarint(b, uint64(len(seen)))
@@ -112,7 +113,8 @@ func (c *counts) Restore(r io.Reader) (func(), error) {
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.seen, c.last = seen, last
+		c.seen = seen
+		c.last = last
 	}, nil
 }
 
@@ -311,7 +313,8 @@ func TestStopWhileProposing(t *testing.T) {
 			for i := 0; ; i++ {
 				cmd := fmt.Sprintf("%d-%d", caller, i)
 				_, err := r.Propose(t.Context(), []byte(cmd))
-				if outcomes[caller][cmd] = err; err != nil {
+				outcomes[caller][cmd] = err
+				if err != nil {
 					return
 				}
 			}

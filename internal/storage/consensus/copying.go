@@ -58,7 +58,8 @@ func (c *cluster) copyingStep() string {
 		return step
 	}
 	total := c.incomingSnapshot.Load()
-	applied, committed := c.fsm.applied.Load(), c.knownCommitted()
+	applied := c.fsm.applied.Load()
+	committed := c.knownCommitted()
 	if received, writing := c.fsm.snaps.written(); writing && total > 0 {
 		return "receiving a snapshot, " + describeBytes(received, total)
 	}

@@ -235,7 +235,8 @@ func TestChangedBytesAreDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused, started := 0, 0
+	refused := 0
+	started := 0
 	for at := 0; at < len(raw); at += 251 {
 		if page := raw[at&^4095:][:4096]; !slices.ContainsFunc(page, func(b byte) bool { return b != 0 }) {
 			continue // unused part of the file

@@ -45,7 +45,8 @@ func (c *trio) image(m *running) Config {
 // wiped returns the configuration of a member that has lost its directory, and its ID with it.
 func (c *trio) wiped(m *running) Config {
 	cfg := m.cfg
-	cfg.ID, cfg.Dir = "new-"+cfg.ID, filepath.Join(c.tb.TempDir(), "raft")
+	cfg.ID = "new-" + cfg.ID
+	cfg.Dir = filepath.Join(c.tb.TempDir(), "raft")
 	return cfg
 }
 
@@ -147,7 +148,8 @@ func TestEntriesWithoutExtensionsAreRepaired(t *testing.T) {
 
 func TestRecoverFailsOnUnreadableEntry(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
-		cfg, state := c.crashedSole(), newCounts()
+		cfg := c.crashedSole()
+		state := newCounts()
 		state.unreadable = "x"
 		wantError(t, "Recover", Recover(cfg, state, []string{"a"}, slog.New(slog.DiscardHandler)), "cannot be applied")
 		until(t, "the member is ready", c.start(cfg).isReady)
@@ -188,9 +190,11 @@ func TestEmptyServerDoesNotVoteForItsPredecessor(t *testing.T) {
 		c.halt(rest[0])
 		leader.propose(t, "x")
 		c.halt(leader, rest[1])
-		behind, empty := c.start(rest[0].cfg), c.start(c.wiped(rest[1]))
+		behind := c.start(rest[0].cfg)
+		empty := c.start(c.wiped(rest[1]))
 		for range 100 {
-			if time.Sleep(500 * time.Millisecond); behind.Leader() != "" || empty.Leader() != "" {
+			time.Sleep(500 * time.Millisecond)
+			if behind.Leader() != "" || empty.Leader() != "" {
 				t.Fatal("there is a leader without the member that has the change")
 			}
 		}
@@ -251,7 +255,9 @@ func TestContradictedMemberStops(t *testing.T) {
 func TestWipedFounderThatStartsFirstStops(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		c.form()
-		first, b, third := c.members["a"], c.members["b"], c.members["c"]
+		first := c.members["a"]
+		b := c.members["b"]
+		third := c.members["c"]
 		b.propose(t, "x")
 		c.agree("x", 1)
 		c.halt(first, b, third)
@@ -291,7 +297,8 @@ func TestFounderWithDataSurvivesAnotherCluster(t *testing.T) {
 		if err := start(t, cfg).stop(); err != nil {
 			t.Fatal(err)
 		}
-		cfg.Cluster, cfg.Simulated = c.config("c").Cluster, true
+		cfg.Cluster = c.config("c").Cluster
+		cfg.Simulated = true
 		m := c.start(cfg)
 		until(t, "both sides show the problem", func() bool {
 			return m.Problem().Kind == ProblemOtherCluster && problemOf(c.members["b"], gone).Kind == ProblemReplaced
@@ -382,7 +389,8 @@ func (named) LookupHost(_ context.Context, name string) ([]string, error) {
 func TestOneNameForAllMembers(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		c.formWith(func(cfg *Config) {
-			cfg.Cluster.Join, cfg.Cluster.Network = []string{at("members")}, named{cfg.Cluster.Network.Listen, cfg.Cluster.Network.Dial}
+			cfg.Cluster.Join = []string{at("members")}
+			cfg.Cluster.Network = named{cfg.Cluster.Network.Listen, cfg.Cluster.Network.Dial}
 		})
 		first := c.members["a"]
 		first.propose(t, "x")

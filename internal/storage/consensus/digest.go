@@ -85,14 +85,16 @@ func (c *cluster) compareDigests(ctx context.Context) {
 	defer ticker.Stop()
 	var own digest
 	var counted uint64 // index of the last digest that differed
-	hashed, due := time.Now(), time.Now().Add(digestEvery)
+	hashed := time.Now()
+	due := time.Now().Add(digestEvery)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case state := <-c.digests.captured:
 			begun := time.Now()
-			own, hashed = c.hash(ctx, state), time.Now()
+			own = c.hash(ctx, state)
+			hashed = time.Now()
 			due = hashed.Add(max(digestEvery, capturePause*state.took, hashPause*hashed.Sub(begun)))
 		case <-ticker.C:
 		}
@@ -142,7 +144,8 @@ func (w cancellableWriter) Write(p []byte) (int, error) {
 // differs compares own with the digests of the other members and records the result, which lasts
 // until the next comparison. A member differs unless most of the comparable members agree with it.
 func (c *cluster) differs(own digest) bool {
-	same, others := 1, 0
+	same := 1
+	others := 0
 	for id, h := range c.hearings() {
 		switch {
 		case id == c.cfg.ID || h.Digest.Index != own.Index || h.Digest.Format != own.Format:

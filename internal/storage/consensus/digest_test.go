@@ -45,7 +45,8 @@ func TestDifferentStateIsNoticed(t *testing.T) {
 			c.allShow(m, "")
 		}
 		last := leader.Stats().Last
-		if time.Sleep(2 * digestEvery); leader.Stats().Last != last {
+		time.Sleep(2 * digestEvery)
+		if leader.Stats().Last != last {
 			t.Error("the log of an idle cluster grows")
 		}
 	})

@@ -80,7 +80,8 @@ func TestFullDisk(t *testing.T) {
 	for round := range 2 {
 		filler := fillDisk(t, mount)
 		got, not := proposeUntilFull(t, r, fmt.Sprint("round ", round, ", "))
-		acked, refused = append(acked, got...), append(refused, not)
+		acked = append(acked, got...)
+		refused = append(refused, not)
 
 		if r.Health() == nil || r.Stats().Healthy {
 			t.Error("Health = nil on a full disk, want an error")

@@ -103,7 +103,8 @@ func TestFullDiskOfMember(t *testing.T) {
 				tail.writing.Lock()
 				defer tail.writing.Unlock()
 				_ = tail.finishMove() // until no other goroutine uses it
-				before, tail.move = tail.move, move
+				before = tail.move
+				tail.move = move
 				return before
 			}
 			move := setMove(func([]*raft.Log) error { return syscall.ENOSPC })

@@ -22,7 +22,8 @@ func TestCrashedLeaderIsReplaced(t *testing.T) {
 				m.propose(t, "after a crash")
 			}
 			took := time.Since(begun)
-			if t.Logf("round %d: %v", round, took); took > 2*time.Second {
+			t.Logf("round %d: %v", round, took)
+			if took > 2*time.Second {
 				t.Errorf("round %d: the first change was stored %v after the crash, want at most 2 s", round, took)
 			}
 			c.start(c.configs[leader.cfg.ID])

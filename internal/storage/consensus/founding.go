@@ -80,7 +80,8 @@ func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, er
 // The first server of a cluster has no join list. If it has lost its data, the other members
 // still connect to its address, and it joins them instead of starting a second cluster.
 func (c *cluster) found(ctx context.Context) error {
-	r, own := c.raft.Load(), c.cfg.Cluster
+	r := c.raft.Load()
+	own := c.cfg.Cluster
 	if len(own.Join) == 0 && own.Expect <= 1 {
 		select {
 		case <-ctx.Done():
@@ -95,7 +96,8 @@ func (c *cluster) found(ctx context.Context) error {
 			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
 		}
 	}
-	started, warnAt := time.Now(), explainAfter
+	started := time.Now()
+	warnAt := explainAfter
 	awaited := "" // the seeder that the log has named
 	for told := false; ; told = true {
 		founders, cluster, faults := c.meet(ctx)

@@ -92,7 +92,8 @@ func (c *cluster) changeIdentity(change func(*identity)) error {
 	c.storing.Lock()
 	defer c.storing.Unlock()
 	self := *c.self.Load()
-	if change(&self); self == *c.self.Load() {
+	change(&self)
+	if self == *c.self.Load() {
 		return nil
 	}
 	if err := self.write(c.cfg.Dir); err != nil {

@@ -111,7 +111,8 @@ func checkJournal(dir string) error {
 	if err != nil || self.Cluster == "" {
 		return err
 	}
-	path, fault := filepath.Join(dir, journalName), "missing"
+	path := filepath.Join(dir, journalName)
+	fault := "missing"
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, os.ErrNotExist):
 	case err != nil:
@@ -237,7 +238,8 @@ func (f *logFindings) add(entry *raft.Log, snapshot uint64) error {
 	if f.first == 0 {
 		f.first = index
 	}
-	f.last, f.lastTerm = index, entry.Term
+	f.last = index
+	f.lastTerm = entry.Term
 	if index > snapshot {
 		f.recent.add(entry)
 	}

@@ -67,7 +67,8 @@ func (r *running) statusOf(id string) MemberStatus {
 func (c *trio) kill(id string) Config {
 	c.tb.Helper()
 	synctest.Wait()
-	cfg, dir := c.configs[id], c.tb.TempDir()
+	cfg := c.configs[id]
+	dir := c.tb.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Dir(cfg.Dir))); err != nil {
 		c.tb.Fatal(err)
 	}
@@ -75,7 +76,8 @@ func (c *trio) kill(id string) Config {
 	cluster.Network.(*peertest.Host).Crash()
 	_ = c.members[id].stop()
 	cluster.Network = c.net.Host(at(id))
-	cfg.Dir, cfg.Cluster = filepath.Join(dir, "raft"), &cluster
+	cfg.Dir = filepath.Join(dir, "raft")
+	cfg.Cluster = &cluster
 	return cfg
 }
 

@@ -163,7 +163,8 @@ func readFrame(content []byte) (f frame, err error) {
 	for len(r.rest) > 0 {
 		e := &raft.Log{Index: r.number(), Term: r.number(), Type: raft.LogType(r.octet())}
 		e.AppendedAt = time.Unix(0, r.signed())
-		e.Extensions, e.Data = r.bytes(), r.bytes()
+		e.Extensions = r.bytes()
+		e.Data = r.bytes()
 		if len(e.Extensions) == 0 {
 			e.Extensions = nil
 		}
@@ -200,7 +201,8 @@ func readJournal(path string) (frames []frame, round uint32, err error) {
 			return nil, 0, damaged(path, err)
 		}
 		f.round = n
-		frames, round = append(frames, f), max(round, n)
+		frames = append(frames, f)
+		round = max(round, n)
 		at += aligned(frameHead + len(content))
 	}
 	frames = slices.DeleteFunc(frames, func(f frame) bool { return f.round+1 < round })

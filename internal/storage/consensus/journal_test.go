@@ -138,7 +138,8 @@ func TestLogWithJournal(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
 			cfg := testConfig(t)
-			cfg.Cluster, cfg.Simulated = &ClusterConfig{}, true
+			cfg.Cluster = &ClusterConfig{}
+			cfg.Simulated = true
 			if err := datadir.MakeDir(cfg.Dir); err != nil {
 				t.Fatal(err)
 			}
@@ -151,7 +152,9 @@ func TestLogWithJournal(t *testing.T) {
 				return s
 			}
 			s := open()
-			first, last, term := uint64(1), uint64(0), uint64(1)
+			first := uint64(1)
+			last := uint64(0)
+			term := uint64(1)
 			want := map[uint64]uint64{} // terms by index
 			setTerm := func() {
 				if err := s.SetUint64([]byte(termKey), term); err != nil {
@@ -222,7 +225,8 @@ func TestSnapshotReplacesOtherEntries(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			cfg := testConfig(t)
-			cfg.Cluster, cfg.Simulated = &ClusterConfig{}, true
+			cfg.Cluster = &ClusterConfig{}
+			cfg.Simulated = true
 			if err := datadir.MakeDir(cfg.Dir); err != nil {
 				t.Fatal(err)
 			}

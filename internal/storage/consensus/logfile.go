@@ -109,7 +109,8 @@ func (f *logFile) read(index uint64, entry *raft.Log) error {
 	size := 0
 	err := f.db.View(func(tx *bbolt.Tx) error {
 		value := entriesOf(tx).Get(indexKey(index))
-		if size = len(value); value == nil {
+		size = len(value)
+		if value == nil {
 			return raft.ErrLogNotFound
 		}
 		return codec.NewDecoderBytes(value, &f.msgpack).Decode(entry)
@@ -122,7 +123,8 @@ func (f *logFile) read(index uint64, entry *raft.Log) error {
 func (f *logFile) write(entries []raft.Log) error {
 	size := 0
 	err := f.db.Update(func(tx *bbolt.Tx) error {
-		bucket, encoder := entriesOf(tx), codec.NewEncoderBytes(new([]byte), &f.msgpack)
+		bucket := entriesOf(tx)
+		encoder := codec.NewEncoderBytes(new([]byte), &f.msgpack)
 		bucket.FillPercent = 1 // entries are only appended, so no page needs room for more
 		var value []byte
 		for i := range entries {
@@ -184,7 +186,8 @@ func (f *logFile) setValue(key, value []byte) error {
 // value returns what setValue has stored, or errNoValue.
 func (f *logFile) value(key []byte) (value []byte, err error) {
 	err = f.db.View(func(tx *bbolt.Tx) error {
-		if value = slices.Clone(tx.Bucket([]byte(valuesBucket)).Get(key)); value == nil {
+		value = slices.Clone(tx.Bucket([]byte(valuesBucket)).Get(key))
+		if value == nil {
 			return errNoValue
 		}
 		return nil

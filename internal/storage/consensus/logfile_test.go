@@ -43,7 +43,8 @@ func filledLogFile(t *testing.T, count int) *logFile {
 
 // Released versions wrote the file with raft-boltdb.
 func TestLogFileHasTheFormatOfRaftBoltDB(t *testing.T) {
-	path, entries := filepath.Join(t.TempDir(), logName), fileEntries(1, 2, 5000)
+	path := filepath.Join(t.TempDir(), logName)
+	entries := fileEntries(1, 2, 5000)
 	library, err := raftboltdb.NewBoltStore(path)
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +57,8 @@ func TestLogFileHasTheFormatOfRaftBoltDB(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, got := &logStore{file: f, disk: newDiskHealth()}, make([]raft.Log, 2)
+	s := &logStore{file: f, disk: newDiskHealth()}
+	got := make([]raft.Log, 2)
 	a, errA := s.GetUint64([]byte("a"))
 	if _, err := s.GetUint64([]byte("b")); err == nil || err.Error() != raftboltdb.ErrKeyNotFound.Error() {
 		t.Errorf("a missing value: %v", err)

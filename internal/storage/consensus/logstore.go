@@ -148,7 +148,8 @@ type recentEntries struct {
 const maxRecent = 64 << 20
 
 func (r *recentEntries) add(entry *raft.Log) {
-	if r.bytes += len(entry.Data); r.bytes <= maxRecent {
+	r.bytes += len(entry.Data)
+	if r.bytes <= maxRecent {
 		r.entries = append(r.entries, *entry)
 	}
 }
@@ -238,7 +239,8 @@ func (s *logStore) write(entries []*raft.Log) error {
 	for _, entry := range entries {
 		size += len(entry.Data)
 	}
-	save, committed := s.store, uint64(0)
+	save := s.store
+	committed := uint64(0)
 	if s.applied != nil {
 		size += len(entries) * entryOverhead
 		committed = s.applied.Load()
@@ -299,7 +301,8 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 		return fmt.Errorf("entry %d is committed and must not be replaced", first)
 	case s.covered != nil && last < end:
 		covered, err := s.covered()
-		if last = min(last, covered); err != nil || last < first {
+		last = min(last, covered)
+		if err != nil || last < first {
 			return datadir.Explain("compact", s.path, err)
 		}
 	}

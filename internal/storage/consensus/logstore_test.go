@@ -108,7 +108,8 @@ func TestPersistRetriesOnlyWhileServing(t *testing.T) {
 	s.serving.Store(true)
 	tries := 0
 	err := s.persist(func() error {
-		if tries++; tries < 3 {
+		tries++
+		if tries < 3 {
 			return full
 		}
 		return nil

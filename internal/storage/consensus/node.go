@@ -98,7 +98,8 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 		return nil, err
 	}
 	fsm.logs = n.logs
-	n.logs.covered, n.logs.committed = n.snaps.older, found.log.committed
+	n.logs.covered = n.snaps.older
+	n.logs.committed = found.log.committed
 	if connect == nil {
 		n.logs.covered = func() (uint64, error) { return n.coveredStandalone(2 * cfg.SnapshotEvery) }
 	} else {

@@ -36,7 +36,8 @@ func (n *notices) acknowledged(id raft.ServerID, m *raft.AppendEntriesRequest) {
 	last := *m
 	last.Entries = nil
 	if k := len(m.Entries); k > 0 {
-		last.PrevLogEntry, last.PrevLogTerm = m.Entries[k-1].Index, m.Entries[k-1].Term
+		last.PrevLogEntry = m.Entries[k-1].Index
+		last.PrevLogTerm = m.Entries[k-1].Term
 	}
 	if last.PrevLogEntry == 0 {
 		return // a heartbeat

@@ -128,7 +128,8 @@ func (f *failures) add(p Problem) {
 	if p.Kind != f.problem.Kind || now.Sub(f.latest) > recurWithin {
 		f.since = now
 	}
-	f.problem, f.latest = p, now
+	f.problem = p
+	f.latest = now
 }
 
 // lasting returns the problem if the failures have recurred for a while and have not ended.
@@ -156,7 +157,8 @@ func (p *problems) lasting(f *failures) Problem {
 func (p *problems) setNoticed(byMember map[string]Problem) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.leader, p.leaderAt = byMember, time.Now()
+	p.leader = byMember
+	p.leaderAt = time.Now()
 }
 
 func (p *problems) noticedByLeader(id string) Problem {

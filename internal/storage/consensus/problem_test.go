@@ -84,7 +84,8 @@ func TestStalledMemberHasNoLeader(t *testing.T) {
 }
 
 func testStalledMember(t *testing.T, c *trio, fault string, role Role) {
-	broken, kind := map[string]*atomic.Bool{}, ProblemDisk
+	broken := map[string]*atomic.Bool{}
+	kind := ProblemDisk
 	c.formWith(func(cfg *Config) {
 		on := new(atomic.Bool)
 		broken[cfg.ID] = on
@@ -108,7 +109,8 @@ func testStalledMember(t *testing.T, c *trio, fault string, role Role) {
 		t.Errorf("the problem was known after %v", took)
 	}
 	for range 30 {
-		if time.Sleep(time.Second); m.Leader() != "" || m.IsLeader() || m.LeaderTerm() != 0 {
+		time.Sleep(time.Second)
+		if m.Leader() != "" || m.IsLeader() || m.LeaderTerm() != 0 {
 			t.Fatalf("the member says that %q leads", m.Leader())
 		}
 	}
@@ -165,7 +167,8 @@ func TestPortClosedInOneDirection(t *testing.T) {
 		m := c.followersOf(leader)[0]
 		c.halt(m)
 		for range 200 {
-			if time.Sleep(100 * time.Millisecond); problemOf(leader, m).Kind != "" {
+			time.Sleep(100 * time.Millisecond)
+			if problemOf(leader, m).Kind != "" {
 				t.Fatalf("a member that is down has the problem %+v", problemOf(leader, m))
 			}
 		}
@@ -214,7 +217,8 @@ func TestFullDiskIsRetriedWithPauses(t *testing.T) {
 		for range 200 {
 			leader.propose(t, "x")
 		}
-		if time.Sleep(time.Minute); attempts.Load() > 600 {
+		time.Sleep(time.Minute)
+		if attempts.Load() > 600 {
 			t.Errorf("%d writes were tried in a minute", attempts.Load())
 		}
 	})

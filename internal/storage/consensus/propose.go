@@ -137,14 +137,16 @@ func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []
 	results := make([]Proposed, len(commands))
 	var known [][]byte
 	for i, command := range commands {
-		if results[i].Err = c.checkKnown(command); results[i].Err == nil {
+		results[i].Err = c.checkKnown(command)
+		if results[i].Err == nil {
 			known = append(known, command)
 		}
 	}
 	outcomes := propose(c, known)
 	for i := range results {
 		if results[i].Err == nil {
-			results[i], outcomes = outcomes[0], outcomes[1:]
+			results[i] = outcomes[0]
+			outcomes = outcomes[1:]
 		}
 	}
 	return results

@@ -161,7 +161,8 @@ func (p *proposer) queued() int { return len(p.waiting) + p.syncs }
 // sync blocks until this member has applied a batch that is made after the call.
 func (p *proposer) sync(ctx context.Context) error {
 	p.mu.Lock()
-	if p.syncs++; p.synced == nil {
+	p.syncs++
+	if p.synced == nil {
 		p.synced = make(chan struct{})
 	}
 	synced := p.synced
@@ -185,7 +186,8 @@ func (p *proposer) sync(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.synced == synced {
-		if p.syncs--; p.syncs == 0 {
+		p.syncs--
+		if p.syncs == 0 {
 			p.synced = nil
 		}
 	}
@@ -336,7 +338,8 @@ func (p *proposer) next(to leadership) *openBatch {
 		}
 		i = len(p.open)
 		p.open = append(p.open, p.fill())
-		if p.peak = p.countPending(); len(p.waiting) == 0 {
+		p.peak = p.countPending()
+		if len(p.waiting) == 0 {
 			p.filled = time.Now()
 		} else {
 			p.filled = time.Time{} // the batch is full, and the rest follows at once
@@ -365,7 +368,8 @@ func (p *proposer) fill() *openBatch {
 	n := batchLength(len(p.waiting), func(i int) int { return len(p.waiting[i].command) })
 	p.seq++
 	b := &openBatch{seq: p.seq, proposals: slices.Clone(p.waiting[:n]), syncs: p.syncs, synced: p.synced, made: time.Now()}
-	p.syncs, p.synced = 0, nil
+	p.syncs = 0
+	p.synced = nil
 	p.waiting = slices.Delete(p.waiting, 0, n)
 	commands := make([][]byte, n)
 	for i, w := range b.proposals {

@@ -122,7 +122,8 @@ func (c *cluster) enrolled() bool {
 }
 
 func (c *cluster) report() report {
-	self, at := c.identity(), c.fsm.position()
+	self := c.identity()
+	at := c.fsm.position()
 	r := report{
 		Member:  Member{ID: self.ID, Epoch: self.Epoch, Run: self.Run, Address: self.Address, Commands: c.cfg.Cluster.Commands.Names},
 		Applied: at.Index, AppliedTerm: at.Term,
@@ -302,14 +303,17 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	if len(r.Info) == 0 {
 		r.Info = known.Info // of its last run, until the member publishes it again
 	}
-	if answer.Contradicts = r.Problem.Kind == ProblemLog || c.contradicts(&r); answer.Contradicts {
+	answer.Contradicts = r.Problem.Kind == ProblemLog || c.contradicts(&r)
+	if answer.Contradicts {
 		r.Problem = Problem{ProblemLog, contradiction}
 		c.hear(r)
 		return answer, nil
 	}
 	c.hear(r)
 	c.fsm.clock.advance(r.Time)
-	answer.Heard, answer.Noticed, answer.Time = c.hearings(), c.noticedAll(), c.fsm.clock.known()
+	answer.Heard = c.hearings()
+	answer.Noticed = c.noticedAll()
+	answer.Time = c.fsm.clock.known()
 	if size, sending := c.outgoingSnapshots.Load(r.ID); sending {
 		answer.Snapshot, _ = size.(int64)
 	}
@@ -348,7 +352,8 @@ func (c *cluster) mayJoin(id string) error {
 func (c *cluster) hear(r report) {
 	c.hearing.Lock()
 	defer c.hearing.Unlock()
-	now, last := time.Now(), c.heard[r.ID]
+	now := time.Now()
+	last := c.heard[r.ID]
 	next := memberReport{at: now, since: now, epoch: r.Epoch, applied: r.Applied, problem: r.Problem, digest: r.Digest, goal: c.fsm.applied.Load()}
 	if !last.since.IsZero() && last.epoch == r.Epoch && now.Sub(last.at) <= silentAfter {
 		next.since = last.since

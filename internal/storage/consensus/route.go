@@ -35,7 +35,8 @@ func (c *cluster) noteRoute(r *report, from string) {
 	if !ok || now.Sub(d.latest) > silentAfter {
 		d.since = now
 	}
-	d.via, d.latest = from, now
+	d.via = from
+	d.latest = now
 	if c.detours == nil {
 		c.detours = map[string]detour{}
 	}
@@ -51,7 +52,9 @@ func (c *cluster) longestDetour() (member string, way detour, ok bool) {
 		if time.Since(d.latest) > silentAfter {
 			delete(c.detours, id)
 		} else if time.Since(d.since) >= detourTime && (!ok || d.since.Before(way.since)) {
-			member, way, ok = id, d, true
+			member = id
+			way = d
+			ok = true
 		}
 	}
 	return member, way, ok
@@ -91,7 +94,8 @@ const maxUnreported = 5
 // not reach it. It would keep leading, get none of their changes and declare their clients lost.
 func (w *watcher) checkReports() {
 	servers, err := w.configuration()
-	all, heard := voters(servers), 0
+	all := voters(servers)
+	heard := 0
 	for _, s := range all {
 		if _, recent := w.reachable(string(s.ID)); recent || string(s.ID) == w.cfg.ID {
 			heard++
@@ -101,7 +105,8 @@ func (w *watcher) checkReports() {
 		w.unreported = 0
 		return
 	}
-	if w.unreported++; w.unreported < maxUnreported {
+	w.unreported++
+	if w.unreported < maxUnreported {
 		return
 	}
 	w.unreported = 0

@@ -134,7 +134,9 @@ func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
 func (l *Log) complete(ctx context.Context, c *cluster) error {
 	look := time.NewTicker(lookEvery / 5)
 	defer look.Stop()
-	started, warned, told := time.Now(), false, false
+	started := time.Now()
+	warned := false
+	told := false
 	for !c.enrolled() {
 		select {
 		case <-ctx.Done():
@@ -264,7 +266,8 @@ func (l *Log) Members() []MemberStatus {
 		}
 		c.hearing.Lock()
 		if h, ok := c.heard[m.ID]; ok && h.epoch == m.Epoch {
-			s.Seen, s.Applied = h.at, h.applied
+			s.Seen = h.at
+			s.Applied = h.applied
 		}
 		c.hearing.Unlock()
 		s.Problem = c.problemOf(m)

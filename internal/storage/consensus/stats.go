@@ -54,7 +54,8 @@ func (l *Log) Stats() Stats {
 		WriteTime: time.Duration(n.logs.writeTime.Load()),
 	}
 	if c := l.runningCluster(); c != nil {
-		s.InFlight, s.Forwarded = c.own.pending(), c.forwarded.Load()
+		s.InFlight = c.own.pending()
+		s.Forwarded = c.forwarded.Load()
 		s.FailedHeartbeats = c.failedHeartbeats.Load()
 		s.DigestMismatches = c.digests.mismatches.Load()
 		s.Refused, s.Interrupted = c.peers.FailedHandshakes()
@@ -65,7 +66,9 @@ func (l *Log) Stats() Stats {
 		s.LogEntries = last - first + 1
 	}
 	if info := n.snaps.last.Load(); info != nil {
-		s.SnapshotIndex, s.SnapshotTime, s.SnapshotBytes = info.index, info.time, info.size
+		s.SnapshotIndex = info.index
+		s.SnapshotTime = info.time
+		s.SnapshotBytes = info.size
 	}
 	return s
 }

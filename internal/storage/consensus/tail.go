@@ -106,12 +106,15 @@ func (t *tail) switchHalf() error {
 		return err
 	}
 	t.mu.Lock()
-	t.older, t.newer = t.newer, nil
+	t.older = t.newer
+	t.newer = nil
 	older := t.older
 	t.mu.Unlock()
 	t.journal.switchHalf()
-	moving, hurry := make(chan struct{}), make(chan struct{})
-	t.moving, t.hurry = moving, hurry
+	moving := make(chan struct{})
+	hurry := make(chan struct{})
+	t.moving = moving
+	t.hurry = hurry
 	go func() { // finishMove waits for it
 		defer close(moving)
 		_ = t.moveOlder(older, hurry) // finishMove tries again
@@ -158,7 +161,8 @@ func (t *tail) moveOlder(older []*raft.Log, hurry <-chan struct{}) error {
 
 // leading returns how many of the first entries have together at most size bytes; at least 1.
 func leading(entries []*raft.Log, size int) int {
-	n, sum := 0, 0
+	n := 0
+	sum := 0
 	for n < len(entries) && (n == 0 || sum+len(entries[n].Data) <= size) {
 		sum += len(entries[n].Data)
 		n++

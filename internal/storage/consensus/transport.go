@@ -51,7 +51,8 @@ func newTransport(c *cluster, disk *diskHealth, logger hclog.Logger) *transport 
 		Timeout:         raftTimeout,
 		Logger:          logger,
 	})}
-	t.notices.commit, t.notices.followers = c.committedIn, map[raft.ServerID]*follower{}
+	t.notices.commit = c.committedIn
+	t.notices.followers = map[raft.ServerID]*follower{}
 	t.notices.send = func(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 		return t.NetworkTransport.AppendEntries(id, raft.ServerAddress(id), args, resp)
 	}
@@ -127,9 +128,11 @@ func splitMessage(m *raft.AppendEntriesRequest, size int) (part, rest *raft.Appe
 	if n == len(m.Entries) {
 		return m, nil
 	}
-	part, rest = new(*m), new(*m)
+	part = new(*m)
+	rest = new(*m)
 	part.Entries, rest.Entries = m.Entries[:n], m.Entries[n:]
-	rest.PrevLogEntry, rest.PrevLogTerm = m.Entries[n-1].Index, m.Entries[n-1].Term
+	rest.PrevLogEntry = m.Entries[n-1].Index
+	rest.PrevLogTerm = m.Entries[n-1].Term
 	return part, rest
 }
 

@@ -78,9 +78,12 @@ func (w *watcher) checkDisk() {
 
 // checkSpeed logs when the disk becomes slow, and hands the leadership over.
 func (w *watcher) checkSpeed() {
-	writes, spent := w.disk.writes.Load(), w.disk.spent.Load()
-	n, took := writes-w.writes, time.Duration(spent-w.spent)
-	w.writes, w.spent = writes, spent
+	writes := w.disk.writes.Load()
+	spent := w.disk.spent.Load()
+	n := writes - w.writes
+	took := time.Duration(spent - w.spent)
+	w.writes = writes
+	w.spent = spent
 	switch {
 	case n == 0 && w.disk.since[writesEntries].Load() == nil: // nothing to write
 		w.fast = time.Now()
@@ -89,7 +92,8 @@ func (w *watcher) checkSpeed() {
 		if w.slow {
 			w.log.Info("the disk is no longer slow")
 		}
-		w.fast, w.slow = time.Now(), false
+		w.fast = time.Now()
+		w.slow = false
 	case time.Since(w.fast) < slowTime:
 	default:
 		if !w.slow {
@@ -104,7 +108,8 @@ func (w *watcher) checkSpeed() {
 }
 
 func (w *watcher) checkLeader() {
-	leader, known := w.contact(), w.leadership().id
+	leader := w.contact()
+	known := w.leadership().id
 	if leader == "" && known != "" && time.Since(w.lastLeader) >= leaderlessLog {
 		text := "its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink
 		w.problems.note(&w.problems.link, Problem{ProblemLink, text})
@@ -114,7 +119,8 @@ func (w *watcher) checkLeader() {
 		if w.leaderless {
 			w.log.Info("there is a leader again", "member", leader)
 		}
-		w.lastLeader, w.leaderless = time.Now(), false
+		w.lastLeader = time.Now()
+		w.leaderless = false
 	case w.leaderless || time.Since(w.lastLeader) < leaderlessLog:
 	case known != "":
 		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes of other members; check the network between the two",
@@ -147,7 +153,8 @@ func (w *watcher) checkMembers() {
 // checkProblems logs the problems that no other check logs: of this member, and on the leader of all.
 func (w *watcher) checkProblems() {
 	for _, m := range w.fsm.members.list() {
-		p, self := w.problemOf(m), m.ID == w.cfg.ID
+		p := w.problemOf(m)
+		self := m.ID == w.cfg.ID
 		if m.Removed || self && (p.Kind == ProblemDisk || p.Kind == ProblemLink) || !self && !w.leads() && p.Kind != ProblemReplaced {
 			delete(w.logged, m.ID)
 			continue

@@ -134,7 +134,8 @@ func newFrameReader(r io.Reader, kind Kind) (*frameReader, error) {
 		return nil, f.damage("the checksum of the header is wrong")
 	}
 	f.offset = int64(len(b))
-	name, version := string(body[fixed:]), binary.LittleEndian.Uint16(b[6:])
+	name := string(body[fixed:])
+	version := binary.LittleEndian.Uint16(b[6:])
 	switch {
 	case name != kind.Name:
 		return nil, fmt.Errorf("it holds %q, not %q", name, kind.Name)

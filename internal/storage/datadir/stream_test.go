@@ -84,7 +84,8 @@ func TestStreamWithMovedFrames(t *testing.T) {
 	if err := errors.Join(w.frame([]byte("aaaa")), w.frame([]byte("bbbb")), w.finish()); err != nil {
 		t.Fatal(err)
 	}
-	raw, frame := buf.Bytes(), headSize+4
+	raw := buf.Bytes()
+	frame := headSize + 4
 	a, b := raw[start:start+frame], raw[start+frame:start+2*frame]
 	end := raw[start+2*frame:]
 	join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }

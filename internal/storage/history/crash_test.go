@@ -44,7 +44,8 @@ func TestIncompleteLastLine(t *testing.T) {
 	for cut := lastLine; cut <= len(content); cut++ {
 		put(t, cfg.Dir, 1, content[:cut])
 		h := newTestLog(t, cfg, 0)
-		want, torn := uint64(records), 0
+		want := uint64(records)
+		torn := 0
 		if cut < len(content)-1 { // a line that lacks only its newline is repaired
 			want--
 			torn = min(1, cut-lastLine)

@@ -116,7 +116,10 @@ func parseBase(i *registry.Instance, m *members) *registry.Instance {
 		return i
 	}
 	base := *i
-	base.Weight, base.Enabled, base.App, base.Metadata = 0, false, "", ""
+	base.Weight = 0
+	base.Enabled = false
+	base.App = ""
+	base.Metadata = ""
 	for m := membersOf(m.raw); m.next(); {
 		parseInstance(&base, &m)
 	}

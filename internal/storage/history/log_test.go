@@ -156,7 +156,8 @@ func TestConfigValidate(t *testing.T) {
 		}
 	}
 	small := DefaultConfig("d")
-	small.BacklogBytes, small.TotalBytes = small.MemoryBytes-1, small.SegmentBytes-1
+	small.BacklogBytes = small.MemoryBytes - 1
+	small.TotalBytes = small.SegmentBytes - 1
 	if err := small.Validate(); err == nil || !strings.Contains(err.Error(), "history.backlog: ") || !strings.Contains(err.Error(), "history.total: ") {
 		t.Errorf("backlog below memory, total below segment: got %v, want an error for each", err)
 	}

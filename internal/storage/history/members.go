@@ -39,7 +39,8 @@ func (m *members) next() bool {
 	if end <= keyEnd+1 || end == len(m.rest) {
 		return false
 	}
-	m.key, m.raw = m.rest[1:keyEnd-1], m.rest[keyEnd+1:end]
+	m.key = m.rest[1 : keyEnd-1]
+	m.raw = m.rest[keyEnd+1 : end]
 	switch {
 	case m.rest[end] == ',' && end+1 < len(m.rest):
 		m.rest = m.rest[end+1:]
@@ -82,7 +83,8 @@ func valueEnd(s string, i int) int {
 	for i < len(s) {
 		switch s[i] {
 		case '"':
-			if i = stringEnd(s, i); i < 0 || depth == 0 {
+			i = stringEnd(s, i)
+			if i < 0 || depth == 0 {
 				return i
 			}
 			continue
@@ -92,7 +94,8 @@ func valueEnd(s string, i int) int {
 			if depth == 0 { // the end of a number or literal
 				return i
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case ',':

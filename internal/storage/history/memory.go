@@ -67,7 +67,8 @@ func (m *memory) newChunk() *chunk {
 // append encodes one record and returns its size.
 func (m *memory) append(seq uint64, e *registry.Event, config ConfigVersion) int {
 	c := m.tail()
-	size, room := len(c.buf), cap(c.buf)
+	size := len(c.buf)
+	room := cap(c.buf)
 	c.buf = appendWithConfig(c.buf, seq, e, 0, config)
 	m.bytes += cap(c.buf) - room
 	if c.first == 0 {

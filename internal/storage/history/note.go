@@ -49,7 +49,8 @@ func (l *Log) Note(n Note) {
 
 // matchesConfig is [Filter.matches] for a record about a configuration.
 func (f *Filter) matchesConfig(r *Record) bool {
-	e, c := &r.Event, r.Config
+	e := &r.Event
+	c := r.Config
 	asked := slices.Contains(f.Kinds, e.Kind)
 	if !f.Configs || len(f.Kinds) > 0 && !asked || f.ClientID != "" || f.Actor != "" && f.Actor != e.Cause.Actor || f.DataID != "" && f.DataID != c.DataID ||
 		f.Visible != nil && !f.Visible(e.Kind, registry.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.DataID}) {

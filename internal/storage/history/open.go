@@ -30,7 +30,8 @@ func (l *Log) Open(floor uint64) error {
 		ending.how = endedByCrash
 		last += crashSeqGap
 	}
-	l.next, l.onDisk = last+1, last
+	l.next = last + 1
+	l.onDisk = last
 	l.mu.Unlock()
 	l.note(Started, ending.how)
 	return nil

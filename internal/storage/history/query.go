@@ -93,7 +93,8 @@ func (l *Log) Query(ctx context.Context, f Filter) (Page, error) {
 		return len(page.Records) < limit
 	}
 	end, err := l.scan(ctx, s)
-	page.Truncated, page.Cursor = end.stopped, end.last
+	page.Truncated = end.stopped
+	page.Cursor = end.last
 	page.Damaged += end.damaged
 	return page, err
 }

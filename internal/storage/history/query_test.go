@@ -31,7 +31,9 @@ func mixed(h *testLog, n int) {
 		case 3:
 			e.Owner = registry.Owner{Kind: registry.OwnerConnection, Client: "c-1"}
 		case 0:
-			e.Kind, e.Instance, e.Base = registry.PushAcknowledged, nil, nil
+			e.Kind = registry.PushAcknowledged
+			e.Instance = nil
+			e.Base = nil
 			e.Subscriber = &registry.Subscriber{Protocol: registry.ProtocolUDP, SubscriberKey: registry.SubscriberKey{
 				Addr: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.9"), uint16(4000+i%3)),
 			}}
@@ -177,7 +179,8 @@ func TestQueryShowsGaps(t *testing.T) {
 
 func TestQueryLimits(t *testing.T) {
 	cfg := quick("")
-	cfg.MemoryBytes, cfg.BacklogBytes = 8<<20, 8<<20
+	cfg.MemoryBytes = 8 << 20
+	cfg.BacklogBytes = 8 << 20
 	h := newTestLog(t, cfg, 0)
 	h.emit(MaxLimit + 100)
 	for limit, want := range map[int]int{-1: DefaultLimit, 0: DefaultLimit, 1: 1, MaxLimit + 1: MaxLimit} {

@@ -41,7 +41,8 @@ func registration(n int) *registry.Event {
 
 func removal(n int) *registry.Event {
 	e := registration(n)
-	e.Kind, e.Base = registry.InstanceRemoved, nil
+	e.Kind = registry.InstanceRemoved
+	e.Base = nil
 	e.Cause = command.Cause{Kind: command.CauseBeatLost, Detail: "30s without a beat"}
 	return e
 }

@@ -27,7 +27,8 @@ func TestReplayStops(t *testing.T) {
 	enough := errors.New("enough")
 	n := 0
 	r, err := h.Replay(t.Context(), 0, func(*Record) error {
-		if n++; n == 3 {
+		n++
+		if n == 3 {
 			return enough
 		}
 		return nil

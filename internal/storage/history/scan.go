@@ -121,11 +121,13 @@ func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) erro
 			return err
 		}
 		end.bytes += int64(len(block))
-		if complete = !s.block(p, block, &seen, end); !complete {
+		complete = !s.block(p, block, &seen, end)
+		if !complete {
 			break
 		}
 		if end.bytes >= s.budget && end.last != 0 {
-			end.stopped, complete = true, false
+			end.stopped = true
+			complete = false
 			break
 		}
 	}
@@ -142,7 +144,8 @@ func (s *scan) block(p *part, block []byte, seen *lineStats, end *scanned) (done
 		if !ok || h.seq > p.last {
 			continue
 		}
-		below, above := h.seq <= s.after, h.seq >= s.before
+		below := h.seq <= s.after
+		above := h.seq >= s.before
 		switch {
 		case below && s.backwards, above && !s.backwards: // all further records are out of range, too
 			return true

@@ -162,7 +162,8 @@ func blocks(f io.ReaderAt, size, n int64, backwards bool) iter.Seq2[[]byte, erro
 			}
 			block := buf[:n]
 			if n < high-low {
-				if block = cut(block); len(block) == 0 { // one line is longer than buf
+				block = cut(block)
+				if len(block) == 0 { // one line is longer than buf
 					buf = make([]byte, 2*len(buf))
 					continue
 				}

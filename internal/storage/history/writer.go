@@ -84,9 +84,11 @@ func (l *Log) Run(ctx context.Context) error {
 			w.waitForBatch(ctx)
 		case <-retry:
 		}
-		wake, retry = l.wake, nil
+		wake = l.wake
+		retry = nil
 		if !w.tryFlush() {
-			wake, retry = nil, time.After(retryInterval)
+			wake = nil
+			retry = time.After(retryInterval)
 		}
 	}
 }
@@ -224,7 +226,8 @@ func (w *writer) write(p piece) error {
 		w.log.Error("records of the history are lost: the disk did not keep up", "records", p.lost)
 		signal(w.wanted)
 	}
-	if w.unsynced += len(p.data); w.unsynced < syncBytes {
+	w.unsynced += len(p.data)
+	if w.unsynced < syncBytes {
 		return nil
 	}
 	w.unsynced = 0
@@ -296,7 +299,8 @@ func (w *writer) beginSegment(first uint64) error {
 		return errors.Join(datadir.Explain("write", s.path, err), f.Close(), os.Remove(s.path))
 	}
 	s.size = int64(len(header))
-	w.file, w.active = f, s
+	w.file = f
+	w.active = s
 	w.mu.Lock()
 	w.segments = append(w.segments, s)
 	w.mu.Unlock()
@@ -324,7 +328,8 @@ func (w *writer) closeFile() error {
 		return nil
 	}
 	f := w.file
-	w.file, w.unsynced = nil, 0
+	w.file = nil
+	w.unsynced = 0
 	return datadir.Explain("sync", w.active.path, errors.Join(f.Sync(), f.Close(), datadir.SyncDir(w.cfg.Dir)))
 }
 
@@ -332,7 +337,8 @@ func (w *writer) closeFile() error {
 // The error of Close is ignored because the write error was already reported.
 func (w *writer) abandonFile() {
 	_ = w.file.Close()
-	w.file, w.unsynced = nil, 0
+	w.file = nil
+	w.unsynced = 0
 }
 
 func (l *Log) newestSegment() *segment {

@@ -40,13 +40,16 @@ func TestRestoreIsOneStep(t *testing.T) {
 	var backup bytes.Buffer
 	source, stop := runLog(t, t.TempDir(), newTable("", "2\n3\n", "4\n"))
 	_, err := source.Backup(&backup)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		t.Fatal(err)
 	}
-	dir, table := t.TempDir(), newTable("1\n", "old\n", "old\n")
+	dir := t.TempDir()
+	table := newTable("1\n", "old\n", "old\n")
 	target, stop := runLog(t, dir, table)
 	_, err = target.Restore(&backup)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		t.Fatal(err)
 	}
 	table = newTable("", "", "")

@@ -51,14 +51,16 @@ func (s *Server) Accounts(ctx context.Context) (a Accounts, err error) {
 	if err != nil {
 		return a, err
 	}
-	prefix, suffix := "/nacos/v1/auth/", "s"
+	prefix := "/nacos/v1/auth/"
+	suffix := "s"
 	switch d {
 	case rollcall:
 		return s.rollcallAccounts(ctx)
 	case rnacos:
 		return a, refuse("r-nacos does not show its users on this port; create them with `rollcall users add`")
 	case nacos3:
-		prefix, suffix = "/nacos/v3/auth/", "/list"
+		prefix = "/nacos/v3/auth/"
+		suffix = "/list"
 	case nacos1:
 	}
 	query := values("search", "accurate")

@@ -220,8 +220,11 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 	var all []T
 	total := 0
 	for attempt := range attempts {
-		all, total = nil, 0
-		seen, rows, steady := make(map[K]bool), 0, true
+		all = nil
+		total = 0
+		seen := make(map[K]bool)
+		rows := 0
+		steady := true
 		size := strconv.Itoa(pageSize << (2 * attempt))
 		for number := 1; number == 1 || rows < total; number++ {
 			var p page[T]
@@ -236,7 +239,8 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 				total = *count
 			}
 			steady = steady && *count == total
-			before, items := len(all), p.items()
+			before := len(all)
+			items := p.items()
 			for _, item := range items {
 				if key := id(item); !seen[key] {
 					seen[key] = true
@@ -246,7 +250,8 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 			if number == 1 && len(items) >= total { // one page is consistent, even with equal entries
 				return all, nil
 			}
-			if rows += len(items); len(all) == before {
+			rows += len(items)
+			if len(all) == before {
 				break
 			}
 		}

@@ -25,7 +25,8 @@ func (s *Server) Subscribers(ctx context.Context, name sdk.Service) (clients []C
 		return nil, err
 	}
 	type entry struct{ IP, AddrStr, App, AppName, Agent, ServiceName string }
-	grouped, query := name.Group+"@@"+name.Name, nameOf(name)
+	grouped := name.Group + "@@" + name.Name
+	query := nameOf(name)
 	var p page[entry] // entries have no identity, so they cannot be read in pages
 	err = s.get(ctx, path, with(query, "pageNo", "1", "pageSize", "100000"), &p)
 	for _, e := range p.items() {

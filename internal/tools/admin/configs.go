@@ -96,10 +96,13 @@ func Differences(a, b Config) (parts []string) {
 func (v *Version) equal(other *Version) bool {
 	a, b := v.ConfigAttributes, other.ConfigAttributes
 	if v.Partial || other.Partial {
-		a.Use, a.Effect, a.Schema = b.Use, b.Effect, b.Schema
+		a.Use = b.Use
+		a.Effect = b.Effect
+		a.Schema = b.Schema
 	}
 	a.Tags, b.Tags = sortedList(a.Tags), sortedList(b.Tags)
-	ruleA, ruleB := v.Gray, other.Gray
+	ruleA := v.Gray
+	ruleB := other.Gray
 	ruleA.Addresses, ruleB.Addresses = sortedList(ruleA.Addresses), sortedList(ruleB.Addresses)
 	return v.sameContent(other) && a == b && ruleA == ruleB
 }

@@ -305,17 +305,21 @@ func (s *Server) readTagged(ctx context.Context, d dialect, key Key, tenant stri
 
 // historyRows returns the history without contents, newest first.
 func (s *Server) historyRows(ctx context.Context, d dialect, key Key, tenant string) ([]row, error) {
-	path, query := "/nacos/v1/cs/history", with(keyV1(key, tenant), "search", "accurate")
+	path := "/nacos/v1/cs/history"
+	query := with(keyV1(key, tenant), "search", "accurate")
 	if d == nacos3 {
-		path, query = "/nacos/v3/admin/cs/history/list", keyV3(key)
+		path = "/nacos/v3/admin/cs/history/list"
+		query = keyV3(key)
 	}
 	return list(ctx, s, path, query, func(r row) json.Number { return r.ID })
 }
 
 func (s *Server) historyRow(ctx context.Context, d dialect, key Key, tenant string, id json.Number) (r row, err error) {
-	path, query := "/nacos/v1/cs/history", keyV1(key, tenant)
+	path := "/nacos/v1/cs/history"
+	query := keyV1(key, tenant)
 	if d == nacos3 {
-		path, query = "/nacos/v3/admin/cs/history", keyV3(key)
+		path = "/nacos/v3/admin/cs/history"
+		query = keyV3(key)
 	}
 	err = s.get(ctx, path, with(query, "nid", id.String()), &r)
 	return r, err
@@ -350,8 +354,12 @@ func (s *Server) nacosHistory(ctx context.Context, d dialect, key Key) (past []V
 		}
 		var extra map[string]string
 		_ = json.Unmarshal([]byte(r.ExtInfo), &extra) // versions before 2.5 have none
-		r.Type, r.ConfigTags, r.Desc = extra["type"], extra["config_tags"], extra["c_desc"]
-		r.Use, r.Effect, r.Schema = extra["c_use"], extra["effect"], extra["c_schema"]
+		r.Type = extra["type"]
+		r.ConfigTags = extra["config_tags"]
+		r.Desc = extra["c_desc"]
+		r.Use = extra["c_use"]
+		r.Effect = extra["effect"]
+		r.Schema = extra["c_schema"]
 		v := r.version(d)
 		v.Original = written
 		v.Original.Time = cmp.Or(written.Time, previous.Time) // the previous row has expired
@@ -368,7 +376,8 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 	if err != nil {
 		return err
 	}
-	key, names := keyV1(c.Key, tenant), Changed(c.Have, c.Want)
+	key := keyV1(c.Key, tenant)
+	names := Changed(c.Have, c.Want)
 	if !c.Want.Exists() {
 		slices.Reverse(names) // gray releases outlive the normal version
 	}

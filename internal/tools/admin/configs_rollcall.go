@@ -140,9 +140,14 @@ func (v *Version) change() opsv1.ConfigChange {
 	case v.Gray != opsv1.GrayRule{}:
 		change.Gray = &v.Gray
 	case !v.Deleted:
-		change.Type, change.App, change.Description, change.Tags = &v.Type, &v.App, &v.Description, &v.Tags
+		change.Type = &v.Type
+		change.App = &v.App
+		change.Description = &v.Description
+		change.Tags = &v.Tags
 		if !v.Partial {
-			change.Use, change.Effect, change.Schema = &v.Use, &v.Effect, &v.Schema
+			change.Use = &v.Use
+			change.Effect = &v.Effect
+			change.Schema = &v.Schema
 		}
 	}
 	return change
@@ -161,7 +166,8 @@ func (s *Server) rollcallWrite(ctx context.Context, changes []Change) error {
 				want = Version{Deleted: true, Gray: have.Gray}
 			}
 			change := want.change()
-			change.ConfigKey, change.IfVersion = c.Key, &have.number
+			change.ConfigKey = c.Key
+			change.IfVersion = &have.number
 			for n := range c.Past {
 				if name == "" {
 					change.Past = append(change.Past, c.Past[n].change())

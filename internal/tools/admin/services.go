@@ -159,7 +159,8 @@ func (s *Server) Service(ctx context.Context, name sdk.Service) (*Service, error
 	slices.SortFunc(service.Clusters, func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) })
 	clusters := service.Clusters
 	if d == rnacos { // it lists all clusters at once, and they have no settings
-		clusters, service.Clusters = []Cluster{{}}, nil
+		clusters = []Cluster{{}}
+		service.Clusters = nil
 	}
 	for _, c := range clusters {
 		instances, err := s.instancesOf(ctx, d, name, c.Name)

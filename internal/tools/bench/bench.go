@@ -114,9 +114,12 @@ func finished(of []*gathered, rounds int) []report.Result {
 func (r *Runner) once(ctx context.Context, g *gathered, round int, at Progress) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	at.Server, at.Workload, at.Protocol = g.target.Name, report.Title(g.config), g.config.Protocol
+	at.Server = g.target.Name
+	at.Workload = report.Title(g.config)
+	at.Protocol = g.config.Protocol
 	tell := func(stage string, total time.Duration) {
-		at.Stage, at.Total = stage, total
+		at.Stage = stage
+		at.Total = total
 		if r.Progress != nil {
 			r.Progress(at)
 		}

@@ -175,7 +175,8 @@ func TestRestart(t *testing.T) {
 			t.Parallel()
 			first := servertest.New(t, servertest.WithOwnHost())
 			dir := t.TempDir()
-			asked, done := filepath.Join(dir, "asked"), filepath.Join(dir, "done")
+			asked := filepath.Join(dir, "asked")
+			done := filepath.Join(dir, "done")
 			server := targetOf(t, first)
 			restarted := make(chan struct{})
 			go func() {

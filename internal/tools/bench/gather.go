@@ -46,7 +46,8 @@ func (m *meter) begin() {
 	defer m.mu.Unlock()
 	m.server, _ = process.Read(m.pid) // zero if the process is not known
 	m.self, _ = process.Read(process.Self())
-	m.last, m.stolen = m.server, process.Stolen()
+	m.last = m.server
+	m.stolen = process.Stolen()
 }
 
 // sample adds the server's resource usage to an interval.
@@ -57,10 +58,12 @@ func (m *meter) sample(i *load.Interval) {
 	if err != nil {
 		return
 	}
-	i.Resident, i.CPU = now.Resident, max(now.CPU-m.last.CPU, 0)
+	i.Resident = now.Resident
+	i.CPU = max(now.CPU-m.last.CPU, 0)
 	stolen := process.Stolen()
 	i.Stolen = max(stolen-m.stolen, 0)
-	m.last, m.stolen = now, stolen
+	m.last = now
+	m.stolen = stolen
 }
 
 func (m *meter) end() used {
@@ -122,7 +125,8 @@ func (g *gathered) nothing(ctx context.Context, out *load.Outcome) error {
 // how much CPU time the generator used.
 func (g *gathered) behind(err error, out *load.Outcome, u used) {
 	g.result.Behind = errors.Is(err, workload.ErrBehind)
-	g.result.Seconds, g.used.self = out.Elapsed.Seconds(), u.self
+	g.result.Seconds = out.Elapsed.Seconds()
+	g.used.self = u.self
 }
 
 // usage returns the current resource usage of the server, or zero if it is unknown.
@@ -190,7 +194,9 @@ func (g *gathered) samples(r *roundResult) {
 			Resident: i.Resident, CPU: i.CPU.Seconds() / i.Length.Seconds(), Stolen: micros(i.Stolen),
 		}
 		if n < len(points) {
-			s.P50, s.P99, s.Max = micros(points[n].P50), micros(points[n].P99), micros(points[n].Max)
+			s.P50 = micros(points[n].P50)
+			s.P99 = micros(points[n].P99)
+			s.Max = micros(points[n].Max)
 		}
 		g.result.Samples = append(g.result.Samples, s)
 	}

@@ -34,8 +34,10 @@ func TestBeatsKeepMovingClientsListed(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, 0)
-				here, there := f.instance, f.instance
-				here.Healthy, there.Enabled = !c.unhealthy, !c.disabled
+				here := f.instance
+				there := f.instance
+				here.Healthy = !c.unhealthy
+				there.Enabled = !c.disabled
 				old := &memoryCatalog{instance: &here}
 				if c.left {
 					old.instance = nil

@@ -117,7 +117,8 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hidden, late := len(p.outages) > 0, false
+	hidden := len(p.outages) > 0
+	late := false
 	for side, list := range lists {
 		overHTTP := m.sides[side].overHTTP.Load()
 		hidden = hidden || len(p.records) > 0 && overHTTP

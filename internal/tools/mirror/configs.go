@@ -174,7 +174,8 @@ func (l *lister) poll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 }
 
 func (l *lister) listAll(ctx context.Context, m *Configs) (*ConfigSide, error) {
-	began, counts := time.Now(), make(map[string]int)
+	began := time.Now()
+	counts := make(map[string]int)
 	for n, side := range []*ConfigSide{&m.from, &m.to} {
 		namespaces := m.namespaces
 		if namespaces == nil {
@@ -256,7 +257,8 @@ func (m *Configs) watch(ctx context.Context, key admin.Key) context.CancelFunc {
 func (m *Configs) deletionWaits(e *entry) (rest time.Duration, mass bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	lacking, total := 0, 0
+	lacking := 0
+	total := 0
 	for _, other := range m.entries {
 		if other.agreed || other.listed[1] {
 			total++

@@ -46,7 +46,8 @@ func (s *memoryStore) store(entries string, copied bool) {
 		if before := s.contents[name]; before != "" || s.past[name] != nil {
 			s.past[name] = append(s.past[name], admin.Version{Content: before, Deleted: before == ""})
 		}
-		if s.contents[name] = content; content == "" {
+		s.contents[name] = content
+		if content == "" {
 			delete(s.contents, name)
 		}
 		s.copied[name] = copied

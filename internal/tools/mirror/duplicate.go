@@ -54,7 +54,8 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]lis
 		if !target.receives {
 			continue
 		}
-		here, there := originals[side], originals[1-side]
+		here := originals[side]
+		there := originals[1-side]
 		maps.DeleteFunc(p.resident[side], func(a address, _ bool) bool { return here[a] == nil || there[a] == nil })
 		for a := range p.copies[1-side] { // it was here first
 			moves := here[a] != nil && there[a] != nil && !p.resident[side][a]
@@ -114,7 +115,8 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 // updateDuplicate decides what becomes of a duplicate. here and there are the instances that are
 // listed on its side and on the other one; nil for none. The caller holds mu.
 func (p *pair) updateDuplicate(m *Mirror, side int, a address, s *duplicate, here, there *rollcall.Instance) {
-	now, other := time.Now(), m.sides[1-side]
+	now := time.Now()
+	other := m.sides[1-side]
 	switch {
 	case there == nil: // the client has left the new registry
 		if rest := other.allRemovalsWait(now, m.cfg.Grace); rest > 0 {

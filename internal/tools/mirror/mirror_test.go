@@ -93,7 +93,8 @@ func await(t *testing.T, c *rollcall.Client, service string, want ...string) {
 func TestCopiesFollowTheirOriginals(t *testing.T) {
 	t.Parallel()
 	from, to := servertest.New(t), servertest.New(t)
-	old, fresh := client(t, from), client(t, to)
+	old := client(t, from)
+	fresh := client(t, to)
 	first := register(t, old, "orders", 1)
 	m := start(t, from, to, mirror.Config{})
 	await(t, fresh, "orders", "1 1 old")
@@ -138,7 +139,8 @@ func TestClientsMove(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			from, to := servertest.New(t), servertest.New(t)
-			old, fresh := client(t, from), client(t, to)
+			old := client(t, from)
+			fresh := client(t, to)
 			m := startSides(t, mirror.Side{Name: "old", Client: client(t, from)}, mirror.Side{Name: "new", Client: client(t, to), Support: hides},
 				mirror.Config{BothWays: true, MoveTime: time.Millisecond})
 			provider := register(t, old, "orders", 1)

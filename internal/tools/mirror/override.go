@@ -63,7 +63,8 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 // updateOutage reports whether the outage goes on. old and moved are the instances that the registries
 // list at its address; nil for none.
 func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out *outage, old, moved *rollcall.Instance) (keep bool, err error) {
-	now, target := time.Now(), m.sides[1]
+	now := time.Now()
+	target := m.sides[1]
 	switch {
 	case old == nil || admin.IsCopy(old):
 		if out.left.IsZero() {
@@ -122,11 +123,13 @@ type echo struct {
 // all its instances, since it may list an address twice. Only one goroutine calls it for a service.
 func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Instance, moved listing) (problems []Problem) {
 	p.mu.Lock()
-	sent, before := p.registered(0), p.echoes
+	sent := p.registered(0)
+	before := p.echoes
 	p.mu.Unlock()
 	listed := make(listing)
 	for n := range old {
-		i, a := &old[n], addressOf(&old[n])
+		i := &old[n]
+		a := addressOf(&old[n])
 		c := sent[a]
 		if c == nil || admin.IsCopy(i) != admin.IsCopy(&c.instance) || isHandedOver(&c.instance, i) {
 			continue
@@ -160,7 +163,8 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 // leaves out those that have not changed since the last time, so that the later decision of an
 // operator wins. For the same reason, it adds nothing at first to an override in the new registry.
 func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *echo, c *copied, listed *rollcall.Instance) error {
-	now, target := time.Now(), m.sides[1]
+	now := time.Now()
+	target := m.sides[1]
 	if listed == nil || c.registration.State().Phase != rollcall.Registered {
 		e.differs = time.Time{}
 		if now.Sub(c.since) < overrideMemory {

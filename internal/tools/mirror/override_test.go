@@ -80,7 +80,9 @@ func TestOverrides(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, 0)
-				f.cfg.MoveTime, f.pairs[f.pair.service], f.pair.listed[0] = 30*time.Second, f.pair, true
+				f.cfg.MoveTime = 30 * time.Second
+				f.pairs[f.pair.service] = f.pair
+				f.pair.listed[0] = true
 				f.sides[1].hidesCopies.Store(true)
 				catalogs := [2]*overridingCatalog{{registry: f.registries[0]}, {registry: f.registries[1]}}
 				f.sides[0].Catalog, f.sides[1].Catalog = catalogs[0], catalogs[1]
@@ -99,7 +101,8 @@ func TestOverrides(t *testing.T) {
 
 // overrideStep executes a word of TestOverrides, and returns what the new registry has.
 func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) string {
-	c, i := catalogs[0], f.instance
+	c := catalogs[0]
+	i := f.instance
 	if strings.HasPrefix(word, "new") {
 		c = catalogs[1]
 	}
@@ -107,7 +110,8 @@ func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) stri
 	case "+":
 		c.client = &i
 	case "+2":
-		i.Weight, i.Metadata = 2, map[string]string{"pid": "2"}
+		i.Weight = 2
+		i.Metadata = map[string]string{"pid": "2"}
 		c.client = &i
 	case "-":
 		c.client = nil

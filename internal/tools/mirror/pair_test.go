@@ -22,7 +22,8 @@ type fixture struct {
 
 func newFixture(t *testing.T, grace time.Duration, options ...rollcall.InstanceOption) *fixture {
 	t.Helper()
-	old, fresh := clienttest.New(), clienttest.New()
+	old := clienttest.New()
+	fresh := clienttest.New()
 	m := New(Side{Name: "old", Client: old.Client(t)}, Side{Name: "new", Client: fresh.Client(t)},
 		Config{BothWays: true, MoveTime: time.Second, Grace: grace}, slog.New(slog.DiscardHandler))
 	t.Cleanup(m.queue.close)

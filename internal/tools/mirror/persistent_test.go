@@ -27,7 +27,8 @@ func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall
 	}
 	i := *c.instance
 	if c.override != nil {
-		i.Enabled, i.Weight = c.override.Enabled, c.override.Weight
+		i.Enabled = c.override.Enabled
+		i.Weight = c.override.Weight
 	}
 	return []rollcall.Instance{i}, nil
 }
@@ -106,7 +107,8 @@ func TestPersistentInstance(t *testing.T) {
 
 // step executes a word of TestPersistentInstance, and returns what the registries have.
 func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
-	side, i := 0, f.instance
+	side := 0
+	i := f.instance
 	if strings.HasPrefix(word, "new") {
 		side = 1
 	}
@@ -121,7 +123,8 @@ func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
 	case "-":
 		c.instance = nil
 	case "!":
-		c.instance, f.sides[side].failed = nil, time.Now()
+		c.instance = nil
+		f.sides[side].failed = time.Now()
 	case "-refuses":
 		c.refusal = errors.New("the metadata is too long")
 	case "-drops":

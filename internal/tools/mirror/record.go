@@ -194,7 +194,8 @@ func (r *record) lastWriteIsHidden() bool { return r.pending != nil && r.pending
 
 // next returns the step that makes the sides agree.
 func (r *record) next(m *Mirror, now time.Time) step {
-	leading, following := r.sides[r.leader].instance, r.sides[1-r.leader].instance
+	leading := r.sides[r.leader].instance
+	following := r.sides[1-r.leader].instance
 	onBothSides := leading != nil && following != nil
 	mayFollow := m.sides[1-r.leader].receives
 	switch {
@@ -218,7 +219,8 @@ func (r *record) next(m *Mirror, now time.Time) step {
 // copyValues returns the write that ends a difference between two listed instances. Each side keeps
 // its health, which its own probes decide.
 func (r *record) copyValues(m *Mirror) *write {
-	leading, following := r.sides[r.leader].instance, r.sides[1-r.leader].instance
+	leading := r.sides[r.leader].instance
+	following := r.sides[1-r.leader].instance
 	if r.moved && r.lastWriteIsHidden() { // the client takes the operator's values along
 		instance := admin.Unmarked(*following)
 		instance.Healthy = leading.Healthy
@@ -248,7 +250,8 @@ func (r *record) copyRemoval(m *Mirror) step {
 // copyCreation registers the instance that only the leader has, unless it is a copy whose original
 // left while no mirror ran.
 func (r *record) copyCreation(m *Mirror) step {
-	leading, follower := r.sides[r.leader].instance, 1-r.leader
+	leading := r.sides[r.leader].instance
+	follower := 1 - r.leader
 	if admin.IsCopy(leading) && r.sides[follower].lastSeen.IsZero() {
 		return step{lost: true}
 	}

@@ -37,7 +37,9 @@ func (b *batch) add(c admin.Change) (full []admin.Change) {
 		b.bytes += len(c.Past[i].Content)
 	}
 	if len(b.changes) >= batchSize || b.bytes >= batchBytes {
-		full, b.changes, b.bytes = b.changes, nil, 0
+		full = b.changes
+		b.changes = nil
+		b.bytes = 0
 	}
 	return full
 }

@@ -279,7 +279,8 @@ func each[T any](ctx context.Context, r *run, what string, limit int, items []T,
 			err := f(running, item)
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			if done++; r.Progress != nil && err == nil {
+			done++
+			if r.Progress != nil && err == nil {
 				r.Progress(what, done, len(items))
 			}
 			return err

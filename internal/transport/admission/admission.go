@@ -29,7 +29,8 @@ func New(inAll, ofAddress int) *Limiter {
 func (g *Limiter) Limit(inAll, ofAddress int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.max, g.maxFrom = inAll, ofAddress
+	g.max = inAll
+	g.maxFrom = ofAddress
 }
 
 // Refusal is the limit that a connection exceeds. Its text is for the client.
@@ -83,7 +84,8 @@ func (g *Limiter) EnterFrom(ip netip.Addr) *Refusal {
 func (g *Limiter) LeaveFrom(ip netip.Addr) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.from[ip]--; g.from[ip] == 0 {
+	g.from[ip]--
+	if g.from[ip] == 0 {
 		delete(g.from, ip)
 	}
 }

@@ -12,7 +12,8 @@ const (
 
 func TestLimits(t *testing.T) {
 	g := New(2, 2)
-	here, there := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
+	here := netip.MustParseAddr("10.0.0.1")
+	there := netip.MustParseAddr("10.0.0.2")
 	from := func(ip netip.Addr) func() *Refusal { return func() *Refusal { return g.EnterFrom(ip) } }
 	for i, step := range []struct {
 		do   string

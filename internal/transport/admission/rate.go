@@ -54,7 +54,8 @@ func (r *Rate) Admit(addr netip.Addr) bool {
 	if limit <= 0 {
 		return true
 	}
-	if addr = addr.Unmap().WithZone(""); addr.Is6() {
+	addr = addr.Unmap().WithZone("")
+	if addr.Is6() {
 		if prefix, err := addr.Prefix(64); err == nil {
 			addr = prefix.Addr()
 		}

@@ -247,7 +247,8 @@ func handshake(t *testing.T, server, client *tls.Config) (resumed bool, err erro
 // session.
 func TestClientCertificates(t *testing.T) {
 	r := newRig(t)
-	ours, others := certstest.NewAuthority(t), certstest.NewAuthority(t)
+	ours := certstest.NewAuthority(t)
+	others := certstest.NewAuthority(t)
 	cfg := r.config()
 	cfg.ClientCA = certstest.WriteFile(t, filepath.Join(r.dir, "ca.pem"), ours.PEM())
 	f, err := Load(cfg, slog.New(slog.DiscardHandler))
@@ -289,7 +290,8 @@ func TestOldTLS(t *testing.T) {
 	if _, err := handshake(t, r.TLS(), client); err == nil {
 		t.Error("TLS 1.1 was accepted")
 	}
-	client.MinVersion, client.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
+	client.MinVersion = tls.VersionTLS12
+	client.MaxVersion = tls.VersionTLS12
 	if _, err := handshake(t, r.TLS(), client); err != nil {
 		t.Errorf("TLS 1.2: %v", err)
 	}

@@ -132,5 +132,6 @@ func (m *Message) Len() int { return len(m.Buf) + len(m.Tail) + m.CompressedTail
 // Clear drops the JSON object.
 func (m *Message) Clear() {
 	m.Buf = m.Buf[:Headroom]
-	m.Tail, m.CompressedTail = nil, nil
+	m.Tail = nil
+	m.CompressedTail = nil
 }

@@ -238,7 +238,8 @@ func (s *Server) serve(_ any, stream grpc.ServerStream) error {
 	p.asked = append(p.asked, request)
 	s.happened()
 	s.mu.Unlock()
-	answer, ok := Message{}, false
+	answer := Message{}
+	ok := false
 	if s.script.Answer != nil {
 		answer, ok = s.script.Answer(p, request)
 	}
@@ -269,7 +270,9 @@ func (s *Server) converse(p *Peer, stream grpc.ServerStream) error {
 	}
 	out := make(chan []byte, outgoing)
 	s.mu.Lock()
-	p.setup, p.out, p.end = setup, out, end
+	p.setup = setup
+	p.out = out
+	p.end = end
 	s.happened()
 	s.mu.Unlock()
 	if s.script.Abilities != nil && strings.Contains(string(setup.Body), `"abilityTable":{`) {

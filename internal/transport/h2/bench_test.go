@@ -67,7 +67,8 @@ type calls struct {
 
 func newCalls(message []byte) *calls {
 	c := &calls{id: 1, message: message}
-	c.fr, c.encoder = http2.NewFramer(&c.out, nil), hpack.NewEncoder(&c.block)
+	c.fr = http2.NewFramer(&c.out, nil)
+	c.encoder = hpack.NewEncoder(&c.block)
 	return c
 }
 
@@ -118,7 +119,8 @@ func BenchmarkFrames(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		c.window = maxWindow
-		r.said, r.heard = append(r.said[:0], all.next()...), r.heard[:0]
+		r.said = append(r.said[:0], all.next()...)
+		r.heard = r.heard[:0]
 		c.claimWriting()
 		if _, err := c.reader.buf.Peek(1); err != nil {
 			b.Fatal(err)

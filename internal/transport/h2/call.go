@@ -303,7 +303,8 @@ func (c *conn) answerInGoroutine(st *stream) {
 	}
 	request := st.keep(st.request)
 	part := st.part
-	st.part, st.request = nil, nil
+	st.part = nil
+	st.request = nil
 	ctx, cancel := s.callContext(st.deadline)
 	c.mu.Lock()
 	c.background++

@@ -86,7 +86,8 @@ func newConn(s *Server, nc net.Conn, prefix []byte) *conn {
 	c.source.Init(nc, prefix, c, nil)
 	c.guard = guard{allowanceMax, time.Now()}
 	c.space.L = &c.mu
-	c.window, c.streamWindow = defaultWindow, defaultWindow
+	c.window = defaultWindow
+	c.streamWindow = defaultWindow
 	c.decoder = hpack.NewDecoder(tableSize, c.field)
 	c.decoder.SetMaxStringLength(maxHeaders)
 	now := s.now()
@@ -250,7 +251,8 @@ func (c *conn) TakeBuffer() *bufio.Reader {
 // ReleaseBuffer gives the reader back to the pool.
 func (c *conn) ReleaseBuffer() {
 	c.reader.buf.Reset(nil)
-	c.reader.head, c.reader.payload = head{}, grpcv2.Payload{}
+	c.reader.head = head{}
+	c.reader.payload = grpcv2.Payload{}
 	c.server.readers.Put(c.reader)
 	c.reader = nil
 }

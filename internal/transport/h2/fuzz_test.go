@@ -79,7 +79,8 @@ func (l *callCounter) Closed(bool)                   { l.closed.Add(1) }
 func (l *callCounter) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
 
 func (l *callCounter) Answer(_ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
-	m.Type, m.Buf = "Echo", append(m.Buf, p.Body...)
+	m.Type = "Echo"
+	m.Buf = append(m.Buf, p.Body...)
 	l.owe(m)
 	if p.Type == "Close" {
 		l.conn.Close(grpcconn.Status{Code: grpcconn.Unavailable, Message: "100 % \x00 ü"})
@@ -117,7 +118,8 @@ func (s *countedStream) Next(m *grpcconn.Message) bool {
 		return false
 	}
 	s.waiting.Add(-1)
-	m.Type, m.Tail = "Push", []byte("tail")
+	m.Type = "Push"
+	m.Tail = []byte("tail")
 	s.of.owe(m)
 	return true
 }
@@ -140,7 +142,8 @@ func FuzzConnection(f *testing.F) {
 		s.times.linger = 0
 		s.writers[promptWriter].start(1)
 		r := &replay{said: append([]byte(http2.ClientPreface), said...), piece: int(piece) + 1}
-		r.in, r.out = newHalf(), newHalf()
+		r.in = newHalf()
+		r.out = newHalf()
 		s.ServeConn(context.Background(), r, nil)
 		s.running.Wait()
 		s.workers.stop()
@@ -209,7 +212,8 @@ func seeds() (list [][]byte) {
 		},
 	} {
 		var out, head bytes.Buffer
-		fr, enc := http2.NewFramer(&out, nil), hpack.NewEncoder(&head)
+		fr := http2.NewFramer(&out, nil)
+		enc := hpack.NewEncoder(&head)
 		_ = fr.WriteSettings()
 		say(fr, func(args ...string) []byte {
 			head.Reset()
@@ -249,7 +253,8 @@ func FuzzMessages(f *testing.F) {
 					if fault != nil {
 						return got, true
 					}
-					if p = left; m != nil {
+					p = left
+					if m != nil {
 						got = append(got, bytes.Clone(m))
 						st.release()
 					}

@@ -36,7 +36,8 @@ const (
 // ends the connection.
 func (c *conn) charge(cost int) error {
 	g := &c.guard
-	if g.allowance -= cost; g.allowance >= 0 {
+	g.allowance -= cost
+	if g.allowance >= 0 {
 		return nil
 	}
 	c.mu.Lock()

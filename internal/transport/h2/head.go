@@ -85,7 +85,8 @@ func (h *head) field(f *hpack.HeaderField) {
 	case "grpc-accept-encoding":
 		h.acceptsGzip = h.acceptsGzip || listsGzip(f.Value)
 	case "grpc-timeout":
-		h.timeout, h.hasTimeout = f.Value, true
+		h.timeout = f.Value
+		h.hasTimeout = true
 	case "host":
 		h.hosts++
 	case "content-length":

@@ -21,7 +21,8 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 			return p[prefixLen:whole:whole], p[whole:], nil
 		}
 	}
-	if p = st.add(p, prefixLen); len(st.part) < prefixLen {
+	p = st.add(p, prefixLen)
+	if len(st.part) < prefixLen {
 		return nil, p, nil
 	}
 	size, fault := st.messageSize(st.part)
@@ -32,7 +33,8 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 	if !st.grow(min(whole, len(st.part)+len(p)), whole) {
 		return nil, nil, &grpcconn.Status{Code: resourceExhausted, Message: "too many large messages at once"}
 	}
-	if p = st.add(p, whole); len(st.part) < whole {
+	p = st.add(p, whole)
+	if len(st.part) < whole {
 		_, fault = st.messageSize(st.part) // its type may have arrived now
 		return nil, p, fault
 	}
@@ -88,7 +90,8 @@ func (st *stream) release() {
 func (st *stream) drop() {
 	if st.part != nil {
 		st.conn.server.recycleBody(st.part)
-		st.part, st.request = nil, nil
+		st.part = nil
+		st.request = nil
 	}
 }
 

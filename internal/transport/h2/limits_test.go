@@ -58,7 +58,8 @@ func (e *echo) Answer(ctx context.Context, p *grpcv2.Payload, m *grpcconn.Messag
 		case <-ctx.Done():
 		}
 	}
-	m.Type, m.Buf = "Echo", append(m.Buf, p.Body...)
+	m.Type = "Echo"
+	m.Buf = append(m.Buf, p.Body...)
 }
 
 func (e *echo) Open(st grpcconn.Stream) grpcconn.Frames {
@@ -85,7 +86,8 @@ func (s *echoStream) Next(m *grpcconn.Message) bool {
 		return false
 	}
 	s.left--
-	m.Type, m.Tail = "Push", s.tail
+	m.Type = "Push"
+	m.Tail = s.tail
 	return true
 }
 
@@ -97,7 +99,8 @@ func (e *echo) push(stream, n int, tail []byte) {
 	s := e.streams[stream]
 	e.mu.Unlock()
 	s.mu.Lock()
-	s.left, s.tail = s.left+n, tail
+	s.left = s.left + n
+	s.tail = tail
 	s.mu.Unlock()
 	s.Wake()
 }

@@ -130,7 +130,8 @@ func (s *Server) finish(c *chunk) {
 		f()
 		c.after[n] = nil
 	}
-	c.b, c.after = c.b[:0], c.after[:0]
+	c.b = c.b[:0]
+	c.after = c.after[:0]
 	if cap(c.b) <= memoryKept && cap(c.after) <= memoryKept/8 {
 		s.chunks.Put(c)
 	}

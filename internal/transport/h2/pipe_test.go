@@ -56,7 +56,8 @@ func (h *half) write(p []byte) (n int, err error) {
 		part := min(len(p)-n, halfBytes-len(h.bytes))
 		h.bytes = append(h.bytes, p[n:n+part]...)
 		h.change.Broadcast()
-		if n += part; n == len(p) {
+		n += part
+		if n == len(p) {
 			return n, nil
 		}
 		h.change.Wait()

@@ -95,7 +95,8 @@ func (c *conn) resize(window int64) error {
 	change := window - c.streamWindow
 	c.streamWindow = window
 	for _, st := range c.streams {
-		if st.window += change; st.window > maxWindow {
+		st.window += change
+		if st.window > maxWindow {
 			return &connError{http2.ErrCodeFlowControl, "a window is too large"}
 		}
 		c.unblock(st)
@@ -119,7 +120,8 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	n := int64(f.Increment)
 	if f.StreamID == 0 {
 		blocked := c.window <= 0
-		if c.window += n; c.window > maxWindow {
+		c.window += n
+		if c.window > maxWindow {
 			return &connError{http2.ErrCodeFlowControl, "the window is too large"}
 		}
 		for i := 0; blocked && i < len(c.streams); i++ {
@@ -135,7 +137,8 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 		return nil // it has ended meanwhile
 	}
 	st := c.streams[i]
-	if st.window += n; st.window > maxWindow {
+	st.window += n
+	if st.window > maxWindow {
 		c.resetLocked(st.id, http2.ErrCodeFlowControl)
 		return nil
 	}
@@ -209,7 +212,8 @@ func (c *conn) fragment(b []byte, last bool) error {
 // decode decodes a part of a header block. After the last part it handles the headers.
 func (c *conn) decode(b []byte, last bool) error {
 	h := &c.reader.head
-	if h.encoded += len(b); h.encoded > maxHeaders {
+	h.encoded += len(b)
+	if h.encoded > maxHeaders {
 		return &connError{http2.ErrCodeEnhanceYourCalm, "a header block is too large"}
 	}
 	if _, err := c.decoder.Write(b); err != nil {
@@ -264,8 +268,10 @@ func (c *conn) headers(h *head) error {
 }
 
 func (c *conn) onData(f *http2.DataFrame) error {
-	data, n := f.Data(), int(f.Length)
-	if c.unacked += n; c.unacked > recvWindow {
+	data := f.Data()
+	n := int(f.Length)
+	c.unacked += n
+	if c.unacked > recvWindow {
 		return &connError{http2.ErrCodeFlowControl, "more DATA than the window has room for"}
 	}
 	st := c.stream(f.StreamID)
@@ -291,7 +297,8 @@ func (c *conn) onData(f *http2.DataFrame) error {
 		c.reset(f.StreamID, http2.ErrCodeStreamClosed)
 		return nil
 	}
-	if st.unacked += n; st.unacked > recvWindow {
+	st.unacked += n
+	if st.unacked > recvWindow {
 		c.reset(f.StreamID, http2.ErrCodeFlowControl)
 		return nil
 	}
@@ -299,7 +306,8 @@ func (c *conn) onData(f *http2.DataFrame) error {
 		c.enlarge(st.id, &st.unacked)
 	}
 	if st.content >= 0 {
-		if st.content -= int64(len(data)); st.content < 0 || f.StreamEnded() && st.content > 0 {
+		st.content -= int64(len(data))
+		if st.content < 0 || f.StreamEnded() && st.content > 0 {
 			c.reset(f.StreamID, http2.ErrCodeProtocol)
 			return nil
 		}
@@ -349,7 +357,8 @@ func (c *conn) messages(st *stream, p []byte) {
 		case st.asked:
 			c.fail(st, grpcconn.Status{Code: internal, Message: "more than one message for a method that takes one"})
 		default:
-			st.request, st.asked = m, true
+			st.request = m
+			st.asked = true
 		}
 	}
 }

@@ -96,10 +96,12 @@ func (c *conn) enqueue(st *stream) {
 // caller holds c.mu.
 func (c *conn) dequeue() *stream {
 	st := c.firstToSend
-	if c.firstToSend = st.nextToSend; c.firstToSend == nil {
+	c.firstToSend = st.nextToSend
+	if c.firstToSend == nil {
 		c.lastToSend = nil
 	}
-	st.nextToSend, st.inSendQueue = nil, false
+	st.nextToSend = nil
+	st.inSendQueue = false
 	return st
 }
 
@@ -136,7 +138,8 @@ func (c *conn) give(st *stream, m *message) {
 		c.discard(m)
 		return
 	}
-	st.msg, st.since = m, c.server.now()
+	st.msg = m
+	st.since = c.server.now()
 }
 
 // conclude ends a stream with a status once its current message has been sent. The caller
@@ -253,7 +256,8 @@ func (c *conn) claimWriting() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.writing {
-		c.writing, c.readerWrites = true, true
+		c.writing = true
+		c.readerWrites = true
 	}
 }
 
@@ -269,7 +273,8 @@ func (c *conn) flush() error {
 		defer c.mu.Unlock()
 		return c.err
 	}
-	c.writing, c.readerWrites = true, false
+	c.writing = true
+	c.readerWrites = false
 	c.drain(blocking)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -302,7 +307,8 @@ func (c *conn) drain(mode writeMode) {
 	for {
 		for c.gather() {
 			out := c.out
-			c.out, c.since = nil, c.server.now()
+			c.out = nil
+			c.since = c.server.now()
 			c.mu.Unlock()
 			rest, err := c.write(out, mode)
 			if err == nil && len(rest) > 0 {
@@ -317,7 +323,8 @@ func (c *conn) drain(mode writeMode) {
 			break
 		}
 	}
-	c.writing, c.writingBulk = false, false
+	c.writing = false
+	c.writingBulk = false
 	c.scheduleBulk()
 	c.mu.Unlock()
 }

@@ -229,9 +229,11 @@ func (s *Server) sweep() {
 // fault returns why the connection must be closed; empty if it need not be. It also pings a
 // client that has been silent.
 func (c *conn) fault() (why string) {
-	now, t := c.server.now(), &c.server.times
+	now := c.server.now()
+	t := &c.server.times
 	since := func(when int64) time.Duration { return time.Duration(now - when) }
-	heard, partial := c.heard.Load(), c.partial.Load()
+	heard := c.heard.Load()
+	partial := c.partial.Load()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {

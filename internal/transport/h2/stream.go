@@ -159,7 +159,8 @@ func (c *conn) over(st *stream) {
 	if st.over {
 		return
 	}
-	st.over, st.woken = true, false
+	st.over = true
+	st.woken = false
 	if st.timer != nil {
 		st.timer.Stop()
 	}

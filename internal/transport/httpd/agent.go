@@ -157,12 +157,14 @@ func ParseVersion(s string) (v Version, ok bool) {
 	for rest := s; n < len(parts) && rest != ""; n++ {
 		part := rest
 		if i := strings.IndexAny(rest, ".-_/;:"); i >= 0 {
-			part, rest = rest[:i], rest[i+1:]
+			part = rest[:i]
+			rest = rest[i+1:]
 		} else {
 			rest = ""
 		}
 		for i := 0; i < len(part) && part[i] >= '0' && part[i] <= '9'; i++ {
-			if parts[n] = parts[n]*10 + int(part[i]-'0'); parts[n] > versionLimit {
+			parts[n] = parts[n]*10 + int(part[i]-'0')
+			if parts[n] > versionLimit {
 				return Version{}, false
 			}
 		}

@@ -36,7 +36,10 @@ func (a *answer) reset() {
 
 // set replaces status, type and body; headers stay.
 func (a *answer) set(status int, contentType string, body []byte) {
-	a.status, a.contentType, a.body, a.more = status, contentType, body, [2][]byte{}
+	a.status = status
+	a.contentType = contentType
+	a.body = body
+	a.more = [2][]byte{}
 }
 
 // parts returns the body as up to three consecutive parts.

@@ -30,7 +30,8 @@ type bodyStream struct {
 func newBodyStream(c *conn, length int, most int64) *bodyStream {
 	b := &bodyStream{conn: c, length: length, left: int64(length), body: c.reader, expect: c.expectsContinue()}
 	if length == chunked {
-		b.left, b.body = most, httputil.NewChunkedReader(c.reader)
+		b.left = most
+		b.body = httputil.NewChunkedReader(c.reader)
 	}
 	return b
 }

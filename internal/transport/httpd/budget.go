@@ -92,7 +92,8 @@ func (c *conn) releaseRequest() {
 // reads slowly keeps only the answer.
 func (x *Exchange) dropRequest() {
 	if cap(x.body) > keepBytes {
-		x.body, x.params = nil, Params{}
+		x.body = nil
+		x.params = Params{}
 	}
 	if cap(x.Scratch) > keepBytes {
 		x.Scratch = nil
@@ -128,7 +129,8 @@ func (c *conn) releaseAnswer() {
 	a := &c.x.answer
 	parts := a.parts()
 	c.server.budget.ReleaseAnswer(parts[:]...)
-	a.body, a.more = nil, [2][]byte{}
+	a.body = nil
+	a.more = [2][]byte{}
 }
 
 // ErrBodyTooLarge is returned by [Exchange.ReadBody] for a body beyond its limit.
@@ -152,7 +154,8 @@ func (x *Exchange) ReadBody(limit int) (string, error) {
 	for x.stream.unread() {
 		if len(body) == cap(body) {
 			var fault *requestFault
-			if body, fault = x.conn.growBody(body, most); fault != nil {
+			body, fault = x.conn.growBody(body, most)
+			if fault != nil {
 				return "", fault
 			}
 		}

@@ -59,7 +59,9 @@ func (x *Exchange) compress() {
 	parts := a.parts()
 	if small := z.compress(parts[:]); small != nil && len(small) < a.size() {
 		s.budget.ReplaceAnswer(parts[:], small)
-		a.body, a.more, a.encoding = small, [2][]byte{}, "gzip"
+		a.body = small
+		a.more = [2][]byte{}
+		a.encoding = "gzip"
 	}
 }
 

@@ -234,7 +234,8 @@ func (c *conn) serveRequest() (keepAlive bool) {
 	c.received = c.now
 	c.dispatch()
 	if c.x.stream != nil && c.x.stream.unread() {
-		c.unread, c.x.answer.close = true, true
+		c.unread = true
+		c.x.answer.close = true
 	}
 	return c.finish()
 }

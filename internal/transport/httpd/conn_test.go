@@ -206,7 +206,8 @@ func TestHeaderInjection(t *testing.T) {
 }
 
 func TestDrain(t *testing.T) {
-	entered, leave := make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	leave := make(chan struct{})
 	server := httpapitest.Server(t, httpd.DefaultConfig(), httpd.Hooks{},
 		route("GET", "/ok", ok),
 		route("GET", "/slow", func(x *httpd.Exchange) {
@@ -216,7 +217,8 @@ func TestDrain(t *testing.T) {
 			x.OK()
 		}))
 	ln, ctx, stop, served := serve(t, server)
-	idle, busy := dial(t, ln), dial(t, ln)
+	idle := dial(t, ln)
+	busy := dial(t, ln)
 	if got := idle.ask(request("GET", "/ok")); got.body != "ok" {
 		t.Fatal(got.body)
 	}

@@ -73,15 +73,22 @@ func (x *Exchange) reset() {
 	if poison {
 		x.poisonMemory()
 	}
-	x.route, x.endpoint, x.pathFault = nil, nil, faultNone
+	x.route = nil
+	x.endpoint = nil
+	x.pathFault = faultNone
 	x.head.reset()
 	x.stream = nil
-	x.path, x.query, x.inner, x.inContext, x.cors = "", "", "", false, false
+	x.path = ""
+	x.query = ""
+	x.inner = ""
+	x.inContext = false
+	x.cors = false
 	clear(x.vars)
 	x.vars = x.vars[:0]
 	x.params.reset()
 	x.paramsParsed = false
-	x.client, x.caller = netip.Addr{}, auth.Caller{}
+	x.client = netip.Addr{}
+	x.caller = auth.Caller{}
 	x.answer.reset()
 	x.texts = longTexts{}
 	x.body = shrink(x.body)
@@ -149,7 +156,8 @@ func (x *Exchange) PathValue(name string) string {
 // of its variables.
 func (x *Exchange) matchPath(segments []string) bool {
 	x.vars = x.vars[:0]
-	rest, more := x.inner, true
+	rest := x.inner
+	more := true
 	for _, want := range segments {
 		if !more {
 			return false
@@ -220,7 +228,8 @@ func (x *Exchange) StatedClient() netip.Addr {
 
 // StatedClientText returns StatedClient as text. It allocates only once for a direct connection.
 func (x *Exchange) StatedClientText() string {
-	c, addr := x.conn, x.StatedClient()
+	c := x.conn
+	addr := x.StatedClient()
 	if addr != c.peer.Addr() {
 		return addr.String()
 	}

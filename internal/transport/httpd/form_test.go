@@ -58,7 +58,8 @@ func formServer(t testing.TB, cfg httpd.Config) (address string) {
 // TestMultipart checks that multipart bodies are parsed in all APIs, as in Nacos 2.x.
 func TestMultipart(t *testing.T) {
 	cfg := httpd.DefaultConfig()
-	cfg.MaxBodyBytes, cfg.MaxBodyMemory = 256<<10, 512<<10
+	cfg.MaxBodyBytes = 256 << 10
+	cfg.MaxBodyMemory = 512 << 10
 	address := formServer(t, cfg)
 	large := strings.Repeat("v", 100<<10)
 	many := make([][2]string, 1025)
@@ -98,7 +99,8 @@ func TestMultipart(t *testing.T) {
 // limit: once for the body and once for the parsed fields.
 func TestMultipartMemory(t *testing.T) {
 	cfg := httpd.DefaultConfig()
-	cfg.MaxBodyBytes, cfg.MaxBodyMemory = 256<<10, 256<<10
+	cfg.MaxBodyBytes = 256 << 10
+	cfg.MaxBodyMemory = 256 << 10
 	got := dial(t, formServer(t, cfg)).ask(withBody("POST", "/v2/echo", parts(t, [2]string{"a", strings.Repeat("v", 200<<10)}), multipartForm))
 	if got.StatusCode != 503 {
 		t.Errorf("%d %.200q, want 503", got.StatusCode, got.body)

@@ -47,7 +47,8 @@ func FuzzRequest(f *testing.F) {
 		var target, body string // of the first request that reached the handler
 		handler := func(x *httpd.Exchange) {
 			if target == "" {
-				target, body = strings.Clone(x.Target()), string(x.Body())
+				target = strings.Clone(x.Target())
+				body = string(x.Body())
 			}
 			for name, value := range x.Params().All() {
 				_, _ = name, value

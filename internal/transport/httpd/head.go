@@ -87,8 +87,10 @@ func (h *head) requestLine(line []byte) *requestFault {
 	if blank < 0 || last == blank {
 		return refused(400, badRequestLine)
 	}
-	h.method, h.target = span{0, blank}, span{blank + 1, last}
-	target, version := line[blank+1:last], line[last+1:]
+	h.method = span{0, blank}
+	h.target = span{blank + 1, last}
+	target := line[blank+1 : last]
+	version := line[last+1:]
 	if !isToken(line[:blank]) || len(target) == 0 || bytes.IndexByte(target, ' ') >= 0 {
 		return refused(400, badRequestLine)
 	}
@@ -96,7 +98,8 @@ func (h *head) requestLine(line []byte) *requestFault {
 	if len(version) != len(form) || string(version[:5]) != form[:5] || version[6] != '.' || !digit(version[5]) || !digit(version[7]) {
 		return refused(400, badRequestLine)
 	}
-	h.major, h.minor = version[5], version[7]
+	h.major = version[5]
+	h.minor = version[7]
 	return nil
 }
 

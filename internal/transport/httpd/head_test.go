@@ -15,7 +15,8 @@ func scanned(text string, piece int) (h head, complete bool, f *requestFault) {
 	h.reset()
 	for n := piece; f == nil && !complete && n < len(text)+piece; n += piece {
 		arrived := []byte(text[:min(n, len(text))])
-		if complete, f = h.scan(arrived); complete && f == nil {
+		complete, f = h.scan(arrived)
+		if complete && f == nil {
 			h.take(arrived)
 		}
 	}

@@ -33,7 +33,10 @@ func (x *Exchange) Hold(wait func(ctx context.Context)) error {
 	if c.flush() != nil { // answers to earlier pipelined requests must not wait
 		cancel()
 	}
-	x.body, x.Scratch, x.out, x.params = nil, nil, nil, Params{}
+	x.body = nil
+	x.Scratch = nil
+	x.out = nil
+	x.params = Params{}
 	c.releaseRequest()
 	if c.reader == nil { // otherwise the next request has arrived, and reading would not find the end
 		defer c.watch(cancel)()

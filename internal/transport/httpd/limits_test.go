@@ -124,8 +124,10 @@ func TestIdleConnectionHoldsNoMemory(t *testing.T) {
 // that the memory is released.
 func TestLargeBodiesShareMemory(t *testing.T) {
 	cfg := DefaultConfig()
-	cfg.MaxBodyBytes, cfg.MaxBodyMemory = 1<<20, 1<<20
-	hold, entered := make(chan struct{}), make(chan struct{}, 1)
+	cfg.MaxBodyBytes = 1 << 20
+	cfg.MaxBodyMemory = 1 << 20
+	hold := make(chan struct{})
+	entered := make(chan struct{}, 1)
 	s := internalServer(t, cfg, func(x *Exchange) {
 		entered <- struct{}{}
 		<-hold
@@ -146,7 +148,8 @@ func TestLargeBodiesShareMemory(t *testing.T) {
 // waitFor polls until condition holds.
 func waitFor(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	tick, late := time.NewTicker(time.Millisecond), time.After(time.Minute)
+	tick := time.NewTicker(time.Millisecond)
+	late := time.After(time.Minute)
 	defer tick.Stop()
 	for !condition() {
 		select {

@@ -18,7 +18,8 @@ func (x *Exchange) CheckOrigin() error {
 	default:
 		return fmt.Errorf("%s (Sec-Fetch-Site is %.40q)", refused, site)
 	}
-	origin, host := x.Header("Origin"), alias(x.head.get("Host"))
+	origin := x.Header("Origin")
+	host := alias(x.head.get("Host"))
 	if origin == "" {
 		return nil
 	}

@@ -27,7 +27,8 @@ func (p *Params) parse(data []byte) {
 	for len(data) > 0 && len(p.pairs) < maxParams {
 		part := data
 		if i := bytes.IndexByte(data, '&'); i >= 0 {
-			part, data = data[:i], data[i+1:]
+			part = data[:i]
+			data = data[i+1:]
 		} else {
 			data = nil
 		}

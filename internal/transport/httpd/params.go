@@ -36,7 +36,9 @@ func (p *Params) reset() {
 		p.decoded = nil
 	}
 	p.decoded = p.decoded[:0]
-	p.exact, p.recode, p.recodeSeen = nil, nil, false
+	p.exact = nil
+	p.recode = nil
+	p.recodeSeen = false
 }
 
 // All returns an iterator over the pairs in the order of the request, as sent.

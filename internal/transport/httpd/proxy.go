@@ -34,7 +34,8 @@ func (s *Server) clientBehind(proxy netip.Addr, lines [][]byte) netip.Addr {
 			if !ok {
 				return client
 			}
-			if client = addr; !s.trusted(client) {
+			client = addr
+			if !s.trusted(client) {
 				return client
 			}
 		}

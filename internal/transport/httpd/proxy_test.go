@@ -31,7 +31,8 @@ func TestForwardedFor(t *testing.T) {
 		{"203.0.113.9\r\nX-Forwarded-For: 192.0.2.7", "192.0.2.7"}, // a proxy that adds a line of its own
 		{"192.0.2.7\r\nX-Forwarded-For: 10.1.1.1, 10.1.1.2", "192.0.2.7"},
 	}
-	address, strict := start(t, trusting, route("GET", "/who", whoIs)), start(t, httpd.DefaultConfig(), route("GET", "/who", whoIs))
+	address := start(t, trusting, route("GET", "/who", whoIs))
+	strict := start(t, httpd.DefaultConfig(), route("GET", "/who", whoIs))
 	for _, tt := range tests {
 		ask := request("GET", "/who", "X-Forwarded-For: "+tt.header)
 		if got := dial(t, address).ask(ask); got.body != tt.want {

@@ -37,7 +37,8 @@ func (s *Server) refuse(nc net.Conn, prefix []byte, r *admission.Refusal) {
 	}
 	defer s.admission.StopRefusing()
 
-	status, text := "503 Service Unavailable", r.Error()
+	status := "503 Service Unavailable"
+	text := r.Error()
 	if r.OfAddress {
 		status = "429 Too Many Requests"
 	}

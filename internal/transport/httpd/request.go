@@ -54,7 +54,8 @@ func (c *conn) readRequest() *requestFault {
 		return refused(400, "the request target has characters that must be percent-encoded")
 	}
 	path, query := splitTarget(target)
-	x.path, x.query = alias(path), alias(query)
+	x.path = alias(path)
+	x.query = alias(query)
 	c.server.router.resolve(x)
 	if x.head.length == noBody || x.head.length == 0 {
 		return nil
@@ -77,7 +78,8 @@ func (c *conn) readHead() *requestFault {
 	if f := c.skipEmptyLines(); f != nil {
 		return f
 	}
-	h, limit := &c.x.head, c.server.cfg.MaxHeaderBytes
+	h := &c.x.head
+	limit := c.server.cfg.MaxHeaderBytes
 	for {
 		arrived := buffered(c.reader)
 		complete, f := h.scan(arrived)
@@ -204,7 +206,8 @@ func (c *conn) readFixed(length int) *requestFault {
 	for len(b) < length {
 		if len(b) == cap(b) {
 			var f *requestFault
-			if b, f = c.growBody(b, length); f != nil {
+			b, f = c.growBody(b, length)
+			if f != nil {
 				return f
 			}
 		}
@@ -238,16 +241,19 @@ func (c *conn) growBody(b []byte, most int) ([]byte, *requestFault) {
 // readChunked reads a chunked body and skips its trailer.
 func (c *conn) readChunked() *requestFault {
 	chunks := httputil.NewChunkedReader(c.reader)
-	b, most := c.x.body[:0], c.maxBody()
+	b := c.x.body[:0]
+	most := c.maxBody()
 	for {
 		if len(b) == cap(b) {
 			var f *requestFault
-			if b, f = c.growBody(b, most+1); f != nil {
+			b, f = c.growBody(b, most+1)
+			if f != nil {
 				return f
 			}
 		}
 		n, err := chunks.Read(b[len(b):cap(b)])
-		if b = b[:len(b)+n]; len(b) > most {
+		b = b[:len(b)+n]
+		if len(b) > most {
 			return c.bodyTooLarge()
 		}
 		if errors.Is(err, io.EOF) {

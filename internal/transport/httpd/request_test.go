@@ -309,7 +309,8 @@ func closeWrite(c *client) {
 func TestSlowSenders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := httpd.DefaultConfig()
-		cfg.HeaderTimeout, cfg.BodyTimeout = 3*time.Second, 4*time.Second
+		cfg.HeaderTimeout = 3 * time.Second
+		cfg.BodyTimeout = 4 * time.Second
 		server := httpapitest.Server(t, cfg, httpd.Hooks{}, route("POST", "/echo", echo))
 		var slow sync.WaitGroup
 		for i := range 200 {
@@ -346,7 +347,9 @@ func TestSlowSenders(t *testing.T) {
 
 func TestTimeoutAnswers(t *testing.T) {
 	cfg := httpd.DefaultConfig()
-	cfg.HeaderTimeout, cfg.BodyTimeout, cfg.IdleTimeout = 3*time.Second, 4*time.Second, 60*time.Second
+	cfg.HeaderTimeout = 3 * time.Second
+	cfg.BodyTimeout = 4 * time.Second
+	cfg.IdleTimeout = 60 * time.Second
 	tests := []struct {
 		name, sent string
 		status     int // 0: closed without an answer

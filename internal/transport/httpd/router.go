@@ -247,7 +247,8 @@ func (r *Router) resolve(x *Exchange) {
 	if x.method >= methodTrace {
 		return
 	}
-	if x.endpoint, x.pathFault = r.find(x); x.pathFault == faultNone {
+	x.endpoint, x.pathFault = r.find(x)
+	if x.pathFault == faultNone {
 		x.route = r.groupFor(x, x.endpoint).route(x, x.endpoint)
 	}
 }
@@ -267,7 +268,8 @@ func (r *Router) serve(x *Exchange) {
 	if group.Before != nil && group.Before(x) {
 		return
 	}
-	if x.cors = x.conn.server.cfg.CORS && !group.Private; x.cors {
+	x.cors = x.conn.server.cfg.CORS && !group.Private
+	if x.cors {
 		x.allowOrigin()
 	}
 	if e != nil && x.method == methodOptions && x.route == &group.wrongMethod && (!group.Strict || x.cors && x.preflight()) {
@@ -304,7 +306,8 @@ func (r *Router) find(x *Exchange) (*endpoint, fault) {
 // innerPath removes the context path and one trailing slash.
 func (r *Router) innerPath(path string) (inner string, inContext bool) {
 	if rest, ok := strings.CutPrefix(path, r.contextPath); ok && r.contextPath != "" && (rest == "" || rest[0] == '/') {
-		path, inContext = rest, true
+		path = rest
+		inContext = true
 	}
 	if n := len(path); n > 1 && path[n-1] == '/' {
 		path = path[:n-1]

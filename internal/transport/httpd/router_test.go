@@ -168,7 +168,8 @@ func TestHooks(t *testing.T) {
 		return down.Load()
 	}
 	write := route("POST", "/v1/ns/instance", ok)
-	write.Resource, write.Action = "test/writes", httpd.Write
+	write.Resource = "test/writes"
+	write.Action = httpd.Write
 	open := route("GET", "/livez", ok)
 	open.Resource = httpd.Open
 	router, err := httpd.NewRouter("/nacos", hooks, groups, []httpd.Route{write, open})
@@ -217,7 +218,8 @@ func TestCORS(t *testing.T) {
 	want(t, got, "Access-Control-Allow-Headers", "x-a,x-b")
 	want(t, got, "Access-Control-Max-Age", "18000")
 
-	if got = dial(t, address).ask(request("OPTIONS", "/nacos/v1/ns/instance/list", preflight...)); got.StatusCode != 200 {
+	got = dial(t, address).ask(request("OPTIONS", "/nacos/v1/ns/instance/list", preflight...))
+	if got.StatusCode != 200 {
 		t.Errorf("preflight of /v1/ns: %d %q", got.StatusCode, got.body)
 	}
 	got = dial(t, address).ask(request("OPTIONS", "/nacos/v1/auth/login"))

@@ -98,8 +98,10 @@ func (s *Server) ServeConn(ctx context.Context, nc net.Conn, prefix []byte) {
 	defer c.leave()
 	defer func() { _ = nc.Close() }()
 
-	c.request, c.cancelWork = s.budget.NewRequest(work, c), cancel
-	c.serving, c.draining = ctx, ctx.Done()
+	c.request = s.budget.NewRequest(work, c)
+	c.cancelWork = cancel
+	c.serving = ctx
+	c.draining = ctx.Done()
 	defer context.AfterFunc(ctx, c.drain)()
 	defer context.AfterFunc(work, func() { _ = nc.Close() })()
 	c.serve()
@@ -113,7 +115,8 @@ type dateLine struct {
 
 // appendDate appends the Date header value for now.
 func (s *Server) appendDate(dst []byte, now time.Time) []byte {
-	line, second := s.date.Load(), now.Unix()
+	line := s.date.Load()
+	second := now.Unix()
 	if line == nil || line.second != second {
 		line = &dateLine{second, string(AppendTime(nil, now))}
 		s.date.Store(line)

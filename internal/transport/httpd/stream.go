@@ -75,7 +75,8 @@ func (s *answerStream) Flush() error {
 func (s *answerStream) flush() error { return s.x.conn.request.Send(s.send) }
 
 func (s *answerStream) send() error {
-	c, a := s.x.conn, &s.x.answer
+	c := s.x.conn
+	a := &s.x.answer
 	c.now = time.Now()
 	if !a.begun {
 		s.begin()
@@ -87,13 +88,15 @@ func (s *answerStream) send() error {
 		s.tail = "\r\n"
 	}
 	err := c.writeParts(s.x.out, s.buf)
-	s.x.out, s.buf = s.x.out[:0], s.buf[:0]
+	s.x.out = s.x.out[:0]
+	s.buf = s.buf[:0]
 	return err
 }
 
 func (s *answerStream) begin() {
 	a := &s.x.answer
-	a.framing, a.begun = byChunks, true
+	a.framing = byChunks
+	a.begun = true
 	if !s.x.head.is11() {
 		a.framing = byClose
 	}

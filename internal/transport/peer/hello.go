@@ -127,7 +127,8 @@ func compatible(self, other *hello) error {
 // greet exchanges hellos on the dialer's side.
 func (n *Node) greet(conn net.Conn, address, member, stream string) (Identity, error) {
 	own := n.hello()
-	own.Stream, own.To = stream, member
+	own.Stream = stream
+	own.To = member
 	if err := writeHello(conn, own); err != nil {
 		return Identity{}, err
 	}
@@ -162,7 +163,8 @@ func (n *Node) welcome(conn net.Conn) (*hello, error) {
 		refusal = fmt.Errorf("unknown stream %q", other.Stream)
 	}
 	if refusal != nil {
-		own.Refused, own.Banned = refusal.Error(), errors.Is(refusal, ErrBanned)
+		own.Refused = refusal.Error()
+		own.Banned = errors.Is(refusal, ErrBanned)
 	}
 	err = cmp.Or(refusal, writeHello(conn, own))
 	if errors.Is(refusal, ErrOtherCluster) && n.cfg.OnOtherCluster != nil {

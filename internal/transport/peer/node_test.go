@@ -135,7 +135,9 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 }
 
 func TestVersionsMustOverlap(t *testing.T) {
-	old, now, next := &hello{Oldest: 1, Newest: 1}, &hello{Oldest: 1, Newest: 2}, &hello{Oldest: 2, Newest: 3}
+	old := &hello{Oldest: 1, Newest: 1}
+	now := &hello{Oldest: 1, Newest: 2}
+	next := &hello{Oldest: 2, Newest: 3}
 	if err := errors.Join(compatible(old, now), compatible(now, next)); err != nil {
 		t.Errorf("consecutive releases are incompatible: %v", err)
 	}

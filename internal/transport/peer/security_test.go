@@ -8,7 +8,8 @@ import (
 
 // Members connect, in both directions, if they have any secret in common.
 func TestFallbackSecret(t *testing.T) {
-	marked, wide := append([]byte("\ufeff"), secret...), bytes.Repeat([]byte("s\x00"), MinSecret)
+	marked := append([]byte("\ufeff"), secret...)
+	wide := bytes.Repeat([]byte("s\x00"), MinSecret)
 	for name, tt := range map[string]struct {
 		other Security
 		want  error

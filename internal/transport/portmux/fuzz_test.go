@@ -40,7 +40,8 @@ func FuzzFirstBytes(f *testing.F) {
 		cfg := Config{Timeout: patience, Idle: patience, MaxPending: 1, Proxies: proxies, TLS: secure}
 		return New(cfg, Backends{HTTP: nobody, GRPC: nobody}, slog.New(slog.DiscardHandler))
 	}
-	trusting, plain := muxOf(netip.MustParsePrefix("127.0.0.0/8")), muxOf()
+	trusting := muxOf(netip.MustParsePrefix("127.0.0.0/8"))
+	plain := muxOf()
 	f.Fuzz(func(t *testing.T, data []byte, trusted bool) {
 		m := plain
 		if trusted {

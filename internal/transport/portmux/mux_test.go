@@ -176,7 +176,8 @@ func TestDeadlines(t *testing.T) {
 func TestPendingIsBounded(t *testing.T) {
 	var overflow atomic.Int32
 	address, arrivals := start(t, func(c *Config, _ *Backends) {
-		c.MaxPending, c.Overflow = 2, func() { overflow.Add(1) }
+		c.MaxPending = 2
+		c.Overflow = func() { overflow.Add(1) }
 	})
 	first, second := dial(t, address), dial(t, address)
 	send(t, first, "P")

@@ -37,7 +37,11 @@ type Source struct {
 // Init sets the connection, the bytes that were already read from it, the owner of its
 // buffer and the monitor of its server. If monitor is nil, the owner calls [Monitor.Arm] itself.
 func (s *Source) Init(nc net.Conn, prefix []byte, owner Buffered, monitor *Monitor) {
-	s.nc, s.raw, s.prefix, s.owner, s.monitor = nc, Raw(nc), prefix, owner, monitor
+	s.nc = nc
+	s.raw = Raw(nc)
+	s.prefix = prefix
+	s.owner = owner
+	s.monitor = monitor
 	if s.raw != nil {
 		s.try = s.fill
 	}
@@ -73,7 +77,8 @@ func (s *Source) Await() error {
 // fill is called by the runtime's poller. It reads into a new buffer. If there is no data, it
 // releases the buffer and returns false, so that the poller continues to wait.
 func (s *Source) fill(fd uintptr) (done bool) {
-	s.fd, s.filling = int(fd), true
+	s.fd = int(fd)
+	s.filling = true
 	_, s.err = s.owner.TakeBuffer().Peek(1)
 	s.filling = false
 	if errors.Is(s.err, errWouldBlock) {

@@ -28,15 +28,18 @@ func (w *Writer) WriteNow(s *Source, b []byte) (rest []byte, err error) {
 	if w.try == nil {
 		w.try = w.send
 	}
-	w.rest, w.err = b, nil
+	w.rest = b
+	w.err = nil
 	err = s.raw.Write(w.try)
-	rest, w.rest = w.rest, nil
+	rest = w.rest
+	w.rest = nil
 	return rest, cmp.Or(err, w.err)
 }
 
 // send is called by the runtime's poller.
 func (w *Writer) send(fd uintptr) (done bool) {
 	n, err := writeNow(int(fd), w.rest)
-	w.rest, w.err = w.rest[n:], err
+	w.rest = w.rest[n:]
+	w.err = err
 	return true
 }

@@ -143,7 +143,8 @@ func withoutRuntimeText(want, got map[string]any) (w, g map[string]any) {
 	if !given && number(want["errorCode"]) != grpcv2.CodeServerError || given && !strings.HasPrefix(text, runtimeText) {
 		return want, got
 	}
-	w, g = maps.Clone(want), maps.Clone(got)
+	w = maps.Clone(want)
+	g = maps.Clone(got)
 	delete(w, "message")
 	delete(g, "message")
 	return w, g

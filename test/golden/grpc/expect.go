@@ -94,7 +94,8 @@ func (r *replay) next(c *connection, until time.Time, wanted string) *frame {
 
 // expect waits for a recorded message of the server and returns the differences.
 func (r *replay) expect(n int, m *Message) []string {
-	c, topic := r.connections[m.Conn], subject(m.Type, m.Body)
+	c := r.connections[m.Conn]
+	topic := subject(m.Type, m.Body)
 	if m.Stream == "unary" {
 		return r.differ(m, c.answer)
 	}
@@ -107,7 +108,8 @@ func (r *replay) expect(n int, m *Message) []string {
 		case r.mayBeMissing(n, m, topic, before, known):
 			return nil
 		case !patient:
-			until, patient = until.Add(patience), true
+			until = until.Add(patience)
+			patient = true
 			continue
 		case other == nil:
 			return []string{"did not arrive in time"}
@@ -119,7 +121,8 @@ func (r *replay) expect(n int, m *Message) []string {
 		case len(differences) == 0:
 			return r.accept(m, f, c, topic)
 		case f.Type == grpcv2.NotifySubscriber && subject(f.Type, f.body) == topic:
-			c.state[topic], other = r.compare.content(f.body), differences
+			c.state[topic] = r.compare.content(f.body)
+			other = differences
 			if r.acked[m.requestID()] {
 				r.acknowledge(c, f, "NotifySubscriberResponse")
 			}

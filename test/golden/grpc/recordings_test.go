@@ -62,7 +62,8 @@ func newPlayer(t *testing.T, auth bool) Player {
 	const password = "nacos-pw-1"
 	server := servertest.New(t, func(c *server.Config) {
 		if auth {
-			c.Auth.Enabled, c.Auth.AdminPassword = true, password
+			c.Auth.Enabled = true
+			c.Auth.AdminPassword = password
 		}
 	})
 	player := Player{GRPC: server.Addr(), HTTP: server.URL()}

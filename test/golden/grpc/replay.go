@@ -203,13 +203,16 @@ func (r *replay) findRepeats() map[int]repeat {
 		id, content string
 		index       int
 	}
-	acked, lasts, repeats := map[string]bool{}, map[string]last{}, map[int]repeat{}
+	acked := map[string]bool{}
+	lasts := map[string]last{}
+	repeats := map[int]repeat{}
 	for n, m := range r.script.Messages {
 		switch {
 		case m.isAck():
 			acked[m.requestID()] = true
 		case m.isFrame() && slices.Contains(repeated, m.Type):
-			key, content := m.Conn+"|"+subject(m.Type, m.Body), r.compare.content(m.Body)
+			key := m.Conn + "|" + subject(m.Type, m.Body)
+			content := r.compare.content(m.Body)
 			if before, ok := lasts[key]; ok && before.content == content && !acked[before.id] {
 				_, again := repeats[before.index]
 				repeats[n] = repeat{before.id, !again}
@@ -222,7 +225,8 @@ func (r *replay) findRepeats() map[int]repeat {
 
 // act performs a step of the client.
 func (r *replay) act(m *Message) []string {
-	at, id := r.due(m), m.requestID()
+	at := r.due(m)
+	id := m.requestID()
 	if strings.HasPrefix(id, "{rid") {
 		got, came := r.received[id]
 		if !came { // the push to acknowledge was omitted
@@ -245,7 +249,8 @@ func (r *replay) act(m *Message) []string {
 		if !m.Background {
 			return r.http(m)
 		}
-		done, other := make(chan []string, 1), replay{player: r.player, t: r.t, compare: r.compare, fill: maps.Clone(r.fill)}
+		done := make(chan []string, 1)
+		other := replay{player: r.player, t: r.t, compare: r.compare, fill: maps.Clone(r.fill)}
 		r.background = append(r.background, done)
 		go func() { done <- other.http(m) }()
 	case "wait":

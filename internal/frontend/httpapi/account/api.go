@@ -36,7 +36,8 @@ const (
 
 // Routes returns the routes of all generations, without the context path.
 func (a *API) Routes() []httpd.Route {
-	old, modern := nacosAPI{a, oldForm{}}, nacosAPI{a, modernForm{}}
+	old := nacosAPI{a, oldForm{}}
+	modern := nacosAPI{a, modernForm{}}
 	return slices.Concat(
 		[]httpd.Route{
 			httpd.Change("POST", "/v1/auth/login", httpd.Open, old.login),
@@ -331,7 +332,8 @@ func answerPage[T any](a nacosAPI, x *httpd.Exchange, items []T) {
 		a.fail(x, err)
 		return
 	}
-	number, size = max(number, 1), max(size, 1)
+	number = max(number, 1)
+	size = max(size, 1)
 	from := min(uint64(number-1)*uint64(size), uint64(len(items)))
 	to := min(from+uint64(size), uint64(len(items)))
 	a.form.data(x, page[T]{Total: len(items), Number: number, Pages: (len(items) + size - 1) / size, Items: append([]T{}, items[from:to]...)})

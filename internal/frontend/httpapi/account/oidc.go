@@ -106,7 +106,8 @@ func newBrowserLogin(x *httpd.Exchange) (login browserLogin, err error) {
 	if page != "" && page[0] != '#' {
 		return login, auth.Refusal(auth.Invalid, "return: %q is not a page of the console, such as #/services", clip(page))
 	}
-	if page = url.QueryEscape(page); len(page) <= maxReturn { // otherwise the login ends at the first page
+	page = url.QueryEscape(page)
+	if len(page) <= maxReturn { // otherwise the login ends at the first page
 		login.Return = page
 	}
 	if port := param(x, "port"); port != "" {

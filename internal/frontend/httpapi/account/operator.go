@@ -343,7 +343,8 @@ func (a *API) listCertificates(x *httpd.Exchange) {
 }
 
 func (a *API) mapCertificate(x *httpd.Exchange) (any, error) {
-	subject, user := param(x, "subject"), param(x, "user")
+	subject := param(x, "subject")
+	user := param(x, "user")
 	if subject == "" || user == "" {
 		return nil, &auth.Error{Reason: auth.Invalid, Text: "subject and user are required"}
 	}

@@ -43,7 +43,8 @@ func (a *API) loginMethods(x *httpd.Exchange) {
 // checkProviders answers GET /rollcall/v1/providers. With the parameter account, it also explains what
 // a login with that name would do.
 func (a *API) checkProviders(x *httpd.Exchange) {
-	ctx, account := x.Context(), param(x, "account")
+	ctx := x.Context()
+	account := param(x, "account")
 	type probe struct {
 		name string
 		run  func() (string, error)
@@ -90,7 +91,8 @@ func (a *API) explainAccount(ctx context.Context, account string) (string, error
 		return "", err
 	}
 	const seeHistory = "`rollcall history` has the reasons of refused logins"
-	source, known := a.accounts.Source(name), a.accounts.HasUser(name)
+	source := a.accounts.Source(name)
+	known := a.accounts.HasUser(name)
 	switch {
 	case known && source == "":
 		return fmt.Sprintf("%q is a local user: only its local password counts, and no company account can have this name", name), nil

@@ -168,7 +168,8 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestGrayRelease(t *testing.T) {
-	r, key := newRig(t), catalog.Key{Group: defaultGroup, DataID: "a"}
+	r := newRig(t)
+	key := catalog.Key{Group: defaultGroup, DataID: "a"}
 	r.send(200, "PUT /config?dataId=a", "1")
 	for i := range 200 {
 		l := r.store.NewListener(catalog.Client{GRPC: true, Address: fmt.Sprint("10.0.0.", i), App: "shop"}, 0, func() {})
@@ -245,7 +246,8 @@ func TestExportAndImport(t *testing.T) {
 	r.send(200, "PUT /config?dataId=a.yaml&description=x", "a: 1\r\n")
 	r.send(200, "PUT /config?dataId=b&group=secret", "2")
 	r.send(200, "PUT /config/gray?dataId=c&tag=t", "3")
-	all, part := r.send(200, "GET /configs/export", ""), r.as("bob", "r public:DEFAULT_GROUP:config/*").send(200, "GET /configs/export", "")
+	all := r.send(200, "GET /configs/export", "")
+	part := r.as("bob", "r public:DEFAULT_GROUP:config/*").send(200, "GET /configs/export", "")
 	counts := func(query, zip string) map[string]int {
 		t.Helper()
 		return call[opsv1.ConfigOutcomes](r, 200, "POST /configs/import?namespace=dev"+query, zip).Counts
@@ -299,7 +301,9 @@ func TestLists(t *testing.T) {
 	r.send(200, "PUT /config?dataId=test_1&tags=a,b", "x=1\nurl=jdbc:MySQL://db\n")
 	r.send(200, "PUT /config?dataId=test23.json&namespace=dev", "{}")
 	r.send(200, "PUT /config/gray?dataId=z&tag=t", "1")
-	one, two, z := "public/DEFAULT_GROUP/test_1", "dev/DEFAULT_GROUP/test23.json", "public/DEFAULT_GROUP/z"
+	one := "public/DEFAULT_GROUP/test_1"
+	two := "dev/DEFAULT_GROUP/test23.json"
+	z := "public/DEFAULT_GROUP/z"
 	for query, want := range map[string][]string{
 		"": {two, one, z}, "search=EST": {two, one}, "dataId=test_*": {one}, "dataId=test": nil, "text=mysql": {one}, "type=json,xml": {two},
 		"tag=b": {one}, "gray=true": {z}, "order=changed": {z, two, one}, "offset=1&limit=1": {one}, "after=" + one: {z},

@@ -127,7 +127,8 @@ func arrayElements(text string) (n int) {
 				}
 			}
 		case '[':
-			inArray, n = inArray<<1|1, n+1
+			inArray = inArray<<1 | 1
+			n = n + 1
 		case '{':
 			inArray <<= 1
 		case ']', '}':

@@ -17,7 +17,9 @@ import (
 // importArchive answers POST /configs/import.
 func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	namespace, options, policy := keyOf(p.Params).Namespace, p.options(), strings.ToLower(p.Optional("policy", "abort"))
+	namespace := keyOf(p.Params).Namespace
+	options := p.options()
+	policy := strings.ToLower(p.Optional("policy", "abort"))
 	if policy != "abort" && policy != "skip" && policy != "overwrite" {
 		p.fail("policy: %.64q is none of abort, skip and overwrite", policy)
 	}
@@ -36,7 +38,8 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 		changes := make([]catalog.Change, len(unpacked.Configs))
 		for i, c := range unpacked.Configs {
 			changes[i] = c.Change(namespace)
-			if changes[i].KeepExisting = policy == "skip"; policy == "abort" {
+			changes[i].KeepExisting = policy == "skip"
+			if policy == "abort" {
 				changes[i].IfVersion = new(int64(0))
 			}
 		}
@@ -52,7 +55,8 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 func (a *API) export(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
 	q, _ := p.query(x.Caller().Rights())
-	if q.GrayOnly, q.Deleted = false, false; q.AllNamespaces {
+	q.GrayOnly, q.Deleted = false, false
+	if q.AllNamespaces {
 		p.fail("namespace: an archive holds one namespace")
 	}
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {

@@ -154,7 +154,9 @@ func (a *API) publishGray(x *httpd.Exchange) (any, error) {
 			if v == nil {
 				return nil, refuse(404, "%s has no gray release %.64q; send a content to start it", c.Key, change.Gray.Name())
 			}
-			change.Content, change.DataKey, change.IfVersion = v.Content, v.DataKey, &v.Number
+			change.Content = v.Content
+			change.DataKey = v.DataKey
+			change.IfVersion = &v.Number
 		}
 		return a.writeOne(x, p, change)
 	})

@@ -37,9 +37,12 @@ func (q *queue) add(events []catalog.Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if events == nil || q.count >= maxQueued {
-		q.writes, q.count, q.missed = nil, 0, true
+		q.writes = nil
+		q.count = 0
+		q.missed = true
 	}
-	q.writes, q.count = append(q.writes, events), q.count+len(events)
+	q.writes = append(q.writes, events)
+	q.count = q.count + len(events)
 	select {
 	case q.ready <- struct{}{}:
 	default:
@@ -49,8 +52,11 @@ func (q *queue) add(events []catalog.Event) {
 func (q *queue) take() (writes [][]catalog.Event, missed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	writes, missed = q.writes, q.missed
-	q.writes, q.count, q.missed = nil, 0, false
+	writes = q.writes
+	missed = q.missed
+	q.writes = nil
+	q.count = 0
+	q.missed = false
 	return writes, missed
 }
 
@@ -58,7 +64,9 @@ func (q *queue) take() (writes [][]catalog.Event, missed bool) {
 // so it needs no other member.
 func (a *API) events(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	namespace, group, dataID := p.scope(), p.text("group"), p.text("dataId")
+	namespace := p.scope()
+	group := p.text("group")
+	dataID := p.text("dataId")
 	leave, err := a.following.Join(x.Caller())
 	if err != nil {
 		return nil, refuse(503, "%v", err)

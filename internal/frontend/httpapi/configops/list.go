@@ -17,7 +17,8 @@ import (
 
 // query reads the filters of a list. They select only what the caller may read.
 func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
-	name, text := newFinder(p.text("search")), newFinder(p.text("text"))
+	name := newFinder(p.text("search"))
+	text = newFinder(p.text("text"))
 	if len(p.text("text")) > configs.MaxSearchText {
 		p.fail("text: it has more than %d bytes; search for a part of it", configs.MaxSearchText)
 	}
@@ -35,9 +36,14 @@ func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 
 // list answers GET /configs.
 func (a *API) list(x *httpd.Exchange) (any, error) {
-	p, rights := paramsOf(x), x.Caller().Rights()
+	p := paramsOf(x)
+	rights := x.Caller().Rights()
 	q, text := p.query(rights)
-	offset, limit, content, order, after := p.offset(), p.limit(), p.boolean("content"), p.Optional("order", "name"), p.text("after")
+	offset := p.offset()
+	limit := p.limit()
+	content := p.boolean("content")
+	order := p.Optional("order", "name")
+	after := p.text("after")
 	if order != "name" && (order != "changed" || after != "") {
 		p.fail("order: %.64q is not possible; write name, or changed if there is no after", order)
 	}

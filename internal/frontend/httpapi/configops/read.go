@@ -54,7 +54,9 @@ func numbered(c *catalog.Config, number int64) (*catalog.Version, error) {
 // get answers GET /config.
 func (a *API) get(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	number, gray, raw := p.version("version"), p.text("gray"), p.boolean("raw")
+	number := p.version("version")
+	gray := p.text("gray")
+	raw := p.boolean("raw")
 	c, err := a.find(x, p)
 	if err != nil {
 		return nil, err
@@ -66,7 +68,8 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 			return nil, err
 		}
 	case gray != "":
-		if v = c.Live(gray); v == nil {
+		v = c.Live(gray)
+		if v == nil {
 			return nil, refuse(404, "%s has no gray release %.64q", c.Key, gray)
 		}
 	}
@@ -87,7 +90,8 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 // versions answers GET /config/versions.
 func (a *API) versions(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	offset, limit := p.offset(), p.limit()
+	offset := p.offset()
+	limit := p.limit()
 	c, err := a.find(x, p)
 	if err != nil {
 		return nil, err
@@ -108,7 +112,8 @@ func (a *API) versions(x *httpd.Exchange) (any, error) {
 // diff answers GET /config/diff.
 func (a *API) diff(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	fromNumber, toNumber := p.version("from"), p.version("to")
+	fromNumber := p.version("from")
+	toNumber := p.version("to")
 	c, err := a.find(x, p)
 	if err != nil {
 		return nil, err

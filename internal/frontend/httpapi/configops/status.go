@@ -58,7 +58,9 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	r := a.store.Report(x.Context(), configs.HolderQuery{Looping: true, Refusals: true, Limit: defaultPage})
-	status, stats, cfg := wireReport(r), a.store.Stats(), a.store.Config()
+	status := wireReport(r)
+	stats := a.store.Stats()
+	cfg := a.store.Config()
 	answer := opsv1.ConfigHealth{
 		Configs: stats.Configs, MaxConfigs: cfg.MaxCount, Bytes: stats.Total(), MaxBytes: cfg.MaxTotal, OldBytes: stats.OldBytes + stats.OldTextBytes, MaxOldBytes: cfg.HistorySize,
 		Looping: status.Listeners, LoopingTotal: status.Total, Unanswered: status.Unanswered,

@@ -38,7 +38,8 @@ func wireVersion(c *catalog.Config, v *catalog.Version, content bool) opsv1.Conf
 		}
 	}
 	if content {
-		version.Content, version.DataKey = v.Content, v.DataKey
+		version.Content = v.Content
+		version.DataKey = v.DataKey
 	}
 	return version
 }
@@ -67,7 +68,8 @@ const unencryptedWarning = "the name begins with cipher-, but there is no data k
 func wireOutcome(o *catalog.Outcome) opsv1.ConfigOutcome {
 	outcome := opsv1.ConfigOutcome{ConfigKey: opsv1.ConfigKey(o.Key), Change: string(o.Op), Adopted: o.Adopted, FormerSource: o.FormerSource}
 	if o.Version != nil {
-		outcome.Version, outcome.Gray = o.Version.Number, o.Version.GrayName()
+		outcome.Version = o.Version.Number
+		outcome.Gray = o.Version.GrayName()
 	}
 	if o.Before != nil {
 		outcome.Before = o.Before.Number

@@ -151,9 +151,11 @@ func (c call) faultOf(e *command.Error) *result.Fault {
 	f := &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: cmp.Or(nacostext.Refusal(e), e.Msg)}
 	switch code := e.Code; {
 	case code == command.Unavailable:
-		f.Status, f.Code = 503, result.ServerError
+		f.Status = 503
+		f.Code = result.ServerError
 	case code == command.ConfigConflict:
-		f.Status, f.Code = 500, result.ResourceConflict
+		f.Status = 500
+		f.Code = result.ResourceConflict
 	case code == command.ValueMissing:
 		param := e.Param
 		if param == "group" {
@@ -166,7 +168,8 @@ func (c call) faultOf(e *command.Error) *result.Fault {
 		case c.version == 1, c.version == 2 && sent && c.x.Method() != "POST":
 			f.Data = nacostext.Invalid(param, value)
 		default:
-			f.Code, f.Data = result.ParameterMissing, "Required parameter '"+param+"' type String is not present"
+			f.Code = result.ParameterMissing
+			f.Data = "Required parameter '" + param + "' type String is not present"
 		}
 	}
 	return f

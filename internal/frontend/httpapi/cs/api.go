@@ -70,8 +70,12 @@ func (a *API) Routes() []httpd.Route {
 	v1 := dialect{version: 1, api: "http-v1", group: "group", namespace: "tenant", tags: "config_tags", user: "src_user", types: "types"}
 	v2 := dialect{version: 2, api: "http-v2", group: "group", namespace: "namespaceId", tags: "configTags", user: "srcUser"}
 	admin := dialect{version: 3, api: "http-v3", group: "groupName", namespace: "namespaceId", tags: "configTags", user: "srcUser", types: "type", content: "configDetail"}
-	detail, client, console := v1, admin, admin
-	detail.content, client.client, console.console = "config_detail", true, true
+	detail := v1
+	client := admin
+	console := admin
+	detail.content = "config_detail"
+	client.client = true
+	console.console = true
 
 	route := func(d *dialect, method, path string, handle func(call) error) httpd.Route {
 		action := httpd.Write

@@ -118,9 +118,12 @@ func TestImportOfRepackedExports(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		namespace, want, count := filepath.Base(file), `"succCount":7`, 7
+		namespace := filepath.Base(file)
+		want := `"succCount":7`
+		count := 7
 		if namespace == "gbk-content.zip" {
-			want, count = "save the file as UTF-8", 0
+			want = "save the file as UTF-8"
+			count = 0
 		}
 		if got := r.upload(200, "POST /v3/console/cs/config/import?namespaceId="+namespace, data); !strings.Contains(got, want) || r.store.Count(namespace) != count {
 			t.Errorf("%s: stored %d and answered %s", file, r.store.Count(namespace), got)
@@ -136,7 +139,8 @@ func TestImportOfRepackedExports(t *testing.T) {
 
 func TestPermissionsApplyToEachKey(t *testing.T) {
 	r := newRig(t, true)
-	own, other := r.publish("prod/pay/a", "mine"), r.publish("prod/hr/hidden", "secret")
+	own := r.publish("prod/pay/a", "mine")
+	other := r.publish("prod/hr/hidden", "secret")
 	u := r.as("u", "rw prod:pay:config/*")
 	ids := fmt.Sprint(own.ConfigID, ",", other.ConfigID)
 

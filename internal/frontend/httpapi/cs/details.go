@@ -106,7 +106,8 @@ func (c call) search() error {
 		App: c.param("appName"), Tags: c.list(c.tags), Types: c.list(c.types), Wildcards: c.param("search") != "accurate",
 	}
 	if c.x.Route().Path == "/v3/console/cs/config/list" {
-		q.Content, q.Wildcards = "", true
+		q.Content = ""
+		q.Wildcards = true
 	}
 	if !q.Wildcards {
 		q.Types = nil // as in Nacos
@@ -147,7 +148,9 @@ func (c call) keys() error {
 			return shown
 		}
 		shown := c.newItem(config, config.Current)
-		shown.Content, shown.MD5, shown.DataKey = nil, nil, nil
+		shown.Content = nil
+		shown.MD5 = nil
+		shown.DataKey = nil
 		return struct {
 			item
 			Modified int64 `json:"lastModified"`

@@ -103,7 +103,9 @@ type stateFields struct {
 
 // showRow returns a row for an answer. Only a whole row has the content.
 func (c call) showRow(r row, whole bool) any {
-	key, v, app := r.config.Key, r.change, r.shown.Attributes().App
+	key := r.config.Key
+	v := r.change
+	app := r.shown.Attributes().App
 	change := changeFields{addressOf(v), orNull(userOf(v)), opTypes[v.Op], "formal"}
 	if v.Gray != nil {
 		change.PublishType = "gray"
@@ -111,7 +113,9 @@ func (c call) showRow(r row, whole bool) any {
 	state := stateFields{GrayName: v.GrayName(), ExtInfo: extInfo(r.shown)}
 	var sum *string
 	if whole {
-		state.Content, state.DataKey, sum = new(c.x.LongText(r.shown.Content)), &r.shown.DataKey, new(r.shown.MD5.String())
+		state.Content = new(c.x.LongText(r.shown.Content))
+		state.DataKey = &r.shown.DataKey
+		sum = new(r.shown.MD5.String())
 	}
 	if c.version == 3 {
 		shown := struct {

@@ -22,7 +22,9 @@ func (c call) listenersOfKey() error {
 // listenersAtAddress answers with the MD5 that an address holds of each configuration. As in
 // Nacos, the default namespace is always included.
 func (c call) listenersAtAddress() error {
-	address, namespace, all := c.param("ip"), c.param(c.namespace), c.param("all") == "true"
+	address := c.param("ip")
+	namespace := c.param(c.namespace)
+	all := c.param("all") == "true"
 	if address == "" {
 		return result.Missing("ip")
 	}
@@ -52,7 +54,8 @@ func (c call) sendListeners(kind string, q configs.HolderQuery, label func(*conf
 		holders = c.Store.Holders(q)
 	} else {
 		report := c.Store.Report(c.x.Context(), q)
-		if holders = report.Holders; len(report.Missing) > 0 {
+		holders = report.Holders
+		if len(report.Missing) > 0 {
 			c.x.SetHeader("X-Rollcall-Reason", "members that did not answer: "+strconv.Itoa(len(report.Missing)))
 		}
 	}

@@ -174,7 +174,8 @@ func (c call) byIDs(action auth.Action, ids []int64) (found []*catalog.Config, e
 	if err != nil {
 		return nil, err
 	}
-	rights, seen := c.x.Caller().Rights(), map[int64]bool{}
+	rights := c.x.Caller().Rights()
+	seen := map[int64]bool{}
 	for _, config := range all {
 		if !rights.Allow(action, resource(config.Key)) {
 			if err := c.permit(action, catalog.Key{Namespace: config.Key.Namespace}); err != nil {
@@ -182,7 +183,8 @@ func (c call) byIDs(action auth.Action, ids []int64) (found []*catalog.Config, e
 			}
 		}
 		if config.Current != nil && !seen[config.ID] {
-			found, seen[config.ID] = append(found, config), true
+			found = append(found, config)
+			seen[config.ID] = true
 		}
 	}
 	return found, nil

@@ -159,7 +159,8 @@ func (c call) resolveNulls(keys []configs.Held) (asSent map[catalog.Key]catalog.
 // dropForbidden removes the keys that the caller may not read, so that they count as unchanged.
 // Those that exist are reported to operators.
 func (c call) dropForbidden(keys []configs.Held, client *catalog.Client) []configs.Held {
-	rights, reported := c.x.Caller().Rights(), false
+	rights := c.x.Caller().Rights()
+	reported := false
 	return slices.DeleteFunc(keys, func(h configs.Held) bool {
 		if rights.Allow(auth.Read, resource(h.Key)) {
 			return false

@@ -36,7 +36,8 @@ func (c call) read() error {
 		if err := configs.CheckTag(tag); err != nil {
 			return err
 		}
-		client.Tag, client.TagRequired = tag, true
+		client.Tag = tag
+		client.TagRequired = true
 	}
 	if !c.x.Caller().May(auth.Read, resource(key)) {
 		refuse, err := c.Store.ReadForbidden(c.x.Context(), key, &client)

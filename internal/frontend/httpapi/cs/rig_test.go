@@ -44,7 +44,8 @@ func newRig(t testing.TB, login bool) rig {
 		hooks.Authorize = account.Authorize(r.accounts.Authorizer)
 	}
 	cfg := httpd.DefaultConfig()
-	cfg.MaxBodyBytes, cfg.MaxBodyMemory = 1<<20, 1<<20
+	cfg.MaxBodyBytes = 1 << 20
+	cfg.MaxBodyMemory = 1 << 20
 	api := New(Deps{Store: r.store, Log: slog.New(slog.DiscardHandler), HasNamespace: func(string) bool { return true }})
 	r.server = httpapitest.Server(t, cfg, hooks, api.Routes()...)
 	return r
@@ -111,7 +112,8 @@ func (r rig) publish(name, content string) *catalog.Version {
 func probe(pairs ...string) string {
 	var b strings.Builder
 	for pair := range slices.Chunk(pairs, 2) {
-		key, sum := keyOf(pair[0]), ""
+		key := keyOf(pair[0])
+		sum := ""
 		if pair[1] != "" {
 			sum = catalog.Sum(pair[1]).String()
 		}

@@ -44,7 +44,8 @@ func (c call) export() error {
 	if note != "" {
 		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}
-	format, now := archive.Current, time.Now()
+	format := archive.Current
+	now := time.Now()
 	if c.version == 1 && c.param("exportV2") != "true" {
 		format = archive.Old
 	}
@@ -102,7 +103,8 @@ func (c call) refuse(f failure, reason string) error {
 func (c call) refuseWith(f failure, data any) error {
 	answer := envelope{f.code, &f.v1, data}
 	if c.version == 3 {
-		if answer.Message = &f.modern; f == noNamespace {
+		answer.Message = &f.modern
+		if f == noNamespace {
 			answer.Code = int(result.NamespaceNotExist)
 		}
 	}
@@ -300,7 +302,8 @@ func (c call) cloneItems() (items []*cloneItem, ids []int64, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		kept, ids = append(kept, item), append(ids, id)
+		kept = append(kept, item)
+		ids = append(ids, id)
 	}
 	return kept, ids, nil
 }

@@ -31,7 +31,8 @@ func tenant(key catalog.Key) string {
 }
 
 func (c call) newItem(config *catalog.Config, v *catalog.Version) item {
-	key, a := config.Key, v.Attributes()
+	key := config.Key
+	a := v.Attributes()
 	return item{config.ID, key.DataID, key.Group, new(c.x.LongText(v.Content)), new(v.MD5.String()), &v.DataKey, tenant(key), a.App, orNull(a.Type)}
 }
 
@@ -77,7 +78,8 @@ type basic struct {
 }
 
 func newBasic(config *catalog.Config, v *catalog.Version) basic {
-	key, a := config.Key, v.Attributes()
+	key := config.Key
+	a := v.Attributes()
 	return basic{config.ID, key.Namespace, key.Group, key.DataID, new(v.MD5.String()), orNull(a.Type), a.App, config.Created, v.At}
 }
 
@@ -102,18 +104,27 @@ type nacosRule struct {
 }
 
 func ruleText(r *catalog.Rule, history bool) string {
-	rule, priority := nacosRule{Version: "1.0.0"}, math.MaxInt32
+	rule := nacosRule{Version: "1.0.0"}
+	priority := math.MaxInt32
 	switch {
 	case r.Addresses != "":
-		rule.Type, rule.Expr = "beta", r.Addresses
+		rule.Type = "beta"
+		rule.Expr = r.Addresses
 	case r.Tag != "":
-		rule.Type, rule.Expr, priority = "tag", r.Tag, priority-1
+		rule.Type = "tag"
+		rule.Expr = r.Tag
+		priority = priority - 1
 	case r.Label != "":
-		rule.Type, rule.Expr, priority = labelRuleType, r.Label, priority-2
+		rule.Type = labelRuleType
+		rule.Expr = r.Label
+		priority = priority - 2
 	default:
-		rule.Type, rule.Expr, priority = "percent", strconv.Itoa(r.Percent), priority-3
+		rule.Type = "percent"
+		rule.Expr = strconv.Itoa(r.Percent)
+		priority = priority - 3
 	}
-	if rule.Priority = priority; history {
+	rule.Priority = priority
+	if history {
 		rule.Priority = strconv.Itoa(priority)
 	}
 	return jsonText(rule)

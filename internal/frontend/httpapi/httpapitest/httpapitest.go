@@ -95,15 +95,19 @@ func (c *replay) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(p, c.request[c.at:])
-	if c.at += n; c.at == len(c.request) {
-		c.at, c.left, c.fresh = 0, c.left-1, true
+	c.at += n
+	if c.at == len(c.request) {
+		c.at = 0
+		c.left = c.left - 1
+		c.fresh = true
 	}
 	return n, nil
 }
 
 func (c *replay) Write(p []byte) (int, error) {
 	if c.fresh {
-		c.answer, c.fresh = c.answer[:0], false
+		c.answer = c.answer[:0]
+		c.fresh = false
 	}
 	c.answer = append(c.answer, p...)
 	return len(p), nil

@@ -59,7 +59,10 @@ func (stopped) Now() command.Instant { return command.Instant{Wall: 170000000000
 func (s *testServer) register(t testing.TB, namespace, grouped string, i registry.Instance) {
 	t.Helper()
 	group, name, _ := registry.ParseGrouped(grouped)
-	i.Ephemeral, i.Healthy, i.Enabled, i.Weight = true, true, true, 1
+	i.Ephemeral = true
+	i.Healthy = true
+	i.Enabled = true
+	i.Weight = 1
 	if i.Cluster == "" {
 		i.Cluster = registry.DefaultCluster
 	}

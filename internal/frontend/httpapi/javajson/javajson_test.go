@@ -61,7 +61,10 @@ func TestRead(t *testing.T) {
 		{`[1]`, "-", "-", "-", "-"},
 	} {
 		v := gjson.Parse(tt.value)
-		text, integer, number, flag := "x", int32(7), 7.5, true
+		text := "x"
+		integer := int32(7)
+		number := 7.5
+		flag := true
 		for _, field := range []struct {
 			name string
 			ok   bool

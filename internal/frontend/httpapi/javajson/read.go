@@ -63,7 +63,8 @@ func ReadText(v gjson.Result, field *string) bool {
 
 // ReadNumber takes finite numbers, also as text.
 func ReadNumber(v gjson.Result, field *float64) bool {
-	f, ok := v.Num, v.Type == gjson.Number
+	f := v.Num
+	ok := v.Type == gjson.Number
 	switch {
 	case IsBlank(v):
 		return true

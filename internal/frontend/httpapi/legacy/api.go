@@ -79,8 +79,10 @@ const resourceSwitches httpd.Resource = "naming/switches"
 // Routes returns the routes of the API, without the context path. The instance calls
 // that 1.4.8 also serves at /v1/ns/api are in package v1.
 func (a *API) Routes() []httpd.Route {
-	read, write := httpd.Read, httpd.Write
-	dom, serviceName := domTarget("dom"), domTarget("serviceName")
+	read := httpd.Read
+	write := httpd.Write
+	dom := domTarget("dom")
+	serviceName := domTarget("serviceName")
 	return []httpd.Route{
 		serviceCall("regService", write, serviceName, a.regService),
 		serviceCall("deRegService", write, serviceName, a.deRegService),

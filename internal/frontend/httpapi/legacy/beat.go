@@ -92,8 +92,10 @@ func (a *API) renew(x *httpd.Exchange, key registry.ServiceKey, body *values.Bea
 		if err != nil {
 			return r, malformed("beat", "its metadata is not a JSON object of strings")
 		}
-		r.Instance.App, r.Instance.Ephemeral = app, true
-		r.CheckService, r.Agent = checkName, x.UserAgent()
+		r.Instance.App = app
+		r.Instance.Ephemeral = true
+		r.CheckService = checkName
+		r.Agent = x.UserAgent()
 		return r, nil
 	})
 }

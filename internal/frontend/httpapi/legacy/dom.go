@@ -66,7 +66,8 @@ type shownChecker struct {
 }
 
 func (a *API) describeDom(view *registry.View) shownDom {
-	legacy, mode := legacyOf(view.Info), modeOf(view)
+	legacy := legacyOf(view.Info)
+	mode := modeOf(view)
 	clusters, average := a.describeClusters(view)
 	return shownDom{
 		Name: shown(view.Key), Modified: time.UnixMilli(view.Revision).Format(time.DateTime), Checksum: string(appendChecksum(nil, view)),
@@ -122,7 +123,8 @@ func (a *API) describeClusters(view *registry.View) (clusters []shownCluster, av
 	for n, c := range view.Clusters {
 		_, _, took := a.probeTime(view.Key, c.Name)
 		if used[c.Name] {
-			total, count = total+took, count+1
+			total = total + took
+			count = count + 1
 		}
 		clusters[n] = describeCluster(c, took)
 	}

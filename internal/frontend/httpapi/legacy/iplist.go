@@ -192,10 +192,12 @@ func setFlag(flag *bool, text string) {
 // splitAddress splits host:port. The port is 0 if it is missing. An IPv6 address with a
 // port is in brackets.
 func splitAddress(text string) (host string, port int32, ok bool) {
-	host, digits := text, ""
+	host = text
+	digits := ""
 	switch end := strings.LastIndexByte(text, ']'); {
 	case end > 0 && text[0] == '[':
-		host, digits = text[1:end], text[end+1:]
+		host = text[1:end]
+		digits = text[end+1:]
 		if digits != "" && digits[0] != ':' {
 			return host, 0, false
 		}

@@ -12,7 +12,8 @@ func TestModes(t *testing.T) {
 	s := newTestServer(t)
 	current := func() (ephemeral bool, checker registry.CheckType) {
 		t.Helper()
-		i, c := s.find("a", "1.1.1.1", 1, "c1"), s.store.View(key("a")).Cluster("c1")
+		i := s.find("a", "1.1.1.1", 1, "c1")
+		c := s.store.View(key("a")).Cluster("c1")
 		if i == nil || c == nil || !i.Healthy || i.Weight != 2 {
 			t.Fatalf("instance %+v, cluster %+v", i, c)
 		}

@@ -73,7 +73,8 @@ func instancesAt(view *registry.View, ip string, port int32) []*registry.Instanc
 	if view == nil {
 		return nil
 	}
-	ip, port = registry.CanonicalIP(ip), max(port, 0)
+	ip = registry.CanonicalIP(ip)
+	port = max(port, 0)
 	compare := func(i *registry.Instance, _ struct{}) int {
 		return cmp.Or(strings.Compare(registry.CanonicalIP(i.IP), ip), cmp.Compare(max(i.Port, 0), port))
 	}

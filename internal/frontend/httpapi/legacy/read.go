@@ -91,7 +91,8 @@ const namespaceSeparator = "##"
 func qualifiedDom(text string) registry.ServiceKey {
 	namespace, name, found := strings.Cut(text, namespaceSeparator)
 	if !found {
-		namespace, name = "", text
+		namespace = ""
+		name = text
 	}
 	return domNamed(registry.NamespaceID(namespace), name)
 }

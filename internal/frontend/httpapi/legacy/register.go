@@ -49,7 +49,8 @@ func registration(p *httpd.Params) (key registry.ServiceKey, i registry.Instance
 		return key, i, err
 	}
 	i.Cluster = clusterOf(p)
-	i.Enabled, i.Healthy = p.BoolLenient("enable", true), p.BoolLenient("healthy", true)
+	i.Enabled = p.BoolLenient("enable", true)
+	i.Healthy = p.BoolLenient("healthy", true)
 	if i.Weight, err = p.Float("weight", 1); err != nil {
 		return key, i, err
 	}

@@ -66,7 +66,8 @@ func clustersOf(view *registry.View, text string) ([]string, error) {
 func clusterNames(text string) []string {
 	var names []string
 	for name := range strings.SplitSeq(text, ",") {
-		if name = strings.TrimSpace(name); name != "" {
+		name = strings.TrimSpace(name)
+		if name != "" {
 			names = append(names, name)
 		}
 	}

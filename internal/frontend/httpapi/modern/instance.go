@@ -82,7 +82,8 @@ func SentFields(x *httpd.Exchange, i *registry.Instance) naming.Change {
 		c.Enabled = &i.Enabled
 	}
 	if sent("metadata") {
-		c.Metadata, c.MetadataOp = i.Metadata, naming.OverlayMetadata
+		c.Metadata = i.Metadata
+		c.MetadataOp = naming.OverlayMetadata
 	}
 	return c
 }

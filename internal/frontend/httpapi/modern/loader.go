@@ -80,8 +80,11 @@ func (a *API) ClusterLoad(ctx context.Context) ClusterLoad {
 	l.Min = l.Servers[0].Connections
 	for i := range l.Servers {
 		s := &l.Servers[i]
-		s.CPU, s.Average = finite(s.CPU), finite(s.Average)
-		l.Total, l.Min, l.Max = l.Total+s.Connections, min(l.Min, s.Connections), max(l.Max, s.Connections)
+		s.CPU = finite(s.CPU)
+		s.Average = finite(s.Average)
+		l.Total = l.Total + s.Connections
+		l.Min = min(l.Min, s.Connections)
+		l.Max = max(l.Max, s.Connections)
 	}
 	l.Avg = l.Total / len(l.Servers)
 	return l

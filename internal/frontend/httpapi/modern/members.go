@@ -58,7 +58,8 @@ func (a *API) Self(version string) httpd.Handler {
 func (a *API) MemberList(version string) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		f := result.NewParams(x)
-		address, word := f.Text("address", ""), f.Text("state", "")
+		address := f.Text("address", "")
+		word := f.Text("state", "")
 		state := strings.ToUpper(word)
 		if word != "" && !slices.Contains(memberStates, state) {
 			a.Fail(x, &result.Fault{Status: 400, Code: result.IllegalState, Data: "Illegal state: " + word})

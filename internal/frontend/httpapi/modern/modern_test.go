@@ -33,7 +33,8 @@ func TestPageOf(t *testing.T) {
 }
 
 func TestEphemeral(t *testing.T) {
-	persistent, ephemeral := []*registry.Instance{{}}, []*registry.Instance{{Ephemeral: true}}
+	persistent := []*registry.Instance{{}}
+	ephemeral := []*registry.Instance{{Ephemeral: true}}
 	for _, tt := range []struct {
 		kind registry.Kind
 		list []*registry.Instance
@@ -110,7 +111,8 @@ func TestMemberPorts(t *testing.T) {
 }
 
 func TestAddressIs(t *testing.T) {
-	six, port := "FE80:0::1", int32(80)
+	six := "FE80:0::1"
+	port := int32(80)
 	for _, tt := range []struct {
 		name string
 		a    Address

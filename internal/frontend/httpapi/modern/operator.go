@@ -11,7 +11,8 @@ import (
 func (a *API) SetSwitch(x *httpd.Exchange) {
 	f := result.NewForm(x)
 	debug := f.Bool("debug", false)
-	entry, value := f.Need("entry"), f.Need("value")
+	entry := f.Need("entry")
+	value := f.Need("value")
 	err := f.Err()
 	if err == nil {
 		err = a.Core.SetSwitch(x.Context(), a.Cause(x, "set switch"), entry, value, debug)

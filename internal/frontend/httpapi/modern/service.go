@@ -81,7 +81,9 @@ func (a *API) updateService(x *httpd.Exchange) (registry.ServiceKey, error) {
 		return key, err
 	}
 	return key, a.Core.UpdateService(x.Context(), a.Cause(x, "update service"), key, func(info *registry.ServiceInfo) {
-		info.ProtectThreshold, info.Metadata, info.Selector = next.ProtectThreshold, next.Metadata, next.Selector
+		info.ProtectThreshold = next.ProtectThreshold
+		info.Metadata = next.Metadata
+		info.Selector = next.Selector
 	})
 }
 

@@ -12,7 +12,8 @@ func (a *API) about(x *httpd.Exchange) {
 	for i := range members {
 		switch m := &members[i]; {
 		case m.Self:
-			out.Version, out.Server = m.Version, m.Server
+			out.Version = m.Version
+			out.Server = m.Server
 		case m.State != "up":
 			out.Down = append(out.Down, m.Server)
 		}

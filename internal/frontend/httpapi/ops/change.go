@@ -146,7 +146,8 @@ func readChange(p *httpd.Params) (change naming.Change, removed []string, err er
 		return change, nil, err
 	}
 	if len(set) > 0 {
-		change.Metadata, change.MetadataOp = registry.NewMetadata(set), naming.MergeMetadata
+		change.Metadata = registry.NewMetadata(set)
+		change.MetadataOp = naming.MergeMetadata
 	}
 	if change.Weight == nil && change.Enabled == nil && len(set)+len(removed) == 0 {
 		return change, nil, errors.New("weight, enabled, metadata: nothing to change was sent")

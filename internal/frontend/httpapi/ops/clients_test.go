@@ -114,7 +114,8 @@ func TestClients(t *testing.T) {
 		for i := range got.Clients {
 			c := &got.Clients[i]
 			if c.SDK == "" && c.Protocol == "http" {
-				c.SDK, c.Version = "go", "1.1.6"
+				c.SDK = "go"
+				c.Version = "1.1.6"
 			}
 			lines = append(lines, describeClient(c))
 		}
@@ -241,7 +242,8 @@ func TestRecalledClients(t *testing.T) {
 	if len(before.Clients) != 2 || len(after.Clients) != 2 {
 		t.Fatalf("before %+v, after %+v", before, after)
 	}
-	connection, address := after.Clients[0], after.Clients[1]
+	connection := after.Clients[0]
+	address := after.Clients[1]
 	if !connection.Recalled || connection.ID != before.Clients[0].ID || connection.Registered != 1 || connection.Address != "" || connection.SinceSeen != nil {
 		t.Errorf("the connection: %+v", connection)
 	}

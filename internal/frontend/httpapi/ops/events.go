@@ -55,7 +55,8 @@ func (a *API) events(x *httpd.Exchange) {
 	err = x.Stream("text/event-stream", func(w io.Writer) error {
 		return in.Follow(x.Context(), f, func(u inspect.Update) error {
 			if now := time.Now(); now.Sub(checked) >= recheckAccess {
-				if checked = now; !x.StillAllowed() {
+				checked = now
+				if !x.StillAllowed() {
 					gone = errRevoked
 					return gone
 				}
@@ -73,7 +74,9 @@ func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
 	p := x.Params()
 	f := inspect.Follow{Idle: eventsIdle, Stop: x.Draining()}
 	key := selection(p)
-	f.Filter.Namespace, f.Filter.Group, f.Filter.Service = key.Namespace, key.Group, key.Name
+	f.Filter.Namespace = key.Namespace
+	f.Filter.Group = key.Group
+	f.Filter.Service = key.Name
 	if err := changeFilter(p, &f.Filter); err != nil {
 		return f, err
 	}

@@ -78,7 +78,8 @@ func TestEvents(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.register("serviceName=before", "ip=10.0.0.1", "port=80")
-	all, orders := r.follow(""), r.follow("service=orders&kind=registered,removed")
+	all := r.follow("")
+	orders := r.follow("service=orders&kind=registered,removed")
 	for _, s := range []*stream{all, orders} {
 		if e := s.next(); e.name != opsv1.EventsReady || e.data != `{"seq":`+e.id+`}` {
 			t.Fatalf("the first event is %+v", e)

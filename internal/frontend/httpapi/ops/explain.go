@@ -46,7 +46,8 @@ func readQuestion(p *httpd.Params) (inspect.Question, error) {
 	if q.Query.HealthyOnly, err = opswire.Boolean(p, "healthyOnly"); err != nil {
 		return q, err
 	}
-	q.Instance.IP, q.Instance.Cluster = p.Optional("ip", ""), p.Optional("cluster", "")
+	q.Instance.IP = p.Optional("ip", "")
+	q.Instance.Cluster = p.Optional("cluster", "")
 	if q.Instance.Port, err = port(p); err != nil {
 		return q, err
 	}

@@ -175,7 +175,8 @@ func TestExplainSubscribers(t *testing.T) {
 		t.Run(fmt.Sprint("history of pushes ", kept), func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, func(c *server.Config) { c.RecordPushes = kept })
-			acknowledging, silent := newUDPClient(t, true), newUDPClient(t, false)
+			acknowledging := newUDPClient(t, true)
+			silent := newUDPClient(t, false)
 			r.register("serviceName=orders", "ip="+one, "port=80")
 			r.subscribe("orders", "udpPort="+acknowledging.port())
 			r.subscribe("orders", "udpPort="+silent.port())

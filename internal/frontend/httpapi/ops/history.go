@@ -68,7 +68,8 @@ func (a *API) pushes(x *httpd.Exchange) {
 // commonFilter reads the parameters that history and pushes share. It also returns the inspector
 // to ask, and the position in the histories of a cluster where the page begins.
 func (a *API) commonFilter(x *httpd.Exchange) (f history.Filter, in *inspect.Inspector, from inspect.Position, err error) {
-	p, now := x.Params(), x.Received()
+	p := x.Params()
+	now := x.Received()
 	key := selection(p)
 	f = history.Filter{Namespace: key.Namespace, Group: key.Group, Service: key.Name}
 	if f.Since, err = instant(p, "since", now); err != nil {
@@ -94,12 +95,15 @@ func (a *API) commonFilter(x *httpd.Exchange) (f history.Filter, in *inspect.Ins
 
 // changeFilter reads the parameters that only the history of changes has.
 func changeFilter(p *httpd.Params, f *history.Filter) (err error) {
-	f.Cluster, f.IP = p.Optional("cluster", ""), p.Optional("ip", "")
-	f.ClientID, f.Actor = registry.ClientID(p.Optional("client", "")), p.Optional("actor", "")
+	f.Cluster = p.Optional("cluster", "")
+	f.IP = p.Optional("ip", "")
+	f.ClientID = registry.ClientID(p.Optional("client", ""))
+	f.Actor = p.Optional("actor", "")
 	if f.Port, err = port(p); err != nil {
 		return err
 	}
-	f.Configs, f.DataID = true, p.Optional("dataId", "")
+	f.Configs = true
+	f.DataID = p.Optional("dataId", "")
 	if f.Kinds, err = kinds(p, inspect.ChangeKinds()); f.DataID != "" && len(f.Kinds) == 0 {
 		f.Kinds = []history.Kind{history.ConfigChanged, history.ConfigFetched} // older members ignore DataID
 	}
@@ -121,7 +125,8 @@ func order(p *httpd.Params, f *history.Filter) (from inspect.Position, err error
 	case "newest":
 		f.Before = uint64(cursor)
 	case "oldest":
-		f.OldestFirst, f.After = true, uint64(cursor)
+		f.OldestFirst = true
+		f.After = uint64(cursor)
 	default:
 		return from, fmt.Errorf("order: %q is neither newest nor oldest", order)
 	}

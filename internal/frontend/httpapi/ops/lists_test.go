@@ -68,7 +68,9 @@ func TestInstances(t *testing.T) {
 	if got.Total != 3 || len(got.Instances) != 3 {
 		t.Fatalf("got %+v, want three instances", got)
 	}
-	first, second, third := got.Instances[0], got.Instances[1], got.Instances[2]
+	first := got.Instances[0]
+	second := got.Instances[1]
+	third := got.Instances[2]
 	if first.IP != "10.0.0.1" || first.Weight != 3 || first.Override == nil || *first.Override.Weight != 3 ||
 		(*first.Override.Metadata)["zone"] != "b" || first.SinceBeat == nil || *first.ExpiresIn < 20_000 ||
 		len(first.Owners) != 1 || first.Owners[0].Kind != "http" {
@@ -150,7 +152,8 @@ func TestSubscribersAndOverview(t *testing.T) {
 	}
 	eventually(t, "the push is counted", func() bool {
 		got := ask[opsv1.Overview](r, "overview")
-		registered, pushes := int64(0), int64(0)
+		registered := int64(0)
+		pushes := int64(0)
 		for _, m := range got.Minutes {
 			registered += m.Registered
 			pushes += m.Pushes
@@ -248,7 +251,8 @@ func TestHistoryPages(t *testing.T) {
 			for _, e := range page.Events {
 				ports = append(ports, e.Instance.Port)
 			}
-			if cursor = page.Next; cursor == 0 {
+			cursor = page.Next
+			if cursor == 0 {
 				break
 			}
 		}
@@ -272,7 +276,8 @@ func TestHistoryOfRemovals(t *testing.T) {
 	if len(got) != 2 {
 		t.Fatalf("%d events, want 2", len(got))
 	}
-	removed, registered := got[0], got[1]
+	removed := got[0]
+	registered := got[1]
 	if removed.Instance.Weight != nil || removed.Instance.Enabled != nil || !removed.Instance.Healthy || removed.Owner != "http" {
 		t.Errorf("removal: %+v", removed.Instance)
 	}

@@ -175,7 +175,8 @@ func (a *API) readyz(x *httpd.Exchange) {
 		x.Text(503, err.Error())
 		return
 	}
-	ready, warning := true, ""
+	ready := true
+	warning := ""
 	if a.cfg.Members != nil {
 		ready, warning = a.cfg.Members.Readiness()
 		if _, strict := x.Params().Get("strict"); strict && !a.cfg.Members.IsCurrent() {

@@ -45,7 +45,8 @@ func selection(p *httpd.Params) registry.ServiceKey {
 func list(p *httpd.Params, name string) []string {
 	var parts []string
 	for part := range strings.SplitSeq(p.Optional(name, ""), ",") {
-		if part = strings.TrimSpace(part); part != "" {
+		part = strings.TrimSpace(part)
+		if part != "" {
 			parts = append(parts, part)
 		}
 	}

@@ -70,7 +70,8 @@ func TestPast(t *testing.T) {
 
 	// A removed or changed instance has all its former fields, and the event that changed it.
 	list := ask[opsv1.Past](r, "past", full, "service=orders", "different=true").Instances
-	removed, drained := list[0], list[1]
+	removed := list[0]
+	drained := list[1]
 	if removed.Then.Metadata["zone"] != "a" || removed.Now != nil || removed.Event.Cause.From != "127.0.0.1" || removed.Event.Kind != "removed" {
 		t.Errorf("removed: %+v", removed)
 	}

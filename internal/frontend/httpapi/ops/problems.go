@@ -39,7 +39,8 @@ type Notifier interface {
 
 // testNotifications answers POST /rollcall/v1/notify/test. Parameter: target.
 func (a *API) testNotifications(x *httpd.Exchange) {
-	target, user := strings.Clone(x.Params().Optional("target", "")), cmp.Or(x.User(), x.Client().String())
+	target := strings.Clone(x.Params().Optional("target", ""))
+	user := cmp.Or(x.User(), x.Client().String())
 	results, err := a.cfg.Notifier.Test(x.Context(), target, strings.Clone(user))
 	if err != nil {
 		opswire.Refuse(x, 400, "target: "+err.Error())

@@ -40,7 +40,8 @@ func (h *growing) Query(_ context.Context, f history.Filter) (history.Page, erro
 // reader has the permission. It returns the lines of the answer and a function that emits a change.
 func followed(t *testing.T, authorize func() *httpd.Denial) (lines *bufio.Scanner, change func()) {
 	t.Helper()
-	history, feed := &growing{}, &inspect.Feed{}
+	history := &growing{}
+	feed := &inspect.Feed{}
 	history.Store(1)
 	api := ops.New(ops.Config{Inspector: inspect.New(inspect.Config{Changes: history, Feed: feed}), Log: slog.New(slog.DiscardHandler)})
 	hooks := httpd.Hooks{Authorize: func(*httpd.Exchange, auth.Access) (auth.Caller, *httpd.Denial) {

@@ -70,7 +70,8 @@ func checkMetadata(p *httpd.Params) error {
 // checkService checks a service name, which may be group@@service.
 func checkService(name, group string) error {
 	if g, n, grouped := registry.ParseGrouped(name); grouped {
-		name, group = n, g
+		name = n
+		group = g
 	}
 	if err := registry.CheckServiceNameV2(name); err != nil {
 		return err

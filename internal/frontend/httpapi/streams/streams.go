@@ -27,7 +27,8 @@ type Quota struct {
 // Join takes a place, which the caller must give back with leave. A user who is not an
 // administrator gets one only while it has fewer than are free, so places remain for others.
 func (q *Quota) Join(caller auth.Caller) (leave func(), err error) {
-	user, admin := caller.Name(), caller.May(auth.Read, auth.Resource{Kind: auth.KindAdmin})
+	user := caller.Name()
+	admin := caller.May(auth.Read, auth.Resource{Kind: auth.KindAdmin})
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch own := q.byUser[user]; {
@@ -45,7 +46,8 @@ func (q *Quota) Join(caller auth.Caller) (leave func(), err error) {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.total--
-		if q.byUser[user]--; q.byUser[user] == 0 {
+		q.byUser[user]--
+		if q.byUser[user] == 0 {
 			delete(q.byUser, user)
 		}
 	}, nil

@@ -13,7 +13,8 @@ import (
 // and cannot be changed.
 func (a *API) OpenAuthRoutes() []httpd.Route {
 	const base = "/v1/auth"
-	user, role := []string{"username"}, []string{"role", "username"}
+	user := []string{"username"}
+	role := []string{"role", "username"}
 	permission := []string{"role", "resource", "action"}
 	return []httpd.Route{
 		httpd.Change("POST", base+"/login", httpd.Open, a.login),

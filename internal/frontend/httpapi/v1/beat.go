@@ -68,7 +68,8 @@ func beatTarget(p *httpd.Params, body *values.Beat, light bool) (registry.Servic
 		Cluster: p.Optional("clusterName", registry.DefaultCluster),
 	}
 	if !light {
-		instance.IP, instance.Port = body.IP, body.Port
+		instance.IP = body.IP
+		instance.Port = body.Port
 		if body.Cluster != "" {
 			instance.Cluster = body.Cluster
 		}

@@ -33,7 +33,8 @@ func (a *API) catalogService(x *httpd.Exchange) {
 		Selector  values.ShownSelector `json:"selector"`
 		Metadata  registry.Metadata    `json:"metadata"`
 	}
-	info, used := view.Info, usedClusters(view)
+	info := view.Info
+	used := usedClusters(view)
 	values.Answer(x, 200, struct {
 		Service  service          `json:"service"`
 		Clusters []catalogCluster `json:"clusters"`

@@ -90,18 +90,22 @@ func appendRows(rows []catalogRow, s registry.InstanceStatus, view *registry.Vie
 	var durable, ephemeral, durableHealth, ephemeralHealth bool
 	for _, h := range s.Owners {
 		if h.Kind == registry.OwnerDurable {
-			durable, durableHealth = true, h.Healthy
+			durable = true
+			durableHealth = h.Healthy
 		} else {
-			ephemeral, ephemeralHealth = true, ephemeralHealth || h.Healthy
+			ephemeral = true
+			ephemeralHealth = ephemeralHealth || h.Healthy
 		}
 	}
 	if !durable || !ephemeral {
-		row.ephemeral, row.healthy = ephemeral, s.Instance.Healthy
+		row.ephemeral = ephemeral
+		row.healthy = s.Instance.Healthy
 		return append(rows, row)
 	}
 	row.healthy = durableHealth
 	rows = append(rows, row)
-	row.ephemeral, row.healthy = true, ephemeralHealth
+	row.ephemeral = true
+	row.healthy = ephemeralHealth
 	return append(rows, row)
 }
 
@@ -159,7 +163,8 @@ func appendBeatTimes(b []byte, i *registry.Instance) []byte {
 	b = strconv.AppendInt(b, interval.Milliseconds(), 10)
 	generator, named := i.Metadata.Get(registry.KeyIDGenerator)
 	if i.Metadata == "" {
-		generator, named = defaultIDGenerator, true
+		generator = defaultIDGenerator
+		named = true
 	}
 	if named {
 		b = append(b, `,"instanceIdGenerator":`...)

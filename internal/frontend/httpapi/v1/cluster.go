@@ -27,7 +27,8 @@ func (a *API) setCluster(x *httpd.Exchange) {
 	}
 	if err == nil {
 		err = a.core.SetCluster(x.Context(), cause(x, "set cluster"), key, name, func(c *registry.Cluster) {
-			c.Checker, c.Metadata = next.Checker, next.Metadata
+			c.Checker = next.Checker
+			c.Metadata = next.Metadata
 			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort // recorded: cluster-update
 			c.UseInstancePort = next.UseInstancePort
 		})
@@ -63,7 +64,8 @@ func clusterSettings(p *httpd.Params) (c registry.Cluster, err error) {
 	}
 	// As in 1.4.8, a value that is not a number counts as 0.
 	n, _ := strconv.ParseInt(port, 10, 32)
-	c.CheckPort, c.UseInstancePort = int32(n), httpd.LenientBool(own)
+	c.CheckPort = int32(n)
+	c.UseInstancePort = httpd.LenientBool(own)
 	if c.Checker, err = values.ParseChecker(checker); err != nil {
 		return c, err
 	}

@@ -99,7 +99,8 @@ func statusesKey(p *httpd.Params) (registry.ServiceKey, error) {
 	const separator = "##"
 	ns, rest, found := strings.Cut(text, separator)
 	if !found {
-		ns, rest = registry.DefaultNamespace, text
+		ns = registry.DefaultNamespace
+		rest = text
 	}
 	rest, _, _ = strings.Cut(rest, separator) // recorded: statuses-bad
 	group, name, grouped := registry.ParseGrouped(rest)

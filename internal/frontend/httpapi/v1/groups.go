@@ -50,7 +50,8 @@ func limit(x *httpd.Exchange, limited map[string]int) (status int, found bool) {
 	longest := -1
 	for prefix, code := range limited {
 		if len(prefix) > longest && beginsWith(x, prefix) {
-			longest, status = len(prefix), code
+			longest = len(prefix)
+			status = code
 		}
 	}
 	return status, longest >= 0

@@ -94,7 +94,8 @@ func sentFields(p *httpd.Params, i *registry.Instance) naming.Change {
 		c.App = &i.App
 	}
 	if sent("metadata") {
-		c.Metadata, c.MetadataOp = i.Metadata, naming.ReplaceMetadata
+		c.Metadata = i.Metadata
+		c.MetadataOp = naming.ReplaceMetadata
 	}
 	return c
 }

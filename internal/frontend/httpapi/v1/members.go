@@ -43,7 +43,9 @@ type member struct {
 
 func newMember(m naming.Member) member {
 	out := member{IP: m.Host, Port: m.Port, State: m.State, Address: m.Address(), Failures: m.Failures}
-	out.Info.Seen, out.Info.RaftPort, out.Info.Version = m.Seen, max(m.Port-raftPortOffset, 0), Version
+	out.Info.Seen = m.Seen
+	out.Info.RaftPort = max(m.Port-raftPortOffset, 0)
+	out.Info.Version = Version
 	return out
 }
 

@@ -94,7 +94,8 @@ func (a *API) createNamespace(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	if n.ID = strings.TrimSpace(id); n.ID == "" {
+	n.ID = strings.TrimSpace(id)
+	if n.ID == "" {
 		n.ID = values.NewNamespaceID()
 	}
 	if registry.CheckNamespace(n.ID) != nil {

@@ -32,7 +32,8 @@ func (a *API) operatorRoutes() []httpd.Route {
 // this often and counting visits every instance, so the other answers omit these
 // counts.
 func (a *API) metrics(x *httpd.Exchange) {
-	counts, load := a.core.Counts(), a.host.Load()
+	counts := a.core.Counts()
+	load := a.host.Load()
 	instances := counts.Ephemeral + counts.Persistent
 	var clients *values.ClientCounts
 	if !x.Params().BoolStrict("onlyStatus", true) {

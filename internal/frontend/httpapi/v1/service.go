@@ -101,7 +101,9 @@ func (a *API) updateService(x *httpd.Exchange) {
 	}
 	if err == nil {
 		err = a.core.UpdateService(x.Context(), cause(x, "update service"), key, func(info *registry.ServiceInfo) {
-			info.ProtectThreshold, info.Metadata, info.Selector = next.ProtectThreshold, next.Metadata, next.Selector
+			info.ProtectThreshold = next.ProtectThreshold
+			info.Metadata = next.Metadata
+			info.Selector = next.Selector
 		})
 	}
 	if err != nil {
@@ -151,7 +153,8 @@ func (a *API) service(x *httpd.Exchange) {
 		Checker  values.Checker    `json:"healthChecker"`
 		Metadata registry.Metadata `json:"metadata"`
 	}
-	key, info := view.Key, view.Info
+	key := view.Key
+	info := view.Info
 	clusters := javajson.List(view.Clusters, func(c *registry.Cluster) cluster {
 		return cluster{c.Name, values.ShowChecker(c.Checker), c.Metadata}
 	})

@@ -24,7 +24,8 @@ func (a *API) subscribers(x *httpd.Exchange) {
 		return
 	}
 	list := a.core.Subscribers(x.Context(), naming.SubscriberQuery{Service: want, Similar: true}, p.BoolStrict("aggregation", true))
-	number, size := p.IntOrZero("pageNo"), p.IntOrZero("pageSize")
+	number := p.IntOrZero("pageNo")
+	size := p.IntOrZero("pageSize")
 	if p.Optional("pageNo", "") == "" {
 		number = 1
 	}

@@ -44,7 +44,8 @@ func (a *API) readBeat(x *httpd.Exchange) (beat, error) {
 	if text == "" {
 		return beat{service: key, instance: a.Core.Locate(key, id)}, nil
 	}
-	id.IP, id.Port = body.IP, body.Port
+	id.IP = body.IP
+	id.Port = body.Port
 	if body.Cluster != "" {
 		id.Cluster = body.Cluster
 	}

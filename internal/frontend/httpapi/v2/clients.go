@@ -20,7 +20,9 @@ func describeClient(common modern.ClientJSON, c *modern.Client) any {
 		Port        int32   `json:"clientPort,string"`
 	}{ClientJSON: common, IP: c.IP, Port: c.Port}
 	if conn := c.Connection; conn != nil {
-		answer.ConnectType, answer.App, answer.Version = "GRPC", &conn.App, &conn.Version
+		answer.ConnectType = "GRPC"
+		answer.App = &conn.App
+		answer.Version = &conn.Version
 	}
 	return answer
 }
@@ -48,7 +50,8 @@ type subscriberInfo struct {
 
 // describePublished returns an item of GET /client/publish/list.
 func describePublished(p naming.Publication) any {
-	key, i := p.Service, p.Instance
+	key := p.Service
+	i := p.Instance
 	return clientService{Namespace: key.Namespace, Group: key.Group, Name: key.Name, Instance: &addressJSON{i.IP, i.Port, i.Cluster}}
 }
 
@@ -62,7 +65,8 @@ func describeSubscribed(s *registry.Subscriber) any {
 func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	f := result.NewParams(x)
 	f.Bool("ephemeral", true) // makes no difference (live 2.5.1)
-	key, address := modern.ParseService(f), modern.ParseAddress(f)
+	key := modern.ParseService(f)
+	address := modern.ParseAddress(f)
 	return key, address, f.Err()
 }
 

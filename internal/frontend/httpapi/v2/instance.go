@@ -63,7 +63,9 @@ func (a *API) patch(x *httpd.Exchange) {
 	f := result.NewParams(x)
 	key := modern.ParseGroupedService(f)
 	id := registry.InstanceKey{IP: f.Need("ip"), Cluster: f.Text("cluster", registry.DefaultCluster), Port: int32(f.NeedInt("port"))}
-	weight, enabled, text := f.NeedFloat("weight"), f.NeedBool("enabled"), f.Need("metadata")
+	weight := f.NeedFloat("weight")
+	enabled := f.NeedBool("enabled")
+	text := f.Need("metadata")
 	change := naming.Change{Weight: &weight, Enabled: &enabled}
 	err := f.Err()
 	if err == nil && text != "" {
@@ -171,8 +173,10 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 func (a *API) catalog(x *httpd.Exchange) {
 	f := result.NewParams(x)
 	f.Need("serviceName")
-	healthy, enabled := tristateOf(f, "healthyOnly"), tristateOf(f, "enabledOnly")
-	page, size := f.NeedInt("pageNo"), f.NeedInt("pageSize")
+	healthy := tristateOf(f, "healthyOnly")
+	enabled := tristateOf(f, "enabledOnly")
+	page := f.NeedInt("pageNo")
+	size := f.NeedInt("pageSize")
 	if err := f.Err(); err != nil {
 		failCatalog(x, err)
 		return

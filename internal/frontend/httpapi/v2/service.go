@@ -64,8 +64,10 @@ func listedGroup(x *httpd.Exchange) auth.Resource {
 // serviceList answers GET /service/list with the names of a group.
 func (a *API) serviceList(x *httpd.Exchange) {
 	f := result.NewParams(x)
-	namespace, group := registry.NamespaceID(f.Text("namespaceId", "")), f.Text("groupName", registry.DefaultGroup)
-	page, size := f.Int("pageNo", 1), f.Int("pageSize", defaultPageSize)
+	namespace := registry.NamespaceID(f.Text("namespaceId", ""))
+	group := f.Text("groupName", registry.DefaultGroup)
+	page := f.Int("pageNo", 1)
+	size := f.Int("pageSize", defaultPageSize)
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
 		return

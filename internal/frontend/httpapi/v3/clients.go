@@ -21,7 +21,11 @@ func describeClient(common modern.ClientJSON, c *modern.Client) any {
 		Port        int32   `json:"clientPort"`
 	}{ClientJSON: common}
 	if conn := c.Connection; conn != nil {
-		answer.ConnectType, answer.App, answer.Version, answer.IP, answer.Port = new("GRPC"), &conn.App, &conn.Version, &c.IP, c.Port
+		answer.ConnectType = new("GRPC")
+		answer.App = &conn.App
+		answer.Version = &conn.Version
+		answer.IP = &c.IP
+		answer.Port = c.Port
 	}
 	return answer
 }
@@ -70,7 +74,8 @@ func describeSubscribed(s *registry.Subscriber) any {
 // clientsOf reads the parameters of a call that lists the clients of a service.
 func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
 	f := result.NewForm(x)
-	key, address := modern.ParseService(f), modern.ParseAddress(f)
+	key := modern.ParseService(f)
+	address := modern.ParseAddress(f)
 	return key, address, f.Err()
 }
 

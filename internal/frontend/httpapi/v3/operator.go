@@ -42,7 +42,8 @@ func (a *API) metrics(x *httpd.Exchange) {
 // setLogLevel answers PUT /admin/ns/ops/log.
 func (a *API) setLogLevel(x *httpd.Exchange) {
 	f := result.NewParams(x)
-	name, level := f.Need("logName"), f.Need("logLevel")
+	name := f.Need("logName")
+	level := f.Need("logLevel")
 	err := f.Err()
 	if err == nil {
 		a.SetLogLevel(name, level)

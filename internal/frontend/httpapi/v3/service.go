@@ -87,7 +87,8 @@ func (a *API) serviceSubscribers(x *httpd.Exchange) {
 	aggregate := true
 	if err == nil {
 		f := result.NewForm(x)
-		aggregate, err = f.Bool("aggregation", true), f.Err()
+		aggregate = f.Bool("aggregation", true)
+		err = f.Err()
 	}
 	if err != nil {
 		a.Fail(x, err)
@@ -121,7 +122,9 @@ func (a *API) setCluster(x *httpd.Exchange) {
 	key, next, err := clusterForm(x)
 	if err == nil {
 		err = a.Core.SetCluster(x.Context(), a.Cause(x, "set cluster"), key, next.Name, func(c *registry.Cluster) {
-			c.Checker, c.Metadata, c.UseInstancePort = next.Checker, next.Metadata, next.UseInstancePort
+			c.Checker = next.Checker
+			c.Metadata = next.Metadata
+			c.UseInstancePort = next.UseInstancePort
 			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort
 		})
 	}

@@ -33,7 +33,8 @@ func ParseBeat(text string, defaults Beat) (Beat, error) {
 	if !object.IsObject() {
 		return defaults, illegalBeat("", "it is not a JSON object")
 	}
-	body, wrong := defaults, ""
+	body := defaults
+	wrong := ""
 	ok := javajson.ReadFields(object, func(name string, v gjson.Result) bool {
 		wrong = name
 		return body.set(name, v)

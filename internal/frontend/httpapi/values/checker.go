@@ -70,9 +70,13 @@ func ShowChecker(c registry.HealthCheck) Checker {
 	shown := Checker{Type: c.Type}
 	switch c.Type {
 	case registry.CheckHTTP:
-		shown.Path, shown.Headers, shown.ExpectedCode = &c.Path, &c.Headers, &c.ExpectedCode
+		shown.Path = &c.Path
+		shown.Headers = &c.Headers
+		shown.ExpectedCode = &c.ExpectedCode
 	case registry.CheckMySQL:
-		shown.User, shown.Password, shown.Command = &c.User, &c.Password, &c.Command
+		shown.User = &c.User
+		shown.Password = &c.Password
+		shown.Command = &c.Command
 	case registry.CheckTCP, registry.CheckNone:
 	}
 	return shown

@@ -19,7 +19,8 @@ type ClientCounts struct {
 
 // CountClients returns the current numbers. It visits every instance and subscriber.
 func CountClients(core *naming.Core, connected naming.Connected) *ClientCounts {
-	addresses, connections := core.CountAddressClients(), len(connected.Connections())
+	addresses := core.CountAddressClients()
+	connections := len(connected.Connections())
 	clients := connections + addresses.Ephemeral + addresses.Persistent
 	return &ClientCounts{
 		Subscriptions: core.Counts().Subscribers, Clients: clients, Connections: connections,

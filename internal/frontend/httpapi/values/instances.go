@@ -32,7 +32,8 @@ func ParseInstances(text string) ([]Listed, error) {
 	readable := true
 	array.ForEach(func(_, item gjson.Result) bool {
 		var one Listed
-		if one, readable = listedOf(item); readable {
+		one, readable = listedOf(item)
+		if readable {
 			list = append(list, one)
 		}
 		return readable

@@ -59,7 +59,8 @@ func newRequest(t *Target) (*http.Request, error) {
 		RawQuery: strings.ReplaceAll(ref.RawQuery, " ", "%20"), // which Parse lets through
 	}
 	if !strings.HasPrefix(u.Path, "/") {
-		u.Path, u.RawPath = "/"+u.Path, ""
+		u.Path = "/" + u.Path
+		u.RawPath = ""
 	}
 	req := &http.Request{
 		Method: http.MethodGet, URL: u, Host: u.Host, Close: true,

@@ -48,8 +48,10 @@ func (p *Prober) mySQL(ctx context.Context, t *Target) Result {
 
 func (p *Prober) mySQLConfig(t *Target) *mysql.Config {
 	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd = t.Check.User, t.Check.Password
-	cfg.Net, cfg.Addr = "tcp", t.Address()
+	cfg.User = t.Check.User
+	cfg.Passwd = t.Check.Password
+	cfg.Net = "tcp"
+	cfg.Addr = t.Address()
 	cfg.CheckConnLiveness = false // a connection is used once
 	cfg.Logger = &mysql.NopLogger{}
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -126,7 +126,8 @@ func TestTimeout(t *testing.T) {
 
 func TestRanges(t *testing.T) {
 	addr := listen(t, "tcp4", "127.0.0.1:0", func(net.Conn) {})
-	loopback, private := netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8")
+	loopback := netip.MustParsePrefix("127.0.0.0/8")
+	private := netip.MustParsePrefix("10.0.0.0/8")
 	for _, test := range []struct {
 		name        string
 		allow, deny []netip.Prefix

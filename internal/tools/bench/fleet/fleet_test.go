@@ -45,7 +45,8 @@ func TestOwnedReturnsEachInstanceOnce(t *testing.T) {
 
 func TestOrdersContainAll(t *testing.T) {
 	f := &Fleet{Services: 120, Size: 4, Owners: 1, Seed: 7}
-	instances, services := map[Instance]bool{}, map[Service]bool{}
+	instances := map[Instance]bool{}
+	services := map[Service]bool{}
 	for n := range f.Len() {
 		i := f.Instance(n)
 		if i.Index() != n {

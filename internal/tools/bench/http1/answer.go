@@ -105,7 +105,8 @@ func (a *answer) readBody(in *bufio.Reader, length int) error {
 	if _, err := content.ReadFrom(io.LimitReader(body, maxBody+1)); err != nil {
 		return unexpected(err)
 	}
-	if a.body = content.Bytes(); len(a.body) > maxBody {
+	a.body = content.Bytes()
+	if len(a.body) > maxBody {
 		return errTooLarge
 	}
 	if length != chunked {

@@ -225,7 +225,8 @@ func (r *run) closed(w int) error {
 		case r.ended(err):
 			return nil
 		default:
-			if failures++; failures == maxFailures {
+			failures++
+			if failures == maxFailures {
 				return fmt.Errorf("gave up after %d errors in a row: %w", failures, err)
 			}
 			r.setFault(err)

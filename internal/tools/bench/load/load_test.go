@@ -15,7 +15,8 @@ import (
 func TestOpenLoopCorrectsForStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rec := NewRecorder()
-		times, late := rec.Series("units"), rec.Aside("late")
+		times := rec.Series("units")
+		late := rec.Aside("late")
 		start := time.Now()
 		step := func(context.Context, int, int) error {
 			if at := time.Since(start); at > 2*time.Second && at < 3*time.Second {

@@ -173,9 +173,13 @@ func (e *entry) configs(d *common) ([]workload.Config, error) {
 // fill sets the values of the entry, or else the defaults of the file. It returns the
 // warm-up, or nil if it is not set.
 func (e *entry) fill(c *workload.Config, d *common) (warmup *time.Duration, err error) {
-	connections, duration, warmup := e.Connections, e.Duration, e.Warmup
+	connections := e.Connections
+	duration := e.Duration
+	warmup = e.Warmup
 	if k, err := workload.KindOf(e.Workload); err == nil && k.Defaults.Warmup > 0 {
-		connections, duration, warmup = cmp.Or(connections, d.Connections), cmp.Or(duration, d.Duration), cmp.Or(warmup, d.Warmup)
+		connections = cmp.Or(connections, d.Connections)
+		duration = cmp.Or(duration, d.Duration)
+		warmup = cmp.Or(warmup, d.Warmup)
 	}
 	return warmup, errors.Join(
 		take(&c.Services, e.Services, "services"),

@@ -59,7 +59,8 @@ workloads:
 	if p.Name != "mine" || p.Seed != 7 || p.Rounds != 3 || len(p.Work) != 4 {
 		t.Fatalf("got %+v", p)
 	}
-	query, fanout := p.Work[1], p.Work[2]
+	query := p.Work[1]
+	fanout := p.Work[2]
 	if query.Protocol != target.GRPC || query.Instances != 1 || query.Services != 100 || query.Connections != 5 ||
 		query.Rate != 100.5 || query.Warmup != 0 || query.Duration != 3*time.Second {
 		t.Errorf("got %+v", query)

@@ -75,7 +75,9 @@ type axis struct {
 func (a axis) at(v float64) float64 {
 	low, high := a.low, a.high
 	if a.log {
-		v, low, high = math.Log10(max(v, a.low)), math.Log10(low), math.Log10(high)
+		v = math.Log10(max(v, a.low))
+		low = math.Log10(low)
+		high = math.Log10(high)
 	}
 	if high <= low {
 		return a.from
@@ -116,7 +118,9 @@ func rarity(percent float64) float64 {
 func percentiles(curves []curve) *Chart {
 	c := newChart("Latency by percentile", "The maximum latency of the fastest 50 %, 90 %, 99 % and so on. Both axes are logarithmic; lower is better.")
 	c.Across = "percentile"
-	low, high, rarest := math.Inf(1), 0.0, 1.0
+	low := math.Inf(1)
+	high := 0.0
+	rarest := 1.0
 	for _, k := range curves {
 		for _, p := range k.points {
 			if p.Value > 0 {
@@ -142,7 +146,8 @@ func percentiles(curves []curve) *Chart {
 		var xs, ys []float64
 		for _, p := range k.points {
 			if p.Percent < 100 { // 100 % cannot be shown on a logarithmic axis
-				xs, ys = append(xs, rarity(p.Percent)), append(ys, p.Value)
+				xs = append(xs, rarity(p.Percent))
+				ys = append(ys, p.Value)
 			}
 		}
 		c.line(k.name, k.style, x, y, xs, ys)
@@ -192,7 +197,8 @@ func (t track) without(nothing float64) track {
 	kept := track{name: t.name, style: t.style, seams: t.seams}
 	for n, v := range t.here {
 		if v != nothing {
-			kept.at, kept.here = append(kept.at, t.at[n]), append(kept.here, v)
+			kept.at = append(kept.at, t.at[n])
+			kept.here = append(kept.here, v)
 		}
 	}
 	return kept
@@ -206,7 +212,8 @@ func timeline(title, says string, tracks []track, unit float64, text func(float6
 	var last, high float64
 	for _, t := range tracks {
 		for n := range t.at {
-			last, high = max(last, t.at[n]), max(high, t.here[n])
+			last = max(last, t.at[n])
+			high = max(high, t.here[n])
 		}
 	}
 	if high == 0 || last == 0 {

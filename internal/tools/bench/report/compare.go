@@ -191,12 +191,14 @@ func (c *Comparison) add(name, unit string, same []*Result, samples func(*Result
 
 func (c *Cell) against(first *Cell, p float64) {
 	c.P = p
-	c.RatioLow, c.RatioHigh = 0, math.Inf(1)
+	c.RatioLow = 0
+	c.RatioHigh = math.Inf(1)
 	if first.Center > 0 {
 		c.Ratio = c.Center / first.Center
 	}
 	if first.Low > 0 && first.High > 0 {
-		c.RatioLow, c.RatioHigh = c.Low/first.High, c.High/first.Low
+		c.RatioLow = c.Low / first.High
+		c.RatioHigh = c.High / first.Low
 	}
 	c.Sure = p < significance && (c.RatioLow > 1 || c.RatioHigh < 1 || math.IsInf(c.RatioHigh, 1))
 }

@@ -65,7 +65,9 @@ func TestCompare(t *testing.T) {
 
 func TestCompareNeedsSameWork(t *testing.T) {
 	one := result("x", 1, 2, 3)
-	other, elsewhere, mixed := one, one, one
+	other := one
+	elsewhere := one
+	mixed := one
 	other.Config.Instances = 1000
 	elsewhere.Config.Services = 1000
 	mixed.Config.Mix = map[string]int{"query": 1}
@@ -112,11 +114,15 @@ func TestWriteComparison(t *testing.T) {
 
 // Results without a counterpart are listed with the setting that differs.
 func TestUnmatched(t *testing.T) {
-	one, alone, failed := result("x", 1, 2, 3), result("x", 1), result("x", 1)
+	one := result("x", 1, 2, 3)
+	alone := result("x", 1)
+	failed := result("x", 1)
 	more := one
-	more.Config.Services, more.Config.Duration = 50, 7
+	more.Config.Services = 50
+	more.Config.Duration = 7
 	alone.Config.Workload = "beat"
-	failed.Config.Instances, failed.Fault = 1, "it cheats"
+	failed.Config.Instances = 1
+	failed.Fault = "it cheats"
 	fine := failed
 	fine.Fault = ""
 	sets := []Set{{"a", []Result{one, alone, fine}}, {"b", []Result{more, failed}}}
@@ -158,7 +164,8 @@ func TestProbability(t *testing.T) {
 }
 
 func TestSets(t *testing.T) {
-	one, two := Run{Results: []Result{result("a", 1)}}, Run{Results: []Result{result("a", 1), result("b", 1), result("a", 2)}}
+	one := Run{Results: []Result{result("a", 1)}}
+	two := Run{Results: []Result{result("a", 1), result("b", 1), result("a", 2)}}
 	names := func(sets []Set) string {
 		var list []string
 		for _, s := range sets {

@@ -124,7 +124,8 @@ func (s *section) draw(several bool) {
 		for k, t := range r.Times {
 			c := curve{name: t.Name, style: style{colour: k}, points: t.Curve}
 			if several {
-				c.name, c.style = r.Server+", "+t.Name, style{colour: n, dash: k}
+				c.name = r.Server + ", " + t.Name
+				c.style = style{colour: n, dash: k}
 			}
 			curves = append(curves, c)
 		}

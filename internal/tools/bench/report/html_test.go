@@ -14,18 +14,23 @@ import (
 
 // full returns a run that has every kind of content of a page.
 func full() *Run {
-	ours, theirs, failed := result("ours", 100, 110, 105, 99, 102), result("<theirs>", 50, 51, 52, 53, 54), result("ours", 1)
+	ours := result("ours", 100, 110, 105, 99, 102)
+	theirs := result("<theirs>", 50, 51, 52, 53, 54)
+	failed := result("ours", 1)
 	for _, r := range []*Result{&ours, &theirs} {
 		r.Times[0].Curve = []Quantile{{0, 10}, {50, 20}, {90, 80}, {99, 300}, {99.9, 5000}, {100, 2e6}}
 		r.Process = &Process{PID: 1, CPUPerUnit: 12.5, After: 30 << 20}
 		for n := range r.Samples {
-			r.Samples[n].Resident, r.Samples[n].P99 = 30<<20, 300
+			r.Samples[n].Resident = 30 << 20
+			r.Samples[n].P99 = 300
 		}
 	}
-	ours.Failed, ours.FirstError = 3, `the answer is "<b>no</b>"`
+	ours.Failed = 3
+	ours.FirstError = `the answer is "<b>no</b>"`
 	ours.Figures = []workload.Figure{{Name: "lost final states", Value: 2}, {Name: "memory", Value: 5 << 20, Unit: "B"}}
 	theirs.Incomplete = "1 of 3 rounds"
-	failed.Config.Workload, failed.Fault = "register", "verify: it holds nothing"
+	failed.Config.Workload = "register"
+	failed.Fault = "verify: it holds nothing"
 	return &Run{
 		Format: Format, Plan: "p", Command: "rollcall bench --only <query>", Stopped: "stopped by interrupt", Left: []string{"beat via grpc"},
 		Servers: []Server{{Name: "ours", HTTP: "http://a", GRPC: "http://b", Program: "rollcall v1", Version: "1.4.8"}}, Tool: "rollcall", Machine: "m", Results: []Result{ours, theirs, failed},
@@ -60,7 +65,9 @@ func TestHTML(t *testing.T) {
 func TestRoundsAndFewUnits(t *testing.T) {
 	r := result("ours", 10, 11, 12, 13)
 	r.Samples[2].Round, r.Samples[3].Round = 1, 1
-	r.Times[0].Count, r.Times[0].P99, r.Times[0].P999 = 99, 7000, 8000
+	r.Times[0].Count = 99
+	r.Times[0].P99 = 7000
+	r.Times[0].P999 = 8000
 	var page, table bytes.Buffer
 	run := &Run{Results: []Result{r}}
 	if err := errors.Join(run.HTML(&page), run.Table(&table)); err != nil {
@@ -116,11 +123,22 @@ func TestTable(t *testing.T) {
 
 // If the load generator was too slow, the report must say so and not blame the server.
 func TestGeneratorIsTheLimit(t *testing.T) {
-	behind, late, inTime := result("ours"), result("ours", 10, 10), result("ours", 10, 10)
-	behind.Fault, behind.Behind, behind.Generator.CPUSeconds = "verify: the beats came too late", true, 0.97
-	late.Config.Rate, late.Times[0].P99, late.Generator.LateP99 = 10, 8000, 2000
-	late.Done, late.Seconds, inTime.Done, inTime.Seconds = 40, 10, 110, 10
-	inTime.Config.Rate, inTime.Times[0].P99, inTime.Generator.LateP99 = 11, 8000, 100
+	behind := result("ours")
+	late := result("ours", 10, 10)
+	inTime := result("ours", 10, 10)
+	behind.Fault = "verify: the beats came too late"
+	behind.Behind = true
+	behind.Generator.CPUSeconds = 0.97
+	late.Config.Rate = 10
+	late.Times[0].P99 = 8000
+	late.Generator.LateP99 = 2000
+	late.Done = 40
+	late.Seconds = 10
+	inTime.Done = 110
+	inTime.Seconds = 10
+	inTime.Config.Rate = 11
+	inTime.Times[0].P99 = 8000
+	inTime.Generator.LateP99 = 100
 	var text, html bytes.Buffer
 	run := &Run{Results: []Result{behind, late, inTime}}
 	if err := errors.Join(run.Table(&text), run.HTML(&html)); err != nil {

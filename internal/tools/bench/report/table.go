@@ -56,9 +56,11 @@ func (r *Result) Cells() []string {
 	if len(r.Times) > 0 {
 		t = r.Times[0]
 	}
-	cpu, memory := "-", "-"
+	cpu := "-"
+	memory := "-"
 	if p := r.Process; p != nil {
-		cpu, memory = micros(p.CPUPerUnit), mebibytes(p.After)
+		cpu = micros(p.CPUPerUnit)
+		memory = mebibytes(p.After)
 	}
 	return []string{
 		r.Title(), string(r.Config.Protocol), rate(r.PerSecond()),

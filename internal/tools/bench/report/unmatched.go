@@ -74,6 +74,8 @@ func differences(here, there *workload.Config) []string {
 // essence returns a configuration without the settings that may differ in a
 // comparison: the warm-up, the duration and the restart command.
 func essence(c workload.Config) workload.Config {
-	c.Warmup, c.Duration, c.Command = 0, 0, ""
+	c.Warmup = 0
+	c.Duration = 0
+	c.Command = ""
 	return c
 }

@@ -296,9 +296,11 @@ func (c *Conn) finish(err error) {
 			bad = errMessage
 		}
 		// Move the message to the front, so that its memory is reused.
-		c.call.answer, err = append(c.call.answer[:0], message...), bad
+		c.call.answer = append(c.call.answer[:0], message...)
+		err = bad
 	}
-	c.call.err, c.call.done = err, true
+	c.call.err = err
+	c.call.done = true
 	c.answered <- struct{}{} // does not block: each call ends once
 	c.room.Broadcast()       // the call may end while its request is being sent
 }

@@ -231,7 +231,8 @@ func TestCloseWhileWriting(t *testing.T) {
 	defer func() { _ = theirs.Close() }()
 	c := &Conn{nc: ours}
 	c.room.L = &c.mu
-	writing, wrote := make(chan struct{}), make(chan error, 1)
+	writing := make(chan struct{})
+	wrote := make(chan error, 1)
 	go func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -351,7 +352,8 @@ func parrot(ln net.Listener, begin int) {
 		b = appendFrame(b, http2.FrameData, 0, 0, append(appendMessageHeader(nil, 6), "answer"...))
 		return appendFrame(b, http2.FrameHeaders, http2.FlagHeadersEndHeaders|http2.FlagHeadersEndStream, 0, trailers)
 	}
-	first, next := answer(trailers()), answer(trailers())
+	first := answer(trailers())
+	next := answer(trailers())
 	buf := make([]byte, 4096)
 	if _, err := io.ReadFull(nc, buf[:begin]); err != nil {
 		return

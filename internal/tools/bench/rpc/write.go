@@ -149,7 +149,8 @@ func (c *Conn) writeMessage(stream uint32, window *int64, message []byte) error 
 		first := min(int(n), len(head))
 		c.out = append(c.out, head[:first]...)
 		c.out = append(c.out, message[:int(n)-first]...)
-		head, message = head[first:], message[int(n)-first:]
+		head = head[first:]
+		message = message[int(n)-first:]
 	}
 	return c.flush()
 }

@@ -124,7 +124,8 @@ func (rawCodec) Unmarshal(data mem.BufferSlice, v any) error {
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	g := &guard{t: t, life: 1}
-	web, calls := g.http(servertest.New(t).Addr()), g.grpc()
+	web := g.http(servertest.New(t).Addr())
+	calls := g.grpc()
 	f := &fleet.Fleet{Name: "login", Group: "DEFAULT_GROUP", Services: 1, Size: 1, Owners: 1}
 	known, err := New("known", web, calls, WithLogin("bench", "secret"))
 	if err != nil {

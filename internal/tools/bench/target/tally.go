@@ -33,7 +33,8 @@ func member(json []byte, name string) (value []byte, found bool) {
 		if !there {
 			return nil, false
 		}
-		if value, found = memberValue(rest); found {
+		value, found = memberValue(rest)
+		if found {
 			return value, true
 		}
 		json = rest
@@ -79,6 +80,8 @@ func (t *tally) count(list []byte) int {
 			return t.hosts
 		}
 	}
-	t.hosts, t.length, t.since = members(list, "ip", `"`, ""), len(list), 0
+	t.hosts = members(list, "ip", `"`, "")
+	t.length = len(list)
+	t.since = 0
 	return t.hosts
 }

@@ -44,7 +44,8 @@ func (c *client) join(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if c.session = c.subscriber.Session(); c.session == nil {
+	c.session = c.subscriber.Session()
+	if c.session == nil {
 		if c.session, err = c.env.Target.Dial(ctx, c.env.Config.Protocol); err != nil {
 			return err
 		}

@@ -33,7 +33,8 @@ const holders = 16
 // hold registers all instances of a fleet and sends heartbeats for them, at the rate
 // of real clients, until the fixture is closed.
 func (e *Env) hold(ctx context.Context, f *fleet.Fleet) (*fixture, error) {
-	n, beats := holders, e.newPulse(f.Len(), usualTimeout)
+	n := holders
+	beats := e.newPulse(f.Len(), usualTimeout)
 	if e.Config.Protocol == target.GRPC {
 		beats = nil // connections are tracked by their own pulse
 	} else {

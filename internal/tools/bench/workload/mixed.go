@@ -22,7 +22,8 @@ const (
 func mixKeys() []string { return []string{mixQuery, mixBeat, mixChange} }
 
 func checkMix(c *Config) error {
-	known, sum := 0, 0
+	known := 0
+	sum := 0
 	for _, key := range mixKeys() {
 		share, there := c.Mix[key]
 		if share < 0 || share > 1000 {
@@ -119,17 +120,20 @@ func (m *mixed) Step(_ context.Context, worker, _ int) error {
 
 // pick returns the call for a random number below the sum of the shares.
 func (m *mixed) pick(n int) string {
-	if n -= m.Config.Mix[mixQuery]; n < 0 {
+	n -= m.Config.Mix[mixQuery]
+	if n < 0 {
 		return mixQuery
 	}
-	if n -= m.Config.Mix[mixBeat]; n < 0 {
+	n -= m.Config.Mix[mixBeat]
+	if n < 0 {
 		return mixBeat
 	}
 	return mixChange
 }
 
 func (m *mixed) call(key string, worker int, random *rand.Rand) error {
-	session, f := m.sessions[worker], m.fixture.fleet
+	session := m.sessions[worker]
+	f := m.fixture.fleet
 	switch key {
 	case mixQuery:
 		s := f.Service(random.IntN(f.Services))
@@ -147,14 +151,16 @@ func (m *mixed) call(key string, worker int, random *rand.Rand) error {
 
 // change registers the worker's instance or deregisters it.
 func (m *mixed) change(session target.Session, worker int) (err error) {
-	i, state := m.coming(worker), &m.state[worker]
+	i := m.coming(worker)
+	state := &m.state[worker]
 	if state.there {
 		err = session.Deregister(i)
 		m.beats.away(i.Index())
 	} else if err = session.Register(i); err == nil {
 		m.beats.beaten(i.Index())
 	}
-	state.there, state.uncertain = !state.there, err != nil
+	state.there = !state.there
+	state.uncertain = err != nil
 	return err
 }
 

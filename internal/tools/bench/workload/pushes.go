@@ -70,7 +70,8 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 	f := p.fleet("push", c.Services, c.Instances, 1)
 	p.answered = p.Rec.Series("change to answer")
 	p.changes = newChanges(c.Services)
-	p.last, p.uncertain = make([]int64, c.Services), make([]bool, c.Services)
+	p.last = make([]int64, c.Services)
+	p.uncertain = make([]bool, c.Services)
 	if p.publishers, err = p.dialAll(ctx, c.Connections); err != nil {
 		return err
 	}
@@ -113,7 +114,8 @@ func (p *publish) change(worker, service int, revision int64) error {
 	begun := p.Rec.Now()
 	p.changes.begin(service, revision, begun)
 	err := p.publishers[worker].Register(p.changing(service, revision))
-	if p.uncertain[service] = err != nil; err != nil {
+	p.uncertain[service] = err != nil
+	if err != nil {
 		return err
 	}
 	p.answered.Record(worker, begun, p.Rec.Now())
@@ -246,7 +248,9 @@ func (s *subscribe) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	s.more = make(chan struct{}, 1)
-	s.subscribers, s.listeners, s.done = make([]target.Subscriber, c.Connections), make([]*changeRecorder, c.Connections), make([][]bool, c.Connections)
+	s.subscribers = make([]target.Subscriber, c.Connections)
+	s.listeners = make([]*changeRecorder, c.Connections)
+	s.done = make([][]bool, c.Connections)
 	return parallel(ctx, c.Connections, func(_ context.Context, i int) (err error) {
 		s.listeners[i] = &changeRecorder{revisions: map[int64]bool{}, more: s.more}
 		s.done[i] = make([]bool, c.Services)

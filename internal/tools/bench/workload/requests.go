@@ -17,7 +17,8 @@ func requestKinds() []Kind {
 	usual := Config{Connections: 64, Warmup: time.Second, Duration: 5 * time.Second}
 	with := func(services int) Config {
 		c := usual
-		c.Services, c.Instances = services, 10
+		c.Services = services
+		c.Instances = 10
 		return c
 	}
 	limited := with(0)

@@ -125,7 +125,8 @@ func (r *restart) awaitWhole(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, restartTime)
 	defer cancel()
 	for {
-		services, clients := 0, 0
+		services := 0
+		clients := 0
 		for n := range r.lookups.whole {
 			if !r.lookups.whole[n].Load() {
 				services++
@@ -152,7 +153,8 @@ func (r *restart) Step(ctx context.Context, _, _ int) error {
 	r.watch.on.Store(true)
 	r.lookups.on.Store(true)
 	begun := time.Now()
-	if r.failed = runShell(ctx, r.Config.Command); r.failed != nil {
+	r.failed = runShell(ctx, r.Config.Command)
+	if r.failed != nil {
 		return r.failed
 	}
 	r.ran = time.Since(begun)
@@ -167,7 +169,8 @@ func runShell(ctx context.Context, command string) error {
 	cmd := exec.CommandContext(running, "sh", "-c", command)
 	alone(cmd)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	// A server started by the command may keep the pipes open.
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()

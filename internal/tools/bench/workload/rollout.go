@@ -44,7 +44,8 @@ func (r *rollout) Prepare(ctx context.Context) (err error) {
 	c := &r.Config
 	r.fleet = r.Env.fleet("rollout", c.Services, c.Instances, 1)
 	r.changes = newChanges(c.Services)
-	r.rolls, r.revision = make([]int64, c.Services), make([]int64, r.fleet.Len())
+	r.rolls = make([]int64, c.Services)
+	r.revision = make([]int64, r.fleet.Len())
 	if r.sessions, err = r.dialAll(ctx, r.fleet.Len()); err != nil {
 		return err
 	}
@@ -99,7 +100,8 @@ func (r *rollout) check(_ *listener, s target.Seen) {
 func (r *rollout) Step(ctx context.Context, service, n int) error {
 	host := n % r.fleet.Size
 	at := service*r.fleet.Size + host
-	session, i := r.sessions[at], r.instance(service, host)
+	session := r.sessions[at]
+	i := r.instance(service, host)
 	i.Disabled = true
 	if err := session.Register(i); err != nil {
 		return err

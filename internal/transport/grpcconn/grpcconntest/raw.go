@@ -268,7 +268,8 @@ func (r *Raw) note(f http2.Frame) {
 			_ = r.replies.WritePing(true, f.Data)
 		}
 	case *http2.GoAwayFrame:
-		r.GoAway, r.LastID = append(r.GoAway, f.ErrCode), f.LastStreamID
+		r.GoAway = append(r.GoAway, f.ErrCode)
+		r.LastID = f.LastStreamID
 	case *http2.HeadersFrame:
 		r.headers(a, f)
 	case *http2.DataFrame:

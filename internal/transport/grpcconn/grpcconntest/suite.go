@@ -142,7 +142,10 @@ func (f *stream) Next(m *grpcconn.Message) bool {
 	next := f.queue[0]
 	f.queue = f.queue[1:]
 	f.taken++
-	m.Type, m.ClientIP, m.Tail, m.Written = next.Type, next.ClientIP, next.Tail, next.Written
+	m.Type = next.Type
+	m.ClientIP = next.ClientIP
+	m.Tail = next.Tail
+	m.Written = next.Written
 	m.Buf = append(m.Buf, next.Buf...)
 	return true
 }
@@ -202,7 +205,8 @@ func calls(t *testing.T, start Start) {
 	server := start.start(t, h)
 	h.answer = func(s *session, _ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
 		app, _ := p.Header("app")
-		m.Type, m.ClientIP = "Answer", "10.0.0.1"
+		m.Type = "Answer"
+		m.ClientIP = "10.0.0.1"
 		m.Buf = append(m.Buf, p.Type+"|"+p.ClientIP+"|"+app+"|"...)
 		m.Tail = p.Body
 		if !s.conn.Peer().IsValid() || s.conn.Local().String() != server.Address {
@@ -286,7 +290,8 @@ func written(t *testing.T, start Start) {
 	const n = 100
 	said := make(chan int, 10*n)
 	server := start.start(t, &handler{answer: func(_ *session, _ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
-		m.Type, m.Buf = "Echo", append(m.Buf, p.Body...)
+		m.Type = "Echo"
+		m.Buf = append(m.Buf, p.Body...)
 		if len(p.Body) > 10 {
 			m.Tail = bytes.Clone(p.Body)
 		}
@@ -317,7 +322,8 @@ func written(t *testing.T, start Start) {
 }
 
 func callContext(t *testing.T, start Start) {
-	begun, ended := make(chan struct{}, 1), make(chan struct{}, 1)
+	begun := make(chan struct{}, 1)
+	ended := make(chan struct{}, 1)
 	server := start.start(t, &handler{answer: func(_ *session, ctx context.Context, _ *grpcv2.Payload, m *grpcconn.Message) {
 		begun <- struct{}{}
 		<-ctx.Done()

@@ -51,15 +51,18 @@ type conn struct {
 
 // connect returns the ends of a new connection. The caller holds the network's mutex.
 func connect(dialer, listener *Host, address string) (near, far *conn) {
-	there, back := newStream(), newStream()
+	there := newStream()
+	back := newStream()
 	near = &conn{host: dialer, local: dialer.address, remote: address, from: dialer.address, to: address, in: back, out: there}
 	far = &conn{host: listener, local: address, remote: dialer.address, from: dialer.address, to: address, in: there, out: back}
-	dialer.conns[near], listener.conns[far] = true, true
+	dialer.conns[near] = true
+	listener.conns[far] = true
 	return near, far
 }
 
 func (c *conn) Read(b []byte) (int, error) {
-	n, s := c.host.net, c.in
+	n := c.host.net
+	s := c.in
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for {
@@ -90,7 +93,8 @@ func (c *conn) Read(b []byte) (int, error) {
 func (s *stream) take(b []byte) int {
 	first := &s.segments[0]
 	n := copy(b, first.data)
-	if first.data = first.data[n:]; len(first.data) == 0 {
+	first.data = first.data[n:]
+	if len(first.data) == 0 {
 		s.segments = s.segments[1:]
 	}
 	s.size -= n
@@ -99,7 +103,8 @@ func (s *stream) take(b []byte) int {
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	n, s := c.host.net, c.out
+	n := c.host.net
+	s := c.out
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for {
@@ -122,7 +127,8 @@ func (c *conn) Write(b []byte) (int, error) {
 				s.busyUntil = time.Now().Add(max(time.Until(s.busyUntil), 0) + took)
 				next.arrival = s.busyUntil.Add(delay)
 			}
-			s.segments, s.size = append(s.segments, next), s.size+len(b)
+			s.segments = append(s.segments, next)
+			s.size = s.size + len(b)
 			wake(s.readable)
 			return len(b), nil
 		}
@@ -179,7 +185,8 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 func (c *conn) Close() error {
 	c.host.net.mu.Lock()
 	defer c.host.net.mu.Unlock()
-	c.in.readerClosed, c.out.writerClosed = true, true
+	c.in.readerClosed = true
+	c.out.writerClosed = true
 	for _, s := range []*stream{c.in, c.out} {
 		wake(s.readable)
 		wake(s.writable)

@@ -112,7 +112,8 @@ func (n *Network) path(from, to string) (open bool, delay time.Duration) {
 	open = !n.cut[link(from, to)]
 	for _, r := range n.rules {
 		if r.match(from, to) {
-			open, delay = open && !r.drop, delay+r.delay
+			open = open && !r.drop
+			delay = delay + r.delay
 		}
 	}
 	return open, delay
@@ -131,9 +132,11 @@ type Host struct {
 func (h *Host) Crash() {
 	h.net.mu.Lock()
 	h.crashed = true
-	listeners, conns := slices.Collect(maps.Values(h.net.listeners)), slices.Collect(maps.Keys(h.conns))
+	listeners := slices.Collect(maps.Values(h.net.listeners))
+	conns := slices.Collect(maps.Keys(h.conns))
 	for _, c := range conns {
-		c.out.segments, c.out.size = nil, 0
+		c.out.segments = nil
+		c.out.size = 0
 	}
 	h.net.mu.Unlock()
 	for _, l := range listeners {
@@ -198,7 +201,8 @@ func (h *Host) handshake(ctx context.Context, address string) error {
 		if open && delay == 0 {
 			return nil
 		} else if open {
-			answered, healed = time.After(2*delay), nil
+			answered = time.After(2 * delay)
+			healed = nil
 		}
 		select {
 		case <-answered:
