@@ -53,12 +53,20 @@ func start(t *testing.T, args ...string) *lasting {
 // startWith is start with an environment.
 func startWith(t *testing.T, environ []string, args ...string) *lasting {
 	t.Helper()
+	return startProcess(t, Process{Args: args, Environ: environ})
+}
+
+// startProcess starts the command of p, and collects its output.
+func startProcess(t *testing.T, p Process) *lasting {
+	t.Helper()
 	l := &lasting{t: t, signals: make(chan os.Signal, 1), code: make(chan int, 1)}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	t.Cleanup(cancel)
-	go func() {
-		l.code <- Run(ctx, Process{Args: args, Environ: environ, Stdout: &l.stdout, Stderr: &l.stderr, Signals: l.signals, SDKTimeout: patience})
-	}()
+	p.Stdout = &l.stdout
+	p.Stderr = &l.stderr
+	p.Signals = l.signals
+	p.SDKTimeout = patience
+	go func() { l.code <- Run(ctx, p) }()
 	return l
 }
 

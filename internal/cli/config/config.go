@@ -32,7 +32,7 @@ func Command(p *program.Process) *cobra.Command {
 		Long: `Read and change the configurations of applications. NAME is a data ID, or GROUP/DATAID outside
 DEFAULT_GROUP. Without a command, the configurations of the namespace are listed.
 
-list, get, search, watch, publish, edit, delete, export, import and diff also work with Nacos.`,
+list, get, search, watch, publish, edit, copy, delete, export, import and diff also work with Nacos.`,
 		Example: `  rollcall config export -n prod ./prod                      # move a namespace into a folder
   rollcall config apply -n prod --dry-run ./prod             # see what the folder would change
   rollcall config publish --wait orders.yaml ./orders.yaml   # change one, until all clients have it
@@ -45,7 +45,7 @@ list, get, search, watch, publish, edit, delete, export, import and diff also wo
 		subs  []*cobra.Command
 	}{
 		{"Read:", []*cobra.Command{listCommand(p), getCommand(p), searchCommand(p), historyCommand(p), diffCommand(p), statusCommand(p), watchCommand(p)}},
-		{"Change:", []*cobra.Command{publishCommand(p), editCommand(p), deleteCommand(p), rollbackCommand(p)}},
+		{"Change:", []*cobra.Command{publishCommand(p), editCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p)}},
 		{"Change step by step:", []*cobra.Command{rolloutCommand(p), promoteCommand(p), abortCommand(p)}},
 		{"Folders and archives:", []*cobra.Command{applyCommand(p), exportCommand(p), importCommand(p)}},
 	} {

@@ -30,14 +30,24 @@ func watchCommand(p *program.Process) *cobra.Command {
 		Use:   "watch [NAME]",
 		Short: "Follow new versions as they are published",
 		Long: `Print a line for each new version of a configuration, or of all in the namespace, until interrupted.
-After a lost connection, the versions of the meantime are printed. With Nacos, NAME is required.`,
+After a lost connection, the versions of the meantime are printed. With Nacos, NAME is required.
+
+With --listen, the command is a real gRPC client of NAME, and prints each content that it fetches. Use
+this to try "publish --wait", "status" and "rollout" without an application. Rollouts and gray releases
+tell clients apart by their addresses, so give several with --ip. Do not leave such clients running in
+production: they accept any content, and a rollout would take that for a successful test.`,
 		Example: `  rollcall config watch -n prod
-  rollcall config watch --diff orders.yaml`,
+  rollcall config watch --diff orders.yaml
+  rollcall config watch --listen --ip 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 orders.yaml`,
 		Args:              program.Args(0, 1),
 		ValidArgsFunction: completeName(p, false),
 	}
 	diff := cmd.Flags().Bool("diff", false, "Also show what each version changed.")
+	clients := addListenFlags(cmd)
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) (err error) {
+		if err := clients.check(cmd, args); err != nil {
+			return err
+		}
 		w := &watcher{session: s, diff: *diff, key: opsv1.ConfigKey{Namespace: s.NamespaceID(), Group: s.group}}
 		if len(args) > 0 {
 			if w.key, err = s.key(args[0]); err != nil {
@@ -45,7 +55,12 @@ After a lost connection, the versions of the meantime are printed. With Nacos, N
 			}
 			s.Namespace = w.key.Namespace
 		}
-		if err = w.run(ctx); ctx.Err() != nil {
+		if clients.enabled {
+			err = w.listen(ctx, clients)
+		} else {
+			err = w.run(ctx)
+		}
+		if ctx.Err() != nil {
 			return nil //nolint:nilerr // an interrupt is how a watch ends
 		}
 		return err
