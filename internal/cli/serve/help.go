@@ -36,7 +36,7 @@ const examples = `  # On this machine only, without a login
 func mainFlags() []string {
 	return []string{
 		"config", "listen", "data-dir", "auth", "admin-password-file", "tls-cert", "tls-key",
-		"cluster-listen", "cluster-secret-file", "join", "bootstrap-expect", "backup-to", "restore", "dns-listen", "log-level", "check", "help-all",
+		"cluster-listen", "cluster-secret-file", "join", "bootstrap-expect", "backup-to", "dns-listen", "log-level", "check", "help-all",
 	}
 }
 
