@@ -9,12 +9,16 @@ import (
 
 // CheckNamespaceDeletion returns an error with the code NamespaceNotEmpty if a namespace has
 // configurations or gray releases. The routes of Nacos do not ask: they delete such a namespace and
-// keep its configurations, as Nacos does.
+// keep its configurations, as Nacos does. If this member cannot tell, the error is that of
+// [Store.Search].
 func (s *Store) CheckNamespaceDeletion(ctx context.Context, namespace string) error {
 	if (catalog.Key{Namespace: namespace}).Canonical().Namespace == catalog.DefaultNamespace {
 		return nil // it cannot be deleted anyway
 	}
-	found, _ := s.Search(ctx, Query{Namespace: namespace, GrayOnly: true}) // without a leader, the deletion fails too
+	found, err := s.Search(ctx, Query{Namespace: namespace, GrayOnly: true})
+	if err != nil {
+		return err
+	}
 	if len(found.Configs) == 0 {
 		return nil
 	}

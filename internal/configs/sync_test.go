@@ -79,3 +79,20 @@ func TestMemberThatIsBehindSendsClientsAway(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberThatIsBehindCallsNoNamespaceEmpty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, log := configstest.Start(t, configs.DefaultConfig(), configs.Options{Cluster: &silentOthers{}})
+		log.Clustered.Store(true)
+		configstest.Publish(t, store, catalog.Key{Namespace: "dev", Group: "G", DataID: "a"}, "1")
+		if err := store.CheckNamespaceDeletion(t.Context(), "empty"); err != nil {
+			t.Errorf("an empty namespace on a current member: %v", err)
+		}
+		log.Cut.Store(true)
+		for _, namespace := range []string{"dev", "empty"} {
+			if err := store.CheckNamespaceDeletion(t.Context(), namespace); codeOf(err) != command.Unavailable {
+				t.Errorf("namespace %s on a member that is behind: %v, want Unavailable", namespace, err)
+			}
+		}
+	})
+}

@@ -45,7 +45,7 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 func (a *API) deleteNamespace(x *httpd.Exchange) {
 	if a.cfg.Configs != nil {
 		if err := a.cfg.Configs.CheckNamespaceDeletion(x.Context(), x.PathValue("id")); err != nil {
-			opswire.Refuse(x, 409, err.Error())
+			a.refuseChange(x, "delete the namespace", err)
 			return
 		}
 	}
