@@ -72,6 +72,9 @@ func (i Importer) store(ctx context.Context, all *set) error {
 	if _, err := i.Store.Write(ctx, request); err != nil {
 		return err
 	}
+	if !i.Store.IsNew() { // the dry run has synced this member with its cluster
+		return nil
+	}
 	for _, n := range all.namespaces {
 		if err := i.CreateNamespace(ctx, n); err != nil {
 			return fmt.Errorf("create the namespace %q: %w", n.ID, err)
@@ -134,6 +137,12 @@ func (s *set) read(ctx context.Context, source string) error {
 	for _, change := range changes {
 		change.Key = change.Key.Canonical()
 		change.KeepExisting = true
+		switch typ := change.Patch.Type; { // as for `rollcall config import`
+		case typ == nil:
+			change.Patch.Type = new(configs.TypeByEnding(change.Key.DataID))
+		case *typ == "yml":
+			change.Patch.Type = new("yaml")
+		}
 		if other, twice := s.sourceOf[change.Key]; twice {
 			return fmt.Errorf("%q is also in %s; remove it from one of them", change.Key, other)
 		}

@@ -1,0 +1,55 @@
+package initial_test
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+	"github.com/rollcall-registry/rollcall/internal/configs/initial"
+)
+
+// importFile imports a folder with one file, and returns its version, or nil.
+func importFile(t *testing.T, store *configs.Store, name string) *catalog.Version {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, name), []byte("a: 1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	importer := initial.Importer{Store: store, Log: slog.New(slog.DiscardHandler)}
+	if err := importer.Import(t.Context(), []string{dir}); err != nil {
+		t.Fatal(err)
+	}
+	return store.Peek(catalog.Key{Group: "DEFAULT_GROUP", DataID: name}.Canonical()).Live("")
+}
+
+func TestFileGetsTheTypeOfItsEnding(t *testing.T) {
+	store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
+	v := importFile(t, store, "shop.yml")
+	if v == nil {
+		t.Fatal("nothing was imported")
+	}
+	if got := v.Attributes().Type; got != "yaml" {
+		t.Errorf("the type is %q, want yaml", got)
+	}
+}
+
+func TestImportIsRepeatedAfterAStopBetweenItsParts(t *testing.T) {
+	store, log := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
+	part, err := catalog.Encode(&catalog.Part{Upload: "interrupted", MaxStaged: 100, Data: []byte("x")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := log.Propose(t.Context(), part); err != nil {
+		t.Fatal(err)
+	}
+	if importFile(t, store, "a.yaml") == nil {
+		t.Error("the start after an interrupted import has imported nothing")
+	}
+	if importFile(t, store, "b.yaml") != nil {
+		t.Error("a later start has imported again")
+	}
+}
