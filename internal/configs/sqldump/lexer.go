@@ -116,6 +116,8 @@ func (l *lexer) skipSpace(startOfStatement bool) {
 		case l.skip("\ufeff"): // from files that were joined
 		case l.conditional && l.skip("*/"):
 			l.conditional = false
+		case l.skip("/*!999999"): // no server has this version; MariaDB puts a command for its client there
+			l.skipComment()
 		case l.skip("/*!"):
 			l.conditional = true
 			for ahead := l.peek(1); len(ahead) == 1 && isDigit(ahead[0]); ahead = l.peek(1) {

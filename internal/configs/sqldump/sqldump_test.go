@@ -47,6 +47,7 @@ func TestStatements(t *testing.T) {
 			"public/a=x",
 		},
 		"SET and variables": {"SET @ns := 'dev', @old=@@sql_mode; INSERT INTO config_info SET data_id='a', group_id='G', tenant_id=@ns, content=CONCAT('x',@ns)", "dev/a=xdev"},
+		"MariaDB's sandbox": {"/*!999999\\- enable the sandbox mode */ \n" + insert + "('a','G','x')", "public/a=x"},
 		"a database":        {"USE nacos\nINSERT INTO `nacos`.`config_info` (data_id, group_id, content) VALUES ('a','G','x');" + insert + "('b','G','y')", "public/a=x public/b=y"},
 		"REPLACE":           {two + "REPLACE INTO config_info (data_id, group_id, content) VALUES ('a','G','z')", "public/a=z public/b=y"},
 		"IGNORE":            {two + "INSERT IGNORE INTO config_info (data_id, group_id, content) VALUES ('a','G','z')", "public/a=x public/b=y"},
