@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/client/internal/schedule"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 )
 
@@ -43,9 +44,7 @@ func awaitList(ctx context.Context, t wire.Transport, s wire.Service, limit time
 		if done(all) || time.Since(began) >= limit {
 			return nil
 		}
-		select {
-		case <-time.After(min(listPause, limit)):
-		case <-ctx.Done():
+		if !schedule.Sleep(ctx, min(listPause, limit)) {
 			return context.Cause(ctx)
 		}
 	}

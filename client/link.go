@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/client/internal/httpmode"
+	"github.com/rollcall-registry/rollcall/client/internal/schedule"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 )
 
@@ -182,9 +183,7 @@ func (c *Client) firstServers(ctx context.Context) error {
 		c.failed(&wire.Error{Kind: wire.NotConnected, Err: err})
 		c.changes.send()
 		c.wakeAll()
-		select {
-		case <-time.After(c.cfg.backoff.Delay(n)):
-		case <-ctx.Done():
+		if !schedule.Sleep(ctx, c.cfg.backoff.Delay(n)) {
 			return ctx.Err()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
@@ -23,9 +24,7 @@ func (s *Server) startJoinStatus(ctx context.Context, c *components) (stop func(
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		select {
-		case <-ctx.Done():
-		case <-time.After(joinStatusAfter):
+		if sleep.For(ctx, joinStatusAfter) {
 			if err := s.serveJoinStatus(ctx, c); err != nil && ctx.Err() == nil {
 				s.log.Error("cannot serve probes and metrics while joining the cluster", "err", err)
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
@@ -42,8 +43,8 @@ func measureHistory(ctx context.Context, b *suite) ([]table, error) {
 	if err := row("just after " + thousands(float64(b.churn)) + " registrations and removals"); err != nil {
 		return nil, err
 	}
-	if err := wait(ctx, emptyServiceTime); err != nil {
-		return nil, err
+	if !sleep.For(ctx, emptyServiceTime) {
+		return nil, ctx.Err()
 	}
 	if err := row(fmt.Sprintf("%.0f s later", emptyServiceTime.Seconds())); err != nil {
 		return nil, err
@@ -71,16 +72,4 @@ func (b *suite) stateOf(ctx context.Context, server *process) ([]string, error) 
 		out = append(out, cpuOf(&r[0]))
 	}
 	return out, nil
-}
-
-// wait waits for d or the end of ctx.
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -80,6 +80,8 @@ var rows = []row{
 	{"internal/frontend/dnsapi", []string{"internal/command", "internal/naming/registry"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/textvalue", nil, "it parses values without knowing their use"},
 	{"internal/cmdline", nil, "it only quotes words"},
+	{"internal/sleep", nil, "it waits without knowing for what"},
+	{"internal/backoff", nil, "it only computes pauses"},
 	{"internal/gzippart", nil, "it compresses texts without knowing their use"},
 	{"internal/textfile", nil, "it reads files without knowing their content"},
 	{"internal/transport/certs", []string{"internal/textfile"}, "it loads certificates for any use"},
@@ -90,6 +92,9 @@ var rows = []row{
 	{"internal/monitoring", []string{"internal", "api"}, "it reads the numbers of all components, and only the server imports it"},
 	{"internal/frontend/console", []string{"internal/transport/httpd"}, "it serves pages, which call the operator API"},
 }
+
+// waiting are the packages that all of internal may import, except for the pure cores.
+var waiting = []string{"internal/budget", "internal/sleep", "internal/backoff"}
 
 // siblings are trees that must not import each other, although they share a row.
 var siblings = []string{
@@ -185,7 +190,7 @@ func (r *row) allows(imported string) bool {
 	if imported == "internal/problem" && inTree(r.tree, "internal") {
 		return true // every component may report problems
 	}
-	if imported == "internal/budget" && inTree(r.tree, "internal") {
+	if slices.Contains(waiting, imported) && inTree(r.tree, "internal") {
 		return r.tree != "internal/naming/registry" && r.tree != "internal/configs/catalog" // a pure core never waits
 	}
 	return inTree(imported, r.tree) || slices.ContainsFunc(r.may, func(tree string) bool { return inTree(imported, tree) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // State is the durable state of a server.
@@ -94,10 +95,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	go func() { // ends with ctx, unless a disk hangs
 		defer close(done)
 		for ctx.Err() == nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(s.step(ctx)):
-			}
+			sleep.For(ctx, s.step(ctx))
 		}
 	}()
 	<-ctx.Done()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -71,16 +72,8 @@ func (n *Node) balanceClients(ctx context.Context) {
 					n.logger.Warn("a member did not send clients to others", "member", id, "err", err)
 				}
 			}
-			pause(ctx, settleTime)
+			sleep.For(ctx, settleTime)
 		}
-	}
-}
-
-// pause waits for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -135,10 +136,8 @@ func (n *Node) Open(ctx context.Context, restore func() error) error {
 	}
 	limit := time.Now().Add(adoptTime)
 	for n.replica.Pending() > 0 {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 10*time.Millisecond) {
 			return nil
-		case <-time.After(10 * time.Millisecond):
 		}
 		if time.Now().After(limit) {
 			return errors.New("the saved ephemeral instances could not be stored in the cluster's log within a minute; restart the server")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -88,7 +89,7 @@ func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
 	n.log.HandOver()
 	asked := n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: drainPace, Evict: true})
 	if asked > 0 {
-		pause(ctx, settleTime)
+		sleep.For(ctx, settleTime)
 	}
 	return opsv1.MemberDrained{Clients: asked, Remaining: n.clients.Count()}, nil
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // The paths of the calls about time. Both return milliseconds since the Unix epoch.
@@ -92,10 +94,8 @@ func (s *TimeSync) Start(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstSync)
 	defer cancel()
 	for s.Peers.Leader() != "" && !s.Follow(ctx) {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, timeSlack) {
 			return
-		case <-time.After(timeSlack):
 		}
 	}
 	if s.Peers.IsLeader() {
@@ -118,10 +118,8 @@ func (s *TimeSync) awaitFounders(ctx context.Context) []Member {
 		if len(members) >= s.Founders {
 			return members
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, timeSlack) {
 			return members
-		case <-time.After(timeSlack):
 		}
 	}
 }
@@ -189,10 +187,8 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 // it has learned that time or ctx ends.
 func (s *TimeSync) Await(ctx context.Context) (wall int64, err error) {
 	for !s.synced.Load() {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, timeSlack) {
 			return 0, ctx.Err()
-		case <-time.After(timeSlack):
 		}
 	}
 	return s.Clock.Now().Wall, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -93,7 +94,7 @@ func (l *Listener) Listen(ctx context.Context, keys []Held) (changed []catalog.K
 	current := err == nil && s.Sync(ctx)
 	changed, loops := l.report(keys, current)
 	if loops {
-		sleep(ctx, loopPause)
+		sleep.For(ctx, loopPause)
 	}
 	return changed, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -46,7 +47,7 @@ func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, ho
 	changed, err := l.Listen(ctx, keys)
 	if err != nil {
 		l.Close()
-		sleep(ctx, refusalPause)
+		sleep.For(ctx, refusalPause)
 		return nil, err
 	}
 	defer l.pausePoll()
@@ -56,7 +57,7 @@ func (s *Store) Poll(ctx context.Context, client catalog.Client, keys []Held, ho
 			break
 		}
 		if s.refusesPolls() {
-			sleep(ctx, sendAwayPause)
+			sleep.For(ctx, sendAwayPause)
 			return nil, errAskOthers()
 		}
 		select {

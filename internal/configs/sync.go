@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -76,7 +77,7 @@ func (s *Store) syncWithin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, syncWait)
 	defer cancel()
 	for {
-		if err := s.log.Sync(ctx); err == nil || !sleep(ctx, syncPause) {
+		if err := s.log.Sync(ctx); err == nil || !sleep.For(ctx, syncPause) {
 			return err
 		}
 	}
@@ -128,16 +129,4 @@ func errAskOthers() error {
 // errBehind replaces "not found" while the member is not known to be current.
 func errBehind() error {
 	return command.Refuse(command.Unavailable, "", "", "this member has no contact with a leader, so it cannot tell whether the configuration exists; try again or ask another member")
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }

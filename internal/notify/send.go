@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -67,9 +69,7 @@ func (s *sender) send(ctx context.Context, m *message) outcome {
 		return outcome{err: ctx.Err()}
 	}
 	defer func() { s.turn <- next }()
-	select {
-	case <-time.After(time.Until(next)):
-	case <-ctx.Done():
+	if !sleep.For(ctx, time.Until(next)) {
 		return outcome{err: ctx.Err()}
 	}
 	result := s.post(ctx, m)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
@@ -189,8 +190,9 @@ func (w *worker) noteFailure(result *outcome) (giveUp bool) {
 		w.failingSince = time.Now()
 		w.log.Warn("a notification was not delivered, and will be sent again", "err", result.err, "answer", result.answer)
 	}
-	w.next = time.Now().Add(max(min(firstRetry<<min(w.failures, 10), lastRetry), result.retryAfter, w.format.pause))
 	w.failures++
+	retries := backoff.Policy{First: firstRetry, Max: lastRetry}
+	w.next = time.Now().Add(max(retries.After(w.failures), result.retryAfter, w.format.pause))
 	if w.failures >= failingAfter {
 		w.problem.Store(&problem.Problem{
 			Kind: opsv1.KindNotifyFailing, Subject: w.target.Name, Severity: problem.Warning, Since: w.failingSince,

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // longWait is the longest wait, in seconds, of a case that is not slow. Cases have such short
@@ -94,7 +96,7 @@ func (c *Case) play(ctx context.Context, address string, shortWaits bool) (found
 	var background sync.WaitGroup
 	for i := range c.Steps {
 		s := &c.Steps[i]
-		if (s.Wait > longWait || shortWaits) && !sleep(ctx, time.Duration(s.Wait*float64(time.Second))) {
+		if (s.Wait > longWait || shortWaits) && !sleep.For(ctx, time.Duration(s.Wait*float64(time.Second))) {
 			byStep[i] = []string{context.Cause(ctx).Error()}
 			break
 		}
@@ -133,16 +135,4 @@ func (s *Step) play(ctx context.Context, address string, n names) (got Answer, f
 		found = append(found, s.differences(got)...)
 	}
 	return got, found
-}
-
-// sleep waits for d. It returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

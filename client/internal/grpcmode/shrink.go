@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/client/internal/schedule"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 )
 
@@ -82,9 +83,7 @@ func (s *session) probe(ctx context.Context, service wire.Service, set []wire.In
 	if err := publish(); err != nil {
 		return err
 	}
-	select {
-	case <-time.After(outdated):
-	case <-ctx.Done():
+	if !schedule.Sleep(ctx, outdated) {
 		return context.Cause(ctx)
 	}
 	list, err := s.query(ctx, service)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/client/internal/schedule"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 )
 
@@ -132,9 +133,7 @@ func (t *Transport) awaitInstances(ctx context.Context, s wire.Service, some []w
 		if len(listed) == len(some) || time.Since(began) >= listDelay {
 			return listed, nil
 		}
-		select {
-		case <-time.After(listPause):
-		case <-ctx.Done():
+		if !schedule.Sleep(ctx, listPause) {
 			return nil, context.Cause(ctx)
 		}
 	}

@@ -150,7 +150,7 @@ func (s *subscription) run(ctx context.Context) time.Duration {
 	}
 	if err != nil {
 		s.fails = min(s.fails+1, maxPollFails)
-		return min(failedPoll<<s.fails, slowestPoll)
+		return servers.Backoff{Min: 2 * failedPoll, Max: slowestPoll}.Ceiling(s.fails)
 	}
 	s.fails = 0
 	moved := s.from != from

@@ -14,9 +14,13 @@ func (b Backoff) Delay(n int) time.Duration {
 	if n <= 0 {
 		return 0
 	}
-	ceiling := b.Max
+	return rand.N(b.Ceiling(n) + 1)
+}
+
+// Ceiling returns the longest pause after n failures in a row. n must be positive.
+func (b Backoff) Ceiling(n int) time.Duration {
 	if shift := n - 1; shift < 32 && b.Min<<shift < b.Max && b.Min<<shift > 0 {
-		ceiling = b.Min << shift
+		return b.Min << shift
 	}
-	return rand.N(ceiling + 1)
+	return b.Max
 }

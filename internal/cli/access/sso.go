@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // ssoTime limits how long a command waits for the person.
@@ -140,10 +141,8 @@ func logInOnDevice(ctx context.Context, p *program.Process, c *remote.Client) (*
 	fmt.Fprintf(p.Stderr, "Visit this address on any device, and confirm the code %s:\n%s\n", printable(device.UserCode), printable(device.URL))
 	pause := time.Duration(max(device.Interval, 1)) * time.Second
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return nil, context.Cause(ctx)
-		case <-time.After(pause):
 		}
 		var answer opsv1.OIDCToken
 		err := c.Submit(ctx, http.MethodPost, "/oidc/token", url.Values{"device": {device.Device}}, &answer)

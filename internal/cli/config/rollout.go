@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // rolloutRelease is the name of the gray release that a rollout uses.
@@ -241,8 +242,8 @@ func (r *rollout) awaitMembers(ctx context.Context) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; --ignore-unanswered goes on without them", count(len(r.status.Unanswered), "member"))
 		}
-		if err := sleep(ctx, maxPause); err != nil {
-			return err
+		if !sleep.For(ctx, maxPause) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -387,7 +388,7 @@ func (r *rollout) holdStep(ctx context.Context) error {
 // watchUntil observes the clients until done reports true for an observation of all members. It
 // tolerates servers that do not answer until the deadline.
 func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func() bool) error {
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
 		unanswered, err := r.observe(ctx)
 		if err == nil {
 			if err := r.checkUndisturbed(); err != nil {
@@ -411,8 +412,8 @@ func (r *rollout) watchUntil(ctx context.Context, deadline time.Time, done func(
 			return r.explainDelay(ctx, &r.result.delivery, r.flags.waitTimeout)
 		}
 		r.NoteUnanswered(unanswered)
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !sleep.For(ctx, pause) {
+			return context.Cause(ctx)
 		}
 	}
 }

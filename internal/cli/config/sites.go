@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // awaitEverywhere waits until the listeners of outcomes have fetched them and the follower sites have
@@ -36,7 +37,7 @@ func (s *session) sites(ctx context.Context) (status opsv1.Sites, err error) {
 // awaitSites waits until all followers have the changes that the primary has now.
 func (s *session) awaitSites(ctx context.Context, deadline time.Time, d *delivery) error {
 	var target int64
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
 		status, err := s.sites(ctx)
 		var lacking []string
 		if err == nil {
@@ -62,8 +63,8 @@ func (s *session) awaitSites(ctx context.Context, deadline time.Time, d *deliver
 		case late:
 			return fmt.Errorf("the change is stored, but not at all sites: %s; see `rollcall sites`, or go on without them with --skip-sites", strings.Join(lacking, ", "))
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return fmt.Errorf("the change is stored, but the wait for other sites was %w", err)
+		if !sleep.For(ctx, pause) {
+			return fmt.Errorf("the change is stored, but the wait for other sites was %w", context.Cause(ctx))
 		}
 	}
 }

@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // delivery is what --wait adds to the JSON of a result.
@@ -114,17 +116,8 @@ const (
 	maxPause   = time.Second
 )
 
-// sleep waits for d. It returns an error if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+// pollBackoff gives the pauses between two questions about a change that is under way.
+var pollBackoff = backoff.Policy{First: firstPause, Max: maxPause}
 
 func isDelivered(status *opsv1.ConfigStatus) bool {
 	return status.Current == status.Total && len(status.Unanswered) == 0
@@ -143,7 +136,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 	known := stragglers{}
 	var shown opsv1.ConfigCount
 	var suspect suspicion
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
 		var status *opsv1.ConfigStatus
 		list, err := s.listenersOf(ctx, outcomes, f)
 		if err == nil {
@@ -167,7 +160,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", err)
 		case err != nil: // another member may answer, or this one later
 		case suspect.isPending():
-			pause = firstPause
+			pause = pollBackoff.First
 		case isDelivered(status) && status.Total < f.minListeners:
 			if late {
 				return fmt.Errorf("the change is stored, but it has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
@@ -188,8 +181,8 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			s.note("waiting: %d of %s up to date", shown.Current, count(shown.Total, "listener"))
 		}
 		s.NoteUnanswered(d.Unanswered)
-		if err := sleep(ctx, pause); err != nil {
-			return fmt.Errorf("the change is stored, but the wait for it was %w", err)
+		if !sleep.For(ctx, pause) {
+			return fmt.Errorf("the change is stored, but the wait for it was %w", context.Cause(ctx))
 		}
 	}
 }
@@ -202,8 +195,8 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 		if suspect.isPending() {
 			pause = maxPause / 4
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return fmt.Errorf("the change is delivered, but watching its clients was %w", err)
+		if !sleep.For(ctx, pause) {
+			return fmt.Errorf("the change is delivered, but watching its clients was %w", context.Cause(ctx))
 		}
 		list, err := s.listenersOf(ctx, outcomes, f)
 		if _, replaced := errors.AsType[replacedError](err); replaced {

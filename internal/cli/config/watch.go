@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // silenceLimit is how long an event stream may be silent. Servers write every 10 s.
@@ -102,8 +103,8 @@ func (w *watcher) run(ctx context.Context) error {
 		refused = isFinal(err)
 		// The next attempt starts with another server, since this one may answer without a leader.
 		w.connected, w.Servers = false, append(slices.Clone(w.Servers[1:]), w.Server())
-		if err := sleep(ctx, maxPause); err != nil {
-			return err
+		if !sleep.For(ctx, maxPause) {
+			return context.Cause(ctx)
 		}
 	}
 }

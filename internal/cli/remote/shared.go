@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/backoff"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
@@ -63,7 +65,8 @@ func (c *Client) clone() Client {
 func (s *shared) call(ctx context.Context, r admin.Request) ([]byte, error) {
 	start := time.Now()
 	renewed := false
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+	retries := backoff.Policy{First: 100 * time.Millisecond, Max: 2 * time.Second}
+	for pause := retries.First; ; pause = retries.Next(pause) {
 		c, err := s.session(ctx)
 		if err == nil {
 			var answer []byte
@@ -85,9 +88,7 @@ func (s *shared) call(ctx context.Context, r admin.Request) ([]byte, error) {
 		if !repeat {
 			return nil, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return nil, context.Cause(ctx)
 		}
 	}

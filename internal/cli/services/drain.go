@@ -12,6 +12,7 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // defaultDrain is long enough for clients that poll every 10 s.
@@ -83,11 +84,7 @@ func drainInstance(ctx context.Context, c *remote.Client, d *drain) error {
 	if !c.JSON {
 		fmt.Fprintf(c.Notes, "%s of %s now has weight 0; waiting %v\n", d.instance, d.service, d.wait)
 	}
-	timer := time.NewTimer(d.wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+	if !sleep.For(ctx, d.wait) {
 		return fmt.Errorf("%w; it stays drained", context.Cause(ctx))
 	}
 	if d.deregister {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -232,7 +233,8 @@ func (d *delivery) finished(how outcome) {
 		a.observer.PushEnded(result, took)
 		d.record(registry.PushFailed, problem, took)
 		if failures := d.failed(); failures > 0 {
-			a.later(d.sub, backOff(failures), d.changed)
+			retries := backoff.Policy{First: retryDelay, Max: retryMax}
+			a.later(d.sub, retries.After(failures), d.changed)
 		}
 	case disconnected:
 		a.observer.PushEnded(Gone, took)
@@ -278,11 +280,6 @@ func (d *delivery) end() bool {
 		d.client.schedulePush(w, d.client.api.core.Now())
 	}
 	return true
-}
-
-// backOff returns how long to wait before a push is repeated that has failed that many times.
-func backOff(failures int) time.Duration {
-	return min(retryDelay<<min(failures-1, 16), retryMax)
 }
 
 // record writes the end of a push to the history, once per subscriber and revision. A

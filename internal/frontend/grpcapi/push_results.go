@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -75,12 +76,10 @@ func (r *pushResults) run(ctx context.Context) {
 			return
 		case <-r.added:
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, resultDelay) {
 			return
-		case <-time.After(resultDelay):
-			r.flush()
 		}
+		r.flush()
 	}
 }
 

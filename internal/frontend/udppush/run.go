@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -57,7 +59,7 @@ func (s *Sender) transmit(ctx context.Context) {
 	batch := make([]delivery, 0, burstPackets)
 	for ctx.Err() == nil {
 		if s.burst(batch) {
-			pause(ctx, burstPause)
+			sleep.For(ctx, burstPause)
 			continue
 		}
 		select {
@@ -67,7 +69,7 @@ func (s *Sender) transmit(ctx context.Context) {
 	}
 	drain, stop := context.WithTimeout(context.WithoutCancel(ctx), drainLimit)
 	defer stop()
-	for s.burst(batch) && pause(drain, burstPause) {
+	for s.burst(batch) && sleep.For(drain, burstPause) {
 	}
 }
 
@@ -80,18 +82,6 @@ func (s *Sender) burst(batch []delivery) (full bool) {
 	}
 	clear(batch)
 	return full
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // send sends one packet.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -56,10 +57,8 @@ func (c *Copier) watch(ctx context.Context, r *remote) {
 		if first {
 			c.log.Warn("the instances of a fallback site cannot be read", "url", r.url, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryPause) {
 			return
-		case <-time.After(retryPause):
 		}
 	}
 }

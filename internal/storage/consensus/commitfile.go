@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -71,7 +72,7 @@ func (f *commitFile) store(index uint64) {
 
 // keepSynced makes the index durable once a second if it has changed, until ctx ends.
 func (f *commitFile) keepSynced(ctx context.Context) {
-	for sleep(ctx, time.Second) {
+	for sleep.For(ctx, time.Second) {
 		if f.dirty.Swap(false) {
 			_ = datadir.SyncData(f.file) // as in store
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -99,7 +100,7 @@ func (l *Log) Damage() string {
 // repairDamage replaces damaged files until ctx ends. Members that need a damaged entry or snapshot
 // of the leader get nothing until then. A leader that cannot replace the file hands over.
 func (c *cluster) repairDamage(ctx context.Context, n *node) {
-	for pause := watchEvery; sleep(ctx, pause); {
+	for pause := watchEvery; sleep.For(ctx, pause); {
 		pause = watchEvery
 		parts := c.disk.damage.pending(c.log)
 		if parts == (damagedParts{}) {
@@ -152,14 +153,4 @@ func WithRoleAdvice(err error, dir string) error {
 		"which has the same data. Do not put back an older copy of the directory, because the cluster could lose changes. "+
 		"If no other member has the data, see \"Backups\" in docs/cluster.md", filepath.Dir(dir))
 	return &advised
-}
-
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -25,10 +26,8 @@ const (
 func (c *cluster) replaceCrashedLeader(ctx context.Context, n *node) {
 	for {
 		wait := heartbeat + c.candidateDelay() - time.Since(n.raft.LastContact())
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, max(wait, crashCheck)) {
 			return
-		case <-time.After(max(wait, crashCheck)):
 		}
 		leader := c.silentLeader(n.raft)
 		if leader == "" || time.Since(n.raft.LastContact()) < heartbeat+c.candidateDelay() || !c.refuses(ctx, leader) {

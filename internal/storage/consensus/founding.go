@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -126,10 +127,8 @@ func (c *cluster) found(ctx context.Context) error {
 			warnAt = time.Since(started) + explainEvery
 			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinEvery) {
 			return ctx.Err()
-		case <-time.After(joinEvery):
 		}
 	}
 }

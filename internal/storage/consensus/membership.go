@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -212,10 +213,8 @@ func (c *cluster) waitForOther(ctx context.Context) error {
 		if to := c.leadership(); to.id != "" && to.id != c.cfg.ID {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, retryLeader) {
 			return ctx.Err()
-		case <-time.After(retryLeader):
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 )
 
 const (
@@ -235,7 +237,8 @@ func (p *proposer) withdraw(w *proposal) bool {
 
 // run sends batches until ctx ends.
 func (p *proposer) run(ctx context.Context) {
-	resend := firstResend
+	resends := backoff.Policy{First: firstResend, Max: lastResend}
+	resend := resends.First
 	timer := time.NewTimer(resend)
 	defer timer.Stop()
 	for {
@@ -243,7 +246,7 @@ func (p *proposer) run(ctx context.Context) {
 		case err != nil:
 			timer.Reset(retryLeader)
 		case p.stalled(resend):
-			resend = min(2*resend, lastResend)
+			resend = resends.Next(resend)
 			timer.Reset(0)
 		default:
 			timer.Reset(p.idleTime(resend))
@@ -252,7 +255,7 @@ func (p *proposer) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.wake:
-			resend = firstResend
+			resend = resends.First
 			// With few processors, the first of many concurrent callers would get a
 			// batch of its own. Gosched lets the other callers add their commands
 			// first.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // A Nacos with an encryption plugin decrypts the configurations named cipher-… in all its HTTP
@@ -119,9 +121,7 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 			s.mu.Unlock()
 			return stored, nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return cipherText{}, context.Cause(ctx)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
@@ -177,9 +178,7 @@ func (p *pair) complete(side int, originals listing, overHTTP bool) {
 // out.
 func (m *Mirror) survey(ctx context.Context) {
 	for pause := time.Second; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return
 		}
 		began := time.Now()

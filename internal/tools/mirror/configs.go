@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/backoff"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
@@ -240,11 +242,10 @@ func (m *Configs) setListed(ctx context.Context, side int, namespace string, key
 func (m *Configs) watch(ctx context.Context, key admin.Key) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	m.watches.Go(func() {
-		for pause := retryPause; ; pause = min(2*pause, time.Minute) {
+		retries := backoff.Policy{First: retryPause, Max: time.Minute}
+		for pause := retries.First; ; pause = retries.Next(pause) {
 			_ = m.from.Watch(ctx, key, func() { m.queue.addFirst(key) }) // meanwhile the sweep finds changes, and reports errors
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
+			if !sleep.For(ctx, pause) {
 				return
 			}
 		}

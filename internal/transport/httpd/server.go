@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 
@@ -70,12 +71,8 @@ func (s *Server) Routes() []Route { return s.router.Routes() }
 func (s *Server) workContext(ctx context.Context) (work context.Context, finish func()) {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(s.cfg.DrainTimeout)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
+		if sleep.For(work, s.cfg.DrainTimeout) {
 			cancel()
-		case <-work.Done():
 		}
 	})
 	return work, func() { stop(); cancel() }

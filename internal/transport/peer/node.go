@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -186,10 +188,8 @@ func (n *Node) accept() {
 				return
 			}
 			n.warn("cannot accept connections from other members", "err", err)
-			select {
-			case <-n.ctx.Done():
+			if !sleep.For(n.ctx, 100*time.Millisecond) { // usually out of file descriptors
 				return
-			case <-time.After(100 * time.Millisecond): // usually out of file descriptors
 			}
 			continue
 		}

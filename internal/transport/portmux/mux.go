@@ -11,6 +11,9 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backoff"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // Serve serves one connection and closes it, possibly after it returns. prefix holds
@@ -103,6 +106,7 @@ func (m *Mux) Serve(ctx context.Context, ln net.Listener) error {
 	defer stop()
 	var conns sync.WaitGroup
 	defer conns.Wait()
+	retries := backoff.Policy{First: 5 * time.Millisecond, Max: time.Second}
 	for delay := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {
@@ -115,9 +119,9 @@ func (m *Mux) Serve(ctx context.Context, ln net.Listener) error {
 			closeListener()
 			return fmt.Errorf("accept: %w", err)
 		default:
-			delay = min(max(2*delay, 5*time.Millisecond), time.Second)
+			delay = retries.Next(delay)
 			m.log.Error("cannot accept connections", "err", err, "pause", delay)
-			if !pause(ctx, delay) {
+			if !sleep.For(ctx, delay) {
 				return nil
 			}
 		}
@@ -136,18 +140,6 @@ func isTemporary(err error) bool {
 		}
 	}
 	return false
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // serve passes one connection to its backend.

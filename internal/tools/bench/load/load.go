@@ -18,6 +18,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // Step does unit n of a worker, where n counts from 0. It must return soon after the
@@ -230,7 +232,7 @@ func (r *run) closed(w int) error {
 				return fmt.Errorf("gave up after %d errors in a row: %w", failures, err)
 			}
 			r.setFault(err)
-			pause(r.ctx, failurePause)
+			sleep.For(r.ctx, failurePause)
 		}
 	}
 	return nil
@@ -291,14 +293,4 @@ func (r *run) unit(w, n int, begun int64) error {
 		r.counts[w].failed.Add(1)
 	}
 	return err
-}
-
-// pause waits for d or the end of ctx.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
@@ -88,7 +89,7 @@ func (c *client) rejoin(ctx, trying context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if sleep(trying, wait) != nil {
+		if !sleep.For(trying, wait) {
 			return fmt.Errorf("the client did not reconnect in time: %w", err)
 		}
 	}
@@ -124,18 +125,6 @@ func (c *client) beat(n int) {
 		err = c.subscriber.Renew(c.follows, c.session)
 	}
 	c.up.Store(err == nil)
-}
-
-// sleep waits for d or until ctx ends, and returns the error of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // all calls f for all clients concurrently and returns the first error.

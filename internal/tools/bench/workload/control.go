@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
@@ -102,8 +103,8 @@ func (c *control) await(ctx context.Context, list func(fleet.Service) ([]fleet.H
 			return fmt.Errorf("%d of %d instances without heartbeats are still healthy after %v, although they requested a timeout of %v: "+
 				"the server ignores heartbeats", healthy, controls, c.after.Round(time.Second), controlTimeout)
 		}
-		if err := sleep(ctx, controlEvery); err != nil {
-			return err
+		if !sleep.For(ctx, controlEvery) {
+			return ctx.Err()
 		}
 	}
 }

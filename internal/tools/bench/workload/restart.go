@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
@@ -140,7 +141,7 @@ func (r *restart) awaitWhole(ctx context.Context) error {
 		if services+clients == 0 {
 			return nil
 		}
-		if sleep(ctx, lookEvery) != nil {
+		if !sleep.For(ctx, lookEvery) {
 			return fmt.Errorf("after %v, %d of %d services are incomplete and %d of %d clients have not reconnected",
 				restartTime, services, r.fleet.Services, clients, len(r.clients))
 		}
@@ -204,8 +205,8 @@ func (r *restart) Verify(ctx context.Context) (Checked, error) {
 	if err := r.happened(); err != nil {
 		return Checked{}, err
 	}
-	if err := sleep(ctx, lateTime); err != nil {
-		return Checked{}, err
+	if !sleep.For(ctx, lateTime) {
+		return Checked{}, ctx.Err()
 	}
 	checked, err := r.verifyWhole(ctx, r.fleet)
 	checked.Subscribers = len(r.clients)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
@@ -106,8 +107,8 @@ func (r *rollout) Step(ctx context.Context, service, n int) error {
 	if err := session.Register(i); err != nil {
 		return err
 	}
-	if err := sleep(ctx, r.Config.Drain); err != nil {
-		return err
+	if !sleep.For(ctx, r.Config.Drain) {
+		return ctx.Err()
 	}
 	for _, l := range r.audience.list {
 		if l.service.N == service && l.enabled.Load() >= int64(r.fleet.Size) {

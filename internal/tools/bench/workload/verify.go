@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
@@ -33,7 +34,7 @@ func (e *Env) visibleAt() time.Time {
 func lookUntil(ctx context.Context, moment time.Time, look func() error) error {
 	for {
 		err := look()
-		if err == nil || !time.Now().Before(moment) || sleep(ctx, settleTime/50) != nil {
+		if err == nil || !time.Now().Before(moment) || !sleep.For(ctx, settleTime/50) {
 			return err
 		}
 	}
