@@ -3,6 +3,8 @@ package auth
 import (
 	"fmt"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // Action is a set of [Read] and [Write].
@@ -179,24 +181,5 @@ func match(glob, text string) bool {
 	if text == all { // all names: only "*" includes them
 		return strings.Trim(glob, all) == "" && glob != ""
 	}
-	prefix, rest, wild := strings.Cut(glob, all)
-	if !wild {
-		return glob == text
-	}
-	text, ok := strings.CutPrefix(text, prefix)
-	if !ok {
-		return false
-	}
-	for {
-		part, after, more := strings.Cut(rest, all)
-		if !more {
-			return strings.HasSuffix(text, part)
-		}
-		at := strings.Index(text, part)
-		if at < 0 {
-			return false
-		}
-		text = text[at+len(part):]
-		rest = after
-	}
+	return wildcard.Match(glob, text)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // Query selects configurations. Empty fields select everything, and all others must match.
@@ -50,7 +51,7 @@ const MaxSearchText = 1024
 // if the server is overloaded, or if nothing matches and the member is behind. It may be that of ctx.
 func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	m := newMatcher(&q)
-	if slices.ContainsFunc(m.content.middle, func(text string) bool { return len(text) > MaxSearchText }) {
+	if m.content.compiled.LongestSearch() > MaxSearchText {
 		return Found{}, command.Refuse(command.InvalidArgument, "content", "", "the text to search for has more than %d bytes; search for a part of it", MaxSearchText)
 	}
 	current, err := s.syncForRead(ctx)
@@ -152,30 +153,22 @@ func (m *matcher) matchesTags(tags string) bool {
 
 // pattern is a text in which each * stands for any text. An empty one matches everything.
 type pattern struct {
-	wild bool
-	// prefix is the text before the first *, suffix that after the last, and middle the texts between.
-	prefix, suffix string
-	middle         []string // none is empty
+	text     string
+	wild     bool             // text has wildcards
+	compiled wildcard.Pattern // set if wild is true
 }
 
 func newPattern(text string, wildcards bool) pattern {
-	first := strings.IndexByte(text, '*')
-	if first < 0 || !wildcards {
-		return pattern{prefix: text}
+	if !wildcards || !strings.Contains(text, "*") {
+		return pattern{text: text}
 	}
-	last := strings.LastIndexByte(text, '*')
-	middle := strings.FieldsFunc(text[first:last], func(r rune) bool { return r == '*' })
-	return pattern{wild: true, prefix: text[:first], middle: middle, suffix: text[last+1:]}
+	return pattern{text: text, wild: true, compiled: wildcard.Compile(text)}
 }
 
 // matches takes time linear in the length of the text.
 func (p *pattern) matches(text string) bool {
 	if !p.wild {
-		return p.prefix == "" || p.prefix == text
+		return p.text == "" || p.text == text
 	}
-	text, ok := strings.CutPrefix(text, p.prefix)
-	for i := 0; ok && i < len(p.middle); i++ {
-		_, text, ok = strings.Cut(text, p.middle[i])
-	}
-	return ok && strings.HasSuffix(text, p.suffix)
+	return p.compiled.Match(text)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 )
 
 // ProtocolHTTP is the protocol of clients that register over HTTP.
@@ -153,7 +154,7 @@ func (r *Roster) List(ctx context.Context, f ClientFilter, offset, limit, perCli
 	g := search{roster: r, filter: f, only: func(clientKey) bool { return true }}
 	found := g.run()
 	total = len(found)
-	found = found[min(offset, total):min(offset+limit, total)]
+	found = paging.Slice(found, offset, limit)
 	return r.details(found, 0, perClient), total, nil
 }
 
@@ -270,13 +271,9 @@ func (r *Roster) details(found []*candidate, offset, limit int) []Client {
 	for n := range clients {
 		c := &clients[n]
 		c.summarize(now, r.waiting)
-		c.Subscriptions = window(c.Subscriptions, offset, limit)
+		c.Subscriptions = paging.Slice(c.Subscriptions, offset, limit)
 	}
 	return clients
-}
-
-func window[T any](list []T, offset, limit int) []T {
-	return slices.Clip(list[min(offset, len(list)):min(offset+limit, len(list))])
 }
 
 // collectInstances adds a page of their instances to the clients in index, and the number
@@ -313,7 +310,7 @@ func (r *Roster) collectInstances(index map[clientKey]*Client, offset, limit int
 		for _, p := range c.Publications {
 			c.Namespaces = append(c.Namespaces, p.Service.Namespace)
 		}
-		c.Publications = window(c.Publications, offset, limit)
+		c.Publications = paging.Slice(c.Publications, offset, limit)
 	}
 }
 

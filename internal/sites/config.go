@@ -7,6 +7,9 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // defaultName is the name of a site that was given none.
@@ -101,7 +104,7 @@ func (c Config) checkURL(text string) error {
 }
 
 // Patterns selects configurations or services by namespace, group and name. The zero value selects none.
-type Patterns struct{ list [][3]*regexp.Regexp }
+type Patterns struct{ list [][3]string }
 
 // ParsePatterns parses texts of the form NAME or NAMESPACE/GROUP/NAME, in which * matches any text.
 func ParsePatterns(texts []string) (Patterns, error) {
@@ -114,15 +117,10 @@ func ParsePatterns(texts []string) (Patterns, error) {
 		if len(parts) != 3 || parts[0] == "" || parts[1] == "" || parts[2] == "" {
 			return Patterns{}, fmt.Errorf("%q is neither NAME nor NAMESPACE/GROUP/NAME", text)
 		}
-		var compiled [3]*regexp.Regexp
-		for i, part := range parts {
-			var err error
-			compiled[i], err = regexp.Compile("^" + strings.ReplaceAll(regexp.QuoteMeta(part), `\*`, ".*") + "$")
-			if err != nil {
-				return Patterns{}, fmt.Errorf("%q: %w", text, err)
-			}
+		if !utf8.ValidString(text) {
+			return Patterns{}, fmt.Errorf("%q: invalid UTF-8", text)
 		}
-		p.list = append(p.list, compiled)
+		p.list = append(p.list, [3]string(parts))
 	}
 	return p, nil
 }
@@ -130,7 +128,7 @@ func ParsePatterns(texts []string) (Patterns, error) {
 // Match reports whether a pattern selects a name.
 func (p Patterns) Match(namespace, group, name string) bool {
 	for _, parts := range p.list {
-		if parts[0].MatchString(namespace) && parts[1].MatchString(group) && parts[2].MatchString(name) {
+		if wildcard.Match(parts[0], namespace) && wildcard.Match(parts[1], group) && wildcard.Match(parts[2], name) {
 			return true
 		}
 	}

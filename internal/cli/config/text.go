@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -117,17 +117,9 @@ func joined(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(t string) bool { return t == "" }), "; ")
 }
 
-// progressInterval is the time between two lines about long work.
-const progressInterval = 2 * time.Second
-
 // progress returns a function that prints how far some work is, if it takes long. format has one
 // verb, for the count.
 func (s *session) progress(format string) func(n int) {
-	last := time.Now()
-	return func(n int) {
-		if time.Since(last) >= progressInterval {
-			last = time.Now()
-			s.note(format, n)
-		}
-	}
+	progress := program.NewProgress(s.Notes)
+	return func(n int) { progress.Printf(format, n) }
 }

@@ -110,7 +110,8 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 		return err
 	}
 	f.options.OwnApp = remote.AppName
-	f.options.Progress = progress(c.Notes)
+	progress := program.NewProgress(c.Notes)
+	f.options.Progress = func(what string, done, total int) { progress.Printf("%s: %d of %d", what, done, total) }
 	if source.Login != nil {
 		f.options.SourceUser = source.Login.User
 		f.options.TrySourceLogin = func(ctx context.Context) (bool, error) { return acceptsLogin(ctx, c, source.Login) }
@@ -185,17 +186,6 @@ func (f *importFlags) verdict(w io.Writer, report *transfer.Report, from, to str
 	}
 	fmt.Fprintf(w, "%s has nothing that %s lacks, and lists no clients%s\n", from, to, scope)
 	return nil
-}
-
-// progress returns a function that prints how far a long run is.
-func progress(w io.Writer) func(what string, done, total int) {
-	last := time.Now()
-	return func(what string, done, total int) {
-		if time.Since(last) >= 2*time.Second {
-			last = time.Now()
-			fmt.Fprintf(w, "%s: %d of %d\n", what, done, total)
-		}
-	}
 }
 
 // summary is the report as JSON.

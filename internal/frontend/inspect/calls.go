@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 )
 
 // callerServices is how many of its services each caller has in an answer.
@@ -103,8 +104,8 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 	slices.SortFunc(out.Callees, func(a, b opsv1.Callee) int {
 		return cmp.Or(cmp.Compare(b.Clients, a.Clients), compareService(a.Service, b.Service))
 	})
-	out.Callers = page(out.Callers, q.Offset, q.Limit)
-	out.Callees = page(out.Callees, q.Offset, q.Limit)
+	out.Callers = paging.Slice(out.Callers, q.Offset, q.Limit)
+	out.Callees = paging.Slice(out.Callees, q.Offset, q.Limit)
 	return out
 }
 
@@ -134,7 +135,7 @@ func summarizeCalls(calls []naming.Call, q *CallsQuery) opsv1.Calls {
 	slices.SortFunc(list, func(a, b opsv1.CallsSummary) int {
 		return cmp.Or(cmp.Compare(b.Callers, a.Callers), cmp.Compare(b.Callees, a.Callees), compareService(a.Service, b.Service))
 	})
-	return opsv1.Calls{Services: page(list, q.Offset, q.Limit), Total: len(list)}
+	return opsv1.Calls{Services: paging.Slice(list, q.Offset, q.Limit), Total: len(list)}
 }
 
 func compareService(a, b opsv1.Service) int {

@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 )
 
 // listedDetails is how many of its instances, and of its subscriptions, each client
@@ -46,8 +47,8 @@ func (in *Inspector) limitClients(f naming.ClientFilter) naming.ClientFilter {
 // visiblePage leaves a page of the visible instances and one of the visible subscriptions in c.
 func (v visibility) visiblePage(c *opsv1.Client, offset, limit int) {
 	v.hideDetails(c)
-	c.Instances = page(c.Instances, offset, limit)
-	c.Subscriptions = page(c.Subscriptions, offset, limit)
+	c.Instances = paging.Slice(c.Instances, offset, limit)
+	c.Subscriptions = paging.Slice(c.Subscriptions, offset, limit)
 }
 
 // ownClient is [Inspector.Client] for this server alone.
@@ -131,7 +132,7 @@ func (in *Inspector) clientsInCluster(ctx context.Context, f naming.ClientFilter
 	}
 	ids := naming.MergeClientIDs(lists...)
 	out = opsv1.Clients{Clients: []opsv1.Client{}, Total: len(ids), Unanswered: missing}
-	for ids := range slices.Chunk(page(ids, offset, limit), clientsAtOnce) {
+	for ids := range slices.Chunk(paging.Slice(ids, offset, limit), clientsAtOnce) {
 		list, missing, err := in.describeClients(ctx, ids, out.Unanswered)
 		if err != nil {
 			return out, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 )
 
 // Addresses returns a page of the instances whose IP:PORT contains text, in one namespace or, if
@@ -64,7 +65,7 @@ func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (ou
 			key = k
 		}
 	}
-	out = opsv1.InstanceCounts{Key: key, Keys: emptyIfNil(page(slices.Sorted(maps.Keys(keys)), 0, maxValues)), Values: []opsv1.InstanceCount{}}
+	out = opsv1.InstanceCounts{Key: key, Keys: emptyIfNil(paging.Slice(slices.Sorted(maps.Keys(keys)), 0, maxValues)), Values: []opsv1.InstanceCount{}}
 	if key == "" {
 		return out, true
 	}
@@ -74,7 +75,7 @@ func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (ou
 		c := counts[value]
 		counts[value] = opsv1.InstanceCount{Value: value, Instances: c.Instances + 1, Problems: c.Problems + btoi(hasProblem(i))}
 	}
-	out.Values = emptyIfNil(page(slices.SortedFunc(maps.Values(counts), func(a, b opsv1.InstanceCount) int {
+	out.Values = emptyIfNil(paging.Slice(slices.SortedFunc(maps.Values(counts), func(a, b opsv1.InstanceCount) int {
 		return cmp.Or(cmp.Compare(b.Instances, a.Instances), cmp.Compare(a.Value, b.Value))
 	}), 0, maxValues))
 	return out, true

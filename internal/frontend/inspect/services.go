@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -68,7 +69,7 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 		slices.Reverse(found)
 	}
 	if byName {
-		return in.servicePage(ctx, in.summaries(page(found, q.Offset, q.Limit)), len(found))
+		return in.servicePage(ctx, in.summaries(paging.Slice(found, q.Offset, q.Limit)), len(found))
 	}
 	list := in.summaries(found)
 	var missing []opsv1.Unanswered
@@ -82,20 +83,15 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 		return cmp.Compare(rank(&b, q.Order), rank(&a, q.Order))
 	})
 	if q.Order == BySubscribers {
-		return opsv1.Services{Services: page(list, q.Offset, q.Limit), Total: len(list), Unanswered: missing}
+		return opsv1.Services{Services: paging.Slice(list, q.Offset, q.Limit), Total: len(list), Unanswered: missing}
 	}
-	return in.servicePage(ctx, page(list, q.Offset, q.Limit), len(list))
+	return in.servicePage(ctx, paging.Slice(list, q.Offset, q.Limit), len(list))
 }
 
 // servicePage returns a page of services after adding the subscribers of other members.
 func (in *Inspector) servicePage(ctx context.Context, list []opsv1.ServiceSummary, total int) opsv1.Services {
 	missing := in.addSubscribers(ctx, list)
 	return opsv1.Services{Services: list, Total: total, Unanswered: missing}
-}
-
-func page[T any](list []T, offset, limit int) []T {
-	offset = min(offset, len(list))
-	return list[offset : offset+min(limit, len(list)-offset)]
 }
 
 // rank returns the number by which a service is ordered.
@@ -270,6 +266,6 @@ func (in *Inspector) Subscribers(ctx context.Context, key registry.ServiceKey, o
 		list, out.Total, out.Unanswered = in.subscribersInCluster(ctx, key, list, offset+limit)
 	}
 	lateFirst(list)
-	out.Subscribers = page(list, offset, limit)
+	out.Subscribers = paging.Slice(list, offset, limit)
 	return out, nil
 }

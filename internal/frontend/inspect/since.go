@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -192,7 +193,7 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 		t.service.count(t.difference())
 	}
 	list := in.compareServices(q, services, selected)
-	out.Services = page(list, q.Offset, q.Limit)
+	out.Services = paging.Slice(list, q.Offset, q.Limit)
 	out.Total = len(list)
 	return nil
 }
@@ -357,7 +358,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	}
 	out.Services = append(out.Services, s.PastService)
 	out.Total = 1
-	out.Instances = page(instances, q.Offset, q.Limit)
+	out.Instances = paging.Slice(instances, q.Offset, q.Limit)
 	out.TotalInstances = len(instances)
 	return nil
 }

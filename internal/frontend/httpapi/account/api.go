@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -334,8 +335,7 @@ func answerPage[T any](a nacosAPI, x *httpd.Exchange, items []T) {
 	}
 	number = max(number, 1)
 	size = max(size, 1)
-	from := min(uint64(number-1)*uint64(size), uint64(len(items)))
-	to := min(from+uint64(size), uint64(len(items)))
+	from, to := paging.Numbered(number, size, len(items))
 	a.form.data(x, page[T]{Total: len(items), Number: number, Pages: (len(items) + size - 1) / size, Items: append([]T{}, items[from:to]...)})
 }
 

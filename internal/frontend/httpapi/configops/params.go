@@ -120,8 +120,3 @@ func (p *params) offset() int {
 	p.check(err)
 	return n
 }
-
-func page[T any](all []T, offset, limit int) []T {
-	all = all[min(offset, len(all)):]
-	return all[:min(limit, len(all))]
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -38,7 +39,7 @@ func (a *API) notFound(x *httpd.Exchange, key catalog.Key) error {
 	found, _ := a.store.Search(x.Context(), configs.Query{AllNamespaces: true, DataID: key.DataID, Filter: func(c *catalog.Config) bool {
 		return rights.Allow(auth.Read, resource(c.Key))
 	}})
-	for _, c := range page(found.Configs, 0, 10) {
+	for _, c := range paging.Slice(found.Configs, 0, 10) {
 		r.details.Elsewhere = append(r.details.Elsewhere, opsv1.ConfigKey(c.Key))
 	}
 	return r
@@ -99,7 +100,7 @@ func (a *API) versions(x *httpd.Exchange) (any, error) {
 	newestFirst := slices.Clone(c.Versions)
 	slices.Reverse(newestFirst)
 	answer := opsv1.ConfigVersions{ConfigKey: opsv1.ConfigKey(c.Key), Versions: []opsv1.ConfigVersion{}, Total: len(c.Versions)}
-	listed := page(newestFirst, offset, limit)
+	listed := paging.Slice(newestFirst, offset, limit)
 	if err := reserveAnswer(x, versionsSize(c.Key, false, listed...)); err != nil {
 		return nil, err
 	}

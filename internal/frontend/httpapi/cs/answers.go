@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -74,7 +75,7 @@ func sendPage[T any](c call, items []T, maxSize int, show func(T) any) error {
 	}
 	size = min(size, maxSize)
 	total := len(items)
-	items = items[min((number-1)*size, total):min(number*size, total)]
+	items = paging.Slice(items, paging.Offset(number, size), size)
 	begin, end := "", "}"
 	if c.version > 1 {
 		begin, end = string(result.Begin(nil)), "}}"

@@ -157,3 +157,16 @@ func DescribeService[C any](view *registry.View, cluster func(*registry.Cluster)
 	}
 	return details
 }
+
+// Ephemeral reports whether a service shows as ephemeral: by its kind, or if it has none
+// by its first instance.
+func Ephemeral(view *registry.View) bool {
+	switch view.Info.Kind {
+	case registry.KindEphemeral:
+		return true
+	case registry.KindPersistent:
+		return false
+	case registry.KindAny:
+	}
+	return len(view.Instances) == 0 || view.Instances[0].Ephemeral
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -104,16 +105,10 @@ func (a *API) catalogPage(q *catalogQuery) (views []*registry.View, total int, e
 		return nil, 0, err
 	}
 	if q.instance == nil {
-		return a.views(pageOf(keys, q.page), anyService), len(keys), nil
+		return a.views(paging.Slice(keys, q.page.offset, q.page.limit), anyService), len(keys), nil
 	}
 	views = a.views(keys, q.hasInstance)
-	return pageOf(views, q.page), len(views), nil
-}
-
-// pageOf returns a page of a list.
-func pageOf[T any](list []T, p page) []T {
-	from, to := p.of(len(list))
-	return list[from:to]
+	return paging.Slice(views, q.page.offset, q.page.limit), len(views), nil
 }
 
 // listedIn returns a page of the services of the namespace, with hasIpCount only those that

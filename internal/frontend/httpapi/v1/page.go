@@ -2,6 +2,7 @@ package v1
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -9,19 +10,18 @@ import (
 type page struct{ offset, limit int } // neither is negative
 
 // newPage returns a page. Pages are numbered from 1, and a smaller number means the
-// first page. Both arguments are 32-bit numbers, so their product does not overflow.
+// first page.
 func newPage(number, size int) (page, error) {
 	if size < 0 {
 		return page{}, command.Refuse(command.InvalidArgument, "pageSize", "",
 			"Param 'pageSize' is illegal, it can't be negative.")
 	}
-	return page{offset: max(number-1, 0) * size, limit: size}, nil
+	return page{offset: paging.Offset(number, size), limit: size}, nil
 }
 
 // of returns the bounds of the page in a list with that length.
 func (p page) of(length int) (from, to int) {
-	from = min(p.offset, length)
-	return from, from + min(p.limit, length-from)
+	return paging.Bounds(p.offset, p.limit, length)
 }
 
 // listPage reads the page of GET /service/list, which is required. As in 1.4.8, a value

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
@@ -197,7 +198,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 			list = append(list, i)
 		}
 	}
-	from, to := modern.PageOf(page, size, len(view.Instances))
+	from, to := paging.Numbered(page, size, len(view.Instances))
 	if len(list) > from && to > len(list) {
 		// 2.5.1 cuts the page of all instances out of those that are left, and fails
 		// (recorded: v2-catalog).

@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -73,7 +74,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 		return
 	}
 	_, count := a.Core.Services(namespace, group, 0, 0)
-	from, to := modern.PageOf(page, size, count)
+	from, to := paging.Numbered(page, size, count)
 	keys, _ := a.Core.Services(namespace, group, from, to-from)
 	a.Value(x, struct {
 		Count int      `json:"count"`

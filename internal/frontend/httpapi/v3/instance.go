@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -139,7 +140,7 @@ func (a *API) consoleList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	from, to := modern.PageOf(p.number, p.size, len(list))
+	from, to := paging.Numbered(p.number, p.size, len(list))
 	a.Value(x, p.with(json.RawMessage(hosts.AppendAll(nil, list[from:to], view.Grouped)), len(list)))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -95,7 +96,7 @@ func (a *API) serviceSubscribers(x *httpd.Exchange) {
 		return
 	}
 	list := a.Core.Subscribers(x.Context(), naming.SubscriberQuery{Service: key}, aggregate)
-	from, to := modern.PageOf(p.number, p.size, len(list))
+	from, to := paging.Numbered(p.number, p.size, len(list))
 	type subscriber struct {
 		serviceName
 		IP      string `json:"ip"`

@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -86,7 +87,7 @@ func (a *API) serviceList(x *httpd.Exchange) {
 func (a *API) services(q *serviceQuery) (views []*registry.View, total int, err error) {
 	if q.name.All() && q.group.All() {
 		_, total = a.listed(q, 0, 0)
-		from, to := modern.PageOf(q.page.number, q.page.size, total)
+		from, to := paging.Numbered(q.page.number, q.page.size, total)
 		keys, _ := a.listed(q, from, to-from)
 		return a.views(keys), total, nil
 	}
@@ -94,7 +95,7 @@ func (a *API) services(q *serviceQuery) (views []*registry.View, total int, err 
 	if err != nil {
 		return nil, 0, err
 	}
-	from, to := modern.PageOf(q.page.number, q.page.size, len(keys))
+	from, to := paging.Numbered(q.page.number, q.page.size, len(keys))
 	return a.views(keys[from:to]), len(keys), nil
 }
 
