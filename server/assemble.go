@@ -233,9 +233,7 @@ func (s *Server) newStorage(dir *datadir.Dir, table state.Table, m *metrics.Metr
 		raft.Simulated = true
 		raft.SnapshotEvery = 64
 	}
-	if s.simulation != nil {
-		raft.DiskFault = s.simulation.diskFault
-	}
+	raft.DiskFault = s.diskFault
 	// A starting server may change its copy of a read-only directory: it needs an administrator.
 	readOnly := func() bool { return dir.ReadOnly() != nil && !errors.Is(s.readiness(), errStarting) }
 	st.dir = dir

@@ -18,7 +18,7 @@ const joinStatusAfter = 5 * time.Second
 // startJoinStatus serves probes and metrics if a member takes longer than joinStatusAfter to join
 // its cluster. When stop returns, the ports are closed again.
 func (s *Server) startJoinStatus(ctx context.Context, c *components) (stop func()) {
-	if c.node == nil || s.simulation != nil {
+	if c.node == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -15,6 +15,7 @@ import (
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
@@ -36,22 +37,12 @@ type Server struct {
 	getenv       func(string) string // see [WithEnvironment]
 	// network connects members within one process, for simulations; nil for TCP.
 	network peer.Network
-	// simulation is nil outside of simulations.
-	simulation *simulation
+	// platform is a [machine], except in simulations.
+	platform  platform
+	diskFault func() error   // see [consensus.Config]; nil if the disk is not simulated
+	dialSite  sites.DialFunc // connects to other sites; nil for TCP
 	// components is set once the server is ready.
 	components atomic.Pointer[components]
-}
-
-// simulation has the hooks of a server that runs in virtual time. Such a server opens no
-// sockets for clients, because they would stop that time.
-type simulation struct {
-	diskFault func() error      // see [consensus.Config]
-	sink      registry.Sink     // gets all events
-	adapt     func(*components) // is called before the tasks start
-	// listen runs for as long as the sockets for clients would be open.
-	listen func(context.Context) error
-	// dialSite connects to other sites.
-	dialSite func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Option changes a server before it runs.
@@ -88,6 +79,7 @@ func New(cfg Config, logger *slog.Logger, options ...Option) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, log: logger, ready: make(chan struct{}), version: "unknown", getenv: os.Getenv}
+	s.platform = machine{s}
 	s.setState(errStarting)
 	for _, option := range options {
 		option(s)
@@ -141,14 +133,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var moreSinks []registry.Sink
-	if s.simulation != nil {
-		s.simulation.adapt(c)
-		moreSinks = append(moreSinks, s.simulation.sink)
-	} else if c.node != nil {
-		if err := s.checkPorts(context.WithoutCancel(ctx)); err != nil {
-			return err
-		}
+	moreSinks, err := s.platform.prepare(ctx, c)
+	if err != nil {
+		return err
 	}
 	group := newTaskGroup()
 	defer func() {
@@ -163,7 +150,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	stopJoinStatus := s.startJoinStatus(ctx, c)
+	stopJoinStatus := s.platform.startJoinStatus(ctx, c)
 	defer stopJoinStatus()
 	if err := s.load(ctx, group, c, restore); err != nil || ctx.Err() != nil {
 		return err
@@ -221,17 +208,11 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components, firs
 
 // serve opens the listeners and starts all tasks that need the complete state.
 func (s *Server) serve(ctx context.Context, group *taskGroup, c *components, statusAddr net.Addr) error {
-	var addrs Addrs
-	var clients []task
-	if s.simulation == nil {
-		var err error
-		if addrs, clients, err = s.openSockets(ctx, group, c); err != nil {
-			return err
-		}
-	} else {
-		clients = []task{{"simulated clients", s.simulation.listen}}
+	addrs, clients, err := s.platform.openSockets(ctx, group, c)
+	if err != nil {
+		return err
 	}
-	for _, t := range s.tasks(c, clients) {
+	for _, t := range s.platform.selectTasks(s.tasks(c, clients)) {
 		group.start(t)
 	}
 	addrs.Status = statusAddr
@@ -242,6 +223,12 @@ func (s *Server) serve(ctx context.Context, group *taskGroup, c *components, sta
 	close(s.ready)
 	return nil
 }
+
+// These tasks use the operating system, so not every [platform] runs them.
+const (
+	memoryWatchTask = "memory watch"
+	udpPushTask     = "UDP push"
+)
 
 // tasks returns the tasks that need the complete state, in the order of their start. clients are
 // those that accept requests.
@@ -263,7 +250,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 		c.users.guard.ShareSessions(ctx)
 		return nil
 	})
-	add(s.simulation == nil, "memory watch", c.budget.Run)
+	add(always, memoryWatchTask, c.budget.Run)
 	add(c.certs != nil, "certificate", c.certs.Run)
 	add(always, "history", c.history.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
@@ -272,7 +259,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	add(always, "expiry", c.expirer.Run)
 	add(always, "probes", c.checker.Run)
 	// Senders stop after the pusher, so that they deliver its last pushes.
-	add(s.simulation == nil, "UDP push", c.udp.Run)
+	add(always, udpPushTask, c.udp.Run)
 	add(always, "configurations", c.configs.Run)
 	add(always, "gRPC clients", c.grpc.Run)
 	add(always, "gRPC connections", c.conns.Run)

@@ -214,17 +214,17 @@ func (m *centreMember) start() {
 	m.stop = cancel
 	var parts *components
 	server.network = host
-	server.simulation = &simulation{
+	server.platform = &simulation{
 		sink:   co,
 		adapt:  func(p *components) { parts = p },
 		listen: func(ctx context.Context) error { return m.serveHTTP(ctx, host, parts) },
-		dialSite: func(ctx context.Context, _, address string) (net.Conn, error) {
-			conn, err := host.Dial(ctx, address)
-			if err != nil {
-				return nil, err
-			}
-			return countedConn{Conn: conn, bytes: &co.linkBytes}, nil
-		},
+	}
+	server.dialSite = func(ctx context.Context, _, address string) (net.Conn, error) {
+		conn, err := host.Dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		return countedConn{Conn: conn, bytes: &co.linkBytes}, nil
 	}
 	co.servers.Go(func() {
 		if err := server.Run(ctx); err != nil && ctx.Err() == nil {

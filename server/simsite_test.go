@@ -132,7 +132,8 @@ func (s *site) launch(cluster ClusterConfig) *simRun {
 		w.t.Fatal(err)
 	}
 	server.network = run.host
-	server.simulation = &simulation{diskFault: run.diskFault, sink: run, listen: run.listen, adapt: func(p *components) {
+	server.diskFault = run.diskFault
+	server.platform = &simulation{sink: run, listen: run.listen, adapt: func(p *components) {
 		run.components = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 		p.clock.BeforeTick = run.paused.wait

@@ -30,11 +30,7 @@ func newSiteState(cfg sites.Config, d *domains) *sites.State {
 
 // assembleSite fills c.siteLinks.
 func (s *Server) assembleSite(c *components) error {
-	var dial sites.DialFunc
-	if s.simulation != nil {
-		dial = s.simulation.dialSite
-	}
-	client, err := sites.NewClient(s.cfg.Sites, dial)
+	client, err := sites.NewClient(s.cfg.Sites, s.dialSite)
 	if err != nil {
 		return err
 	}

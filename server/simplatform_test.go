@@ -1,0 +1,31 @@
+package server
+
+import (
+	"context"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// simulation is the [platform] of a server that runs in virtual time. It opens no sockets.
+type simulation struct {
+	sink  registry.Sink     // gets all events
+	adapt func(*components) // is called before the tasks start
+	// listen runs for as long as the sockets for clients would be open.
+	listen func(context.Context) error
+}
+
+func (s *simulation) prepare(_ context.Context, c *components) ([]registry.Sink, error) {
+	s.adapt(c)
+	return []registry.Sink{s.sink}, nil
+}
+
+func (*simulation) startJoinStatus(context.Context, *components) (stop func()) { return func() {} }
+
+func (s *simulation) openSockets(context.Context, *taskGroup, *components) (Addrs, []task, error) {
+	return Addrs{}, []task{{"simulated clients", s.listen}}, nil
+}
+
+func (*simulation) selectTasks(all []task) []task {
+	return slices.DeleteFunc(all, func(t task) bool { return t.name == memoryWatchTask || t.name == udpPushTask })
+}
