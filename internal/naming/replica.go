@@ -124,8 +124,12 @@ func NewReplica(store *registry.Store, clock ReplicaClock, logger *slog.Logger) 
 	}
 }
 
-// Join sets the log and the identity of this run of the member. It must be called when
-// the log has been loaded, and before anything but the log uses the replica.
+// Join ends the replay of the log: from now on the replica proposes changes as this run of the
+// member. It must be called when the log has been loaded, and before anything but the log uses
+// the replica.
+//
+// [NewReplica] cannot take these arguments: the log needs the replica as its state machine, and
+// the epoch of the run is known only after the log has been loaded.
 func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,6 +137,9 @@ func (r *Replica) Join(log ClusterLog, self registry.MemberRun) {
 	r.self = self
 	r.restored = r.clock.Now().Lease
 }
+
+// hasJoined reports whether [Replica.Join] has been called. The caller holds r.mu.
+func (r *Replica) hasJoined() bool { return r.log != nil }
 
 // Pending returns the number of provisional changes.
 func (r *Replica) Pending() int {

@@ -93,7 +93,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 
 // lateness returns the age of an entry with a time on the log's clock; 0 if it is not known.
 func (r *Replica) lateness(at int64) time.Duration {
-	if r.log == nil || at == 0 {
+	if !r.hasJoined() || at == 0 {
 		return 0
 	}
 	return time.Duration(max(r.log.LogTime()-at, 0)) * time.Millisecond
@@ -235,7 +235,7 @@ func (r *Replica) proposeAnew(key registry.RegistrationKey, p *pending) *pending
 func (r *Replica) isAlive(key registry.RegistrationKey, i *registry.Instance) bool {
 	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
 	timeout, _ := i.Lease()
-	return ok && r.log != nil && state.Heard > r.restored && r.clock.Age(state.Heard) < timeout
+	return ok && r.hasJoined() && state.Heard > r.restored && r.clock.Age(state.Heard) < timeout
 }
 
 // setHealth updates the health in the committed state of registrations that have

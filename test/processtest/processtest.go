@@ -46,7 +46,7 @@ func Main() {
 type Process struct {
 	Binary string   // empty for the test binary
 	Flags  []string // of the command serve
-	Env    []string // added to the environment, from which the settings of Rollcall are removed
+	Env    []string // extra variables; inherited ROLLCALL_* are dropped
 
 	t      testing.TB
 	log    string // the file with the output of all runs

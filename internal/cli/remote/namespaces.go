@@ -19,8 +19,8 @@ func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 }
 
 // NamespaceProblem says why id is probably not the namespace that the user means: it is the
-// display name of another, or differs from an ID only in case. unknown reports that the
-// server lists its namespaces, and id is not among them.
+// display name of another, or differs from an ID only in case. unknown is true if no such
+// namespace exists; false if that cannot be checked.
 func (c *Client) NamespaceProblem(ctx context.Context, id string) (problem string, unknown bool) {
 	if id == "" || id == PublicNamespace || strings.Contains(id, "*") {
 		return "", false

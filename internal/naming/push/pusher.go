@@ -165,7 +165,7 @@ func (p *Pusher) Pending() int {
 	return p.pending
 }
 
-// signal wakes a worker. If none is waiting, the next one does not wait.
+// signal wakes one worker, or leaves a token for the next.
 func (p *Pusher) signal() {
 	select {
 	case p.wake <- struct{}{}:

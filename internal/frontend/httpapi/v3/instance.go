@@ -87,7 +87,7 @@ func readList(x *httpd.Exchange) (listForm, error) {
 }
 
 // list answers GET /client/ns/instance/list with the enabled instances, under the protect
-// threshold. healthyOnly has no effect (live 3.0.3).
+// threshold. Nacos 3.0.3 ignores healthyOnly, and so do we.
 func (a *API) list(x *httpd.Exchange) {
 	l, err := readList(x)
 	if err != nil {
