@@ -116,6 +116,7 @@ func (t *table) add(l *Listener, key catalog.Key) *entry {
 
 // remove removes an entry from its listener and its topic, and the topic if it has no other.
 func (t *table) remove(e *entry) {
+	t.noteDeparture(e)
 	t.setReports(e, 0)
 	tp := e.topic
 	if e.next != nil {
