@@ -177,7 +177,7 @@ func (m *Monitor) refresh() {
 	}
 	m.services.judge(now, now < m.unsettledUntil)
 	m.addresses.check(m.cfg.Registry, now)
-	m.versions.judge(now, m.runningMembers(), m.addresses.failedAt(now))
+	m.versions.judge(now, m.runningMembers(), &m.addresses)
 
 	harmful, suspects := m.versionProblems(now)
 	down, degraded, notes := m.serviceProblems(now, suspects)

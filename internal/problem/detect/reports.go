@@ -275,7 +275,7 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 		t := judged.follow(id)
 		tally, _ := m.cfg.Configs.Tally(id, m.addresses.failedAt(now))
 		t.Tallies[judged.run] = memberTally{Tally: tally, At: now}
-		t.judge(now, 0) // the caller reports the members that did not answer
+		t.judge(now, 0, &m.addresses) // the caller reports the members that did not answer
 		if verdict := t.verdict(c, v, &m.addresses, now); verdict.Fetched > 0 {
 			verdicts = append(verdicts, verdict)
 		}

@@ -53,6 +53,8 @@ type trial struct {
 	Harmful   bool  `json:"harmful,omitempty"`
 	// Cleared is since when the counts speak for a content that was suspect, or 0.
 	Cleared int64 `json:"cleared,omitempty"`
+	// Deregistered is true if the first failed client removed its instance before it went away.
+	Deregistered bool `json:"deregistered,omitempty"`
 }
 
 // versions judges the recent versions of configurations. It is not safe for concurrent use.
@@ -81,6 +83,7 @@ func (v *versions) adopt(other *trial) {
 		t.Suspected = other.Suspected
 		t.Harmful = other.Harmful
 	}
+	t.Deregistered = t.Deregistered || other.Deregistered
 	for run, tally := range other.Tallies {
 		known, ok := t.Tallies[run]
 		if tally.At > known.At && (ok || len(t.Tallies) < maxTallies) {
@@ -90,22 +93,28 @@ func (v *versions) adopt(other *trial) {
 }
 
 // judge brings all trials up to date. members is the number of members that run.
-func (v *versions) judge(now int64, members int, failedAt configs.FailedAt) {
+func (v *versions) judge(now int64, members int, lost *addresses) {
+	failedAt := lost.failedAt(now)
 	for _, id := range v.configs.TroubledTrials(failedAt) {
 		v.follow(id)
 	}
 	for id, t := range v.trials {
 		tally, isLive := v.configs.Tally(id, failedAt)
 		t.Tallies[v.run] = memberTally{Tally: tally, At: now}
-		if !isLive || !t.judge(now, members) {
+		if !isLive || !t.judge(now, members, lost) {
 			delete(v.trials, id)
 		}
 	}
 }
 
 // judge updates the verdict, and reports whether the trial is still of interest.
-func (t *trial) judge(now int64, members int) bool {
+func (t *trial) judge(now int64, members int, lost *addresses) bool {
 	sum, answered := t.sum(now)
+	if len(sum.Failures) > 0 && hasDeregistered(&sum.Failures[0], lost) {
+		t.Deregistered = true
+	}
+	// One client that stops in order has most likely been stopped on purpose.
+	isPlannedStop := t.Deregistered && sum.Failed == 1 && sum.ShortLived == 0
 	suspect := looksHarmful(&sum, t.Harmful)
 	if suspect {
 		t.Cleared = 0
@@ -123,13 +132,19 @@ func (t *trial) judge(now int64, members int) bool {
 		// The clients of a member that has not answered may all be well.
 	case t.Suspected == 0 && now-sum.LastLoss < suspicionWindow:
 		t.Suspected = now
-	case t.Suspected != 0 && now-t.Suspected >= suspectTime:
+	case t.Suspected != 0 && now-t.Suspected >= suspectTime && !isPlannedStop:
 		t.Harmful = true
 	}
-	if t.Suspected != 0 {
+	if t.Suspected != 0 && !isPlannedStop {
 		return now-sum.LastLoss < harmfulMemory
 	}
 	return sum.Failed > 0 && now-sum.LastLoss < trialMemory
+}
+
+// hasDeregistered reports whether a client has gone away after it removed its instance.
+func hasDeregistered(f *configs.Failure, lost *addresses) bool {
+	l := lost.lost[registry.CanonicalIP(f.Address)]
+	return l != nil && l.Kind == deregistered && !f.Listens && isSameFailure(f, &l.loss)
 }
 
 func (t *trial) isSuspect() bool { return t.Suspected != 0 && t.Cleared == 0 }

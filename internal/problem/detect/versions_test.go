@@ -98,6 +98,38 @@ func TestInstancesFailWhileClientsListen(t *testing.T) {
 	})
 }
 
+func TestOnlyClientStopsInOrder(t *testing.T) {
+	stop := func(r *rig) {
+		client := r.listeners(1)[0]
+		client.deregister(orders)
+		r.pass(5 * time.Second)
+		client.exit()
+	}
+	simulate(t, 3, func(r *rig) {
+		stop(r)
+		r.wantVerdict(opsv1.VerdictSuspect, 1, 1)
+		r.pass(20 * time.Minute)
+		r.wantNoAlarm()
+	})
+	simulate(t, 3, func(r *rig) {
+		stop(r)
+		r.pass(time.Minute)
+		restart := r.process(0).listen()
+		r.pass(5 * time.Second)
+		restart.exit()
+		r.pass(40 * time.Second)
+		r.want(opsv1.KindHarmfulVersion)
+	})
+}
+
+func TestOnlyClientCrashes(t *testing.T) {
+	simulate(t, 3, func(r *rig) {
+		exit(r.listeners(1))
+		r.pass(40 * time.Second)
+		r.want(opsv1.KindHarmfulVersion)
+	})
+}
+
 func TestPollingClientCrashes(t *testing.T) {
 	simulate(t, 1, func(r *rig) {
 		r.write(catalog.Change{Content: "pool: 10"})
