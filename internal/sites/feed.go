@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -223,7 +224,26 @@ func (s *Site) capture(a *Answer, req *Request) {
 	}
 }
 
-// IsLarge reports whether the answer is worth compressing. A compressor needs about 1 MiB of memory.
+// Memory returns about the bytes that sending the answer needs: the list of its keys, a buffer for its
+// largest version, and a compressor.
+func (a *Answer) Memory() int64 {
+	const pointerBytes, compressorBytes = 8, 1 << 20
+	var largest int64
+	for _, c := range a.configs {
+		for _, v := range c.Versions {
+			if v.ID > a.since {
+				largest = max(largest, budget.JSONSize(v.Content, v.DataKey))
+			}
+		}
+	}
+	memory := pointerBytes*int64(len(a.configs)) + budget.EncodeFactor*largest
+	if a.IsLarge() {
+		memory += compressorBytes
+	}
+	return memory
+}
+
+// IsLarge reports whether the answer is worth compressing.
 func (a *Answer) IsLarge() bool {
 	const manyKeys, largeContent = 16, 16 << 10
 	return len(a.configs) >= manyKeys || slices.ContainsFunc(a.configs, func(c *catalog.Config) bool { return len(c.LastWithContent().Content) >= largeContent })

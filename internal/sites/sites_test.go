@@ -38,6 +38,20 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+func TestAnswerMemory(t *testing.T) {
+	const size = 1 << 20
+	config := &catalog.Config{Versions: []*catalog.Version{{ID: 1, Content: strings.Repeat("\x01", size)}, {ID: 2, Content: "small"}}}
+	config.Current = config.Versions[1]
+	all := Answer{configs: []*catalog.Config{config}}
+	if got := all.Memory(); got < 6*size {
+		t.Errorf("an answer with %d escaped bytes reserves %d", 6*size, got)
+	}
+	recent := Answer{configs: all.configs, since: 1}
+	if got := recent.Memory(); got > 1<<10 {
+		t.Errorf("an answer with one small version reserves %d bytes", got)
+	}
+}
+
 func TestPatterns(t *testing.T) {
 	p, err := ParsePatterns([]string{"db-*.yaml", "prod/*/providers:com.example.*"})
 	if err != nil {

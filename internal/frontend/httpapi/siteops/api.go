@@ -171,15 +171,18 @@ func (a *API) changes(x *httpd.Exchange) (any, error) {
 		return nil, command.Refuse(command.Unavailable, "", "", "%v", err)
 	}
 	changes, err := a.site.Changes(req)
-	if err != nil || !mayFollow(x) {
+	if err != nil {
 		return nil, err
+	}
+	if !x.Reserve(changes.Memory()) || !mayFollow(x) {
+		return nil, nil
 	}
 	write := changes.Encode
 	if acceptsGzip && changes.IsLarge() {
 		x.SetHeader("Content-Encoding", "gzip")
 		write = compressed(write)
 	}
-	_ = x.Stream(linesType, write) // an error means that the follower has gone
+	x.StreamLarge(linesType, write)
 	return nil, nil
 }
 
