@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -83,7 +84,8 @@ func (a *API) restore(x *httpd.Exchange) {
 		a.fail(x, "nothing was restored", err)
 		return
 	}
-	body := counted{r: x.BodyReader()}
+	// The backup is decoded only after its end, so a body without a length reserves its memory then.
+	body := counted{r: x.BodyReader(), atEnd: func(n int64) error { return budget.Reserve(x.Context(), n) }}
 	info, sound, err := a.cfg.Durable.Restore(&body)
 	if err == nil {
 		a.log.Warn("durable state restored from a backup",
@@ -94,6 +96,8 @@ func (a *API) restore(x *httpd.Exchange) {
 	status, text, cut := httpd.BodyFault(err)
 	refusal, refused := errors.AsType[*command.Error](err)
 	switch {
+	case body.endErr != nil:
+		a.fail(x, "nothing was restored", body.endErr)
 	case body.n == 0 && errors.Is(body.err, io.EOF):
 		opswire.Refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
 	case cut:
@@ -127,11 +131,17 @@ type counted struct {
 	r   io.Reader
 	n   int64
 	err error
+	// atEnd is called with the count at the end of r. Its error, endErr, replaces [io.EOF].
+	atEnd  func(n int64) error
+	endErr error
 }
 
 func (c *counted) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.n += int64(n)
 	c.err = err
-	return n, err
+	if errors.Is(err, io.EOF) && c.endErr == nil {
+		c.endErr = c.atEnd(c.n)
+	}
+	return n, cmp.Or(c.endErr, err)
 }
