@@ -9,10 +9,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -56,8 +56,8 @@ func (m configMembers) Ask(ctx context.Context, question []byte) (replies []conf
 type udpPushes struct{ *udppush.Sender }
 
 // admit decides whether pushes may be sent to the address in a look-up.
-func (u udpPushes) admit(r lookup.PacketRequest) lookup.PacketVerdict {
-	return lookup.PacketVerdict(u.Admission().Decide(udppush.Request(r)))
+func (u udpPushes) admit(r values.PacketRequest) values.PacketVerdict {
+	return values.PacketVerdict(u.Admission().Decide(udppush.Request(r)))
 }
 
 // PushState implements v1.PushCounter.

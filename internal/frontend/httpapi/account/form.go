@@ -2,7 +2,7 @@ package account
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -58,11 +58,11 @@ type modernForm struct{}
 func (modernForm) done(x *httpd.Exchange, message string) { modernForm{}.data(x, message) }
 
 func (modernForm) data(x *httpd.Exchange, v any) {
-	answerJSON(x, 200, envelope{Code: int(result.Success), Message: result.Success.Message(), Data: v})
+	answerJSON(x, 200, envelope{Code: int(modern.Success), Message: modern.Success.Message(), Data: v})
 }
 
 func (modernForm) refuse(x *httpd.Exchange, why string) {
-	answerJSON(x, 400, envelope{Code: int(result.ParameterInvalid), Message: result.ParameterInvalid.Message(), Data: why})
+	answerJSON(x, 400, envelope{Code: int(modern.ParameterInvalid), Message: modern.ParameterInvalid.Message(), Data: why})
 }
 
 func (modernForm) refuseParam(x *httpd.Exchange, err *httpd.ParamError) {

@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
 	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -78,7 +78,7 @@ func sendPage[T any](c call, items []T, maxSize int, show func(T) any) error {
 	items = paging.Slice(items, paging.Offset(number, size), size)
 	begin, end := "", "}"
 	if c.version > 1 {
-		begin, end = string(result.Begin(nil)), "}}"
+		begin, end = string(modern.BeginAnswer(nil)), "}}"
 	}
 	begin += fmt.Sprintf(`{"totalCount":%d,"pageNumber":%d,"pagesAvailable":%d,"pageItems":`, total, number, (total+size-1)/size)
 	sendList(c, begin, end, items, show)
@@ -109,7 +109,7 @@ func sendList[T any](c call, begin, end string, items []T, show func(T) any) {
 func (c call) positive(name string, def int) (int, error) {
 	n, err := c.x.Params().Int(name, def)
 	if err == nil && n < 1 {
-		err = result.Invalid(fmt.Sprintf("Required parameter '%s' should be positive integer, current is %d", name, n))
+		err = modern.InvalidParameter(fmt.Sprintf("Required parameter '%s' should be positive integer, current is %d", name, n))
 	}
 	return n, err
 }
@@ -119,7 +119,7 @@ func (c call) fail(err error) {
 	if errors.Is(err, errAnswered) {
 		return
 	}
-	fault, _ := errors.AsType[*result.Fault](err)
+	fault, _ := errors.AsType[*modern.Fault](err)
 	if e, ok := errors.AsType[*command.Error](err); ok {
 		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(e.Msg))
 		if text := nacostext.IllegalName(e); text != "" {
@@ -132,12 +132,12 @@ func (c call) fail(err error) {
 		}
 		fault = c.faultOf(e)
 	} else if e, ok := errors.AsType[*httpd.ParamError](err); ok {
-		fault = &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: e.Error()}
+		fault = &modern.Fault{Status: 400, Code: modern.ParameterInvalid, Data: e.Error()}
 	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		fault = &result.Fault{Status: 503, Code: result.ServerError, Data: "the server is stopping; try another one"}
+		fault = &modern.Fault{Status: 503, Code: modern.ServerError, Data: "the server is stopping; try another one"}
 	} else if fault == nil {
 		c.Log.Error("request failed", "method", c.x.Method(), "path", c.x.Route().Path, "err", err)
-		fault = &result.Fault{Status: 500, Code: result.ServerError, Data: "internal error, see the server's log"}
+		fault = &modern.Fault{Status: 500, Code: modern.ServerError, Data: "internal error, see the server's log"}
 	}
 	if c.version == 1 || c.client {
 		c.x.AnswerString(fault.Status, typeText, "caused: "+httpd.ErrorText(fault.Data)+";")
@@ -148,15 +148,15 @@ func (c call) fail(err error) {
 }
 
 // faultOf returns the answer to an error of the store, in the words of Nacos where it has some.
-func (c call) faultOf(e *command.Error) *result.Fault {
-	f := &result.Fault{Status: 400, Code: result.ParameterInvalid, Data: cmp.Or(nacostext.Refusal(e), e.Msg)}
+func (c call) faultOf(e *command.Error) *modern.Fault {
+	f := &modern.Fault{Status: 400, Code: modern.ParameterInvalid, Data: cmp.Or(nacostext.Refusal(e), e.Msg)}
 	switch code := e.Code; {
 	case code == command.Unavailable:
 		f.Status = 503
-		f.Code = result.ServerError
+		f.Code = modern.ServerError
 	case code == command.ConfigConflict:
 		f.Status = 500
-		f.Code = result.ResourceConflict
+		f.Code = modern.ResourceConflict
 	case code == command.ValueMissing:
 		param := e.Param
 		if param == "group" {
@@ -169,7 +169,7 @@ func (c call) faultOf(e *command.Error) *result.Fault {
 		case c.version == 1, c.version == 2 && sent && c.x.Method() != "POST":
 			f.Data = nacostext.Invalid(param, value)
 		default:
-			f.Code = result.ParameterMissing
+			f.Code = modern.ParameterMissing
 			f.Data = "Required parameter '" + param + "' type String is not present"
 		}
 	}
@@ -177,5 +177,5 @@ func (c call) faultOf(e *command.Error) *result.Fault {
 }
 
 func notFound(text string) error {
-	return &result.Fault{Status: 404, Code: result.ResourceNotFound, Data: text}
+	return &modern.Fault{Status: 404, Code: modern.ResourceNotFound, Data: text}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -36,12 +36,12 @@ type Deps struct {
 // API serves the routes. It is safe for concurrent use and starts no goroutine.
 type API struct {
 	Deps
-	answers result.Answers
+	answers modern.Answers
 }
 
 // New returns an API.
 func New(deps Deps) *API {
-	return &API{Deps: deps, answers: result.NewAnswers(deps.Log)}
+	return &API{Deps: deps, answers: modern.NewAnswers(deps.Log)}
 }
 
 // dialect is what differs between the versions of the API.

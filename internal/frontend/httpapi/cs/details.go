@@ -6,7 +6,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
 // absent answers that a version does not exist. Only the admin routes call that an error.
@@ -139,7 +139,7 @@ func (c call) keys() error {
 	}
 	begin, end := "", ""
 	if c.version > 1 {
-		begin, end = string(result.Begin(nil)), "}"
+		begin, end = string(modern.BeginAnswer(nil)), "}"
 	}
 	sendList(c, begin, end, found.Configs, func(config *catalog.Config) any {
 		if c.version == 3 {

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
 // In Nacos 3.2 and later, the publisher of a gray release chooses its name. Rollcall names a release
@@ -48,7 +48,7 @@ func (c call) namedRelease(action auth.Action) (key catalog.Key, name string, co
 	}
 	name = c.param("grayName")
 	if name == "" {
-		return key, "", nil, result.Missing("grayName")
+		return key, "", nil, modern.MissingParameter("grayName")
 	}
 	config, err = c.Store.Get(c.x.Context(), key)
 	return key, name, config, err
@@ -73,15 +73,15 @@ func (c call) grayRule() (*catalog.Rule, error) {
 	kind := cmp.Or(c.param("grayType"), labelRuleType)
 	switch {
 	case expression == "":
-		return nil, result.Missing("grayRuleExp")
+		return nil, modern.MissingParameter("grayRuleExp")
 	case kind == "beta":
 		return &catalog.Rule{Addresses: expression}, nil
 	case kind == "tag":
 		return &catalog.Rule{Tag: expression}, nil
 	case kind != labelRuleType:
-		return nil, result.Invalid(fmt.Sprintf("grayType %.64q is none of beta, tag and tagv2", kind))
+		return nil, modern.InvalidParameter(fmt.Sprintf("grayType %.64q is none of beta, tag and tagv2", kind))
 	case !singleLabel.MatchString(expression):
-		return nil, result.Invalid(fmt.Sprintf("grayRuleExp %.64q is not of the form key=value; publish one release for each label and value", expression))
+		return nil, modern.InvalidParameter(fmt.Sprintf("grayRuleExp %.64q is not of the form key=value; publish one release for each label and value", expression))
 	}
 	return &catalog.Rule{Label: expression}, nil
 }
@@ -93,7 +93,7 @@ func (c call) publishGray() error {
 		return err
 	}
 	if !grayNamePattern.MatchString(name) {
-		return result.Invalid(fmt.Sprintf("grayName %.64q is not valid; use up to 128 letters, digits and the characters _-.:", name))
+		return modern.InvalidParameter(fmt.Sprintf("grayName %.64q is not valid; use up to 128 letters, digits and the characters _-.:", name))
 	}
 	rule, err := c.grayRule()
 	if err != nil {
@@ -102,9 +102,9 @@ func (c call) publishGray() error {
 	previous := releaseNamed(config, name)
 	switch sameRule := config.Live(rule.Name()); {
 	case sameRule != nil && sameRule != previous:
-		return result.Invalid(fmt.Sprintf("the gray release %.200q has this rule already; update or delete that release", sameRule.GrayName()))
+		return modern.InvalidParameter(fmt.Sprintf("the gray release %.200q has this rule already; update or delete that release", sameRule.GrayName()))
 	case previous != nil && sameRule == nil:
-		return result.Invalid(fmt.Sprintf("the gray release %.128q is for %.200s; delete it before you give it another rule", name, previous.Gray))
+		return modern.InvalidParameter(fmt.Sprintf("the gray release %.128q is for %.200s; delete it before you give it another rule", name, previous.Gray))
 	}
 	change := c.publishOf(key)
 	change.Gray = rule

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
 // maxHistoryPage is the largest page of history rows, as in Nacos.
@@ -78,7 +78,7 @@ func (c call) sendRow(param string, matches func(v *catalog.Version, id int64) b
 	}
 	if other != nil && (config == nil || other.Key != config.Key) && c.readable()(other) &&
 		slices.ContainsFunc(other.Versions, func(v *catalog.Version) bool { return matches(v, id) }) {
-		return &result.Fault{Status: 403, Code: result.AccessDenied, Data: "Please check dataId, group or namespaceId."}
+		return &modern.Fault{Status: 403, Code: modern.AccessDenied, Data: "Please check dataId, group or namespaceId."}
 	}
 	return c.answer(nil)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
 // listenersOfKey answers with the MD5 that each address holds of a configuration.
@@ -26,7 +26,7 @@ func (c call) listenersAtAddress() error {
 	namespace := c.param(c.namespace)
 	all := c.param("all") == "true"
 	if address == "" {
-		return result.Missing("ip")
+		return modern.MissingParameter("ip")
 	}
 	rights := c.x.Caller().Rights()
 	return c.sendListeners("ip", configs.HolderQuery{Address: address}, func(h *configs.Holder) string {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -39,7 +39,7 @@ func (c call) reload() error {
 func (c call) setLogLevel() error {
 	for _, name := range []string{"logName", "logLevel"} {
 		if c.param(name) == "" {
-			return result.Missing(name)
+			return modern.MissingParameter(name)
 		}
 	}
 	if level, ok := values.ParseLevel(c.param("logLevel")); ok && c.Levels != nil {
@@ -52,7 +52,7 @@ func (c call) setLogLevel() error {
 // key they report only their settings.
 func (c call) clientCaches() error {
 	if c.param("ip") == "" {
-		return result.Missing("ip")
+		return modern.MissingParameter("ip")
 	}
 	key := catalog.Key{Namespace: c.param(c.namespace), Group: c.param(c.group), DataID: c.param("dataId")}
 	if err := configs.CheckKey(key); err != nil && key.DataID != "" {

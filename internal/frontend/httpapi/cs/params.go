@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -36,7 +36,7 @@ func (c call) given(name string) *string {
 // require returns an error if a parameter is absent. It may be empty.
 func (c call) require(name string) error {
 	if _, sent := c.x.Params().Raw(name); !sent {
-		return result.Missing(name)
+		return modern.MissingParameter(name)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func parseID(name, text string) (int64, error) {
 // id returns a required parameter with an ID.
 func (c call) id(name string) (int64, error) {
 	if c.param(name) == "" {
-		return 0, result.Missing(name)
+		return 0, modern.MissingParameter(name)
 	}
 	return parseID(name, c.param(name))
 }
@@ -82,7 +82,7 @@ func (c call) ids() (ids []int64, err error) {
 		ids = append(ids, id)
 	}
 	if len(ids) > configs.MaxChanges {
-		return nil, result.Invalid(fmt.Sprintf("there are more than %d ids; split the request", configs.MaxChanges))
+		return nil, modern.InvalidParameter(fmt.Sprintf("there are more than %d ids; split the request", configs.MaxChanges))
 	}
 	return ids, nil
 }

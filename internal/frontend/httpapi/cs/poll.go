@@ -12,7 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
 // The separators in probes and their answers.
@@ -33,7 +33,7 @@ const (
 
 // parseProbe decodes the field Listening-Configs. The keys share no memory with it.
 func parseProbe(probe string, limit int) ([]configs.Held, error) {
-	invalid := result.Invalid("invalid probeModify")
+	invalid := modern.InvalidParameter("invalid probeModify")
 	if strings.Contains(probe, "%") { // some clients encode it twice
 		if again, err := url.QueryUnescape(probe); err == nil {
 			probe = again
@@ -41,7 +41,7 @@ func parseProbe(probe string, limit int) ([]configs.Held, error) {
 	}
 	count := strings.Count(probe, entryEnd)
 	if count > limit {
-		return nil, result.Invalid(fmt.Sprintf("invalid probeModify: it has %d keys, and the limit is %d (configs.max-client-listens)", count, limit))
+		return nil, modern.InvalidParameter(fmt.Sprintf("invalid probeModify: it has %d keys, and the limit is %d (configs.max-client-listens)", count, limit))
 	} else if isBlank(probe) {
 		return nil, invalid
 	}
@@ -80,7 +80,7 @@ func encodeChanged(keys []catalog.Key) string {
 func holdTime(timeout string) (time.Duration, error) {
 	millis, err := strconv.ParseInt(timeout, 10, 64)
 	if err != nil {
-		return 0, result.Invalid(fmt.Sprintf("the header Long-Pulling-Timeout is %.40q; give a number of milliseconds", timeout))
+		return 0, modern.InvalidParameter(fmt.Sprintf("the header Long-Pulling-Timeout is %.40q; give a number of milliseconds", timeout))
 	}
 	return max(time.Duration(min(max(millis, 0), maxHold.Milliseconds()))*time.Millisecond-pollMargin, minHold), nil
 }
@@ -117,7 +117,7 @@ func (c call) poll() error {
 	}
 	if err != nil { // a limit of this server; the client tries another one
 		x.SetHeader("Retry-After", "2")
-		return &result.Fault{Status: 503, Code: result.ServerError, Data: "the poll is refused: " + err.Error()}
+		return &modern.Fault{Status: 503, Code: modern.ServerError, Data: "the poll is refused: " + err.Error()}
 	}
 	rights := x.Caller().Rights() // they may have ended meanwhile
 	changed = slices.DeleteFunc(changed, func(key catalog.Key) bool { return !rights.Allow(auth.Read, resource(key)) })

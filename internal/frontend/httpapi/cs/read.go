@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -83,7 +83,7 @@ func (c call) read() error {
 	if c.version == 1 {
 		x.AnswerString(200, typeText, v.Content)
 	} else {
-		x.Scratch = append(result.Begin(x.Scratch[:0]), '}')
+		x.Scratch = append(modern.BeginAnswer(x.Scratch[:0]), '}')
 		last := len(x.Scratch) - 1
 		x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
 	}
@@ -121,7 +121,7 @@ func (c call) sendV3(found configs.Answer, encoded []byte) error {
 		return err
 	}
 	rest[0] = ',' // the object begins with the shared content
-	c.x.Scratch = append(result.Begin(c.x.Scratch[:0]), `{"content":`...)
+	c.x.Scratch = append(modern.BeginAnswer(c.x.Scratch[:0]), `{"content":`...)
 	c.x.JSONParts(200, c.x.Scratch, encoded, append(rest, '}'))
 	return nil
 }
@@ -134,7 +134,7 @@ func (c call) missing() error {
 	case 2:
 		c.x.AnswerString(404, "", `{"code":20004,"message":"resource not found","data":"config data not exist"}`)
 	default:
-		c.answers.FailCode(c.x, result.ResourceNotFound)
+		c.answers.FailCode(c.x, modern.ResourceNotFound)
 	}
 	return nil
 }

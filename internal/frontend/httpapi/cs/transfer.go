@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -33,7 +33,7 @@ func (c call) export() error {
 	for _, config := range found {
 		name := [2]string{config.Key.Group, config.Key.DataID}
 		if names[name] {
-			return result.Invalid(fmt.Sprintf("the ids select %s/%s in several namespaces; export each namespace separately", name[0], name[1]))
+			return modern.InvalidParameter(fmt.Sprintf("the ids select %s/%s in several namespaces; export each namespace separately", name[0], name[1]))
 		}
 		names[name] = true
 	}
@@ -105,7 +105,7 @@ func (c call) refuseWith(f failure, data any) error {
 	if c.version == 3 {
 		answer.Message = &f.modern
 		if f == noNamespace {
-			answer.Code = int(result.NamespaceNotExist)
+			answer.Code = int(modern.NamespaceNotExist)
 		}
 	}
 	return cmp.Or(c.send(answer), errAnswered)
@@ -184,7 +184,7 @@ func (c call) store(changes []catalog.Change, policy, message string) (s summary
 	}
 	outcomes, err := c.Store.Write(c.x.Context(), configs.Request{Changes: changes, Author: c.author(), Message: message})
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		return s, result.Invalid(invalid.Error()) // it names the key, which the texts of Nacos do not
+		return s, modern.InvalidParameter(invalid.Error()) // it names the key, which the texts of Nacos do not
 	}
 	for _, o := range outcomes {
 		if o.Op == catalog.Skipped {
@@ -284,14 +284,14 @@ func (c call) cloneItems() (items []*cloneItem, ids []int64, err error) {
 	body := c.x.Body()
 	commas := bytes.Count(body, []byte(","))
 	if commas > 3*configs.MaxChanges {
-		return nil, nil, result.Invalid(fmt.Sprintf("there are more than %d items; split the request", configs.MaxChanges))
+		return nil, nil, modern.InvalidParameter(fmt.Sprintf("there are more than %d items; split the request", configs.MaxChanges))
 	}
 	// An item has at least one comma, and usually two or three.
 	if err := budget.Reserve(c.x.Context(), configs.WriteMemory(commas/2, int64(len(body)))); err != nil {
 		return nil, nil, err
 	}
 	if json.Unmarshal(body, &items) != nil {
-		return nil, nil, result.Invalid("the body must be a JSON array of objects with the IDs of configurations")
+		return nil, nil, modern.InvalidParameter("the body must be a JSON array of objects with the IDs of configurations")
 	}
 	kept := items[:0]
 	for _, item := range items {
@@ -325,7 +325,7 @@ func (c call) clone() error {
 	}
 	// The three routes have three names for the target. A wrong one must not stand for public.
 	if _, sent := c.x.Params().Raw(param); !sent {
-		return &result.Fault{Status: 400, Code: result.ParameterMissing, Data: "Required parameter '" + param + "' type String is not present; it names the namespace to copy to"}
+		return &modern.Fault{Status: 400, Code: modern.ParameterMissing, Data: "Required parameter '" + param + "' type String is not present; it names the namespace to copy to"}
 	}
 	namespace, err := c.target(param)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -38,20 +38,20 @@ func (Stopped) Now() command.Instant {
 	return command.Instant{Wall: 1700000000000, Lease: time.Second}
 }
 
-// OwnAddress is a [lookup.PacketPolicy] that allows packets only to the address from which the
+// OwnAddress is a [values.PacketPolicy] that allows packets only to the address from which the
 // request comes.
-func OwnAddress(r lookup.PacketRequest) lookup.PacketVerdict {
+func OwnAddress(r values.PacketRequest) values.PacketVerdict {
 	if r.Port > 65535 || !r.Eligible || !r.Switches.PushEnabled {
-		return lookup.PacketVerdict{}
+		return values.PacketVerdict{}
 	}
 	addr := r.Peer
 	if r.ClientIP != "" {
 		var err error
 		if addr, err = netip.ParseAddr(r.ClientIP); err != nil {
-			return lookup.PacketVerdict{}
+			return values.PacketVerdict{}
 		}
 	}
-	v := lookup.PacketVerdict{Subscribe: true, Target: netip.AddrPortFrom(addr, uint16(r.Port))}
+	v := values.PacketVerdict{Subscribe: true, Target: netip.AddrPortFrom(addr, uint16(r.Port))}
 	if addr != r.Peer {
 		v.Refused = "the address is not its own"
 	}

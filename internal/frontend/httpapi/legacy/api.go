@@ -5,7 +5,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -17,7 +17,7 @@ type Deps struct {
 	// Encoder caches encoded instance lists.
 	Encoder *naming.Encoder
 	// Admit decides which clients receive UDP pushes.
-	Admit lookup.PacketPolicy
+	Admit values.PacketPolicy
 	// ProbeTime returns how long the health checks of a cluster take, in milliseconds.
 	// Before the first one it returns the initial values of 0.9, see package health.
 	ProbeTime func(key registry.ServiceKey, cluster string) (best, worst, normalized int64)
@@ -52,7 +52,7 @@ type Shared struct {
 type API struct {
 	core      *naming.Core
 	encoder   *naming.Encoder
-	admit     lookup.PacketPolicy
+	admit     values.PacketPolicy
 	probeTime func(key registry.ServiceKey, cluster string) (best, worst, normalized int64)
 	load      func() (cpu, average, memory float64)
 	members   Members

@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 )
 
 // FuzzRequest sends a request to each call. It checks that the server does not panic or report
@@ -59,7 +59,7 @@ func (s *testServer) checkShown(t *testing.T, after string) {
 		for _, key := range keys {
 			view := s.store.View(key)
 			for _, text := range [][]byte{
-				encoded(t, s.api.describeDom(view)), s.api.appendLookup(nil, view, &lookup.Query{Key: key}, nil, 1),
+				encoded(t, s.api.describeDom(view)), s.api.appendLookup(nil, view, &values.Lookup{Key: key}, nil, 1),
 			} {
 				if !json.Valid(text) || !utf8.Valid(text) {
 					t.Errorf("%s: shown as %q", after, text)

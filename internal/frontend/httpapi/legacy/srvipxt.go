@@ -5,17 +5,17 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-func lookupOf(p *httpd.Params) (lookup.Query, error) {
+func lookupOf(p *httpd.Params) (values.Lookup, error) {
 	key, err := domOf(p, "dom")
 	if err != nil {
-		return lookup.Query{}, err
+		return values.Lookup{}, err
 	}
-	return lookup.Parse(p, key)
+	return values.ParseLookup(p, key)
 }
 
 // srvIPXT answers with the instances of a service. It subscribes a client that wants
@@ -75,7 +75,7 @@ func clusterNames(text string) []string {
 }
 
 // appendLookup appends the answer to a look-up. The members are in the order of 0.9.
-func (a *API) appendLookup(b []byte, view *registry.View, q *lookup.Query, clusters []string, cacheMillis int64) []byte {
+func (a *API) appendLookup(b []byte, view *registry.View, q *values.Lookup, clusters []string, cacheMillis int64) []byte {
 	b = append(b, `{"metadata":`...)
 	b = view.Info.Metadata.AppendJSON(b)
 	b = append(b, `,"dom":`...)

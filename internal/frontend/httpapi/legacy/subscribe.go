@@ -3,7 +3,7 @@ package legacy
 import (
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -27,16 +27,16 @@ const Form = "0.9"
 // subscribe subscribes a client that wants UDP pushes, and returns how long it may use
 // the answer before it polls again. A client whose address was refused gets the shorter
 // interval of 1.x.
-func (a *API) subscribe(x *httpd.Exchange, q *lookup.Query) (int64, error) {
+func (a *API) subscribe(x *httpd.Exchange, q *values.Lookup) (int64, error) {
 	outcome, err := q.Subscribe(x, a.core, a.admit, Form, cause(x, "srvIPXT"))
 	if err != nil {
 		return 0, err
 	}
 	s := a.core.Switches()
 	switch outcome {
-	case lookup.Pushed:
+	case values.PacketsPushed:
 		return s.DefaultPushCacheMillis, nil
-	case lookup.Refused:
+	case values.PacketsRefused:
 		return s.DefaultCacheMillis, nil
 	default:
 		return a.cacheMillis(s), nil
@@ -51,7 +51,7 @@ func (a *API) subscribe(x *httpd.Exchange, q *lookup.Query) (int64, error) {
 func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
 	millis := a.core.Switches().DefaultPushCacheMillis
 	if view != nil && !view.Info.Disabled {
-		return a.appendLookup(nil, view, &lookup.Query{Clusters: sub.Clusters}, clusterNames(sub.Clusters), millis)
+		return a.appendLookup(nil, view, &values.Lookup{Clusters: sub.Clusters}, clusterNames(sub.Clusters), millis)
 	}
 	b := append([]byte(nil), `{"dom":`...)
 	b = registry.AppendJSONString(b, shown(key))

@@ -6,8 +6,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -21,7 +19,7 @@ type Deps struct {
 	// Encoder caches encoded instance lists.
 	Encoder *naming.Encoder
 	// Admit decides which clients receive UDP pushes.
-	Admit lookup.PacketPolicy
+	Admit values.PacketPolicy
 	// Load returns the used share of the processors and of the memory, from 0 to 1, and
 	// the load average of one minute. It may read a file of the kernel, but must not
 	// block for longer.
@@ -75,14 +73,14 @@ type LogLevels interface {
 // API serves the calls of one generation (2.x or 3.x).
 type API struct {
 	Deps
-	result.Answers
+	Answers
 	name string // the name of the API in the history
 }
 
 // New returns the calls of one generation. name is how the history calls it, such as
 // http-v2.
 func New(p Deps, name string) *API {
-	return &API{Deps: p, Answers: result.NewAnswers(p.Log.With("component", name)), name: name}
+	return &API{Deps: p, Answers: NewAnswers(p.Log.With("component", name)), name: name}
 }
 
 // Cause returns the cause of a change that a request to this API makes.
@@ -90,12 +88,12 @@ func (a *API) Cause(x *httpd.Exchange, op string) command.Cause {
 	return command.Cause{Kind: command.CauseRequest, API: a.name, Op: op, From: x.Client(), Actor: x.User()}
 }
 
-// Named returns a handler that checks the names in a request with [result.CheckNaming]
+// Named returns a handler that checks the names in a request with [CheckNaming]
 // before it calls h.
-func (a *API) Named(h httpd.Handler) httpd.Handler { return a.Checked(result.CheckNaming, h) }
+func (a *API) Named(h httpd.Handler) httpd.Handler { return a.Checked(CheckNaming, h) }
 
 // Checked returns a handler that runs check before it calls h.
-func (a *API) Checked(check result.Check, h httpd.Handler) httpd.Handler {
+func (a *API) Checked(check Check, h httpd.Handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		if err := check(x.Params()); err != nil {
 			a.Fail(x, err)
@@ -107,7 +105,7 @@ func (a *API) Checked(check result.Check, h httpd.Handler) httpd.Handler {
 
 // ParseService returns the service that a request names: serviceName, which may have
 // the group in front, and groupName. See [registry.ResolveServiceName].
-func ParseService(f *result.Form) registry.ServiceKey {
+func ParseService(f *Form) registry.ServiceKey {
 	f.Need("serviceName")
 	key, err := serviceOf(f.Params())
 	if err != nil {
@@ -135,10 +133,10 @@ func ServiceTarget(x *httpd.Exchange) auth.Resource {
 
 // ParseGroupedService is [ParseService] for calls that accept group@@service only, as
 // 2.5.1 does.
-func ParseGroupedService(f *result.Form) registry.ServiceKey {
+func ParseGroupedService(f *Form) registry.ServiceKey {
 	key := ParseService(f)
 	if _, _, grouped := registry.ParseGrouped(f.Text("serviceName", "")); !grouped {
-		f.Refuse(result.Invalid("Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"))
+		f.Refuse(InvalidParameter("Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"))
 	}
 	return key
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -29,7 +28,7 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		a.Fail(x, err)
 		return
 	}
-	f := result.NewForm(x)
+	f := NewForm(x)
 	key := ParseService(f)
 	text := f.Need("metadata")
 	if err := f.Err(); err != nil {
@@ -67,7 +66,7 @@ func listedInstances(p *httpd.Params) (func(*registry.Instance) bool, error) {
 	}
 	list, err := values.ParseInstances(text)
 	if err != nil {
-		return nil, &result.DecodeError{Cause: err}
+		return nil, &DecodeError{Cause: err}
 	}
 	if len(list) == 0 {
 		return everyInstance, nil

@@ -2,7 +2,6 @@ package modern
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -33,7 +32,7 @@ func (a *API) Clients(x *httpd.Exchange) {
 // Client returns the client that a request names, or an error that says that it does not
 // exist.
 func (a *API) Client(x *httpd.Exchange) (Client, error) {
-	f := result.NewParams(x)
+	f := NewParams(x)
 	id := f.Need("clientId")
 	if err := f.Err(); err != nil {
 		return Client{}, err
@@ -43,7 +42,7 @@ func (a *API) Client(x *httpd.Exchange) (Client, error) {
 	}
 	c, ok := a.Core.AddressClient(id)
 	if !ok {
-		return Client{}, &result.Fault{Status: 404, Code: result.ResourceNotFound, Data: "clientId [ " + id + " ] not exist"}
+		return Client{}, &Fault{Status: 404, Code: ResourceNotFound, Data: "clientId [ " + id + " ] not exist"}
 	}
 	return Client{ID: id, Ephemeral: c.Ephemeral, Updated: c.Updated, IP: c.IP, Port: c.Port}, nil
 }
@@ -144,7 +143,7 @@ type Address struct {
 }
 
 // ParseAddress reads the parameters ip and port.
-func ParseAddress(f *result.Form) (a Address) {
+func ParseAddress(f *Form) (a Address) {
 	if ip := f.Text("ip", ""); ip != "" {
 		a.IP = &ip
 	}

@@ -1,14 +1,13 @@
 package modern
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // SetHealth sets the health of a persistent instance that is not probed.
 func (a *API) SetHealth(x *httpd.Exchange) {
-	f := result.NewForm(x)
+	f := NewForm(x)
 	healthy := f.NeedBool("healthy")
 	key := ParseService(f)
 	instance := registry.InstanceKey{

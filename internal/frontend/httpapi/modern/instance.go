@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -14,7 +13,7 @@ import (
 // InstanceForm reads an instance from a request. Missing parameters get the defaults of
 // 2.x; ephemeral is the default of the parameter of that name.
 func InstanceForm(x *httpd.Exchange, ephemeral bool) (naming.Registration, error) {
-	f := result.NewForm(x)
+	f := NewForm(x)
 	i := registry.Instance{
 		Cluster:   f.Text("clusterName", registry.DefaultCluster),
 		Healthy:   f.Bool("healthy", true),
@@ -106,7 +105,7 @@ func (a *API) update(x *httpd.Exchange, r naming.Registration, err error) {
 		err = a.Core.Overlay(x.Context(), a.Cause(x, "update"), r, SentFields(x, &r.Instance))
 	}
 	if IsRefusal(err, command.ServiceNotFound) {
-		err = &result.Fault{Status: 400, Code: result.InstanceError, Data: "service not found, namespace: " +
+		err = &Fault{Status: 400, Code: InstanceError, Data: "service not found, namespace: " +
 			r.Service.Namespace + ", service: " + JavaService(r.Service, r.Instance.Ephemeral)}
 	}
 	a.Done(x, err)
@@ -123,15 +122,15 @@ func IsRefusal(err error, code command.Code) bool {
 func (a *API) Find(key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
 	view := a.Core.Service(key)
 	if view == nil || len(view.Instances) == 0 {
-		return nil, nil, &result.Fault{
-			Status: 404, Code: result.ResourceNotFound,
+		return nil, nil, &Fault{
+			Status: 404, Code: ResourceNotFound,
 			Data: "no ips found for cluster " + instance.Cluster + " in service " + key.Grouped(),
 		}
 	}
 	if i := view.Find(instance); i != nil {
 		return view, i, nil
 	}
-	return nil, nil, &result.Fault{Status: 404, Code: result.ResourceNotFound, Data: "no matched ip found!"}
+	return nil, nil, &Fault{Status: 404, Code: ResourceNotFound, Data: "no matched ip found!"}
 }
 
 // Patch changes single fields of an existing instance.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -57,12 +56,12 @@ func (a *API) Self(version string) httpd.Handler {
 // whose state is the parameter state.
 func (a *API) MemberList(version string) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		f := result.NewParams(x)
+		f := NewParams(x)
 		address := f.Text("address", "")
 		word := f.Text("state", "")
 		state := strings.ToUpper(word)
 		if word != "" && !slices.Contains(memberStates, state) {
-			a.Fail(x, &result.Fault{Status: 400, Code: result.IllegalState, Data: "Illegal state: " + word})
+			a.Fail(x, &Fault{Status: 400, Code: IllegalState, Data: "Illegal state: " + word})
 			return
 		}
 		a.AnswerMembers(x, version, func(m naming.Member) bool {
@@ -87,5 +86,5 @@ func (a *API) AnswerMembers(x *httpd.Exchange, version string, match func(naming
 
 // NoSuchOperation refuses operations on a cluster of Nacos that Rollcall does not have.
 func (a *API) NoSuchOperation(x *httpd.Exchange) {
-	a.Fail(x, &result.Fault{Status: 501, Code: result.ServerError, Data: "Rollcall has no such operation"})
+	a.Fail(x, &Fault{Status: 501, Code: ServerError, Data: "Rollcall has no such operation"})
 }

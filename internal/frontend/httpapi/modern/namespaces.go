@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -45,7 +44,7 @@ func (a *API) NamespaceList(s NamespaceStyle) httpd.Handler {
 // request.
 func (a *API) Namespace(s NamespaceStyle) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		f := result.NewParams(x)
+		f := NewParams(x)
 		id := f.Need("namespaceId")
 		if err := f.Err(); err != nil {
 			a.Fail(x, err)
@@ -110,8 +109,8 @@ func (a *API) CreateNamespaceConsole(x *httpd.Exchange) {
 // RefuseTaken returns the error with which 3.x says that a namespace exists.
 func RefuseTaken(id string) error {
 	if id == registry.DefaultNamespace {
-		return &result.Fault{
-			Status: 400, Code: result.NamespaceExists,
+		return &Fault{
+			Status: 400, Code: NamespaceExists,
 			Data: "namespaceId [" + id + "] is default namespace id and already exist.",
 		}
 	}
@@ -149,7 +148,7 @@ func (a *API) UpdateNamespace(x *httpd.Exchange) {
 // DeleteNamespace deletes a namespace without services. The answer is true even if it
 // does not exist, as in Nacos.
 func (a *API) DeleteNamespace(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := NewParams(x)
 	id := f.Need("namespaceId")
 	err := f.Err()
 	if err == nil {
@@ -181,7 +180,7 @@ func namespaceForm(x *httpd.Exchange, idParam string) (n registry.Namespace, err
 	}{{idParam, &n.ID}, {"namespaceName", &n.Name}} {
 		value, sent := p.Get(field.name)
 		if !sent && field.name != "" {
-			return n, result.Missing(field.name)
+			return n, MissingParameter(field.name)
 		}
 		*field.to = value
 	}
@@ -197,7 +196,7 @@ func namespaceForm(x *httpd.Exchange, idParam string) (n registry.Namespace, err
 const longestNamespaceID = 128
 
 // checkNamespaceID refuses an invalid ID with the texts of this call. Most calls check
-// names earlier, in [result.CheckNamespace].
+// names earlier, in [CheckNamespace].
 func checkNamespaceID(id string) error {
 	if len(id) > longestNamespaceID {
 		return illegalNamespace("too long namespaceId, over " + strconv.Itoa(longestNamespaceID))
@@ -216,7 +215,7 @@ func checkNamespaceName(name string) error {
 }
 
 func illegalNamespace(text string) error {
-	return &result.Fault{Status: 400, Code: result.IllegalNamespace, Data: text}
+	return &Fault{Status: 400, Code: IllegalNamespace, Data: text}
 }
 
 // refuseLabel returns the answer to an invalid name or description; nil if err is nil.

@@ -2,14 +2,13 @@ package modern
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // SetSwitch sets a switch. An unknown one is answered with success, as in Nacos.
 func (a *API) SetSwitch(x *httpd.Exchange) {
-	f := result.NewForm(x)
+	f := NewForm(x)
 	debug := f.Bool("debug", false)
 	entry := f.Need("entry")
 	value := f.Need("value")
@@ -34,7 +33,7 @@ func (a *API) SetLogLevel(name, level string) {
 // Metrics answers with the status of the server and, with onlyStatus=false, its counts.
 // load is nil for 3.x, which does not show it.
 func (a *API) Metrics(x *httpd.Exchange, load *values.HostLoad) {
-	f := result.NewParams(x)
+	f := NewParams(x)
 	onlyStatus := f.Bool("onlyStatus", true)
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)

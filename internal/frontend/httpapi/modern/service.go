@@ -5,7 +5,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -14,7 +13,7 @@ import (
 // ServiceForm reads a service and its settings from a request. Missing settings are
 // empty, and a service is persistent by default.
 func ServiceForm(x *httpd.Exchange) (registry.ServiceKey, registry.ServiceInfo, error) {
-	f := result.NewForm(x)
+	f := NewForm(x)
 	info := registry.ServiceInfo{Kind: registry.KindPersistent}
 	if f.Bool("ephemeral", false) {
 		info.Kind = registry.KindEphemeral
@@ -22,7 +21,7 @@ func ServiceForm(x *httpd.Exchange) (registry.ServiceKey, registry.ServiceInfo, 
 	threshold := f.Float("protectThreshold", 0)
 	key := ParseService(f)
 	if math.IsNaN(threshold) || math.Abs(threshold) > math.MaxFloat32 { // JSON cannot represent it
-		f.Refuse(result.Invalid("Param 'protectThreshold' is illegal, it must be a number."))
+		f.Refuse(InvalidParameter("Param 'protectThreshold' is illegal, it must be a number."))
 	}
 	info.ProtectThreshold = float32(threshold)
 	if err := f.Err(); err != nil {
@@ -43,9 +42,9 @@ func parseSelector(text string) (registry.Selector, error) {
 	s, err := values.ParseEscapedSelector(text)
 	switch {
 	case IsRefusal(err, command.InvalidArgument):
-		return registry.Selector{}, &result.Fault{Status: 400, Code: result.SelectorError, Data: "not match any type of selector!"}
+		return registry.Selector{}, &Fault{Status: 400, Code: SelectorError, Data: "not match any type of selector!"}
 	case err != nil:
-		return registry.Selector{}, &result.Fault{Status: 400, Code: result.SelectorError, Data: err.Error()}
+		return registry.Selector{}, &Fault{Status: 400, Code: SelectorError, Data: err.Error()}
 	}
 	return registry.NewSelector(s.Kind, s.Expression)
 }
@@ -70,7 +69,7 @@ func (a *API) UpdateService(x *httpd.Exchange) {
 func (a *API) UpdateServiceConsole(x *httpd.Exchange) {
 	key, err := a.updateService(x)
 	if IsRefusal(err, command.ServiceNotFound) {
-		err = &result.Fault{Status: 404, Code: result.ServiceNotExist, Data: "service " + JavaService(key, true) + " is not exist."}
+		err = &Fault{Status: 404, Code: ServiceNotExist, Data: "service " + JavaService(key, true) + " is not exist."}
 	}
 	a.Done(x, err)
 }
@@ -97,8 +96,8 @@ func (a *API) Service(key registry.ServiceKey) (*registry.View, error) {
 	if view := a.Core.Service(key); view != nil {
 		return view, nil
 	}
-	return nil, &result.Fault{
-		Status: 400, Code: result.ServiceNotExist,
+	return nil, &Fault{
+		Status: 400, Code: ServiceNotExist,
 		Data: "service not found, namespace: " + key.Namespace + ", serviceName: " + key.Grouped(),
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -19,7 +18,7 @@ type Deps struct {
 	// Encoder caches encoded instance lists for answers and UDP packets.
 	Encoder *naming.Encoder
 	// Admit decides which clients receive UDP pushes. Pushes counts the packets.
-	Admit  lookup.PacketPolicy
+	Admit  values.PacketPolicy
 	Pushes PushCounter
 	// Probes measures how long health checks take. Host measures the load of the
 	// machine.
@@ -78,7 +77,7 @@ type API struct {
 
 	core    *naming.Core
 	encoder *naming.Encoder
-	admit   lookup.PacketPolicy
+	admit   values.PacketPolicy
 	pushes  PushCounter
 	probes  ProbeTimer
 	host    Host

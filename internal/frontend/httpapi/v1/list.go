@@ -1,18 +1,18 @@
 package v1
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-func lookupOf(p *httpd.Params) (lookup.Query, error) {
+func lookupOf(p *httpd.Params) (values.Lookup, error) {
 	key, err := serviceKey(p)
 	if err != nil {
-		return lookup.Query{}, err
+		return values.Lookup{}, err
 	}
-	return lookup.Parse(p, key)
+	return values.ParseLookup(p, key)
 }
 
 // list answers GET /instance/list with the instances of a service. A request with a UDP
@@ -41,7 +41,7 @@ func (a *API) list(x *httpd.Exchange) {
 	a.answer(x, view, &q, cacheMillis)
 }
 
-func (a *API) answer(x *httpd.Exchange, view *registry.View, q *lookup.Query, cacheMillis int64) {
+func (a *API) answer(x *httpd.Exchange, view *registry.View, q *values.Lookup, cacheMillis int64) {
 	f := form{grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
 	f.inClusters(view, q.Clusters)
 	l := listing{
@@ -63,13 +63,13 @@ func (a *API) answer(x *httpd.Exchange, view *registry.View, q *lookup.Query, ca
 
 // cacheMillis subscribes a client that wants UDP pushes, and returns how long the
 // client may use the answer before it polls again: longer if it receives pushes.
-func (a *API) cacheMillis(x *httpd.Exchange, q *lookup.Query) (int64, error) {
+func (a *API) cacheMillis(x *httpd.Exchange, q *values.Lookup) (int64, error) {
 	outcome, err := q.Subscribe(x, a.core, a.admit, "", cause(x, "subscribe"))
 	if err != nil {
 		return 0, err
 	}
 	switches := a.core.Switches()
-	if outcome == lookup.Pushed {
+	if outcome == values.PacketsPushed {
 		return switches.DefaultPushCacheMillis, nil
 	}
 	return switches.DefaultCacheMillis, nil

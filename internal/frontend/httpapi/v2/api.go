@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -44,7 +43,7 @@ func (a *API) Routes() []httpd.Route {
 
 func (a *API) instanceRoutes() []httpd.Route {
 	const base = "/v2/ns/instance"
-	batch := func(h httpd.Handler) httpd.Handler { return a.Checked(result.CheckBatch, h) }
+	batch := func(h httpd.Handler) httpd.Handler { return a.Checked(modern.CheckBatch, h) }
 	statuses := httpd.Get(base+"/statuses/{key}", httpd.Naming, a.statuses)
 	statuses.Target = statusesTarget
 	return []httpd.Route{
@@ -54,9 +53,9 @@ func (a *API) instanceRoutes() []httpd.Route {
 		httpd.Change("PATCH", base, httpd.Naming, a.Named(a.patch)),
 		httpd.Change("PUT", base+"/metadata/batch", httpd.Naming, batch(a.SetMetadata)),
 		httpd.Change("DELETE", base+"/metadata/batch", httpd.Naming, batch(a.RemoveMetadata)),
-		httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(result.CheckBeat, a.beat)),
+		httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(modern.CheckBeat, a.beat)),
 		httpd.Get(base, httpd.Naming, a.Named(a.instance)),
-		httpd.Get(base+"/list", httpd.Naming, a.Checked(result.CheckList, a.list)),
+		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
 		anyMethod(statuses),
 		anyMethod(httpd.Get("/v2/ns/catalog/instances", httpd.Naming, a.Named(a.catalog))),
 	}
@@ -112,7 +111,7 @@ var style = modern.NamespaceStyle{PublicID: "", CustomType: 2}
 
 func (a *API) consoleRoutes() []httpd.Route {
 	const base, health = "/v2/console/namespace", "/v2/console/health"
-	checked := func(h httpd.Handler) httpd.Handler { return a.Checked(result.CheckNamespace, h) }
+	checked := func(h httpd.Handler) httpd.Handler { return a.Checked(modern.CheckNamespace, h) }
 	return []httpd.Route{
 		httpd.Get(base+"/list", httpd.Public, a.NamespaceList(style)),
 		httpd.Get(base, resourceNamespaces, checked(a.Namespace(style))),
@@ -126,7 +125,7 @@ func (a *API) consoleRoutes() []httpd.Route {
 
 // taken returns the error for a namespace ID that exists.
 func taken(id string) error {
-	return &result.Fault{Status: 400, Code: result.IllegalNamespace, Data: "the namespaceId is existed, namespaceId: " + id}
+	return &modern.Fault{Status: 400, Code: modern.IllegalNamespace, Data: "the namespaceId is existed, namespaceId: " + id}
 }
 
 func (a *API) coreRoutes() []httpd.Route {

@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -21,13 +20,13 @@ type beat struct {
 }
 
 func (a *API) readBeat(x *httpd.Exchange) (beat, error) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	text := f.Text("beat", "")
 	var body values.Beat
 	if text != "" {
 		var err error
 		if body, err = values.ParseBeat(text, values.Beat{Weight: 1, Ephemeral: true}); err != nil {
-			return beat{}, &result.DecodeError{Cause: err}
+			return beat{}, &modern.DecodeError{Cause: err}
 		}
 		if err := checkBody(&body); err != nil {
 			return beat{}, err

@@ -2,7 +2,6 @@ package v2
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -63,7 +62,7 @@ func describeSubscribed(s *registry.Subscriber) any {
 
 // clientsOf reads the parameters of a call that lists the clients of a service.
 func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	f.Bool("ephemeral", true) // makes no difference (live 2.5.1)
 	key := modern.ParseService(f)
 	address := modern.ParseAddress(f)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -65,7 +64,7 @@ const reloaded = "success"
 
 // shed answers GET /core/loader/reloadCurrent.
 func (a *API) shed(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	count := f.NeedInt("count")
 	if err := f.Err(); err != nil {
 		failLoader(x, err)
@@ -77,7 +76,7 @@ func (a *API) shed(x *httpd.Exchange) {
 
 // resetClient answers GET /core/loader/reloadClient.
 func (a *API) resetClient(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	id := f.Need("connectionId")
 	if err := f.Err(); err != nil {
 		failLoader(x, err)

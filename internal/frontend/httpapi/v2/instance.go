@@ -11,9 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -22,7 +20,7 @@ import (
 // instance answers GET /instance. It shows the real health, whatever lists show under the
 // protect threshold.
 func (a *API) instance(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	key := modern.ParseService(f)
 	if key.Name == "" {
 		f.Refuse(blankName())
@@ -38,7 +36,7 @@ func (a *API) instance(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	b := append(result.Begin(x.Scratch[:0]), '{')
+	b := append(modern.BeginAnswer(x.Scratch[:0]), '{')
 	b = modern.AppendText(b, "serviceName", view.Grouped)
 	b = modern.AppendText(b, "ip", i.IP)
 	b = strconv.AppendInt(append(b, `,"port":`...), int64(i.Port), 10)
@@ -56,12 +54,12 @@ func (a *API) instance(x *httpd.Exchange) {
 
 // blankName returns the error for an empty service name.
 func blankName() error {
-	return result.Invalid("Param 'serviceName' is illegal, serviceName is blank")
+	return modern.InvalidParameter("Param 'serviceName' is illegal, serviceName is blank")
 }
 
 // patch answers PATCH /instance, in plain text without an envelope.
 func (a *API) patch(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	key := modern.ParseGroupedService(f)
 	id := registry.InstanceKey{IP: f.Need("ip"), Cluster: f.Text("cluster", registry.DefaultCluster), Port: int32(f.NeedInt("port"))}
 	weight := f.NeedFloat("weight")
@@ -88,7 +86,7 @@ func (a *API) patch(x *httpd.Exchange) {
 func (a *API) statuses(x *httpd.Exchange) {
 	key, ok := statusesKey(x)
 	if !ok {
-		a.Fail(x, result.Invalid("Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"))
+		a.Fail(x, modern.InvalidParameter("Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"))
 		return
 	}
 	var texts []string
@@ -123,7 +121,7 @@ func statusesTarget(x *httpd.Exchange) auth.Resource {
 // list answers GET /instance/list. With an address and the User-Agent of a client that
 // gets UDP pushes, it also subscribes.
 func (a *API) list(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	key := modern.ParseService(f)
 	filter := hosts.Filter{Clusters: f.Text("clusterName", "")}
 	ip := f.Text("ip", "")
@@ -134,7 +132,7 @@ func (a *API) list(x *httpd.Exchange) {
 	}
 	err := f.Err()
 	if err == nil {
-		q := lookup.Query{Key: key, Clusters: filter.Clusters, App: f.Text("app", ""), UDPPort: port, ClientIP: ip}
+		q := values.Lookup{Key: key, Clusters: filter.Clusters, App: f.Text("app", ""), UDPPort: port, ClientIP: ip}
 		_, err = q.Subscribe(x, a.Core, a.Admit, "", a.Cause(x, "subscribe"))
 	}
 	if err != nil {
@@ -155,7 +153,7 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 	if view != nil {
 		revision = view.Revision
 	}
-	b := append(result.Begin(x.Scratch[:0]), '{')
+	b := append(modern.BeginAnswer(x.Scratch[:0]), '{')
 	b = modern.AppendText(b, "name", key.Grouped())
 	b = modern.AppendText(b, "groupName", key.Group)
 	b = modern.AppendText(b, "clusters", filter.Clusters)
@@ -172,7 +170,7 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 // ones. healthyOnly and enabledOnly select by their value: false selects the unhealthy or
 // disabled ones.
 func (a *API) catalog(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	f.Need("serviceName")
 	healthy := tristateOf(f, "healthyOnly")
 	enabled := tristateOf(f, "enabledOnly")
@@ -189,7 +187,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 	}
 	view := a.Core.Service(key)
 	if view == nil {
-		a.Data(x, append(result.Begin(x.Scratch[:0]), `{"count":0}`...))
+		a.Data(x, append(modern.BeginAnswer(x.Scratch[:0]), `{"count":0}`...))
 		return
 	}
 	var list []*registry.Instance
@@ -205,7 +203,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 		x.Caused(500, "toIndex = "+strconv.Itoa(to))
 		return
 	}
-	b := append(result.Begin(x.Scratch[:0]), '{')
+	b := append(modern.BeginAnswer(x.Scratch[:0]), '{')
 	if len(list) > from {
 		b = hosts.AppendAll(append(b, `"instances":`...), list[from:to], view.Grouped)
 		b = append(b, ',')
@@ -217,7 +215,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 // tristate is a flag that may be missing.
 type tristate struct{ sent, value bool }
 
-func tristateOf(f *result.Form, name string) tristate {
+func tristateOf(f *modern.Form, name string) tristate {
 	return tristate{f.Text(name, "") != "", f.Bool(name, false)}
 }
 
@@ -226,7 +224,7 @@ func (t tristate) is(value bool) bool { return !t.sent || t.value == value }
 // failCatalog answers a missing or invalid parameter of the catalog, without an envelope
 // as 2.5.1 does.
 func failCatalog(x *httpd.Exchange, err error) {
-	if missing, ok := errors.AsType[*result.Fault](err); ok {
+	if missing, ok := errors.AsType[*modern.Fault](err); ok {
 		x.Text(missing.Status, missing.Data)
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/paging"
@@ -13,7 +12,7 @@ import (
 
 // deleteService answers DELETE /service.
 func (a *API) deleteService(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	key := modern.ParseService(f)
 	err := f.Err()
 	if err == nil {
@@ -24,7 +23,7 @@ func (a *API) deleteService(x *httpd.Exchange) {
 
 // service answers GET /service.
 func (a *API) service(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	key := modern.ParseService(f)
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -58,13 +57,13 @@ const defaultPageSize = 20
 
 // listedGroup is the [httpd.TargetFunc] of serviceList.
 func listedGroup(x *httpd.Exchange) auth.Resource {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	return auth.Resource{Namespace: registry.NamespaceID(f.Text("namespaceId", "")), Group: f.Text("groupName", registry.DefaultGroup)}
 }
 
 // serviceList answers GET /service/list with the names of a group.
 func (a *API) serviceList(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	namespace := registry.NamespaceID(f.Text("namespaceId", ""))
 	group := f.Text("groupName", registry.DefaultGroup)
 	page := f.Int("pageNo", 1)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -55,13 +54,13 @@ func (a *API) clientRoutes() []httpd.Route {
 	return []httpd.Route{
 		httpd.Change("POST", base, httpd.Naming, a.Named(a.registerOrBeat)),
 		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister)),
-		httpd.Get(base+"/list", httpd.Naming, a.Checked(result.CheckList, a.list)),
+		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
 	}
 }
 
 func (a *API) instanceRoutes() []httpd.Route {
 	const base = "/v3/admin/ns/instance"
-	batch := func(h httpd.Handler) httpd.Handler { return a.Checked(result.CheckBatch, h) }
+	batch := func(h httpd.Handler) httpd.Handler { return a.Checked(modern.CheckBatch, h) }
 	return []httpd.Route{
 		httpd.Change("POST", base, httpd.Naming, a.Named(a.Register)),
 		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister)),
@@ -70,7 +69,7 @@ func (a *API) instanceRoutes() []httpd.Route {
 		httpd.Change("PUT", base+"/metadata/batch", httpd.Naming, batch(a.SetMetadata)),
 		httpd.Change("DELETE", base+"/metadata/batch", httpd.Naming, batch(a.RemoveMetadata)),
 		httpd.Get(base, httpd.Naming, a.Named(a.instance)),
-		httpd.Get(base+"/list", httpd.Naming, a.Checked(result.CheckList, a.adminList)),
+		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.adminList)),
 	}
 }
 
@@ -152,7 +151,7 @@ func (a *API) coreRoutes() []httpd.Route {
 func (a *API) consoleRoutes() []httpd.Route {
 	const base = "/v3/console"
 	const service, instance, namespace = base + "/ns/service", base + "/ns/instance", base + "/core/namespace"
-	named := func(h httpd.Handler) httpd.Handler { return a.Checked(result.CheckNamespace, h) }
+	named := func(h httpd.Handler) httpd.Handler { return a.Checked(modern.CheckNamespace, h) }
 	listed := httpd.Get(instance+"/list", httpd.Naming, a.Named(a.consoleList))
 	listed.Methods = []string{"GET", "POST", "PUT", "DELETE", "PATCH"} // as 3.0.3 has it
 	return []httpd.Route{

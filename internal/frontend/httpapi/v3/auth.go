@@ -1,7 +1,7 @@
 package v3
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -36,7 +36,7 @@ func (a *API) OpenAuthRoutes() []httpd.Route {
 
 // login answers POST /auth/user/login, without the envelope.
 func (a *API) login(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	username := f.Need("username")
 	f.Need("password")
 	if err := f.Err(); err != nil {
@@ -48,7 +48,7 @@ func (a *API) login(x *httpd.Exchange) {
 
 // emptyPage answers with a page of an empty list.
 func (a *API) emptyPage(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	p := page{f.NeedInt("pageNo"), f.NeedInt("pageSize")}
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -60,7 +60,7 @@ func (a *API) emptyPage(x *httpd.Exchange) {
 // emptySearch returns a handler for a search that never finds anything. It requires param.
 func (a *API) emptySearch(param string) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		f := result.NewParams(x)
+		f := modern.NewParams(x)
 		f.Need(param)
 		if err := f.Err(); err != nil {
 			a.Fail(x, err)
@@ -74,14 +74,14 @@ func (a *API) emptySearch(param string) httpd.Handler {
 // parameters.
 func (a *API) unchangeable(params ...string) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		f := result.NewParams(x)
+		f := modern.NewParams(x)
 		for _, param := range params {
 			f.Need(param)
 		}
 		err := f.Err()
 		if err == nil {
-			err = &result.Fault{
-				Status: 403, Code: result.AccessDenied,
+			err = &modern.Fault{
+				Status: 403, Code: modern.AccessDenied,
 				Data: "authentication is off on this server: users, roles and permissions cannot be changed",
 			}
 		}

@@ -2,7 +2,6 @@ package v3
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -73,7 +72,7 @@ func describeSubscribed(s *registry.Subscriber) any {
 
 // clientsOf reads the parameters of a call that lists the clients of a service.
 func clientsOf(x *httpd.Exchange) (registry.ServiceKey, modern.Address, error) {
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	key := modern.ParseService(f)
 	address := modern.ParseAddress(f)
 	return key, address, f.Err()
@@ -92,7 +91,7 @@ func describeSubscriber(s *registry.Subscriber) any {
 // responsible answers GET /client/distro, which asks for the server that handles the
 // heartbeats of a client. Here every member does.
 func (a *API) responsible(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	f.Need("ip")
 	f.Need("port")
 	if err := f.Err(); err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -15,7 +14,7 @@ import (
 // countNamespace answers GET /admin/core/namespace/check with 1 if the namespace was created,
 // else 0, also for the default namespace.
 func (a *API) countNamespace(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	id := f.Need("namespaceId")
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -30,7 +29,7 @@ func (a *API) countNamespace(x *httpd.Exchange) {
 
 // namespaceExists answers GET /console/core/namespace/exist: whether the ID is taken.
 func (a *API) namespaceExists(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	id := f.Need("customNamespaceId")
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -42,7 +41,7 @@ func (a *API) namespaceExists(x *httpd.Exchange) {
 
 // nodes answers GET /console/core/cluster/nodes.
 func (a *API) nodes(x *httpd.Exchange) {
-	keyword := result.NewParams(x).Text("keyword", "")
+	keyword := modern.NewParams(x).Text("keyword", "")
 	a.AnswerMembers(x, Version, func(m naming.Member) bool { return strings.HasPrefix(m.Address(), keyword) })
 }
 
@@ -51,9 +50,9 @@ func (a *API) nodes(x *httpd.Exchange) {
 func (a *API) lookup(x *httpd.Exchange) {
 	switch kind, sent := x.Params().Get("type"); {
 	case !sent:
-		a.Fail(x, result.Missing("type"))
+		a.Fail(x, modern.MissingParameter("type"))
 	case kind != "file" && kind != "address-server":
-		a.Fail(x, result.Invalid("The addressing mode exists : "+kind+", just support : [[FILE_CONFIG, ADDRESS_SERVER]]"))
+		a.Fail(x, modern.InvalidParameter("The addressing mode exists : "+kind+", just support : [[FILE_CONFIG, ADDRESS_SERVER]]"))
 	default:
 		a.NoSuchOperation(x)
 	}
@@ -93,7 +92,7 @@ func (a *API) loads(x *httpd.Exchange) {
 
 // shed answers POST /admin/core/loader/reloadCurrent.
 func (a *API) shed(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	count := f.NeedInt("count")
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -105,7 +104,7 @@ func (a *API) shed(x *httpd.Exchange) {
 
 // resetClient answers POST /admin/core/loader/reloadClient.
 func (a *API) resetClient(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	id := f.Need("connectionId")
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -131,7 +130,7 @@ func (a *API) ids(x *httpd.Exchange) {
 func (a *API) setCoreLogLevel(x *httpd.Exchange) {
 	kind := x.Header("Content-Type")
 	if !strings.Contains(kind, "json") {
-		a.Fail(x, &result.Fault{Status: 400, Code: result.MediaType, Data: "Content-Type '" + mediaType(kind) + "' is not supported"})
+		a.Fail(x, &modern.Fault{Status: 400, Code: modern.MediaType, Data: "Content-Type '" + mediaType(kind) + "' is not supported"})
 		return
 	}
 	var body struct {
@@ -139,7 +138,7 @@ func (a *API) setCoreLogLevel(x *httpd.Exchange) {
 		Level string `json:"logLevel"`
 	}
 	if err := json.Unmarshal(x.Body(), &body); err != nil {
-		a.Fail(x, &result.Fault{Status: 400, Code: result.ParameterMissing, Data: "the body is not a JSON object"})
+		a.Fail(x, &modern.Fault{Status: 400, Code: modern.ParameterMissing, Data: "the body is not a JSON object"})
 		return
 	}
 	a.SetLogLevel(body.Name, body.Level)
@@ -159,7 +158,7 @@ func mediaType(kind string) string {
 
 // state answers GET /admin/core/state.
 func (a *API) state(x *httpd.Exchange) {
-	a.Data(x, a.appendState(result.Begin(x.Scratch[:0])))
+	a.Data(x, a.appendState(modern.BeginAnswer(x.Scratch[:0])))
 }
 
 // bareState answers GET /console/server/state, without the envelope.

@@ -6,9 +6,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lookup"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -18,7 +17,7 @@ import (
 // the heartbeat of a registered instance.
 func (a *API) registerOrBeat(x *httpd.Exchange) {
 	r, err := modern.InstanceForm(x, true)
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	isBeat := f.Bool("heartBeat", false)
 	if err := cmp.Or(err, f.Err()); err != nil {
 		a.Fail(x, err)
@@ -37,7 +36,7 @@ func (a *API) registerOrBeat(x *httpd.Exchange) {
 	case err != nil:
 		a.Fail(x, err)
 	case !answer.Known:
-		a.FailCode(x, result.InstanceNotFound)
+		a.FailCode(x, modern.InstanceNotFound)
 	default:
 		a.Done(x, nil)
 	}
@@ -66,7 +65,7 @@ func (a *API) instance(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	a.Data(x, hosts.Append(result.Begin(x.Scratch[:0]), i, i.Healthy, view.Grouped))
+	a.Data(x, hosts.Append(modern.BeginAnswer(x.Scratch[:0]), i, i.Healthy, view.Grouped))
 }
 
 // listForm is a decoded list of instances.
@@ -77,7 +76,7 @@ type listForm struct {
 }
 
 func readList(x *httpd.Exchange) (listForm, error) {
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	l := listForm{
 		healthyOnly: f.Bool("healthyOnly", false),
 		clusters:    f.Text("clusterName", registry.DefaultCluster),
@@ -94,14 +93,14 @@ func (a *API) list(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	lookup.Note(x, a.Core, l.key)
+	values.NoteLookup(x, a.Core, l.key)
 	view, err := a.Core.View(l.key)
 	if err != nil {
 		a.Fail(x, err)
 		return
 	}
 	list := hosts.Select(a.Encoder, view, hosts.Filter{Clusters: l.clusters})
-	b := result.Begin(x.Scratch[:0])
+	b := modern.BeginAnswer(x.Scratch[:0])
 	a.DataWithList(x, b, len(b), view, list)
 }
 
@@ -117,7 +116,7 @@ func (a *API) adminList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	a.Data(x, hosts.AppendAll(result.Begin(x.Scratch[:0]), list, view.Grouped))
+	a.Data(x, hosts.AppendAll(modern.BeginAnswer(x.Scratch[:0]), list, view.Grouped))
 }
 
 // consoleList answers GET /console/ns/instance/list with a page of what adminList shows.
@@ -128,7 +127,7 @@ func (a *API) consoleList(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	p := page{f.Int("pageNo", 1), f.Int("pageSize", defaultPageSize)}
 	if err := f.Err(); err != nil {
 		a.Fail(x, err)
@@ -170,5 +169,5 @@ func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error
 
 // missingService returns the error of these calls for a service that does not exist.
 func missingService(key registry.ServiceKey) error {
-	return &result.Fault{Status: 404, Code: result.ServerError, Data: "service " + key.Grouped() + " is not found!"}
+	return &modern.Fault{Status: 404, Code: modern.ServerError, Data: "service " + key.Grouped() + " is not found!"}
 }

@@ -1,7 +1,7 @@
 package v3
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -41,7 +41,7 @@ func (a *API) metrics(x *httpd.Exchange) {
 
 // setLogLevel answers PUT /admin/ns/ops/log.
 func (a *API) setLogLevel(x *httpd.Exchange) {
-	f := result.NewParams(x)
+	f := modern.NewParams(x)
 	name := f.Need("logName")
 	level := f.Need("logLevel")
 	err := f.Err()

@@ -3,7 +3,7 @@ package v3
 import (
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -15,14 +15,14 @@ const defaultPageSize = 100
 
 // readPage returns the page of a list, the first being 1.
 func readPage(x *httpd.Exchange) (page, error) {
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	p := page{f.Int("pageNo", 1), f.Int("pageSize", defaultPageSize)}
 	for _, field := range []struct {
 		name string
 		n    int
 	}{{"pageNo", p.number}, {"pageSize", p.size}} {
 		if field.n < 1 {
-			f.Refuse(result.Invalid("Required parameter '" + field.name + "' should be positive integer, current is " + strconv.Itoa(field.n)))
+			f.Refuse(modern.InvalidParameter("Required parameter '" + field.name + "' should be positive integer, current is " + strconv.Itoa(field.n)))
 		}
 	}
 	return p, f.Err()

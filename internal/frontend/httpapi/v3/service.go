@@ -7,7 +7,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -87,7 +86,7 @@ func (a *API) serviceSubscribers(x *httpd.Exchange) {
 	}
 	aggregate := true
 	if err == nil {
-		f := result.NewForm(x)
+		f := modern.NewForm(x)
 		aggregate = f.Bool("aggregation", true)
 		err = f.Err()
 	}
@@ -130,8 +129,8 @@ func (a *API) setCluster(x *httpd.Exchange) {
 		})
 	}
 	if modern.IsRefusal(err, command.ServiceNotFound) {
-		err = &result.Fault{
-			Status: 400, Code: result.ServerError,
+		err = &modern.Fault{
+			Status: 400, Code: modern.ServerError,
 			Data: "service not found groupName: " + key.Group + ",serviceName: " + key.Name,
 		}
 	}
@@ -139,7 +138,7 @@ func (a *API) setCluster(x *httpd.Exchange) {
 }
 
 func clusterForm(x *httpd.Exchange) (registry.ServiceKey, registry.Cluster, error) {
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	key := modern.ParseService(f)
 	c := registry.Cluster{
 		Name:            f.Need("clusterName"),
@@ -152,7 +151,7 @@ func clusterForm(x *httpd.Exchange) (registry.ServiceKey, registry.Cluster, erro
 	}
 	var err error
 	if c.Checker, err = values.ParseChecker(checker); err != nil {
-		return key, c, result.Invalid(err.Error())
+		return key, c, modern.InvalidParameter(err.Error())
 	}
 	c.Metadata, err = registry.ParseMetadata(f.Text("metadata", ""))
 	return key, c, err

@@ -5,7 +5,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/result"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/paging"
@@ -22,7 +21,7 @@ type serviceQuery struct {
 }
 
 func readServiceQuery(x *httpd.Exchange) (serviceQuery, error) {
-	f := result.NewForm(x)
+	f := modern.NewForm(x)
 	q := serviceQuery{
 		namespace:     registry.NamespaceID(f.Text("namespaceId", "")),
 		nonEmpty:      f.Bool("ignoreEmptyService", false),
@@ -44,7 +43,7 @@ func readServiceQuery(x *httpd.Exchange) (serviceQuery, error) {
 
 // searchTerms returns the texts to search for in groups and service names. The name may have
 // the form group@@service, as in the lists of 1.x.
-func searchTerms(f *result.Form) (group, name string) {
+func searchTerms(f *modern.Form) (group, name string) {
 	group, name = f.Text("groupNameParam", ""), f.Text("serviceNameParam", "")
 	if g, n, grouped := registry.ParseGrouped(name); grouped && (group == "" || group == g) {
 		return g, n
@@ -57,7 +56,7 @@ func searchTerms(f *result.Form) (group, name string) {
 func (a *API) serviceListRoute(path string) httpd.Route {
 	r := httpd.Get(path, httpd.Naming, a.Named(a.serviceList))
 	r.Target = func(x *httpd.Exchange) auth.Resource {
-		return auth.Resource{Namespace: registry.NamespaceID(result.NewParams(x).Text("namespaceId", ""))}
+		return auth.Resource{Namespace: registry.NamespaceID(modern.NewParams(x).Text("namespaceId", ""))}
 	}
 	return r
 }

@@ -1,6 +1,9 @@
 // Package values parses and encodes the values that the APIs of all generations have in
-// common: heartbeat bodies, lists of instances, selectors, health checks, search
+// common: look-ups, heartbeat bodies, lists of instances, selectors, health checks, search
 // expressions, log levels and the texts of namespaces.
+//
+// [Lookup.Subscribe] subscribes the clients that want UDP pushes. Package udppush decides
+// where packets may go, and each API writes its own answer.
 //
 // Results may share memory with the arguments. The functions are safe for concurrent
 // use; a [Search] is for one goroutine.

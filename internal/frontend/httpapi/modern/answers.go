@@ -1,4 +1,4 @@
-package result
+package modern
 
 import (
 	"errors"
@@ -19,7 +19,7 @@ type Answers struct {
 // NewAnswers returns answers that log unexpected errors to logger.
 func NewAnswers(logger *slog.Logger) Answers { return Answers{logger} }
 
-var done = []byte(`{"code":0,"message":"success","data":"ok"}`)
+var doneAnswer = []byte(`{"code":0,"message":"success","data":"ok"}`)
 
 // Done answers with "ok", or with err.
 func (a *Answers) Done(x *httpd.Exchange, err error) {
@@ -27,7 +27,7 @@ func (a *Answers) Done(x *httpd.Exchange, err error) {
 		a.Fail(x, err)
 		return
 	}
-	x.JSON(200, done)
+	x.JSON(200, doneAnswer)
 }
 
 // True answers with true, or with err.
@@ -39,10 +39,10 @@ func (a *Answers) True(x *httpd.Exchange, err error) {
 	x.JSON(200, []byte(`{"code":0,"message":"success","data":true}`))
 }
 
-// Value answers with v as the data of the envelope. It is for rare calls; frequent ones use [Begin]
+// Value answers with v as the data of the envelope. It is for rare calls; frequent ones use [BeginAnswer]
 // and [Answers.Data], which need no reflection.
 func (a *Answers) Value(x *httpd.Exchange, v any) {
-	b, err := javajson.Append(Begin(x.Scratch[:0]), v)
+	b, err := javajson.Append(BeginAnswer(x.Scratch[:0]), v)
 	if err != nil {
 		a.Fail(x, err)
 		return
@@ -50,7 +50,7 @@ func (a *Answers) Value(x *httpd.Exchange, v any) {
 	a.Data(x, b)
 }
 
-// Data closes the envelope that [Begin] began in x.Scratch and answers with it.
+// Data closes the envelope that [BeginAnswer] began in x.Scratch and answers with it.
 func (a *Answers) Data(x *httpd.Exchange, b []byte) {
 	x.Scratch = append(b, '}')
 	x.JSON(200, x.Scratch)

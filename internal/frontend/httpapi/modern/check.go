@@ -1,4 +1,4 @@
-package result
+package modern
 
 import (
 	"strings"
@@ -17,10 +17,10 @@ func CheckNaming(p *httpd.Params) error {
 		return err
 	}
 	return firstFault(
-		registry.CheckNamespaceV2(get(p, "namespaceId")),
+		registry.CheckNamespaceV2(getParam(p, "namespaceId")),
 		checkService(alias(p, "serviceName", "serviceNameParam"), alias(p, "groupName", "groupNameParam")),
 		registry.CheckClusterV2(alias(p, "clusterName", "cluster")),
-		registry.CheckIPV2(get(p, "ip")),
+		registry.CheckIPV2(getParam(p, "ip")),
 		registry.CheckPortV2(alias(p, "port", "checkPort")),
 	)
 }
@@ -28,19 +28,19 @@ func CheckNaming(p *httpd.Params) error {
 // CheckList checks look-ups.
 func CheckList(p *httpd.Params) error {
 	return firstFault(
-		registry.CheckNamespaceV2(get(p, "namespaceId")),
-		checkService(get(p, "serviceName"), get(p, "groupName")),
-		checkClusters(get(p, "clusters")),
+		registry.CheckNamespaceV2(getParam(p, "namespaceId")),
+		checkService(getParam(p, "serviceName"), getParam(p, "groupName")),
+		checkClusters(getParam(p, "clusters")),
 	)
 }
 
 // CheckBeat checks heartbeats, but not their bodies, which the handler reads.
 func CheckBeat(p *httpd.Params) error {
 	return firstFault(
-		registry.CheckNamespaceV2(get(p, "namespaceId")),
-		checkService(get(p, "serviceName"), get(p, "groupName")),
-		registry.CheckIPV2(get(p, "ip")),
-		registry.CheckPortV2(get(p, "port")),
+		registry.CheckNamespaceV2(getParam(p, "namespaceId")),
+		checkService(getParam(p, "serviceName"), getParam(p, "groupName")),
+		registry.CheckIPV2(getParam(p, "ip")),
+		registry.CheckPortV2(getParam(p, "port")),
 	)
 }
 
@@ -55,7 +55,7 @@ func CheckBatch(p *httpd.Params) error {
 // CheckNamespace checks the calls of the console.
 func CheckNamespace(p *httpd.Params) error {
 	return firstFault(
-		registry.CheckNamespaceNameV2(get(p, "namespaceName")),
+		registry.CheckNamespaceNameV2(getParam(p, "namespaceName")),
 		registry.CheckNamespaceV2(alias(p, "namespaceId", "customNamespaceId")),
 	)
 }
@@ -63,7 +63,7 @@ func CheckNamespace(p *httpd.Params) error {
 // checkMetadata refuses malformed metadata, which Nacos checks first. The core limits its
 // length.
 func checkMetadata(p *httpd.Params) error {
-	_, err := registry.ParseMetadata(get(p, "metadata"))
+	_, err := registry.ParseMetadata(getParam(p, "metadata"))
 	return err
 }
 
@@ -88,17 +88,17 @@ func checkClusters(text string) error {
 	return nil
 }
 
-func get(p *httpd.Params, name string) string {
+func getParam(p *httpd.Params, name string) string {
 	value, _ := p.Get(name)
 	return value
 }
 
 // alias returns the parameter name, or if it is empty the parameter other.
 func alias(p *httpd.Params, name, other string) string {
-	if value := get(p, name); value != "" {
+	if value := getParam(p, name); value != "" {
 		return value
 	}
-	return get(p, other)
+	return getParam(p, other)
 }
 
 func firstFault(faults ...error) error {

@@ -1,4 +1,4 @@
-package result
+package modern
 
 import (
 	"strconv"
@@ -77,9 +77,9 @@ func (c Code) Message() string {
 	return ""
 }
 
-// Begin appends the beginning of a successful answer. The data and a closing brace must
+// BeginAnswer appends the beginning of a successful answer. The data and a closing brace must
 // follow.
-func Begin(b []byte) []byte { return append(b, `{"code":0,"message":"success","data":`...) }
+func BeginAnswer(b []byte) []byte { return append(b, `{"code":0,"message":"success","data":`...) }
 
 // appendFailure appends the envelope of a failure. An empty message means the text of the
 // code; nil data means null.

@@ -1,4 +1,4 @@
-package result
+package modern
 
 import "github.com/rollcall-registry/rollcall/internal/transport/httpd"
 
@@ -12,13 +12,13 @@ type Fault struct {
 // Error implements error.
 func (f *Fault) Error() string { return f.Data }
 
-// Missing returns the error for a missing parameter.
-func Missing(param string) error {
+// MissingParameter returns the error for a missing parameter.
+func MissingParameter(param string) error {
 	return &Fault{400, ParameterMissing, (&httpd.ParamError{Name: param}).Error()}
 }
 
-// Invalid returns the error for a parameter with an invalid value.
-func Invalid(text string) error { return &Fault{400, ParameterInvalid, text} }
+// InvalidParameter returns the error for a parameter with an invalid value.
+func InvalidParameter(text string) error { return &Fault{400, ParameterInvalid, text} }
 
 // DecodeError reports JSON in a parameter that cannot be decoded. Nacos decodes it in
 // the check of names, outside of the handler, and therefore answers without the

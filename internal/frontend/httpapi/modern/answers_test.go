@@ -1,4 +1,4 @@
-package result
+package modern
 
 import (
 	"bytes"
@@ -55,11 +55,11 @@ func TestFail(t *testing.T) {
 		kind   string
 		want   string // a part of the body
 	}{
-		{"a fault", Missing("a"), "", 400, jsonType, `{"code":10000,"message":"parameter missing","data":"Param 'a' is required."}`},
-		{"wrapped", errors.Join(Invalid(`"<b>"`)), "*/*", 400, jsonType, `{"code":20002,"message":"parameter validate error","data":"\"<b>\""}`},
-		{"for a browser", Invalid("<b>"), "text/html", 500, "text/html", "&lt;b&gt;"},
-		{"for any JSON", Invalid("x"), "application/vnd.x+json", 400, jsonType, `"data":"x"`},
-		{"for any application", Invalid("x"), "application/*;q=0.1", 400, jsonType, `"data":"x"`},
+		{"a fault", MissingParameter("a"), "", 400, jsonType, `{"code":10000,"message":"parameter missing","data":"Param 'a' is required."}`},
+		{"wrapped", errors.Join(InvalidParameter(`"<b>"`)), "*/*", 400, jsonType, `{"code":20002,"message":"parameter validate error","data":"\"<b>\""}`},
+		{"for a browser", InvalidParameter("<b>"), "text/html", 500, "text/html", "&lt;b&gt;"},
+		{"for any JSON", InvalidParameter("x"), "application/vnd.x+json", 400, jsonType, `"data":"x"`},
+		{"for any application", InvalidParameter("x"), "application/*;q=0.1", 400, jsonType, `"data":"x"`},
 		{
 			"a value of the wrong type", httpd.WrongType("a", "x", httpd.TypeInt), "", 500, jsonType,
 			`{"code":30000,"message":"Param 'a' is illegal, \"x\" is not a 32-bit integer.","data":null}`,
@@ -72,7 +72,7 @@ func TestFail(t *testing.T) {
 		{"a service", command.Refuse(command.ServiceNotFound, "serviceName", "g@@s", "x"), "", 400, jsonType, `{"code":21008,"message":"service not exist","data":"service g@@s not found!"}`},
 		{"an instance", command.Refuse(command.InstanceNotFound, "ip", "", "no instance"), "", 404, jsonType, `{"code":20004,`},
 		{"a limit", command.Refuse(command.LimitExceeded, "", "", "too many"), "", 400, jsonType, `"data":"too many"}`},
-		{"a long text", Invalid(long), "", 400, jsonType, "ü…\"}"},
+		{"a long text", InvalidParameter(long), "", 400, jsonType, "ü…\"}"},
 		{"anything else", errors.New("disk /var/x is full"), "", 500, jsonType, `{"code":30000,"message":"server error","data":"internal error, see the server's log"}`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -159,8 +159,8 @@ func TestFormDefaults(t *testing.T) {
 		if f.Text("t", "d") != "d" || f.Int("i", 3) != 3 || f.Float("f", 0.5) != 0.5 || !f.Bool("b", true) {
 			t.Error("missing parameters do not have their defaults")
 		}
-		f.Refuse(Invalid("one"))
-		f.Refuse(Invalid("two"))
+		f.Refuse(InvalidParameter("one"))
+		f.Refuse(InvalidParameter("two"))
 		if err := f.Err(); err == nil || err.Error() != "one" {
 			t.Errorf("got %v", err)
 		}

@@ -1,4 +1,4 @@
-package lookup
+package values
 
 import (
 	"cmp"
@@ -40,19 +40,19 @@ type PacketVerdict struct {
 // PacketPolicy decides about a [PacketRequest]. It must not block or keep the request.
 type PacketPolicy func(PacketRequest) PacketVerdict
 
-// Outcome is the result of [Query.Subscribe].
-type Outcome int
+// SubscribeResult is the result of [Lookup.Subscribe].
+type SubscribeResult int
 
 // The results of Subscribe.
 const (
-	// Polls: the client is not subscribed. It wants no packets, cannot read them, or a
+	// NotSubscribed: the client is not subscribed. It wants no packets, cannot read them, or a
 	// limit of subscriptions is reached.
-	Polls Outcome = iota
-	// Refused: the client is listed as a subscriber but gets no packets, because its
+	NotSubscribed SubscribeResult = iota
+	// PacketsRefused: the client is listed as a subscriber but gets no packets, because its
 	// requests do not come from the address that it names.
-	Refused
-	// Pushed: the client is subscribed and gets packets, so it need not poll often.
-	Pushed
+	PacketsRefused
+	// PacketsPushed: the client is subscribed and gets packets, so it need not poll often.
+	PacketsPushed
 )
 
 // maxSubscriber limits the texts of one subscription, in bytes. Names and agents of
@@ -62,22 +62,22 @@ const maxSubscriber = 8 << 10
 // Subscribe subscribes a client that wants UDP pushes and may receive them. The service
 // need not exist. form is the [registry.Subscriber.Form] of its packets. It must be
 // called before the instances are read, so that no change is missed in between.
-func (q *Query) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (Outcome, error) {
+func (q *Lookup) Subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (SubscribeResult, error) {
 	outcome, err := q.subscribe(x, core, admit, form, cause)
-	if outcome == Polls {
-		Note(x, core, q.Key)
+	if outcome == NotSubscribed {
+		NoteLookup(x, core, q.Key)
 	}
 	return outcome, err
 }
 
-// Note records the look-up of a client that does not subscribe; see [naming.Core.NoteLookup].
-func Note(x *httpd.Exchange, core *naming.Core, key registry.ServiceKey) {
+// NoteLookup records the look-up of a client that does not subscribe; see [naming.Core.NoteLookup].
+func NoteLookup(x *httpd.Exchange, core *naming.Core, key registry.ServiceKey) {
 	core.NoteLookup(key, cmp.Or(x.Header("app"), x.UserAgent()))
 }
 
-func (q *Query) subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (Outcome, error) {
+func (q *Lookup) subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPolicy, form string, cause command.Cause) (SubscribeResult, error) {
 	if q.UDPPort <= 0 || q.size(x.UserAgent()) > maxSubscriber {
-		return Polls, nil
+		return NotSubscribed, nil
 	}
 	s := core.Switches()
 	verdict := admit(PacketRequest{
@@ -86,7 +86,7 @@ func (q *Query) subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 			s.PushJavaVersion, s.PushPythonVersion, s.PushCVersion, s.PushGoVersion, s.PushCSharpVersion)),
 	})
 	if !verdict.Subscribe {
-		return Polls, nil
+		return NotSubscribed, nil
 	}
 	key := registry.SubscriberKey{Addr: verdict.Target, Agent: x.UserAgent(), Clusters: q.Clusters}
 	err := core.Subscribe(x.Context(), cause, &registry.Subscriber{
@@ -97,13 +97,13 @@ func (q *Query) subscribe(x *httpd.Exchange, core *naming.Core, admit PacketPoli
 	}
 	switch {
 	case beyondLimit(err):
-		return Polls, nil // the look-up itself succeeds
+		return NotSubscribed, nil // the look-up itself succeeds
 	case err != nil:
-		return Polls, err
+		return NotSubscribed, err
 	case verdict.Refused != "":
-		return Refused, nil
+		return PacketsRefused, nil
 	default:
-		return Pushed, nil
+		return PacketsPushed, nil
 	}
 }
 
@@ -133,6 +133,6 @@ func beyondLimit(err error) bool {
 }
 
 // size returns the length of the texts that a subscription would store, in bytes.
-func (q *Query) size(agent string) int {
+func (q *Lookup) size(agent string) int {
 	return len(q.Key.Namespace) + len(q.Key.Group) + len(q.Key.Name) + len(q.Clusters) + len(q.App) + len(agent)
 }

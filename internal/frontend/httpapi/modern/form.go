@@ -1,4 +1,4 @@
-package result
+package modern
 
 import (
 	"cmp"
@@ -46,7 +46,7 @@ func (f *Form) Text(name, def string) string {
 func (f *Form) Need(name string) string {
 	value, sent := f.p.Get(name)
 	if value == "" && (!sent || f.form) {
-		f.Refuse(Missing(name))
+		f.Refuse(MissingParameter(name))
 	}
 	return value
 }
@@ -61,7 +61,7 @@ func (f *Form) Int(name string, def int) int {
 func (f *Form) NeedInt(name string) int {
 	n, sent := f.number(name, 0)
 	if !sent {
-		f.Refuse(Missing(name))
+		f.Refuse(MissingParameter(name))
 	}
 	return n
 }
@@ -95,7 +95,7 @@ func (f *Form) Float(name string, def float64) float64 {
 // NeedFloat returns a required number.
 func (f *Form) NeedFloat(name string) float64 {
 	if f.Text(name, "") == "" {
-		f.Refuse(Missing(name))
+		f.Refuse(MissingParameter(name))
 	}
 	return f.Float(name, 0)
 }
@@ -119,7 +119,7 @@ func (f *Form) Bool(name string, def bool) bool {
 // NeedBool returns a required flag.
 func (f *Form) NeedBool(name string) bool {
 	if f.Text(name, "") == "" {
-		f.Refuse(Missing(name))
+		f.Refuse(MissingParameter(name))
 	}
 	return f.Bool(name, false)
 }
