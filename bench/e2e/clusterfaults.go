@@ -141,7 +141,7 @@ func (r *receiver) Acked(target.Seen) {}
 func measureJoin(ctx context.Context, c *cluster) ([][]string, error) {
 	progress("members: a new one gets %d instances", c.suite.instances)
 	f := &fleet.Fleet{Name: "large", Group: group, Services: c.suite.instances / 10, Size: 10, Owners: 1}
-	release, err := workload.Hold(ctx, c.members[0].target, target.GRPC, f)
+	release, err := workload.KeepRegistered(ctx, c.members[0].target, target.GRPC, f)
 	if err != nil {
 		return nil, err
 	}

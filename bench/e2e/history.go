@@ -20,7 +20,7 @@ func measureHistory(ctx context.Context, b *suite) ([]table, error) {
 	}
 	defer server.end()
 	stay := &fleet.Fleet{Name: "stay", Group: group, Services: b.instances / 10, Size: 10, Owners: 1}
-	release, err := workload.Hold(ctx, server.target, target.HTTP, stay)
+	release, err := workload.KeepRegistered(ctx, server.target, target.HTTP, stay)
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ type options struct {
 	conns              int
 	instances          int
 	churn              int
-	hold, soak         time.Duration
+	fullTime, soak     time.Duration
 	profiles           bool
 }
 
@@ -77,7 +77,7 @@ func run(ctx context.Context, args []string) error {
 	flags.DurationVar(&o.length, "length", time.Second, "length of a round")
 	// long enough for the expiry check of each instance, and for the snapshot that is written every
 	// minute
-	flags.DurationVar(&o.hold, "hold", 75*time.Second, "how long a large registry is held")
+	flags.DurationVar(&o.fullTime, "hold", 75*time.Second, "how long a large registry is held")
 	flags.DurationVar(&o.soak, "soak", 5*time.Minute, "how long each soak lasts")
 	flags.IntVar(&o.conns, "conns", 64, "keep-alive connections, each with one request under way")
 	flags.IntVar(&o.instances, "instances", 100_000, "instances or configurations of a large server, a multiple of 10")

@@ -18,12 +18,12 @@ func measureMemory(ctx context.Context, b *suite) ([]table, error) {
 		{Workload: "fill", Protocol: target.HTTP, Distinct: true},
 		{Workload: "fill", Protocol: target.GRPC},
 	} {
-		c.Services, c.Duration = b.instances/10, b.hold
+		c.Services, c.Duration = b.instances/10, b.fullTime
 		title := fmt.Sprintf("%s instances, 10 a service", thousands(float64(b.instances)))
 		if c.Distinct {
 			title += ", no two with equal metadata"
 		}
-		r, err := b.holdFull(ctx, c)
+		r, err := b.runOnNewServer(ctx, c)
 		if err != nil {
 			return nil, err
 		}
@@ -35,8 +35,8 @@ func measureMemory(ctx context.Context, b *suite) ([]table, error) {
 
 func percent(share float64) string { return fmt.Sprintf("%.2f %%", 100*share) }
 
-// holdFull runs a workload on a new server.
-func (b *suite) holdFull(ctx context.Context, c workload.Config) (*report.Result, error) {
+// runOnNewServer runs a workload on a new server.
+func (b *suite) runOnNewServer(ctx context.Context, c workload.Config) (*report.Result, error) {
 	server, err := b.newServer(ctx)
 	if err != nil {
 		return nil, err

@@ -134,8 +134,8 @@ func (c *chooser) Delete(ctx context.Context, key configwire.Key) error {
 	return c.try(ctx, false, func(t configwire.Transport) error { return t.Delete(ctx, key) })
 }
 
-func (c *chooser) Listen(ctx context.Context, held map[configwire.Key]string) (changed []configwire.Key, err error) {
-	err = c.try(ctx, true, func(t configwire.Transport) (err error) { changed, err = t.Listen(ctx, held); return err })
+func (c *chooser) Listen(ctx context.Context, md5s map[configwire.Key]string) (changed []configwire.Key, err error) {
+	err = c.try(ctx, true, func(t configwire.Transport) (err error) { changed, err = t.Listen(ctx, md5s); return err })
 	return changed, err
 }
 

@@ -23,9 +23,9 @@ type entry struct {
 	watches map[watcher]Config // with the version that each has received
 }
 
-// held returns the checksum that all watches have. If they disagree, or one has a version from the
+// knownMD5 returns the checksum that all watches have. If they disagree, or one has a version from the
 // disk cache, it returns one that no content has, so that the key is read again.
-func (e *entry) held() (md5 string) {
+func (e *entry) knownMD5() (md5 string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	first := true
@@ -134,11 +134,11 @@ func (c *Client) listenOnce() error {
 	c.interrupt = cancel
 	entries := maps.Clone(c.entries)
 	c.mu.Unlock()
-	held := make(map[configwire.Key]string, len(entries))
+	md5s := make(map[configwire.Key]string, len(entries))
 	for k, e := range entries {
-		held[k] = e.held()
+		md5s[k] = e.knownMD5()
 	}
-	changed, err := c.transport.Listen(ctx, held)
+	changed, err := c.transport.Listen(ctx, md5s)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // the watches have changed
@@ -146,7 +146,7 @@ func (c *Client) listenOnce() error {
 		return err
 	}
 	if len(changed) == 0 {
-		for k := range held {
+		for k := range md5s {
 			c.cache.touch(k)
 		}
 		return nil

@@ -79,8 +79,8 @@ func (c *contact) answers() bool { return c.err == nil && !c.answered.IsZero() }
 // record adds the result of a call. highest is the highest index that any member has applied.
 func (c *contact) record(s status, trip time.Duration, err error, highest uint64) {
 	now := time.Now()
-	track := func(since *time.Time, holds bool) {
-		if !holds {
+	track := func(since *time.Time, applies bool) {
+		if !applies {
 			*since = time.Time{}
 		} else if since.IsZero() {
 			*since = now

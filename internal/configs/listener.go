@@ -99,7 +99,7 @@ func (l *Listener) Listen(ctx context.Context, keys []Held) (changed []catalog.K
 	return changed, err
 }
 
-// register records what the client holds. If it returns true, report must follow.
+// register records what the client has. If it returns true, report must follow.
 func (l *Listener) register(keys []Held) (differs bool, err error) {
 	s := l.store
 	t := &l.store.table

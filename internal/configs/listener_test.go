@@ -122,7 +122,7 @@ func TestNoticesKeepTheSpelling(t *testing.T) {
 		r.publish(public, "1")
 		one.notices(empty)
 		other.notices(public)
-		if n := len(r.Holders(configs.HolderQuery{Key: empty})); n != 2 {
+		if n := len(r.ListenStatuses(configs.ListenQuery{Key: empty})); n != 2 {
 			r.t.Errorf("%d holders, want 2", n)
 		}
 	})
@@ -319,8 +319,8 @@ func TestPollsOfOneClient(t *testing.T) {
 		time.AfterFunc(5*time.Second, func() { r.publish(k, "2") })
 		poll("1", 5*time.Second, k)
 
-		want := configs.Holder{Key: k.Canonical(), Address: "10.0.0.1", App: "shop", MD5: catalog.Sum("1").String(), Since: since, Version: 1, Wanted: 2, Idle: true}
-		if got := r.Holders(configs.HolderQuery{Address: "10.0.0.1"}); !slices.Equal(got, []configs.Holder{want}) {
+		want := configs.ListenStatus{Key: k.Canonical(), Address: "10.0.0.1", App: "shop", MD5: catalog.Sum("1").String(), Since: since, Version: 1, Wanted: 2, Idle: true}
+		if got := r.ListenStatuses(configs.ListenQuery{Address: "10.0.0.1"}); !slices.Equal(got, []configs.ListenStatus{want}) {
 			t.Errorf("between polls: %+v\nwant %+v", got, want)
 		}
 		time.Sleep(6 * time.Second)
@@ -343,7 +343,7 @@ func TestLoopingClientIsSlowed(t *testing.T) {
 		if took := time.Since(start); took != 10*time.Second {
 			r.t.Errorf("19 rounds took %v, want 10s", took)
 		}
-		if n := len(r.Holders(configs.HolderQuery{Looping: true})); n != 1 || r.Stats().Looping != 1 {
+		if n := len(r.ListenStatuses(configs.ListenQuery{Looping: true})); n != 1 || r.Stats().Looping != 1 {
 			r.t.Errorf("%d looping holders, and %+v", n, r.Stats())
 		}
 		c.listen(held(k, "1"))

@@ -171,15 +171,15 @@ func (s *State) historyLimit() int64 {
 	return max(int64(counted*float64(s.cfg.HistorySize)), 1)
 }
 
-// ReserveReport reserves the memory for [Store.Report] or [Store.Holders], and for an answer with
+// ReserveReport reserves the memory for [Store.Report] or [Store.ListenStatuses], and for an answer with
 // their result.
-func (s *Store) ReserveReport(ctx context.Context, q HolderQuery) error {
-	const holderBytes = 2 << 10
-	holders := min(cmp.Or(q.Limit, MaxReported), MaxReported)
+func (s *Store) ReserveReport(ctx context.Context, q ListenQuery) error {
+	const statusBytes = 2 << 10
+	statuses := min(cmp.Or(q.Limit, MaxReported), MaxReported)
 	if !s.log.IsClustered() {
-		holders = min(holders, s.Stats().Listens)
+		statuses = min(statuses, s.Stats().Listens)
 	}
-	return budget.Reserve(ctx, holderBytes*int64(holders))
+	return budget.Reserve(ctx, statusBytes*int64(statuses))
 }
 
 // EncodedContent returns the content of a version in a format, which all readers share; see

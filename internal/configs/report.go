@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// MaxReported is the largest number of holders in a [Report]. They must fit in one answer of a
+	// MaxReported is the largest number of listens in a [Report]. They must fit in one answer of a
 	// member.
 	MaxReported = 10_000
 	// maxCounted limits the applications and gray releases that a member counts one by one.
@@ -36,7 +36,7 @@ type Reply struct {
 	Stopped bool
 }
 
-// Count counts listens, and those of them whose client holds the content that it gets.
+// Count counts listens, and those of them whose client has the content that it gets.
 type Count struct {
 	Total   int `json:"total"`
 	Current int `json:"current"`
@@ -46,10 +46,10 @@ func (c Count) plus(o Count) Count { return Count{c.Total + o.Total, c.Current +
 
 // Report describes the listens on all members.
 type Report struct {
-	// Holders has those that loop or are behind first. It may have fewer than Total.
-	Holders []Holder `json:"holders"`
+	// ListenStatuses has those that loop or are behind first. It may have fewer than Total.
+	ListenStatuses []ListenStatus `json:"holders"`
 	Count
-	// Apps and Releases split the count by Holder.App and Holder.Gray.
+	// Apps and Releases split the count by ListenStatus.App and ListenStatus.Gray.
 	Apps     map[string]Count `json:"apps"`
 	Releases map[string]Count `json:"releases"`
 	// Refusals has [Store.Refusals] of each member, if the query asks for them.
@@ -63,7 +63,7 @@ type Report struct {
 var errReportBehind = errors.New("it has no contact with a leader, so it may not know the newest version")
 
 // Report syncs and returns the listens on all members. q.Limit is at most [MaxReported].
-func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
+func (s *Store) Report(ctx context.Context, q ListenQuery) Report {
 	q.Limit = min(cmp.Or(q.Limit, MaxReported), MaxReported)
 	current := s.Sync(ctx)
 	r := s.localReport(q)
@@ -71,8 +71,8 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 		return r
 	}
 	self := s.opts.Members.Self()
-	for i := range r.Holders {
-		r.Holders[i].Member = self
+	for i := range r.ListenStatuses {
+		r.ListenStatuses[i].Member = self
 	}
 	if !current {
 		r.Missing = append(r.Missing, Reply{Server: self, Err: errReportBehind})
@@ -91,9 +91,9 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 			r.Missing = append(r.Missing, reply)
 			continue
 		}
-		for _, h := range other.Holders {
+		for _, h := range other.ListenStatuses {
 			h.Member = reply.Server
-			r.Holders = append(r.Holders, h)
+			r.ListenStatuses = append(r.ListenStatuses, h)
 		}
 		r.Count = r.plus(other.Count)
 		r.Refusals = append(r.Refusals, other.Refusals...)
@@ -110,7 +110,7 @@ func (s *Store) Report(ctx context.Context, q HolderQuery) Report {
 
 // AnswerReport answers the question of another member's [Store.Report].
 func (s *Store) AnswerReport(ctx context.Context, question []byte) ([]byte, error) {
-	var q HolderQuery
+	var q ListenQuery
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (s *Store) AnswerReport(ctx context.Context, question []byte) ([]byte, erro
 	return json.Marshal(s.localReport(q))
 }
 
-func (s *Store) localReport(q HolderQuery) Report {
+func (s *Store) localReport(q ListenQuery) Report {
 	r := Report{Apps: map[string]Count{}, Releases: map[string]Count{}}
 	count := func(counts map[string]Count, name string, n Count) {
 		if _, known := counts[name]; known || len(counts) < maxCounted {
@@ -134,7 +134,7 @@ func (s *Store) localReport(q HolderQuery) Report {
 		r.Refusals = s.Refusals()
 	}
 	var listed [3]int
-	s.eachHolder(q, func(h Holder) {
+	s.eachListen(q, func(h ListenStatus) {
 		n := Count{Total: 1}
 		if h.Current {
 			n.Current = 1
@@ -144,15 +144,15 @@ func (s *Store) localReport(q HolderQuery) Report {
 		count(r.Releases, h.Gray, n)
 		listed[h.rank()]++
 		if listed[h.rank()] <= q.Limit {
-			r.Holders = append(r.Holders, h)
+			r.ListenStatuses = append(r.ListenStatuses, h)
 		}
 	})
 	r.keepFirst(q.Limit)
 	return r
 }
 
-// rank orders holders by how much they need attention.
-func (h *Holder) rank() int {
+// rank orders listens by how much they need attention.
+func (h *ListenStatus) rank() int {
 	switch {
 	case h.Looping:
 		return 0
@@ -163,6 +163,6 @@ func (h *Holder) rank() int {
 }
 
 func (r *Report) keepFirst(limit int) {
-	slices.SortFunc(r.Holders, func(a, b Holder) int { return cmp.Or(cmp.Compare(a.rank(), b.rank()), compareHolders(a, b)) })
-	r.Holders = r.Holders[:min(len(r.Holders), limit)]
+	slices.SortFunc(r.ListenStatuses, func(a, b ListenStatus) int { return cmp.Or(cmp.Compare(a.rank(), b.rank()), compareListens(a, b)) })
+	r.ListenStatuses = r.ListenStatuses[:min(len(r.ListenStatuses), limit)]
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// Holder describes one listened key of one listener of this member. The server knows what a
+// ListenStatus describes one listened key of one listener of this member. The server knows what a
 // client has fetched, not what the application has applied.
-type Holder struct {
+type ListenStatus struct {
 	// Key is canonical.
 	Key catalog.Key `json:"key"`
 	// ClientID is empty for a long poll. The other fields are those of [catalog.Client].
@@ -20,15 +20,15 @@ type Holder struct {
 	Program  string `json:"program,omitempty"`
 	GRPC     bool   `json:"grpc,omitempty"`
 
-	// MD5 is that of the content that the client holds, and empty if it holds none. Since is when
+	// MD5 is that of the content that the client has, and empty if it has none. Since is when
 	// this member first saw it there, in milliseconds.
 	MD5   string `json:"md5,omitempty"`
 	Since int64  `json:"since"`
-	// Version is the number of the version with that content. It is 0 if the client holds none,
+	// Version is the number of the version with that content. It is 0 if the client has none,
 	// or one that the server does not have.
 	Version int64 `json:"version,omitempty"`
 	// Wanted is the number of the version that the client gets, or 0, and Gray the name of its gray
-	// release. Current says whether the client holds that content.
+	// release. Current says whether the client has that content.
 	Wanted  int64  `json:"wanted,omitempty"`
 	Gray    string `json:"gray,omitempty"`
 	Current bool   `json:"current,omitempty"`
@@ -40,8 +40,8 @@ type Holder struct {
 	Member string `json:"-"`
 }
 
-// HolderQuery selects listens. Empty fields select everything.
-type HolderQuery struct {
+// ListenQuery selects listens. Empty fields select everything.
+type ListenQuery struct {
 	// Key selects one configuration, or without a data ID one namespace.
 	Key     catalog.Key `json:"key,omitzero"`
 	Address string      `json:"address,omitempty"`
@@ -52,31 +52,31 @@ type HolderQuery struct {
 	Limit int `json:"limit,omitempty"`
 }
 
-// Holders returns the listens on this member, ordered by key and address. It does not sync.
-func (s *Store) Holders(q HolderQuery) []Holder {
-	var holders []Holder
-	s.eachHolder(q, func(h Holder) {
-		if q.Limit == 0 || len(holders) < q.Limit {
-			holders = append(holders, h)
+// ListenStatuses returns the listens on this member, ordered by key and address. It does not sync.
+func (s *Store) ListenStatuses(q ListenQuery) []ListenStatus {
+	var statuses []ListenStatus
+	s.eachListen(q, func(h ListenStatus) {
+		if q.Limit == 0 || len(statuses) < q.Limit {
+			statuses = append(statuses, h)
 		}
 	})
-	slices.SortFunc(holders, compareHolders)
-	return holders
+	slices.SortFunc(statuses, compareListens)
+	return statuses
 }
 
-func compareHolders(a, b Holder) int {
+func compareListens(a, b ListenStatus) int {
 	return cmp.Or(a.Key.Compare(b.Key), strings.Compare(a.Address, b.Address), strings.Compare(a.ClientID, b.ClientID))
 }
 
-// eachHolder calls visit, with the table's lock, for the listens that q selects.
-func (s *Store) eachHolder(q HolderQuery, visit func(Holder)) {
+// eachListen calls visit, with the table's lock, for the listens that q selects.
+func (s *Store) eachListen(q ListenQuery, visit func(ListenStatus)) {
 	t := &s.table
 	selects := func(l *Listener) bool {
 		return (q.Address == "" || q.Address == l.client.Address) && (!q.Looping || t.looping > 0)
 	}
 	add := func(e *entry) {
 		if selects(e.listener) && (!q.Looping || e.reports == loopReports) && (q.Key.Namespace == "" || q.Key.Namespace == e.topic.key().Canonical().Namespace) {
-			visit(s.holder(e))
+			visit(s.listenStatus(e))
 		}
 	}
 	if q.Key.DataID != "" {
@@ -100,9 +100,9 @@ func (s *Store) eachHolder(q HolderQuery, visit func(Holder)) {
 	}
 }
 
-func (s *Store) holder(e *entry) Holder {
+func (s *Store) listenStatus(e *entry) ListenStatus {
 	l := e.listener
-	h := Holder{
+	h := ListenStatus{
 		Key: e.topic.key().Canonical(), ClientID: l.client.ID, Address: l.client.Address, App: l.client.App, Program: l.client.Program, GRPC: l.client.GRPC,
 		MD5: e.held.String(), Since: e.since, Looping: e.reports == loopReports, Idle: l.poll != nil && !l.poll.idleSince.IsZero(),
 	}

@@ -74,7 +74,7 @@ type providers struct {
 }
 
 func (p *providers) add(h registry.Ownership) {
-	key, ok := holderKey(&h)
+	key, ok := ownerKey(&h)
 	if !ok {
 		return
 	}

@@ -28,9 +28,9 @@ func parseClientKey(id string) (k clientKey, ok bool) {
 	return clientKey{ip: registry.CanonicalIP(a.IP), port: a.Port}, a.Ephemeral
 }
 
-// holderKey returns the client that a registration belongs to. ok is false for the durable
+// ownerKey returns the client that a registration belongs to. ok is false for the durable
 // store.
-func holderKey(h *registry.Ownership) (k clientKey, ok bool) {
+func ownerKey(h *registry.Ownership) (k clientKey, ok bool) {
 	switch h.Owner.Kind {
 	case registry.OwnerConnection:
 		return clientKey{connection: h.Owner.Client}, true

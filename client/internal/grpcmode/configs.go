@@ -205,7 +205,7 @@ type listenEntry struct {
 
 // Listen implements [configwire.Transport]. A notice only makes it return, so that the next call
 // compares all checksums. So no change is lost, whenever its notice arrives.
-func (t *Configs) Listen(ctx context.Context, held map[configwire.Key]string) ([]configwire.Key, error) {
+func (t *Configs) Listen(ctx context.Context, md5s map[configwire.Key]string) ([]configwire.Key, error) {
 	c, err := t.connection(ctx)
 	if err != nil {
 		return nil, err
@@ -214,7 +214,7 @@ func (t *Configs) Listen(ctx context.Context, held map[configwire.Key]string) ([
 	case <-t.notices:
 	default:
 	}
-	changed, err := t.compare(ctx, c, held)
+	changed, err := t.compare(ctx, c, md5s)
 	if err != nil || len(changed) > 0 {
 		return changed, err
 	}
@@ -232,13 +232,13 @@ func (t *Configs) Listen(ctx context.Context, held map[configwire.Key]string) ([
 }
 
 // compare listens to the keys in held and to no others, and returns those that have changed.
-func (t *Configs) compare(ctx context.Context, c *conn, held map[configwire.Key]string) ([]configwire.Key, error) {
+func (t *Configs) compare(ctx context.Context, c *conn, md5s map[configwire.Key]string) ([]configwire.Key, error) {
 	var wanted, unwanted []listenEntry
-	for key, md5 := range held {
+	for key, md5 := range md5s {
 		wanted = append(wanted, listenEntry{key, md5})
 	}
 	for key, md5 := range t.listened {
-		if _, ok := held[key]; !ok && c == t.listening {
+		if _, ok := md5s[key]; !ok && c == t.listening {
 			unwanted = append(unwanted, listenEntry{key, md5})
 		}
 	}
@@ -246,7 +246,7 @@ func (t *Configs) compare(ctx context.Context, c *conn, held map[configwire.Key]
 		return nil, err
 	}
 	t.listening = c
-	t.listened = held
+	t.listened = md5s
 	return listen(ctx, c, true, wanted)
 }
 

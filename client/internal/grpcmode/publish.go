@@ -12,13 +12,13 @@ import (
 // publication is the set of instances of a service that a session has published. Only the
 // running call of Publish for the service uses it.
 type publication struct {
-	// held are the instances that the server may have, including those of calls whose result is
+	// instances has those that the server may have, including those of calls whose result is
 	// unknown.
-	held map[wire.Key]held
+	instances map[wire.Key]publishedInstance
 }
 
-// held is a published instance.
-type held struct {
+// publishedInstance is an instance that the session has published.
+type publishedInstance struct {
 	instance wire.Instance
 	// place is the number of the connection that published it: 0 for the main connection, n for
 	// extra connection n.
@@ -32,22 +32,22 @@ func (s *session) publication(service wire.Service) *publication {
 	defer s.mu.Unlock()
 	p := s.published[service]
 	if p == nil {
-		p = &publication{held: make(map[wire.Key]held)}
+		p = &publication{instances: make(map[wire.Key]publishedInstance)}
 		s.published[service] = p
 	}
 	return p
 }
 
-// holds reports whether exactly these instances are published.
-func (s *session) holds(service wire.Service, instances []wire.Instance) bool {
+// hasExactly reports whether exactly these instances are published.
+func (s *session) hasExactly(service wire.Service, instances []wire.Instance) bool {
 	s.mu.Lock()
 	p := s.published[service]
 	s.mu.Unlock()
 	if p == nil {
 		return len(instances) == 0
 	}
-	return len(p.held) == len(instances) && !slices.ContainsFunc(instances, func(i wire.Instance) bool {
-		h, ok := p.held[i.Key()]
+	return len(p.instances) == len(instances) && !slices.ContainsFunc(instances, func(i wire.Instance) bool {
+		h, ok := p.instances[i.Key()]
 		return !ok || !h.instance.Alike(&i)
 	})
 }
@@ -59,7 +59,7 @@ func (t *Transport) Publish(ctx context.Context, service wire.Service, instances
 		return err
 	}
 	err = s.publish(ctx, service, instances)
-	if old := t.leaving.Load(); old != nil && err == nil && !old.holds(service, instances) {
+	if old := t.leaving.Load(); old != nil && err == nil && !old.hasExactly(service, instances) {
 		t.release() // its instances are outdated
 	}
 	return err
@@ -73,9 +73,9 @@ func (s *session) publish(ctx context.Context, service wire.Service, instances [
 	case s.unbatched.Load():
 		return s.spread(ctx, service, p, instances)
 	}
-	before := maps.Clone(p.held)
+	before := maps.Clone(p.instances)
 	for _, i := range instances {
-		p.held[i.Key()] = held{instance: i}
+		p.instances[i.Key()] = publishedInstance{instance: i}
 	}
 	publish := func() error {
 		if len(instances) == 1 {
@@ -88,25 +88,25 @@ func (s *session) publish(ctx context.Context, service wire.Service, instances [
 	case err == nil:
 		err = s.shrink(ctx, service, instances, without(before, instances), publish)
 	case wire.Refused(err):
-		p.held = before
+		p.instances = before
 	}
 	switch {
 	case err == nil:
-		clear(p.held)
+		clear(p.instances)
 		for _, i := range instances {
-			p.held[i.Key()] = held{instance: i, sure: true}
+			p.instances[i.Key()] = publishedInstance{instance: i, sure: true}
 		}
 	case len(instances) > 1 && wire.KindOf(err) == wire.Unsupported:
 		s.transport.cfg.Logger.Info("the server knows no batches; each instance gets a connection", "server", s.info.Server)
 		s.unbatched.Store(true)
-		p.held = before
+		p.instances = before
 		return s.spread(ctx, service, p, instances)
 	}
 	return err
 }
 
 // without returns the held instances that are not in instances.
-func without(before map[wire.Key]held, instances []wire.Instance) (left []held) {
+func without(before map[wire.Key]publishedInstance, instances []wire.Instance) (left []publishedInstance) {
 	in := make(map[wire.Key]bool, len(instances))
 	for n := range instances {
 		in[instances[n].Key()] = true
@@ -122,7 +122,7 @@ func without(before map[wire.Key]held, instances []wire.Instance) (left []held) 
 // withdraw deregisters all instances of a service. Usually one request per connection
 // removes all of its instances; for other servers see removeOthers.
 func (s *session) withdraw(ctx context.Context, service wire.Service, p *publication) error {
-	for _, h := range p.held {
+	for _, h := range p.instances {
 		if err := s.deregister(ctx, service, h); err != nil {
 			return err
 		}
@@ -138,8 +138,8 @@ func (s *session) withdraw(ctx context.Context, service wire.Service, p *publica
 }
 
 // beside returns the other instances that the same connection published.
-func (p *publication) beside(h held) (others []held) {
-	for key, o := range p.held {
+func (p *publication) beside(h publishedInstance) (others []publishedInstance) {
+	for key, o := range p.instances {
 		if o.place == h.place && key != h.instance.Key() {
 			others = append(others, o)
 		}
@@ -149,7 +149,7 @@ func (p *publication) beside(h held) (others []held) {
 
 // deregister deregisters an instance. It ignores the error that the server does not know
 // the instance.
-func (s *session) deregister(ctx context.Context, service wire.Service, h held) error {
+func (s *session) deregister(ctx context.Context, service wire.Service, h publishedInstance) error {
 	c, err := s.place(ctx, h.place)
 	if err != nil {
 		return err

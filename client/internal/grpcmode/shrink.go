@@ -35,7 +35,7 @@ const (
 // deregisters them one by one and publishes the set again, because a deregistration may
 // remove all instances of the connection. Instances that are listed after that belong to
 // another client.
-func (s *session) shrink(ctx context.Context, service wire.Service, set []wire.Instance, left []held, publish func() error) error {
+func (s *session) shrink(ctx context.Context, service wire.Service, set []wire.Instance, left []publishedInstance, publish func() error) error {
 	if len(left) == 0 || shrinking(s.shrinks.Load()) == removes {
 		return nil
 	}
@@ -70,7 +70,7 @@ const probeKey = "rollcall.probe"
 // registered the same address. Deregistering is no way to find out, since Nacos then drops all
 // other instances of the connection for a moment. So probe publishes the instance once more with a
 // mark, withdraws it again, and looks whether the mark stays.
-func (s *session) probe(ctx context.Context, service wire.Service, set []wire.Instance, h held, publish func() error) error {
+func (s *session) probe(ctx context.Context, service wire.Service, set []wire.Instance, h publishedInstance, publish func() error) error {
 	marked := h.instance
 	mark := rand.Text()[:8]
 	marked.Metadata = map[string]string{probeKey: mark}
@@ -108,7 +108,7 @@ func (s *session) probe(ctx context.Context, service wire.Service, set []wire.In
 
 // remain returns the instances that the server still lists after the time that it needs to
 // update its list. If the server refuses the query, it returns all, and known is false.
-func (s *session) remain(ctx context.Context, service wire.Service, left []held) (listed []held, known bool, err error) {
+func (s *session) remain(ctx context.Context, service wire.Service, left []publishedInstance) (listed []publishedInstance, known bool, err error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for waited := time.Duration(0); ; waited += listPause {
@@ -135,7 +135,7 @@ func (s *session) remain(ctx context.Context, service wire.Service, left []held)
 
 // lists returns those of the given instances that the server lists. known is false if the
 // server refuses the query.
-func (s *session) lists(ctx context.Context, service wire.Service, some []held) (listed []held, known bool, err error) {
+func (s *session) lists(ctx context.Context, service wire.Service, some []publishedInstance) (listed []publishedInstance, known bool, err error) {
 	list, err := s.query(ctx, service)
 	switch {
 	case err != nil && wire.Final(err):
@@ -143,7 +143,7 @@ func (s *session) lists(ctx context.Context, service wire.Service, some []held) 
 	case err != nil:
 		return nil, false, err
 	}
-	keys := make(map[wire.Key]held, len(some))
+	keys := make(map[wire.Key]publishedInstance, len(some))
 	for _, h := range some {
 		keys[h.instance.Key()] = h
 	}
@@ -160,7 +160,7 @@ func (s *session) lists(ctx context.Context, service wire.Service, some []held) 
 
 // removeOthers deregisters the remaining instances of a connection, on servers that remove
 // only the named instance.
-func (s *session) removeOthers(ctx context.Context, service wire.Service, left []held) error {
+func (s *session) removeOthers(ctx context.Context, service wire.Service, left []publishedInstance) error {
 	if len(left) == 0 || shrinking(s.shrinks.Load()) == removes {
 		return nil
 	}

@@ -22,7 +22,7 @@ func (s *session) spread(ctx context.Context, service wire.Service, p *publicati
 		wanted[i.Key()] = true
 	}
 	taken := make(map[int]bool, len(instances))
-	for key, h := range p.held {
+	for key, h := range p.instances {
 		if wanted[key] {
 			taken[h.place] = true
 		}
@@ -30,7 +30,7 @@ func (s *session) spread(ctx context.Context, service wire.Service, p *publicati
 	failed := make(map[wire.Key]error)
 	place := 0
 	for _, i := range instances {
-		h, known := p.held[i.Key()]
+		h, known := p.instances[i.Key()]
 		if known && h.sure && h.instance.Alike(&i) {
 			continue
 		}
@@ -42,7 +42,7 @@ func (s *session) spread(ctx context.Context, service wire.Service, p *publicati
 			h.place = place
 			p.drop(place)
 		}
-		p.held[i.Key()] = held{instance: i, place: h.place}
+		p.instances[i.Key()] = publishedInstance{instance: i, place: h.place}
 		err := s.registerAt(ctx, service, h.place, &i)
 		if ended := s.main.over(); ended != nil {
 			return broken(s.info.Server, ended)
@@ -51,16 +51,16 @@ func (s *session) spread(ctx context.Context, service wire.Service, p *publicati
 			failed[i.Key()] = err
 			continue
 		}
-		p.held[i.Key()] = held{instance: i, place: h.place, sure: true}
+		p.instances[i.Key()] = publishedInstance{instance: i, place: h.place, sure: true}
 	}
-	for key, h := range p.held {
+	for key, h := range p.instances {
 		if wanted[key] {
 			continue
 		}
 		if err := s.deregister(ctx, service, h); err != nil {
 			return err
 		}
-		delete(p.held, key)
+		delete(p.instances, key)
 	}
 	if len(failed) > 0 {
 		return &wire.PartError{Failed: failed}
@@ -70,9 +70,9 @@ func (s *session) spread(ctx context.Context, service wire.Service, p *publicati
 
 // drop removes the instances of a connection from the publication.
 func (p *publication) drop(place int) {
-	for key, h := range p.held {
+	for key, h := range p.instances {
 		if h.place == place {
-			delete(p.held, key)
+			delete(p.instances, key)
 		}
 	}
 }

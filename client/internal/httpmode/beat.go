@@ -63,8 +63,8 @@ func (t *Transport) newBeat(s wire.Service, i wire.Instance) *beat {
 	return b
 }
 
-// hold waits until no other request about the instance is running.
-func (b *beat) hold(ctx context.Context) error {
+// takeTurn waits until no other request about the instance is running.
+func (b *beat) takeTurn(ctx context.Context) error {
 	select {
 	case b.busy <- struct{}{}:
 		return nil
@@ -88,7 +88,7 @@ func (b *beat) release() { <-b.busy }
 
 // run sends a heartbeat and returns when to send the next one.
 func (b *beat) run(ctx context.Context) time.Duration {
-	if b.hold(ctx) != nil {
+	if b.takeTurn(ctx) != nil {
 		return schedule.Idle
 	}
 	defer b.release()
@@ -230,7 +230,7 @@ func (t *Transport) publish(ctx context.Context, s wire.Service, b *beat, i wire
 	if b == nil {
 		return t.begin(ctx, s, i)
 	}
-	if err := b.hold(ctx); err != nil {
+	if err := b.takeTurn(ctx); err != nil {
 		return err
 	}
 	defer b.release()
@@ -274,7 +274,7 @@ func (t *Transport) begin(ctx context.Context, s wire.Service, i wire.Instance) 
 
 // withdraw ends the heartbeats of an instance and deregisters it.
 func (t *Transport) withdraw(ctx context.Context, s wire.Service, b *beat) error {
-	if err := b.hold(ctx); err != nil {
+	if err := b.takeTurn(ctx); err != nil {
 		return err
 	}
 	defer b.release()

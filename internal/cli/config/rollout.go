@@ -47,14 +47,14 @@ continue, or finish with "config promote" or "config abort".`,
 	r := &rollout{flags: addMessageFlag(cmd).addForce(cmd)}
 	flags := cmd.Flags()
 	steps := flags.String("steps", "10%,50%", "The `shares` of the clients, in rising order.")
-	flags.DurationVar(&r.hold, "hold", 2*time.Minute, "How long to watch each step.")
+	flags.DurationVar(&r.stepTime, "hold", 2*time.Minute, "How long to watch each step.")
 	flags.BoolVar(&r.keep, "keep", false, "If clients fail, leave them the new content, to examine them.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) (err error) {
 		if r.steps, err = parseSteps(*steps); err != nil {
 			return err
 		}
-		if r.hold < 0 {
-			return program.Usagef("hold: %v is negative; write a duration such as 2m", r.hold)
+		if r.stepTime < 0 {
+			return program.Usagef("hold: %v is negative; write a duration such as 2m", r.stepTime)
 		}
 		if r.draft, err = s.readDraft(ctx, key, rest); err != nil {
 			return err
@@ -82,11 +82,11 @@ func parseSteps(text string) (steps []int, err error) {
 // rollout is one run of `config rollout`.
 type rollout struct {
 	*session
-	flags *changeFlags
-	draft *draft
-	steps []int
-	hold  time.Duration
-	keep  bool
+	flags    *changeFlags
+	draft    *draft
+	steps    []int
+	stepTime time.Duration
+	keep     bool
 
 	base    int64 // the normal version at the start, or 0
 	release int64 // the current version of the gray release, or 0
@@ -333,8 +333,8 @@ func (r *rollout) runSteps(ctx context.Context) error {
 			}
 			continue
 		}
-		r.say("%s; watching them for %v", step, r.hold)
-		if err := r.holdStep(ctx); err != nil {
+		r.say("%s; watching them for %v", step, r.stepTime)
+		if err := r.watchStep(ctx); err != nil {
 			return err
 		}
 	}
@@ -371,10 +371,10 @@ func (r *rollout) awaitStep(ctx context.Context) error {
 	})
 }
 
-// holdStep watches the clients for the time of --hold, and until it is clear whether those that
+// watchStep watches the clients for the time of --hold, and until it is clear whether those that
 // have left come back.
-func (r *rollout) holdStep(ctx context.Context) error {
-	end := time.Now().Add(r.hold)
+func (r *rollout) watchStep(ctx context.Context) error {
+	end := time.Now().Add(r.stepTime)
 	progress := time.Now()
 	return r.watchUntil(ctx, end.Add(goneAfter+r.flags.waitTimeout), func() bool {
 		if v := &r.result.verdict; time.Since(progress) >= 30*time.Second && time.Until(end) > time.Second {

@@ -169,9 +169,9 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, se
 	table.Row(w, slices.Concat(table.Optional(withKeys, "CONFIGURATION"), []string{"APP", "ADDRESS", "HOLDS", "SINCE"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "REMARKS"})...)
 	for i := range listeners {
 		l := &listeners[i]
-		holds := cmp.Or(number(l.Version), "unknown")
+		has := cmp.Or(number(l.Version), "unknown")
 		if l.MD5 == "" {
-			holds = "nothing"
+			has = "nothing"
 		}
 		app := cmp.Or(l.App, "-")
 		if service := services[canonical(l.Address)]; isUnnamed(*l) && service != "" {
@@ -187,7 +187,7 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, se
 		if l.Gray != "" {
 			remarks = append(remarks, "gray release "+l.Gray)
 		}
-		table.Row(w, slices.Concat(table.Optional(withKeys, s.name(l.ConfigKey)), []string{app, l.Address, holds, table.Stamp(l.Since)},
+		table.Row(w, slices.Concat(table.Optional(withKeys, s.name(l.ConfigKey)), []string{app, l.Address, has, table.Stamp(l.Since)},
 			table.Optional(inCluster, l.Member), []string{cmp.Or(l.Agent, l.Protocol), joined(remarks...)})...)
 	}
 }

@@ -162,7 +162,7 @@ func (f *mirrorFlags) serviceSides(ctx context.Context, servers *registries, nam
 		}
 		servers.onClose(func() { _ = sdk.Close() }) // the command ends either way
 		server := servers.admins[side]
-		sides[side] = mirror.Side{Name: server.Name, Client: sdk, Catalog: server, Support: func(ctx context.Context) (mirror.Support, error) {
+		sides[side] = mirror.Side{Name: server.Name, Client: sdk, Admin: server, Support: func(ctx context.Context) (mirror.Support, error) {
 			self, err := server.Self(ctx)
 			return mirror.Support{HidesCopies: self.HidesCopies, KeepsCopies: self.KeepsCopies}, err
 		}}
@@ -212,7 +212,7 @@ func showDifferences(ctx context.Context, c *remote.Client, sides [2]mirror.Side
 	if err != nil {
 		return c.WithAdvice(ctx, err)
 	}
-	others, err := mirror.OtherNamespaces(limited, sides[0].Catalog, cfg)
+	others, err := mirror.OtherNamespaces(limited, sides[0].Admin, cfg)
 	if err != nil {
 		return err
 	}

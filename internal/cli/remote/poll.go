@@ -9,15 +9,15 @@ import (
 // and 3.x answer look-ups from a list that is up to a second old.
 const pollTime = 2 * time.Second
 
-// Poll calls holds repeatedly until it returns true or an error, for at most showTime. It
+// Poll calls done repeatedly until it returns true or an error, for at most showTime. It
 // returns the last result.
-func Poll(ctx context.Context, holds func() (bool, error)) (bool, error) {
+func Poll(ctx context.Context, done func() (bool, error)) (bool, error) {
 	deadline := time.NewTimer(pollTime)
 	defer deadline.Stop()
 	pause := time.NewTicker(pollTime / 20)
 	defer pause.Stop()
 	for {
-		if ok, err := holds(); ok || err != nil {
+		if ok, err := done(); ok || err != nil {
 			return ok, err
 		}
 		select {

@@ -252,7 +252,7 @@ func TestConfigListenNamesLostNotices(t *testing.T) {
 			expect(t, language, c.listen(prefix+"b"), want)
 			expect(t, language+" again", c.listen(prefix+"b=new"), "")
 			c.get(prefix + "a")
-			behind := slices.ContainsFunc(r.configs.Holders(configs.HolderQuery{}), func(h configs.Holder) bool { return h.Key.Group == language && !h.Current })
+			behind := slices.ContainsFunc(r.configs.ListenStatuses(configs.ListenQuery{}), func(h configs.ListenStatus) bool { return h.Key.Group == language && !h.Current })
 			if behind != (language == "Java") { // whose query was one of the application
 				t.Errorf("%s: a listener is behind: %v", language, behind)
 			}
@@ -265,7 +265,7 @@ func TestConfigPythonListenerIsCurrentAfterItsQuery(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c := r.configClient("Python", "10.1.1.1", "")
 		c.listen("n/g/d")
-		current := func() string { return fmt.Sprint(r.configs.Holders(configs.HolderQuery{})[0].Current) }
+		current := func() string { return fmt.Sprint(r.configs.ListenStatuses(configs.ListenQuery{})[0].Current) }
 		r.set("n/g/d", "new")
 		c.noticed()
 		expect(t, "listen", c.listen("n/g/d"), "n/g/d")

@@ -57,7 +57,7 @@ func (x *call) change(
 		return err
 	}
 	key := keyOf(&q.Service)
-	x.client.hold(x.answer, key)
+	x.client.delayPushes(x.answer, key)
 	switch q.Type.Value {
 	case grpcv2.Register:
 		var i registry.Instance
@@ -105,7 +105,7 @@ func (x *call) batch() error {
 		return nil
 	}
 	key := keyOf(&q.Service)
-	x.client.hold(x.answer, key)
+	x.client.delayPushes(x.answer, key)
 	list := make([]registry.Instance, 0, len(q.Instances))
 	for _, i := range q.Instances {
 		converted, err := instanceOf(i, key)

@@ -193,22 +193,22 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 		}
 		c.services.watches[key.Clone()] = w
 	}
-	c.holdUntilWritten(answer, w, key)
+	c.delayUntilWritten(answer, w, key)
 	return w, nil
 }
 
-// hold delays pushes of a service until answer has been written, if the client has subscribed
+// delayPushes keeps back the pushes of a service until answer has been written, if the client has subscribed
 // to the service.
-func (c *client) hold(answer *grpcconn.Message, key registry.ServiceKey) {
+func (c *client) delayPushes(answer *grpcconn.Message, key registry.ServiceKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w := c.services.watches[key]; w != nil {
-		c.holdUntilWritten(answer, w, key)
+		c.delayUntilWritten(answer, w, key)
 	}
 }
 
-// holdUntilWritten is called with c.mu held.
-func (c *client) holdUntilWritten(answer *grpcconn.Message, w *watch, key registry.ServiceKey) {
+// delayUntilWritten is called with c.mu held.
+func (c *client) delayUntilWritten(answer *grpcconn.Message, w *watch, key registry.ServiceKey) {
 	w.held++
 	if w.sub != nil {
 		key = w.sub.Service // whose memory is not the request's

@@ -43,10 +43,10 @@ type Clock struct {
 
 // mark is the state of the clock at a tick. It is immutable.
 type mark struct {
-	mono  time.Duration // when
-	lease time.Duration // the lease clock then
-	hold  time.Duration // the lease clock stands still until this monotonic time
-	skips []skip        // the latest pauses, newest first
+	mono       time.Duration // when
+	lease      time.Duration // the lease clock then
+	stillUntil time.Duration // the lease clock stands still until this monotonic time
+	skips      []skip        // the latest pauses, newest first
 }
 
 // skip is the part of a pause that the lease clock has left out.
@@ -113,7 +113,7 @@ func (c *Clock) Skew(skew func() time.Duration) {
 
 // leaseAt returns the lease time for a monotonic time.
 func (m *mark) leaseAt(mono time.Duration) time.Duration {
-	since := mono - max(m.mono, m.hold)
+	since := mono - max(m.mono, m.stillUntil)
 	return m.lease + min(max(since, 0), maxGap)
 }
 
@@ -152,13 +152,13 @@ func (c *Clock) tick() {
 func (c *Clock) note(detect bool) time.Duration {
 	m := c.last.Load()
 	_, mono := c.read()
-	next := &mark{mono: mono, lease: m.leaseAt(mono), hold: m.hold, skips: m.skips}
+	next := &mark{mono: mono, lease: m.leaseAt(mono), stillUntil: m.stillUntil, skips: m.skips}
 	gap := mono - m.mono
 	if detect && gap > maxGap {
 		// The highest lease time that a concurrent reader can have computed from m, so that
 		// the clock never appears to run backwards.
 		next.lease = m.lease + maxGap
-		next.hold = mono + c.grace
+		next.stillUntil = mono + c.grace
 		next.skips = m.skipsAt(mono)
 	}
 	c.last.Store(next)
@@ -205,7 +205,7 @@ func (c *Clock) Ago(age time.Duration) (lease time.Duration) {
 func (c *Clock) Paused() bool {
 	m := c.last.Load()
 	_, mono := c.read()
-	return mono < m.hold || mono-m.mono > maxGap
+	return mono < m.stillUntil || mono-m.mono > maxGap
 }
 
 // Pauses summarizes the times in which the server did not run.

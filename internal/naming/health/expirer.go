@@ -37,7 +37,7 @@ type Expirer struct {
 	timeout time.Duration
 	log     *slog.Logger
 
-	ticks, unhealthy, expired, holds, releases, failures atomic.Int64
+	ticks, unhealthy, expired, brakings, releases, failures atomic.Int64
 
 	// failure is the error of the last call; nil if there was none. Only the goroutine of Run
 	// uses it.
@@ -122,7 +122,7 @@ func (e *Expirer) Emit(ev *registry.Event) {
 			e.expired.Add(1)
 		}
 	case registry.ExpiryHeld:
-		e.holds.Add(1)
+		e.brakings.Add(1)
 		e.noteBrake(ev)
 	case registry.ExpiryReleased:
 		e.releases.Add(1)
@@ -168,7 +168,7 @@ type ExpirerStats struct {
 	Ticks     int64 // rounds of expiry
 	Unhealthy int64 // instances that became unhealthy for want of beats
 	Expired   int64 // leases that ran out
-	Holds     int64 // times that the brake held a service
+	Brakings  int64 // times that the brake held a service
 	Releases  int64 // times that it let one go on
 	Failures  int64 // rounds in which a change could not be stored
 }
@@ -177,6 +177,6 @@ type ExpirerStats struct {
 func (e *Expirer) Stats() ExpirerStats {
 	return ExpirerStats{
 		Ticks: e.ticks.Load(), Unhealthy: e.unhealthy.Load(), Expired: e.expired.Load(),
-		Holds: e.holds.Load(), Releases: e.releases.Load(), Failures: e.failures.Load(),
+		Brakings: e.brakings.Load(), Releases: e.releases.Load(), Failures: e.failures.Load(),
 	}
 }

@@ -209,7 +209,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 	const services = maxBrakeNotes + 3
 	got := e.Stats()
 	want := ExpirerStats{
-		Ticks: got.Ticks, Unhealthy: 10 * services, Expired: 10 * services, Holds: services, Releases: services,
+		Ticks: got.Ticks, Unhealthy: 10 * services, Expired: 10 * services, Brakings: services, Releases: services,
 	}
 	if got != want {
 		t.Errorf("counted %+v, want %+v", got, want)

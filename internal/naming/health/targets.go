@@ -117,7 +117,7 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 
 // durableHealth returns the health of the persistent registration. found is false if there
 // is none.
-func durableHealth(owners []registry.Holder) (healthy, found bool) {
+func durableHealth(owners []registry.OwnerStatus) (healthy, found bool) {
 	for _, o := range owners {
 		if o.Kind == registry.OwnerDurable {
 			return o.Healthy, true

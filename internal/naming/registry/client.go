@@ -187,8 +187,8 @@ func (c *client) namespaces() []string {
 	return names
 }
 
-// held returns the instances that the connection owns, sorted by service.
-func (c *client) held() []*record {
+// allRecords returns the instances that the connection owns, sorted by service.
+func (c *client) allRecords() []*record {
 	records := slices.Collect(c.records.all())
 	slices.SortFunc(records, func(a, b *record) int { return a.svc.key.compare(b.svc.key) })
 	return records
@@ -215,7 +215,7 @@ func (c *CloseClient) apply(s *Store) (Result, error) {
 	}
 	cl.mu.Lock()
 	cl.closed = true
-	records := cl.held()
+	records := cl.allRecords()
 	cl.mu.Unlock()
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
@@ -243,7 +243,7 @@ func (c *MarkClientUnhealthy) apply(s *Store) (Result, error) {
 		return Result{}, nil
 	}
 	cl.mu.Lock()
-	records := cl.held()
+	records := cl.allRecords()
 	cl.mu.Unlock()
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
@@ -286,7 +286,7 @@ func (s *Store) ClientInstances(id ClientID) map[ServiceKey][]InstanceKey {
 		return nil
 	}
 	c.mu.Lock()
-	records := c.held()
+	records := c.allRecords()
 	c.mu.Unlock()
 	out := map[ServiceKey][]InstanceKey{}
 	s.eachRecord(records, func(_ *shard, r *record) {

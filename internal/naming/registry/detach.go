@@ -18,7 +18,7 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 	}
 	cl.recalled.Store(true) // from now on a new registration takes the instance over
 	cl.mu.Lock()
-	records := cl.held()
+	records := cl.allRecords()
 	cl.mu.Unlock()
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {

@@ -104,7 +104,7 @@ func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 	switch {
 	case silence <= remove || !s.cfg.Expire:
 		s.scheduleCheck(sh, r)
-	case s.brakeHolds(sh, r.svc, at):
+	case s.isBraking(sh, r.svc, at):
 		due := r.svc.brake.until
 		if h.healthy { // marking is not held
 			due = min(due, at.Lease-silence+timeout)
@@ -119,9 +119,9 @@ func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 	}
 }
 
-// brakeHolds reports whether the removal of silent instances of svc must wait. It waits
+// isBraking reports whether the removal of silent instances of svc must wait. It waits
 // for the shortest of their delete timeouts, so that none waits for longer than its own.
-func (s *Store) brakeHolds(sh *shard, svc *service, at command.Instant) bool {
+func (s *Store) isBraking(sh *shard, svc *service, at command.Instant) bool {
 	if svc.brake == nil {
 		svc.brake = &brakeState{}
 	}

@@ -130,7 +130,7 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 		return nil
 	}
 	timeout, remove := r.inst.Lease()
-	removes := silence > remove && s.cfg.Expire && !s.brakeHolds(sh, r.svc, at)
+	removes := silence > remove && s.cfg.Expire && !s.isBraking(sh, r.svc, at)
 	if removes {
 		timeout = remove
 	} else if silence <= timeout || !h.healthy {

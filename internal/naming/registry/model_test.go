@@ -507,9 +507,9 @@ func (m *model) state(now time.Duration) string {
 		slices.SortFunc(svc.instances, func(a, b *modelInstance) int { return a.key.compare(b.key) })
 		for _, i := range svc.instances {
 			s := m.shown(key, i)
-			var owners []Holder
+			var owners []OwnerStatus
 			for _, o := range i.owners {
-				owners = append(owners, Holder{Owner: o.owner, Healthy: o.healthy})
+				owners = append(owners, OwnerStatus{Owner: o.owner, Healthy: o.healthy})
 			}
 			since := time.Duration(-1)
 			if i.ownerOf(OwnerHTTP) != nil {

@@ -81,7 +81,7 @@ func (c *Publish) finish(s *Store, sh *shard, client *client, batch []Instance, 
 	if err := c.registerLocked(s, sh, batch); err != nil {
 		return nil, err
 	}
-	held := client.heldOf(sh.services[c.Service])
+	held := client.recordsOf(sh.services[c.Service])
 	if len(held) == 1 && len(c.Instances) == 1 {
 		return nil, nil // nearly always: the one that has just been registered
 	}
@@ -119,10 +119,10 @@ func (c *Publish) unlisted(held []*record) []*record {
 	return slices.DeleteFunc(held, func(r *record) bool { return listed[r.key()] })
 }
 
-// heldOf returns the instances of a service, which may be nil, that the connection owns,
+// recordsOf returns the instances of a service, which may be nil, that the connection owns,
 // in no order. The caller holds the shard's lock. It scans the instances of the service
 // or of the connection, whichever are fewer.
-func (c *client) heldOf(svc *service) []*record {
+func (c *client) recordsOf(svc *service) []*record {
 	if svc == nil {
 		return nil
 	}

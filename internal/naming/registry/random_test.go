@@ -415,7 +415,7 @@ func storeState(s *Store, now command.Instant) string {
 	return b.String()
 }
 
-func stateLine(i *Instance, owners []Holder, sinceBeat time.Duration) string {
+func stateLine(i *Instance, owners []OwnerStatus, sinceBeat time.Duration) string {
 	return fmt.Sprintf("  %s weight %v healthy %v enabled %v ephemeral %v marked %v %s owners %v beat %v\n",
 		i.ID("s"), i.Weight, i.Healthy, i.Enabled, i.Ephemeral, i.Marked, i.Metadata, owners, sinceBeat)
 }

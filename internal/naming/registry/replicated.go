@@ -80,7 +80,7 @@ func (s *Store) InstancesOf(id ClientID, service ServiceKey) []InstanceKey {
 	sh := s.shard(service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	records := c.heldOf(sh.services[service])
+	records := c.recordsOf(sh.services[service])
 	keys := make([]InstanceKey, len(records))
 	for i, r := range records {
 		keys[i] = r.key()

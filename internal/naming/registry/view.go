@@ -147,8 +147,8 @@ func (v *View) clusterIndex(name string) (int, bool) {
 	return slices.BinarySearchFunc(v.Clusters, name, compareCluster)
 }
 
-// Holder is one owner of an instance, for explanations.
-type Holder struct {
+// OwnerStatus is one owner of an instance, for explanations.
+type OwnerStatus struct {
 	Owner
 	Healthy bool `json:"healthy"`
 	// Agent is the client library of an HTTP owner, empty when it is not known.
@@ -158,7 +158,7 @@ type Holder struct {
 // InstanceStatus is an instance with its owners and its override.
 type InstanceStatus struct {
 	Instance *Instance
-	Owners   []Holder // latest first
+	Owners   []OwnerStatus // latest first
 	// SinceBeat is the age of the last beat; negative when no HTTP client owns
 	// the instance.
 	SinceBeat time.Duration
@@ -179,9 +179,9 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 	}
 	out := make([]InstanceStatus, len(svc.records))
 	for i, r := range svc.records {
-		st := InstanceStatus{Instance: r.inst, SinceBeat: -1, Owners: []Holder{s.holder(&r.top)}}
+		st := InstanceStatus{Instance: r.inst, SinceBeat: -1, Owners: []OwnerStatus{s.ownerStatus(&r.top)}}
 		for _, h := range r.below() {
-			st.Owners = append(st.Owners, s.holder(&h))
+			st.Owners = append(st.Owners, s.ownerStatus(&h))
 		}
 		if r.ownershipOfKind(OwnerHTTP) != nil {
 			st.SinceBeat = r.silence(now.Lease)
@@ -196,8 +196,8 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 	return out
 }
 
-func (s *Store) holder(h *ownership) Holder {
-	return Holder{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent)}
+func (s *Store) ownerStatus(h *ownership) OwnerStatus {
+	return OwnerStatus{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent)}
 }
 
 // Presence says what exists of an instance and its surroundings.

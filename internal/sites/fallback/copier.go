@@ -235,7 +235,7 @@ func (c *Copier) localInstances(key registry.ServiceKey) (l localInstances) {
 			l.addresses[addressOf(status.Instance)] = true
 			l.available = l.available || available
 		}
-		if slices.ContainsFunc(status.Owners, func(o registry.Holder) bool { return o.Client == c.id }) {
+		if slices.ContainsFunc(status.Owners, func(o registry.OwnerStatus) bool { return o.Client == c.id }) {
 			l.ownCopies++
 		}
 	}

@@ -26,7 +26,7 @@ type chunk struct {
 	first, last uint64 // sequence numbers; first is 0 while empty
 	times       span
 	written     int // bytes that are in a segment
-	holders     int // number of readers, including the writer; buf is not reused while above 0
+	users       int // number of readers, including the writer; buf is not reused while above 0
 }
 
 // memory holds the recent history and the unwritten records in one list of chunks. It does
@@ -98,7 +98,7 @@ func (m *memory) trim(onDisk uint64) {
 
 // recycle keeps c for reuse, unless it is being read or has grown.
 func (m *memory) recycle(c *chunk) {
-	if c.holders == 0 && cap(c.buf) == m.chunkBytes && len(m.spare) < spareChunks {
+	if c.users == 0 && cap(c.buf) == m.chunkBytes && len(m.spare) < spareChunks {
 		*c = chunk{buf: c.buf[:0]}
 		m.spare = append(m.spare, c)
 	}

@@ -90,7 +90,7 @@ func (l *Log) capture() (parts []part, held []*chunk) {
 	}
 	for _, c := range l.mem.chunks {
 		if c.first != 0 {
-			c.holders++
+			c.users++
 			held = append(held, c)
 			parts = append(parts, part{data: c.buf, first: c.first, last: c.last, times: c.times})
 		}

@@ -178,7 +178,7 @@ func (l *Log) nextPiece() (p piece, ok bool) {
 		if c.written == 0 && c.first > l.onDisk+1 {
 			return lostPiece(l.onDisk+1, c.first-1), true
 		}
-		c.holders++
+		c.users++
 		return piece{chunk: c, data: c.buf[c.written:], first: l.onDisk + 1, last: c.last, times: c.times}, true
 	}
 	return piece{}, false
@@ -201,7 +201,7 @@ func (l *Log) release(chunks ...*chunk) {
 	defer l.mu.Unlock()
 	for _, c := range chunks {
 		if c != nil {
-			c.holders--
+			c.users--
 		}
 	}
 }

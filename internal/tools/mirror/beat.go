@@ -16,7 +16,7 @@ import (
 // its subscribers miss nothing.
 func (m *Mirror) beatMoving(ctx context.Context, service rollcall.Service) {
 	p := m.pair(service)
-	if p == nil || !m.hasCatalogs() {
+	if p == nil || !m.hasAdmins() {
 		return
 	}
 	if originals, known := p.originals(m); known {
@@ -42,10 +42,10 @@ func (m *Mirror) beat(ctx context.Context, p *pair, originals [2]listing) {
 			var err error
 			switch instance := copyOf(there, m.sides[1-side].Name); {
 			case moving:
-				err = s.Catalog.Beat(ctx, p.service, instance)
+				err = s.Admin.Beat(ctx, p.service, instance)
 				m.beats.addAfter(p.service, movePeriod)
 			case !here.Healthy:
-				err = s.Catalog.Register(ctx, p.service, instance)
+				err = s.Admin.Register(ctx, p.service, instance)
 				m.reads.add(p.service)
 			}
 			if err != nil && !admin.Refused(err) { // the SDK reports it, and registers the copy later

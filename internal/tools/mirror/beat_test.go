@@ -11,7 +11,7 @@ import (
 )
 
 // Beat creates an instance that is missing, as Nacos does.
-func (c *memoryCatalog) Beat(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+func (c *memoryAdmin) Beat(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
 	if c.instance == nil {
 		c.instance = &i
 	}
@@ -38,14 +38,14 @@ func TestBeatsKeepMovingClientsListed(t *testing.T) {
 				there := f.instance
 				here.Healthy = !c.unhealthy
 				there.Enabled = !c.disabled
-				old := &memoryCatalog{instance: &here}
+				old := &memoryAdmin{instance: &here}
 				if c.left {
 					old.instance = nil
 				}
 				if c.moving {
 					f.pair.movesUntil = time.Now().Add(time.Minute)
 				}
-				f.sides[0].Catalog = old
+				f.sides[0].Admin = old
 				f.sides[0].overHTTP.Store(true)
 				f.beat(t.Context(), f.pair, [2]listing{{addressOf(&here): &here}, {addressOf(&there): &there}})
 				if got := old.String(); got != c.want || got == "copy" && !admin.SameValues(old.instance, &there) {

@@ -26,7 +26,7 @@ type Difference struct {
 // lookups is how many services Diff compares at once.
 const lookups = 32
 
-// Diff returns what a mirror would copy now. It changes nothing. Both sides need a catalog.
+// Diff returns what a mirror would copy now. It changes nothing. Both sides need an admin API.
 func Diff(ctx context.Context, from, to Side, cfg Config) ([]Difference, error) {
 	services := make(map[rollcall.Service]bool)
 	for _, s := range []Side{from, to} {
@@ -67,7 +67,7 @@ func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Servi
 	sides := [2]Side{from, to}
 	var lists [2]listing
 	for n, s := range sides {
-		instances, err := s.Catalog.Instances(ctx, service)
+		instances, err := s.Admin.Instances(ctx, service)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", service, err)
 		}

@@ -27,7 +27,7 @@ const (
 // Nacos removes the instances of a gRPC connection when it closes. So HandOver registers each copy
 // over HTTP as well, where it lasts until its heartbeats are missed.
 func (m *Mirror) HandOver(ctx context.Context) {
-	if m.cfg.Grace <= 0 || !m.hasCatalogs() {
+	if m.cfg.Grace <= 0 || !m.hasAdmins() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Grace)
@@ -56,12 +56,12 @@ func (m *Mirror) handOverService(ctx context.Context, p *pair, side int) error {
 	for a, c := range sent {
 		plain := copyOf(&c.instance, m.sides[1-side].Name)
 		plain.Healthy = c.instance.Healthy
-		register := s.Catalog.Register
+		register := s.Admin.Register
 		if originals[side][a] != nil {
 			if !isLive(&plain) { // a heartbeat would put it into service
 				continue
 			}
-			register = s.Catalog.Beat // it does not replace the record of a client
+			register = s.Admin.Beat // it does not replace the record of a client
 		}
 		err := register(ctx, p.service, lasting(plain, m.cfg.Grace))
 		if admin.Refused(err) { // the metadata may be too long now; the default timeouts are better than none

@@ -55,8 +55,8 @@ type Side struct {
 	// Name is shown in the metadata of copies, such as the address of the registry.
 	Name   string
 	Client *rollcall.Client
-	// Catalog may be nil. Then only enabled ephemeral instances are mirrored.
-	Catalog Catalog
+	// Admin may be nil. Then only enabled ephemeral instances are mirrored.
+	Admin Admin
 	// Support reports what the registry does for copies. The mirror asks after each new connection;
 	// after an error it assumes what it knew before. nil means that the registry does nothing.
 	Support func(ctx context.Context) (Support, error)
@@ -102,7 +102,7 @@ type Mirror struct {
 	started  time.Time
 	sides    [2]*side                 // from, to
 	queue    *queue[rollcall.Service] // services to compare
-	reads    *queue[rollcall.Service] // services to read from the catalogs
+	reads    *queue[rollcall.Service] // services to read from the admin APIs
 	beats    *queue[rollcall.Service] // services with instances that move over HTTP
 	log      *slog.Logger
 	problems problems
@@ -126,7 +126,7 @@ type side struct {
 
 	mu        sync.Mutex
 	connected time.Time                      // zero while it is not
-	failed    time.Time                      // when its connection was last lost, or its catalog unreachable
+	failed    time.Time                      // when its connection was last lost, or its admin API unreachable
 	copied    map[rollcall.Service]struct{}  // services whose instances have copies on the other side
 	emptied   map[rollcall.Service]time.Time // those of them that have no instances here any more, and since when
 	since     time.Time                      // when the first of them became empty
@@ -170,15 +170,15 @@ func (m *Mirror) Run(ctx context.Context) error {
 	for range workers {
 		group.Go(func() { m.queue.work(ctx, m.compare) })
 	}
-	for range catalogWorkers {
-		group.Go(func() { m.reads.work(ctx, m.readCatalogs) })
+	for range listWorkers {
+		group.Go(func() { m.reads.work(ctx, m.readLists) })
 		group.Go(func() { m.beats.work(ctx, m.beatMoving) })
 	}
 	group.Go(func() { m.reportRefusals(ctx) })
-	if m.hasCatalogs() {
+	if m.hasAdmins() {
 		group.Go(func() { m.survey(ctx) })
 	}
-	if m.hasCatalogs() && m.cfg.AllNamespaces {
+	if m.hasAdmins() && m.cfg.AllNamespaces {
 		group.Go(func() { m.followNamespaces(ctx) })
 	}
 	<-ctx.Done()
@@ -305,12 +305,12 @@ func (m *Mirror) forget(p *pair) bool {
 		return false
 	}
 	delete(m.pairs, p.service)
-	m.problems.set(p.topic(topicCatalog))
+	m.problems.set(p.topic(topicList))
 	m.problems.set(p.topic(topicInvalid))
 	return true
 }
 
-// noteFailure records that a request to the catalog has failed.
+// noteFailure records that a request to the admin API has failed.
 func (s *side) noteFailure(err error) {
 	if !admin.Refused(err) {
 		s.mu.Lock()

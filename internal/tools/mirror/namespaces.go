@@ -58,7 +58,7 @@ func (m *Mirror) followNamespaces(ctx context.Context) {
 }
 
 func (m *Mirror) addNamespaces(ctx context.Context, s *side) error {
-	namespaces, err := s.Catalog.Namespaces(ctx)
+	namespaces, err := s.Admin.Namespaces(ctx)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out
 		}
 	case admin.InService(old):
 		if out.overridden && moved != nil && !admin.InService(moved) {
-			err = target.Catalog.EndOverride(ctx, service, *old)
+			err = target.Admin.EndOverride(ctx, service, *old)
 		}
 		return err != nil, err
 	default:
@@ -90,7 +90,7 @@ func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out
 	}
 	isCopy := admin.IsCopy(moved)
 	if isCopy && !out.overridden || !isCopy && !out.arrived && admin.InService(moved) {
-		if err := target.Catalog.Override(ctx, service, out.instance, admin.OutOfService(&out.instance)); err != nil {
+		if err := target.Admin.Override(ctx, service, out.instance, admin.OutOfService(&out.instance)); err != nil {
 			return true, err
 		}
 		m.log.Info("an instance that is out of service stays so", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
@@ -186,13 +186,13 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 	o := admin.OverrideOf(&c.instance, listed)
 	if e.listed != nil {
 		o = o.Intersect(admin.OverrideOf(e.listed, listed))
-	} else if has, err := target.Catalog.HasOverride(ctx, service, *listed); err != nil {
+	} else if has, err := target.Admin.HasOverride(ctx, service, *listed); err != nil {
 		return err
 	} else if has {
 		o = admin.Override{}
 	}
 	if !o.IsZero() {
-		if err := target.Catalog.Override(ctx, service, *listed, o); err != nil {
+		if err := target.Admin.Override(ctx, service, *listed, o); err != nil {
 			return err
 		}
 		m.log.Info("copied an override", "service", service.String(), "instance", listed.Addr(), "values", o.String(), "registry", target.Name)

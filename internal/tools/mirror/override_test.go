@@ -14,16 +14,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// overridingCatalog lists one ephemeral instance: that of its client, or else what the mirror has
+// overridingAdmin lists one ephemeral instance: that of its client, or else what the mirror has
 // registered. An override applies to both.
-type overridingCatalog struct {
-	Catalog
+type overridingAdmin struct {
+	Admin
 	registry *clienttest.Registry
 	client   *rollcall.Instance
 	override admin.Override
 }
 
-func (c *overridingCatalog) Instances(_ context.Context, s rollcall.Service) ([]rollcall.Instance, error) {
+func (c *overridingAdmin) Instances(_ context.Context, s rollcall.Service) ([]rollcall.Instance, error) {
 	list := c.registry.Instances(s)
 	if c.client != nil {
 		list = []rollcall.Instance{*c.client}
@@ -40,17 +40,17 @@ func (c *overridingCatalog) Instances(_ context.Context, s rollcall.Service) ([]
 	return list, nil
 }
 
-func (c *overridingCatalog) Override(_ context.Context, _ rollcall.Service, _ rollcall.Instance, o admin.Override) error {
+func (c *overridingAdmin) Override(_ context.Context, _ rollcall.Service, _ rollcall.Instance, o admin.Override) error {
 	c.override = o
 	return nil
 }
 
-func (c *overridingCatalog) EndOverride(context.Context, rollcall.Service, rollcall.Instance) error {
+func (c *overridingAdmin) EndOverride(context.Context, rollcall.Service, rollcall.Instance) error {
 	c.override = admin.Override{}
 	return nil
 }
 
-func (c *overridingCatalog) HasOverride(context.Context, rollcall.Service, rollcall.Instance) (bool, error) {
+func (c *overridingAdmin) HasOverride(context.Context, rollcall.Service, rollcall.Instance) (bool, error) {
 	return !c.override.IsZero(), nil
 }
 
@@ -84,10 +84,10 @@ func TestOverrides(t *testing.T) {
 				f.pairs[f.pair.service] = f.pair
 				f.pair.listed[0] = true
 				f.sides[1].hidesCopies.Store(true)
-				catalogs := [2]*overridingCatalog{{registry: f.registries[0]}, {registry: f.registries[1]}}
-				f.sides[0].Catalog, f.sides[1].Catalog = catalogs[0], catalogs[1]
+				admins := [2]*overridingAdmin{{registry: f.registries[0]}, {registry: f.registries[1]}}
+				f.sides[0].Admin, f.sides[1].Admin = admins[0], admins[1]
 				for n, word := range strings.Fields(c.script) {
-					if got := f.overrideStep(word, catalogs); word[0] == '=' && got != word[1:] {
+					if got := f.overrideStep(word, admins); word[0] == '=' && got != word[1:] {
 						t.Fatalf("word %d of %s: the new registry has %s", n+1, c.script, got)
 					}
 				}
@@ -100,11 +100,11 @@ func TestOverrides(t *testing.T) {
 }
 
 // overrideStep executes a word of TestOverrides, and returns what the new registry has.
-func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) string {
-	c := catalogs[0]
+func (f *fixture) overrideStep(word string, admins [2]*overridingAdmin) string {
+	c := admins[0]
 	i := f.instance
 	if strings.HasPrefix(word, "new") {
-		c = catalogs[1]
+		c = admins[1]
 	}
 	switch action := strings.TrimPrefix(strings.TrimPrefix(word, "old"), "new"); action {
 	case "+":
@@ -124,9 +124,9 @@ func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) stri
 	}
 	pause, _ := time.ParseDuration(word) // 0 for other words
 	for range pause / countPeriod {
-		f.readCatalogs(f.t.Context(), f.pair.service)
+		f.readLists(f.t.Context(), f.pair.service)
 		originals := [2]listing{{}, {}}
-		for side, c := range catalogs {
+		for side, c := range admins {
 			list, _ := c.Instances(f.t.Context(), f.pair.service)
 			if len(list) > 0 && !admin.IsCopy(&list[0]) {
 				originals[side].add(&list[0])
@@ -136,8 +136,8 @@ func (f *fixture) overrideStep(word string, catalogs [2]*overridingCatalog) stri
 		f.reconcile(f.t.Context(), f.pair, originals)
 		time.Sleep(countPeriod)
 	}
-	if list, _ := catalogs[1].Instances(f.t.Context(), f.pair.service); len(list) == 0 {
+	if list, _ := admins[1].Instances(f.t.Context(), f.pair.service); len(list) == 0 {
 		return "gone"
 	}
-	return catalogs[1].override.String()
+	return admins[1].override.String()
 }

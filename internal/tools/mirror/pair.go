@@ -26,9 +26,9 @@ type pair struct {
 	unsettled  [2]map[address]time.Time // until when an address may still be listed because of a duplicate
 	resident   [2]map[address]bool      // clients that stay registered with both sides, which need no duplicate
 
-	// catalog has the last lists of the catalogs, while they show more than the watches.
-	catalog      [2]listing
-	catalogRead  time.Time
+	// adminLists has the last lists from the admin APIs, while they show more than the watches.
+	adminLists   [2]listing
+	listsRead    time.Time
 	pushed       [2]time.Time        // when each watch changed last
 	movesUntil   time.Time           // until when an instance that is on both sides counts as moving
 	records      map[address]*record // persistent instances

@@ -66,7 +66,7 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 		return "this persistent instance disappeared while the mirror was not connected; register it here again, or deregister it from the other registry", side
 	}
 	if w := next.write; w != nil {
-		w.err = w.send(ctx, m.sides[w.side].Catalog, service)
+		w.err = w.send(ctx, m.sides[w.side].Admin, service)
 		w.at = time.Now()
 		if r.pending != nil {
 			w.repeats = r.pending.repeats + 1
@@ -87,13 +87,13 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 	}
 }
 
-func (w *write) send(ctx context.Context, catalog Catalog, service rollcall.Service) error {
+func (w *write) send(ctx context.Context, api Admin, service rollcall.Service) error {
 	switch w.kind {
 	case deregister:
-		return catalog.Deregister(ctx, service, w.instance)
+		return api.Deregister(ctx, service, w.instance)
 	case override:
-		return catalog.Update(ctx, service, w.instance)
+		return api.Update(ctx, service, w.instance)
 	default:
-		return catalog.Register(ctx, service, w.instance)
+		return api.Register(ctx, service, w.instance)
 	}
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// memoryCatalog stores one instance as Nacos 2.x does: an override hides later registrations.
-type memoryCatalog struct {
-	Catalog
+// memoryAdmin stores one instance as Nacos 2.x does: an override hides later registrations.
+type memoryAdmin struct {
+	Admin
 	instance, override *rollcall.Instance
 	refusal            error
 	drops              bool // it accepts registrations, but does not store them
 }
 
-func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall.Instance, error) {
+func (c *memoryAdmin) Instances(context.Context, rollcall.Service) ([]rollcall.Instance, error) {
 	if c.instance == nil {
 		return nil, nil
 	}
@@ -33,24 +33,24 @@ func (c *memoryCatalog) Instances(context.Context, rollcall.Service) ([]rollcall
 	return []rollcall.Instance{i}, nil
 }
 
-func (c *memoryCatalog) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+func (c *memoryAdmin) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
 	if c.refusal == nil && !c.drops {
 		c.instance = &i
 	}
 	return c.refusal
 }
 
-func (c *memoryCatalog) Update(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+func (c *memoryAdmin) Update(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
 	c.override = &i
 	return nil
 }
 
-func (c *memoryCatalog) Deregister(context.Context, rollcall.Service, rollcall.Instance) error {
+func (c *memoryAdmin) Deregister(context.Context, rollcall.Service, rollcall.Instance) error {
 	c.instance = nil
 	return nil
 }
 
-func (c *memoryCatalog) String() string {
+func (c *memoryAdmin) String() string {
 	list, _ := c.Instances(context.Background(), rollcall.Service{})
 	if list == nil {
 		return "-"
@@ -90,10 +90,10 @@ func TestPersistentInstance(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, 0, rollcall.Persistent())
 				f.pairs[f.pair.service] = f.pair
-				catalogs := [2]*memoryCatalog{{}, {}}
-				f.sides[0].Catalog, f.sides[1].Catalog = catalogs[0], catalogs[1]
+				admins := [2]*memoryAdmin{{}, {}}
+				f.sides[0].Admin, f.sides[1].Admin = admins[0], admins[1]
 				for n, word := range strings.Fields(c.script) {
-					if got := f.step(word, catalogs); word[0] == '=' && got != word[1:] {
+					if got := f.step(word, admins); word[0] == '=' && got != word[1:] {
 						t.Fatalf("word %d of %q: the registries have %s", n+1, c.script, got)
 					}
 				}
@@ -106,13 +106,13 @@ func TestPersistentInstance(t *testing.T) {
 }
 
 // step executes a word of TestPersistentInstance, and returns what the registries have.
-func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
+func (f *fixture) step(word string, admins [2]*memoryAdmin) string {
 	side := 0
 	i := f.instance
 	if strings.HasPrefix(word, "new") {
 		side = 1
 	}
-	c := catalogs[side]
+	c := admins[side]
 	i.Enabled = !strings.HasSuffix(word, "off")
 	looks := 0
 	switch action := strings.TrimPrefix(strings.TrimPrefix(word, "old"), "new"); action {
@@ -139,8 +139,8 @@ func (f *fixture) step(word string, catalogs [2]*memoryCatalog) string {
 		looks = 60
 	}
 	for range looks {
-		f.readCatalogs(f.t.Context(), f.pair.service)
+		f.readLists(f.t.Context(), f.pair.service)
 		time.Sleep(movePeriod)
 	}
-	return catalogs[0].String() + "," + catalogs[1].String()
+	return admins[0].String() + "," + admins[1].String()
 }

@@ -29,7 +29,7 @@ type topic struct {
 type topicKind uint8
 
 const (
-	topicCatalog topicKind = iota
+	topicList topicKind = iota
 	topicSurvey
 	topicRefused
 	topicInvalid

@@ -14,7 +14,7 @@ import (
 // status answers GET /config/status. A key that does not exist can have listeners too.
 func (a *API) status(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	q := configs.HolderQuery{Key: p.key(), Address: p.text("address"), Limit: p.limit()}
+	q := configs.ListenQuery{Key: p.key(), Address: p.text("address"), Limit: p.limit()}
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -38,7 +38,7 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 // must too.
 func (a *API) listeners(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
-	q := configs.HolderQuery{Key: catalog.Key{Namespace: p.scope()}, Address: p.text("address"), Looping: p.boolean("looping"), Limit: p.limit()}
+	q := configs.ListenQuery{Key: catalog.Key{Namespace: p.scope()}, Address: p.text("address"), Looping: p.boolean("looping"), Limit: p.limit()}
 	if p.err != nil || !x.Require(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: p.scope()}) {
 		return nil, p.err
 	}
@@ -57,7 +57,7 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	if !x.Require(auth.Read, auth.Resource{Kind: auth.KindConfig}) {
 		return nil, nil
 	}
-	r := a.store.Report(x.Context(), configs.HolderQuery{Looping: true, Refusals: true, Limit: defaultPage})
+	r := a.store.Report(x.Context(), configs.ListenQuery{Looping: true, Refusals: true, Limit: defaultPage})
 	status := wireReport(r)
 	stats := a.store.Stats()
 	cfg := a.store.Config()
@@ -83,8 +83,8 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 
 func wireReport(r configs.Report) opsv1.ConfigStatus {
 	status := opsv1.ConfigStatus{Listeners: []opsv1.ConfigListener{}, ConfigCount: opsv1.ConfigCount(r.Count), Apps: wireCounts(r.Apps), Releases: wireCounts(r.Releases)}
-	for i := range r.Holders {
-		h := &r.Holders[i]
+	for i := range r.ListenStatuses {
+		h := &r.ListenStatuses[i]
 		l := opsv1.ConfigListener{
 			ConfigKey: opsv1.ConfigKey(h.Key), Address: h.Address, App: h.App, Agent: h.Program, Protocol: "http", Client: h.ClientID, Member: h.Member,
 			MD5: h.MD5, Version: h.Version, Since: h.Since, Wanted: h.Wanted, Gray: h.Gray, Current: h.Current, Looping: h.Looping,

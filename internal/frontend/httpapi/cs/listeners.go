@@ -16,7 +16,7 @@ func (c call) listenersOfKey() error {
 	if err != nil {
 		return err
 	}
-	return c.sendListeners("config", configs.HolderQuery{Key: key}, func(h *configs.Holder) string { return h.Address })
+	return c.sendListeners("config", configs.ListenQuery{Key: key}, func(h *configs.ListenStatus) string { return h.Address })
 }
 
 // listenersAtAddress answers with the MD5 that an address holds of each configuration. As in
@@ -29,7 +29,7 @@ func (c call) listenersAtAddress() error {
 		return modern.MissingParameter("ip")
 	}
 	rights := c.x.Caller().Rights()
-	return c.sendListeners("ip", configs.HolderQuery{Address: address}, func(h *configs.Holder) string {
+	return c.sendListeners("ip", configs.ListenQuery{Address: address}, func(h *configs.ListenStatus) string {
 		key := h.Key
 		selected := all || key.Namespace == catalog.DefaultNamespace || key.Namespace == namespace
 		if !selected || !rights.Allow(auth.Read, resource(key)) {
@@ -44,24 +44,24 @@ func (c call) listenersAtAddress() error {
 
 // sendListeners answers with the MD5s of the listens, by their labels. It leaves out those
 // without a label. If several have one label, a client that is behind takes precedence.
-func (c call) sendListeners(kind string, q configs.HolderQuery, label func(*configs.Holder) string) error {
+func (c call) sendListeners(kind string, q configs.ListenQuery, label func(*configs.ListenStatus) string) error {
 	q.Limit = configs.MaxReported
 	if err := c.Store.ReserveReport(c.x.Context(), q); err != nil {
 		return err
 	}
-	var holders []configs.Holder
+	var statuses []configs.ListenStatus
 	if c.param("aggregation") == "false" {
-		holders = c.Store.Holders(q)
+		statuses = c.Store.ListenStatuses(q)
 	} else {
 		report := c.Store.Report(c.x.Context(), q)
-		holders = report.Holders
+		statuses = report.ListenStatuses
 		if len(report.Missing) > 0 {
 			c.x.SetHeader("X-Rollcall-Reason", "members that did not answer: "+strconv.Itoa(len(report.Missing)))
 		}
 	}
 	sums := map[string]string{}
-	for i := range holders {
-		h := &holders[i]
+	for i := range statuses {
+		h := &statuses[i]
 		name := label(h)
 		if _, seen := sums[name]; name != "" && !h.Idle && (!seen || !h.Current) {
 			sums[name] = h.MD5

@@ -27,13 +27,13 @@ type fixture struct {
 // Constants.DEFAULT_HEART_BEAT_INTERVAL and the keep-alive of its gRPC connections.
 const beatInterval = 5 * time.Second
 
-// holders is the number of sessions that register a fixture.
-const holders = 16
+// fixtureSessions is the number of sessions that register a fixture.
+const fixtureSessions = 16
 
-// hold registers all instances of a fleet and sends heartbeats for them, at the rate
+// keepRegistered registers all instances of a fleet and sends heartbeats for them, at the rate
 // of real clients, until the fixture is closed.
-func (e *Env) hold(ctx context.Context, f *fleet.Fleet) (*fixture, error) {
-	n := holders
+func (e *Env) keepRegistered(ctx context.Context, f *fleet.Fleet) (*fixture, error) {
+	n := fixtureSessions
 	beats := e.newPulse(f.Len(), usualTimeout)
 	if e.Config.Protocol == target.GRPC {
 		beats = nil // connections are tracked by their own pulse
@@ -189,11 +189,11 @@ func withdraw(ctx context.Context, sessions []target.Session, f *fleet.Fleet) {
 	})
 }
 
-// Hold registers all instances of a fleet and sends heartbeats for them, like clients,
+// KeepRegistered registers all instances of a fleet and sends heartbeats for them, like clients,
 // until release is called. release deregisters them unless its context has ended.
-func Hold(ctx context.Context, t *target.Target, p target.Protocol, f *fleet.Fleet) (release func(context.Context), err error) {
+func KeepRegistered(ctx context.Context, t *target.Target, p target.Protocol, f *fleet.Fleet) (release func(context.Context), err error) {
 	e := &Env{Target: t, Config: Config{Protocol: p}, Rec: load.NewRecorder()}
-	x, err := e.hold(ctx, f)
+	x, err := e.keepRegistered(ctx, f)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ func idleKinds() []Kind {
 		},
 		{
 			Name: "idle", Summary: "keep many subscribers of services that do not change",
-			Defaults: Config{Services: 100, Instances: 1, Subscribers: 1000, Connections: holders, Duration: 20 * time.Second},
+			Defaults: Config{Services: 100, Instances: 1, Subscribers: 1000, Connections: fixtureSessions, Duration: 20 * time.Second},
 			Check:    calmRate, OwnPace: true, New: func(e *Env) Workload { return &idle{Env: e} },
 		},
 	}
@@ -205,7 +205,7 @@ type idle struct {
 
 func (i *idle) Prepare(ctx context.Context) (err error) {
 	c := &i.Config
-	if i.fixture, err = i.hold(ctx, i.fleet("idle", c.Services, c.Instances, 1)); err != nil {
+	if i.fixture, err = i.keepRegistered(ctx, i.fleet("idle", c.Services, c.Instances, 1)); err != nil {
 		return err
 	}
 	i.empty = i.Resident()

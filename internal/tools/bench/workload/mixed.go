@@ -61,7 +61,7 @@ type presence struct {
 
 func (m *mixed) Prepare(ctx context.Context) (err error) {
 	c := &m.Config
-	if m.fixture, err = m.hold(ctx, m.fleet("mixed", c.Services, c.Instances, 1)); err != nil {
+	if m.fixture, err = m.keepRegistered(ctx, m.fleet("mixed", c.Services, c.Instances, 1)); err != nil {
 		return err
 	}
 	if m.sessions, err = m.dialAll(ctx, c.Connections); err != nil {

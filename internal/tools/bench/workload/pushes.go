@@ -75,7 +75,7 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 	if p.publishers, err = p.dialAll(ctx, c.Connections); err != nil {
 		return err
 	}
-	if p.fixture, err = p.hold(ctx, f); err != nil {
+	if p.fixture, err = p.keepRegistered(ctx, f); err != nil {
 		return err
 	}
 	var changing []fleet.Instance
@@ -86,7 +86,7 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 	if p.beater, err = p.keepAlive(ctx, changing, p.beats); err != nil {
 		return err
 	}
-	p.audience = p.newAudience(f, c.Subscribers, holders)
+	p.audience = p.newAudience(f, c.Subscribers, fixtureSessions)
 	p.audience.time(p.changes)
 	if err := p.audience.gather(ctx); err != nil {
 		return err
@@ -241,7 +241,7 @@ func (h *changeRecorder) has(revision int64) bool {
 
 func (s *subscribe) Prepare(ctx context.Context) (err error) {
 	c := &s.Config
-	if s.fixture, err = s.hold(ctx, s.fleet("subscribe", c.Services, c.Instances, 1)); err != nil {
+	if s.fixture, err = s.keepRegistered(ctx, s.fleet("subscribe", c.Services, c.Instances, 1)); err != nil {
 		return err
 	}
 	if s.sessions, err = s.dialAll(ctx, c.Connections); err != nil {

@@ -365,7 +365,7 @@ type query struct {
 }
 
 func (q *query) Prepare(ctx context.Context) (err error) {
-	q.fixture, err = q.hold(ctx, q.fleet("query", q.Config.Services, q.Config.Instances, 1))
+	q.fixture, err = q.keepRegistered(ctx, q.fleet("query", q.Config.Services, q.Config.Instances, 1))
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (r *rollout) Prepare(ctx context.Context) (err error) {
 	if r.beater, err = r.keepAlive(ctx, r.fleet.All(), r.beats); err != nil {
 		return err
 	}
-	r.audience = r.newAudience(r.fleet, c.Subscribers, holders)
+	r.audience = r.newAudience(r.fleet, c.Subscribers, fixtureSessions)
 	r.audience.time(r.changes)
 	r.audience.onList = r.check
 	if err := r.audience.gather(ctx); err != nil {

@@ -11,10 +11,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// Catalog is a registry as its administrators see it. Look-ups and pushes leave out disabled
-// instances, so only the catalog tells a disabled instance from a removed one. [*admin.Server]
+// Admin is a registry as its administrators see it. Look-ups and pushes leave out disabled
+// instances, so only the admin API tells a disabled instance from a removed one. [*admin.Server]
 // implements it.
-type Catalog interface {
+type Admin interface {
 	Namespaces(ctx context.Context) ([]admin.Namespace, error)
 	Counts(ctx context.Context, namespace string) (map[rollcall.Service]int, error)
 	Instances(ctx context.Context, s rollcall.Service) ([]rollcall.Instance, error)
@@ -29,8 +29,8 @@ type Catalog interface {
 }
 
 const (
-	// catalogWorkers is how many services are read from the catalogs at once.
-	catalogWorkers = 4
+	// listWorkers is how many services are read from the admin APIs at once.
+	listWorkers = 4
 	// surveyPeriod is the shortest pause between two comparisons of the numbers of instances.
 	surveyPeriod = 10 * time.Second
 	// hiddenPeriod is how often a service with disabled instances is read. No push says that they
@@ -54,14 +54,14 @@ func (l listing) add(i *rollcall.Instance) {
 	}
 }
 
-// hasCatalogs reports whether both sides have a catalog.
-func (m *Mirror) hasCatalogs() bool { return m.sides[0].Catalog != nil && m.sides[1].Catalog != nil }
+// hasAdmins reports whether both sides have an admin API.
+func (m *Mirror) hasAdmins() bool { return m.sides[0].Admin != nil && m.sides[1].Admin != nil }
 
-// noteUpdate reacts to a push. The catalog is read only if the push leaves a question open.
+// noteUpdate reacts to a push. The admin API is read only if the push leaves a question open.
 func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
 	p.mu.Lock()
 	p.pushed[side] = time.Now()
-	ask := len(u.Removed) > 0 || p.catalog[side] != nil || side == 0 && (p.showsOverride(u.Added) || p.showsOverride(u.Changed))
+	ask := len(u.Removed) > 0 || p.adminLists[side] != nil || side == 0 && (p.showsOverride(u.Added) || p.showsOverride(u.Changed))
 	p.mu.Unlock()
 	for i := range u.Snapshot.All() {
 		ask = ask || !i.Ephemeral || !admin.InService(i)
@@ -76,21 +76,21 @@ func (m *Mirror) noteUpdate(p *pair, side int, u *rollcall.Update) {
 	}
 }
 
-// readCatalogs reads a service on both sides, and does what depends on that.
-func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
+// readLists reads a service on both sides, and does what depends on that.
+func (m *Mirror) readLists(ctx context.Context, service rollcall.Service) {
 	p := m.pair(service)
-	if p == nil || !m.hasCatalogs() {
+	if p == nil || !m.hasAdmins() {
 		return
 	}
 	began := time.Now()
 	var lists [2]listing
 	var old []rollcall.Instance
 	for side, s := range m.sides {
-		instances, err := s.Catalog.Instances(ctx, service)
+		instances, err := s.Admin.Instances(ctx, service)
 		if err != nil {
 			if ctx.Err() == nil {
 				s.noteFailure(err)
-				m.problems.set(p.topic(topicCatalog), Problem{service.String(), "", s.Name, "cannot read its disabled and persistent instances: " + err.Error()})
+				m.problems.set(p.topic(topicList), Problem{service.String(), "", s.Name, "cannot read its disabled and persistent instances: " + err.Error()})
 				m.reads.addAfter(service, hiddenPeriod)
 			}
 			return
@@ -106,16 +106,16 @@ func (m *Mirror) readCatalogs(ctx context.Context, service rollcall.Service) {
 	problems := m.syncPersistent(ctx, p, lists, began)
 	problems = append(problems, m.updateOutages(ctx, p, lists)...)
 	problems = append(problems, m.carryOverrides(ctx, p, old, lists[1])...)
-	m.problems.set(p.topic(topicCatalog), problems...)
-	if pause := p.keepCatalogs(m, lists, began); pause > 0 {
+	m.problems.set(p.topic(topicList), problems...)
+	if pause := p.keepLists(m, lists, began); pause > 0 {
 		m.reads.addAfter(service, pause)
 	}
 	m.queue.add(service)
 }
 
-// keepCatalogs stores the lists if they have more than the watches, and returns when to read them
+// keepLists stores the lists if they have more than the watches, and returns when to read them
 // again; 0 for never.
-func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
+func (p *pair) keepLists(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	hidden := len(p.outages) > 0
@@ -138,10 +138,10 @@ func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause
 		}
 		late = late || overHTTP && enabled != len(watched)
 	}
-	p.catalog = [2]listing{}
-	p.catalogRead = began
+	p.adminLists = [2]listing{}
+	p.listsRead = began
 	if hidden || late {
-		p.catalog = lists
+		p.adminLists = lists
 	}
 	switch {
 	case late: // pushes over HTTP are late or missing
@@ -153,17 +153,17 @@ func (p *pair) keepCatalogs(m *Mirror, lists [2]listing, began time.Time) (pause
 	}
 }
 
-// complete adds to the originals of a watch what only the catalog shows. Over HTTP, a catalog that
+// complete adds to the originals of a watch what only the admin API shows. Over HTTP, an admin API that
 // is newer than the last push also decides which instances exist. The caller holds mu.
 func (p *pair) complete(side int, originals listing, overHTTP bool) {
-	catalog := p.catalog[side]
-	newer := catalog != nil && overHTTP && p.catalogRead.After(p.pushed[side])
+	adminList := p.adminLists[side]
+	newer := adminList != nil && overHTTP && p.listsRead.After(p.pushed[side])
 	if newer {
 		maps.DeleteFunc(originals, func(a address, _ *rollcall.Instance) bool {
-			return catalog[a] == nil || admin.IsCopy(catalog[a]) || !catalog[a].Enabled
+			return adminList[a] == nil || admin.IsCopy(adminList[a]) || !adminList[a].Enabled
 		})
 	}
-	for a, i := range catalog {
+	for a, i := range adminList {
 		if originals[a] == nil && !admin.IsCopy(i) && (newer || !i.Enabled) {
 			originals[a] = i
 		}
@@ -173,7 +173,7 @@ func (p *pair) complete(side int, originals listing, overHTTP bool) {
 	}
 }
 
-// survey compares the numbers of instances in the catalogs with those that the mirror knows, until
+// survey compares the numbers of instances in the admin APIs with those that the mirror knows, until
 // ctx ends. That finds instances that were disabled from their start, and namespaces that are left
 // out.
 func (m *Mirror) survey(ctx context.Context) {
@@ -194,10 +194,10 @@ func (m *Mirror) survey(ctx context.Context) {
 }
 
 func (m *Mirror) surveySide(ctx context.Context, side int) error {
-	catalog := m.sides[side].Catalog
+	api := m.sides[side].Admin
 	cfg := m.current()
 	for _, namespace := range cfg.namespaces() {
-		counts, err := catalog.Counts(ctx, namespace)
+		counts, err := api.Counts(ctx, namespace)
 		if err != nil {
 			return err
 		}
@@ -210,7 +210,7 @@ func (m *Mirror) surveySide(ctx context.Context, side int) error {
 	if side != 0 || cfg.AllNamespaces {
 		return nil
 	}
-	others, err := OtherNamespaces(ctx, catalog, cfg)
+	others, err := OtherNamespaces(ctx, api, cfg)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.otherNamespaces = others
@@ -227,13 +227,13 @@ func (p *pair) hides(side, count int) bool {
 
 // OtherNamespaces returns the namespaces that have instances and are not mirrored, as far as the
 // user may read them.
-func OtherNamespaces(ctx context.Context, catalog Catalog, cfg Config) (others []string, err error) {
-	all, err := catalog.Namespaces(ctx)
+func OtherNamespaces(ctx context.Context, api Admin, cfg Config) (others []string, err error) {
+	all, err := api.Namespaces(ctx)
 	for _, n := range all {
 		if slices.Contains(cfg.namespaces(), n.ID) {
 			continue
 		}
-		counts, err := catalog.Counts(ctx, n.ID)
+		counts, err := api.Counts(ctx, n.ID)
 		if err != nil && !admin.Refused(err) {
 			return nil, err
 		}
