@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/folder"
 	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // Namespace is a namespace that the imported files use or describe.
@@ -58,9 +59,7 @@ func (i Importer) Import(ctx context.Context, sources []string) error {
 		if !refused || refusal.Code != command.Unavailable || attempt == attempts {
 			return err
 		}
-		select {
-		case <-time.After(attemptPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, attemptPause) {
 			return ctx.Err()
 		}
 	}
