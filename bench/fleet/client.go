@@ -131,7 +131,7 @@ func (c *client) login() bool {
 // connect makes the handshake, and returns the stream of pushes.
 func (c *client) connect(server netip.AddrPort, resets chan<- string) (*conn, *stream, error) {
 	address := netip.AddrPortFrom(server.Addr(), server.Port()+uint16(c.fleet.grpcOffset)).String()
-	conn, err := dial(c.process.ip, address, c.fleet.gzip, func(n int) {
+	conn, err := dial(c.process.ip, address, c.fleet.unzipper, func(n int) {
 		c.fleet.stats().bytes.Add(int64(n))
 		c.process.waitWhileStalled()
 	})

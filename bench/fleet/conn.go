@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/klauspost/compress/gzip"
 	"golang.org/x/net/http2/hpack"
 )
 
@@ -38,7 +37,7 @@ var errTimeout = errors.New("no answer in time")
 type conn struct {
 	socket    *net.TCPConn
 	authority string
-	gzip      bool
+	unzipper  *unzipper   // nil if gzip is not announced
 	onRead    func(n int) // it may block, and so stop the reading
 	done      chan struct{}
 
@@ -74,14 +73,14 @@ type chunk struct {
 	flags  byte
 }
 
-func dial(from net.IP, address string, gzip bool, onRead func(int)) (*conn, error) {
+func dial(from net.IP, address string, unzipper *unzipper, onRead func(int)) (*conn, error) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: from}, Timeout: callTimeout, KeepAlive: -1}
 	socket, err := dialer.Dial("tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	c := &conn{
-		socket: socket.(*net.TCPConn), authority: address, gzip: gzip, onRead: onRead,
+		socket: socket.(*net.TCPConn), authority: address, unzipper: unzipper, onRead: onRead,
 		done: make(chan struct{}), streams: map[uint32]*stream{}, nextID: 1,
 		window: defaultWindow, firstWindow: defaultWindow,
 	}
@@ -129,7 +128,7 @@ func (c *conn) open(path string, message []byte, last bool, onMessage func([]byt
 		":method", "POST", ":scheme", "http", ":path", path, ":authority", c.authority,
 		"content-type", "application/grpc", "te", "trailers", "user-agent", "grpc-java-netty/1.64.2",
 	}
-	if c.gzip {
+	if c.unzipper != nil {
 		headers = append(headers, "grpc-accept-encoding", "gzip")
 	}
 	c.encoded.Reset()
@@ -203,7 +202,6 @@ func (c *conn) flush() {
 var (
 	readBuffers    = sync.Pool{New: func() any { return new([256 << 10]byte) }}
 	messageBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-	unzippers      = sync.Pool{New: func() any { return new(gzip.Reader) }}
 )
 
 // read handles frames until the connection ends. It keeps no buffer while it waits.
@@ -350,7 +348,7 @@ func (c *conn) handleData(id uint32, data []byte, size int) error {
 			s.partial.Grow(end - s.partial.Len())
 			break
 		}
-		if err := s.deliver(s.partial.Next(end)); err != nil {
+		if err := c.deliver(s, s.partial.Next(end)); err != nil {
 			return err
 		}
 	}
@@ -371,21 +369,20 @@ func (c *conn) acknowledge(id uint32, unacked *int, size int) {
 	}
 }
 
-func (s *stream) deliver(message []byte) error {
+func (c *conn) deliver(s *stream, message []byte) error {
 	if message[0] == 0 {
 		s.onMessage(message[5:])
 		return nil
 	}
-	z, plain := unzippers.Get().(*gzip.Reader), messageBuffers.Get().(*bytes.Buffer)
+	if c.unzipper == nil {
+		return errors.New("a compressed message, although gzip was not announced")
+	}
+	plain := messageBuffers.Get().(*bytes.Buffer)
 	defer func() {
 		plain.Reset()
 		messageBuffers.Put(plain)
-		unzippers.Put(z)
 	}()
-	if err := z.Reset(bytes.NewReader(message[5:])); err != nil {
-		return err
-	}
-	if _, err := z.WriteTo(plain); err != nil {
+	if err := c.unzipper.unzip(plain, message[5:]); err != nil {
 		return err
 	}
 	s.onMessage(plain.Bytes())

@@ -39,6 +39,8 @@ type fleet struct {
 	lastID  int32
 	nextHot int // the provider that is redeployed next
 
+	unzipper *unzipper // nil if the clients do not accept gzip
+
 	byID      [maxProcesses]atomic.Pointer[process]
 	current   atomic.Pointer[stats]
 	token     atomic.Pointer[string]
@@ -51,6 +53,9 @@ func (f *fleet) stats() *stats { return f.current.Load() }
 func newFleet(o options) *fleet {
 	f := &fleet{options: o, random: rand.New(rand.NewPCG(o.seed, 0))}
 	f.current.Store(new(stats))
+	if o.gzip {
+		f.unzipper = new(unzipper)
+	}
 	scaled := func(n int) int { return max(1, int(math.Round(float64(n)*o.scale))) }
 	half := scaled(fullProcesses / 2)
 	if f.hotSize == 0 {

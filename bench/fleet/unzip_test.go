@@ -1,0 +1,51 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/gzippart"
+)
+
+func TestUnzip(t *testing.T) {
+	list := strings.Repeat(`{"ip":"10.0.0.1"},`, 500)
+	part := gzippart.Part(gzippart.Append(nil, []byte(list)))
+	shared := func(beginning string) []byte {
+		stream := append(gzippart.AppendBefore(nil, []byte(beginning)), part.Blocks()...)
+		return part.AppendAfter(stream, []byte(beginning), nil)
+	}
+	var ordinary bytes.Buffer
+	writer := gzip.NewWriter(&ordinary)
+	if _, err := writer.Write([]byte(list)); err != nil {
+		t.Fatal(err)
+	}
+	if err := writer.Close(); err != nil {
+		t.Fatal(err)
+	}
+	damaged := shared("third")
+	damaged[len(damaged)-8]++
+
+	var u unzipper
+	for _, c := range []struct {
+		name   string
+		stream []byte
+		want   string // empty for an error
+	}{
+		{"shared blocks", shared("first"), "first" + list},
+		{"the same blocks again", shared("second"), "second" + list},
+		{"an ordinary stream", ordinary.Bytes(), list},
+		{"a wrong checksum", damaged, ""},
+		{"a truncated stream", shared("fourth")[:40], ""},
+	} {
+		var plain bytes.Buffer
+		err := u.unzip(&plain, c.stream)
+		if (err != nil) != (c.want == "") || err == nil && plain.String() != c.want {
+			t.Errorf("%s: got %d bytes and error %v, want %d bytes", c.name, plain.Len(), err, len(c.want))
+		}
+	}
+	if text := u.text(append(bytes.Clone(part.Blocks()), "\x01\x00\x00\xff\xff"...)); string(text) != list {
+		t.Errorf("the shared blocks alone have %d bytes, want %d", len(text), len(list))
+	}
+}
