@@ -21,7 +21,7 @@ func pushCost(size int) time.Duration {
 const (
 	// batchInterval is the average time between two batches, to any clients, above which the server is
 	// not busy. The system calls for a batch and its acknowledgements take about a tenth of it.
-	batchInterval = 250 * time.Microsecond
+	batchInterval = 500 * time.Microsecond
 	// batchTick is the precision of the times of delayed batches. Those that are due at about the same
 	// time then share one wake-up of the process.
 	batchTick = 20 * time.Millisecond
