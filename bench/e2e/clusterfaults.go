@@ -50,7 +50,7 @@ func compareWithSingle(ctx context.Context, c *cluster) (rows [][]string, err er
 	defer single.end()
 	for _, kind := range []string{"beat", "query"} {
 		for _, p := range protocols() {
-			work := workload.Config{Workload: kind, Protocol: p, Services: few, Instances: 10, Connections: b.conns, Duration: b.length}
+			work := workload.Config{Workload: kind, Protocol: p, Services: 100, Instances: 10, Connections: b.conns, Duration: b.length}
 			results, err := b.run(ctx, work, b.rounds, single, c.members[1])
 			if err != nil {
 				return nil, err
