@@ -30,6 +30,7 @@ func TestExamples(t *testing.T) {
 		{"compose", testCompose},
 		{"sites", testSites},
 		{"drill of sites", testSitesDrill},
+		{"manual", testManual},
 		{"python", testPython},
 		{"spring-cloud", testSpringCloud},
 		{"dubbo", testDubbo},
