@@ -118,7 +118,7 @@ func (c composer) link(service *problem.Service, config *problem.Config, tab str
 }
 
 func (c composer) aboutProblem(typ, id string, r *record, at int64) event {
-	return event{Type: typ, Timestamp: time.UnixMilli(at).UTC(), id: eventID(typ, id, r.Since), Data: eventData{
+	return event{Type: typ, Timestamp: time.UnixMilli(at).UTC(), id: eventID(typ, id, r.Since, r.Severity), Data: eventData{
 		Problem: id, Kind: r.Kind, Subject: r.Subject, Severity: r.Severity, Since: time.UnixMilli(r.Since).UTC(),
 		Summary: c.language.of(r.Summary), Service: r.Service, Config: r.Config, Link: c.link(r.Service, r.Config, "listeners"),
 	}}
@@ -150,6 +150,9 @@ func (c composer) changed(key catalog.Key, v *catalog.Version) event {
 	config := &problem.Config{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Version: v.Number, Gray: v.GrayName()}
 	name := problem.ConfigName(*config)
 	author := v.Author().Name()
+	if author == "-" { // the server's own change, such as an import at its first start
+		author = "Rollcall"
+	}
 	var summary string
 	switch {
 	case v.Gray != nil && v.Op == catalog.Deleted:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 func TestProblemOpensAndEnds(t *testing.T) {
@@ -34,6 +35,50 @@ func TestProblemOpensAndEnds(t *testing.T) {
 			t.Errorf("got %+v after %+v, want the same problem in another message", ended, opened)
 		}
 		r.want(time.Hour)
+	})
+}
+
+func TestWarningBecomesCritical(t *testing.T) {
+	simulate(t, func(r *rig) {
+		setSeverity := func(severity problem.Severity) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.open[0].Severity = severity
+		}
+		_, kill := r.start(target("webhook"))
+		r.openProblem("prod", "orders")
+		setSeverity(problem.Warning)
+		warning := r.want(11*time.Second, typeOpened)[0]
+
+		setSeverity(problem.Critical)
+		r.want(5 * time.Second)
+		setSeverity(problem.Warning)
+		r.want(time.Minute)
+
+		setSeverity(problem.Critical)
+		critical := r.want(12*time.Second, typeOpened)[0]
+		if critical.Data.Severity != problem.Critical || critical.Data.Problem != warning.Data.Problem || critical.id == warning.id {
+			t.Errorf("got %+v after %+v, want the same problem as critical in another message", critical, warning)
+		}
+		r.want(time.Minute)
+		kill()
+		r.start(target("webhook"))
+		r.want(time.Minute)
+		r.endProblems()
+		r.want(7*time.Second, typeEnded)
+	})
+}
+
+func TestChangeWithoutAuthor(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(target("webhook"))
+		change := catalog.Change{Key: catalog.Key{Group: "g", DataID: "db.yaml"}, Content: "a: 1"}
+		if _, err := r.configs.WriteOne(t.Context(), change, catalog.Author{}); err != nil {
+			t.Fatal(err)
+		}
+		if got := r.want(time.Second, typeChanged)[0].Data.Summary; !strings.HasPrefix(got, "Rollcall published") {
+			t.Errorf("got %q, want Rollcall as the author", got)
+		}
 	})
 }
 

@@ -68,10 +68,20 @@ func (p *planner) problemEvents(open []problem.Problem, settled bool) (events []
 		}
 		r.Ended = 0
 		r.seen = true
+		switch {
+		case pr.Severity != problem.Critical || r.Severity == problem.Critical:
+			r.worsened = time.Time{}
+		case r.worsened.IsZero():
+			r.worsened = p.now
+		}
 		records[id] = r
-		if !r.Sent {
+		switch {
+		case !r.Sent:
 			events = append(events, p.composer.opened(pr, r))
 			longestWait = max(longestWait, age-openDelay)
+		case !r.worsened.IsZero() && p.now.Sub(r.worsened) >= openDelay:
+			events = append(events, p.composer.opened(pr, r))
+			longestWait = max(longestWait, p.now.Sub(r.worsened)-openDelay)
 		}
 	}
 	if isFull {

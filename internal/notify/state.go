@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -58,6 +59,8 @@ type record struct {
 	Ended int64 `json:"ended,omitempty"`
 	// seen is true if this member has seen the problem open. It is not in the log.
 	seen bool
+	// worsened is when this member saw a warning become critical, or zero. It is not in the log.
+	worsened time.Time
 }
 
 func recordOf(p *problem.Problem) record {
@@ -83,7 +86,8 @@ func (p *progress) nextUpdate(target string, saved *progress) *update {
 	u := &update{Target: target, Position: p.Position, Dropped: p.Dropped, Set: map[string]record{}}
 	for id, r := range p.Problems {
 		old, known := saved.Problems[id]
-		if (!known || old.Since != r.Since || old.Sent != r.Sent || old.Ended != r.Ended) && len(u.Set) < maxUpdateRecords {
+		differs := old.Since != r.Since || old.Severity != r.Severity || old.Sent != r.Sent || old.Ended != r.Ended
+		if (!known || differs) && len(u.Set) < maxUpdateRecords {
 			u.Set[id] = r
 		}
 	}
