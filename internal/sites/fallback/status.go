@@ -51,7 +51,8 @@ func (c *Copier) Status() []opsv1.FallbackSite {
 
 // Problems is a [problem.Source] for the fallback sites.
 func (c *Copier) Problems() (list []problem.Problem) {
-	for _, s := range c.Status() {
+	status := c.Status()
+	for _, s := range status {
 		name := cmp.Or(s.Site, s.URL)
 		silentFor := time.Since(time.UnixMilli(max(s.LastContact, c.started.UnixMilli())))
 		p := problem.Problem{
@@ -63,7 +64,7 @@ func (c *Copier) Problems() (list []problem.Problem) {
 		switch {
 		case s.State == opsv1.LinkFailing:
 			list = append(list, p)
-		case s.State == opsv1.LinkSilent && silentFor > lease:
+		case s.State == opsv1.LinkSilent && silentFor > lease && !isReachable(status, s.Site):
 			p.Kind = opsv1.ProblemSiteSilent
 			list = append(list, p)
 		}
@@ -79,4 +80,10 @@ func (c *Copier) Problems() (list []problem.Problem) {
 		})
 	}
 	return list
+}
+
+// isReachable reports whether any address of a site answers. The setting fallback may list several
+// members of one site.
+func isReachable(status []opsv1.FallbackSite, site string) bool {
+	return slices.ContainsFunc(status, func(s opsv1.FallbackSite) bool { return s.Site == site && s.State == opsv1.LinkCurrent })
 }
