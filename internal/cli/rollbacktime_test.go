@@ -58,6 +58,9 @@ func TestRollbackToTime(t *testing.T) {
 	w.run("config rollback --to 41", 1, "not a version")
 	w.run("config rollback --to 2999-01-01T08:00", 1, "in the future", "UTC")
 	w.run("config rollback --to=", 1, "is no time")
+	w.run("namespaces add empty", exitOK)
+	w.run("config rollback --namespace prdo --to "+good, 1, "there is no namespace prdo")
+	w.run("config rollback --namespace empty --to "+good, exitOK, "nothing to change")
 	w.run("config rollback", 2, "--to TIME")
 	if got := w.run("config rollback --to 400d --dry-run --json", 3).stdout; !strings.Contains(got, `"horizon"`) {
 		t.Errorf("a time before the history's age has no horizon: %s", got)

@@ -37,7 +37,9 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 	}
 	done := &result.ConfigRollback
 	if len(done.Outcomes) == 0 {
-		s.NoteNamespace(ctx)
+		if err := s.checkNamespace(ctx, s.NamespaceID()); err != nil {
+			return err
+		}
 	}
 	defer s.noteNextStep(done, names)
 	if err := s.conclude(ctx, f, result, &result.delivery, s.formatRollback(done), done.Outcomes); err != nil {
