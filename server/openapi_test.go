@@ -286,6 +286,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(200, "POST /configs/rollback", "to=1h&dryRun=true&diff=true", "")
 	c.call(200, "POST /configs/apply", "", `{"dryRun":true,"diff":true,"changes":[{"dataId":"stock.json","content":"{}"}]}`)
 	c.call(200, "POST /configs/import", "policy=overwrite", c.call(200, "GET /configs/export", "", ""))
+	c.call(200, "POST /configs/export", "names=DEFAULT_GROUP/orders.yaml", "")
 	c.call(200, "DELETE /config", key, "")
 	c.call(200, "DELETE /override", service+"&ip=127.0.0.1&port=8080", "")
 	c.call(200, "DELETE /instances", instance, "")

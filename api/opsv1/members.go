@@ -46,6 +46,14 @@ type MemberProblem struct {
 	Kind   string `json:"kind"`
 	Text   string `json:"text"`             // a sentence for people that does not name the member
 	Advice string `json:"advice,omitempty"` // what to do, unless Text says it
+	// Chinese has both texts in Chinese. Messages of the operating system in them stay in English.
+	Chinese MemberProblemTexts `json:"zh,omitzero"`
+}
+
+// MemberProblemTexts are the texts of a [MemberProblem] in another language.
+type MemberProblemTexts struct {
+	Text   string `json:"text"`
+	Advice string `json:"advice,omitempty"`
 }
 
 // Kinds of problems of members.

@@ -84,6 +84,7 @@ var sections = []struct {
 		{id: "applyConfigs", route: "POST /configs/apply", summary: "Publish and delete up to 100,000 configurations, all or none", body: "ConfigApply", answer: "ConfigOutcomes"},
 		{id: "importConfigs", route: "POST /configs/import", summary: "Publish the configurations of an archive, all or none", params: "namespace policy force " + change, body: "application/zip", answer: "ConfigOutcomes"},
 		{id: "exportConfigs", route: "GET /configs/export", summary: "Export one namespace in the format of Nacos, which has no tags, gray releases or history", params: configList, answer: "application/zip"},
+		{id: "exportNamedConfigs", route: "POST /configs/export", summary: "Export the named configurations of one namespace; fails if one is missing", params: "namespace form: names!", answer: "application/zip"},
 		{id: "getConfigHealth", route: "GET /configs/health", summary: "Show the usage of the limits, looping clients and refused reads; needs the permission to read all configurations", answer: "ConfigHealth"},
 		{id: "followConfigs", route: "GET /configs/events", summary: "Follow new versions as the server-sent events ready, change (ConfigEvent) and missed", params: "namespace.all group.filter dataId.filter", answer: "text/event-stream"},
 	}},
@@ -255,6 +256,7 @@ var parameters = map[string][2]string{
 	"percent":            {"integer", "Select this percentage of the gRPC clients."},
 	"address":            {"string", "Only listeners with this IP address."},
 	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
+	"names":              {"string", "Up to 10,000 configurations as GROUP/DATAID, separated by commas."},
 	"policy":             {"abort|skip|overwrite", "If a key exists: refuse the whole archive (the default), keep the key, or update it."},
 
 	"force.promote": {"boolean", "Promote the site although it may lack changes of a primary that works."},

@@ -2,21 +2,16 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
-
-// firstRelease stands for the version of members that cannot name theirs.
-const firstRelease = "an earlier version"
 
 // diagnosis derives the list of members from what one of them knows.
 type diagnosis struct {
@@ -54,10 +49,10 @@ func (d *diagnosis) list() opsv1.Members {
 			one.Problems = slices.Concat(d.contactProblems(m), d.ownProblems(m, one.Lag))
 		} else {
 			one.State = "down"
-			one.Problems = []opsv1.MemberProblem{d.whyDown(m)}
+			one.Problems = []opsv1.MemberProblem{downProblem(m, d.contacts[m.ID].err)}
 		}
-		if problem, found := d.versionProblem(m); found {
-			one.Problems = append(one.Problems, problem)
+		if trouble, found := d.versionProblem(m); found {
+			one.Problems = append(one.Problems, trouble)
 		}
 		if m.Role != consensus.RoleObserver {
 			voters++
@@ -111,64 +106,22 @@ func blocksLog(p consensus.Problem) bool {
 	return p.Kind != "" && p.Kind != consensus.ProblemDigest && p.Kind != consensus.ProblemOtherCluster
 }
 
-// asMemberProblem converts a problem with the log. The texts of most kinds include the remedy.
-func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
-	problem := opsv1.MemberProblem{Kind: string(p.Kind), Text: p.Text}
-	if p.Kind == consensus.ProblemDisk {
-		problem.Text = "it cannot write to its disk and gets no changes of the others: " + p.Text
-		problem.Advice = "Make room on the disk or repair it, but delete nothing in the data directory. The member then catches up by itself."
-	}
-	return problem
-}
-
-// whyDown returns the problem of a member that is down.
-func (d *diagnosis) whyDown(m *consensus.MemberStatus) opsv1.MemberProblem {
-	const forGood = " Only if it will never return, run `rollcall members remove ID`, or `rollcall members recover` if most voters are lost."
-	p := opsv1.MemberProblem{Kind: opsv1.ProblemDown, Text: "it does not answer", Advice: "Check its process, its machine and the network to " + m.Address + "." + forGood}
-	switch err := d.contacts[m.ID].err; {
-	case errors.Is(err, syscall.ECONNREFUSED):
-		p.Text = "nothing listens at " + m.Address
-		p.Advice = "Start it with its data directory. If it stops again, its log has the reason." + forGood
-	case m.Problem.Kind != "" && m.Problem.Kind != consensus.ProblemLink:
-		return asMemberProblem(m.Problem)
-	case errors.Is(err, context.DeadlineExceeded):
-		p.Text += ": it is paused or cut off, or its machine is lost"
-	case err != nil:
-		p.Text = "the connection to it fails: " + err.Error()
-		p.Advice = "Read the logs of both members, and keep their data directories."
-	}
-	return p
-}
-
 // contactProblems returns the problems of a running member with the log and the other members.
 func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.MemberProblem) {
-	c := d.contacts[m.ID]
-	problem := d.logProblem(m)
-	if problem.Kind != "" {
-		list = append(list, asMemberProblem(problem))
+	c, trouble := d.contacts[m.ID], d.logProblem(m)
+	if trouble.Kind != "" {
+		list = append(list, asMemberProblem(trouble))
 	}
 	switch {
-	case blocksLog(problem): // it explains the rest
+	case blocksLog(trouble): // it explains the rest
 	case hasLasted(c.failing):
-		list = append(list, opsv1.MemberProblem{
-			Kind: opsv1.ProblemUnreachable, Text: fmt.Sprintf("it reports to the leader, but calls to %s fail (%v), so silent instances may expire later", m.Address, c.err),
-			Advice: "Check the firewalls between the members in both directions, and its cluster-advertise.",
-		})
+		list = append(list, unreachableProblem(m.Address, c.err))
 	case hasLasted(c.leaderless), m.Self && d.leader == "":
-		list = append(list, opsv1.MemberProblem{
-			Kind: opsv1.ProblemNoLeader, Text: "it has no contact with a leader: it gets no changes of the others, and nothing expires on it",
-			Advice: "Start the members that are down, with their data directories, and check the network between the members.",
-		})
+		list = append(list, noLeaderProblem())
 	case c.answers() && c.status.HasLeader && c.status.Behind:
-		list = append(list, opsv1.MemberProblem{
-			Kind: opsv1.ProblemBehind, Text: "it cannot confirm in time that it has the latest changes, and sends the clients of configurations to other members",
-			Advice: "Check its disk, its load and its network. It serves again as soon as it has caught up.",
-		})
+		list = append(list, behindProblem())
 	case hasLasted(c.distant):
-		list = append(list, opsv1.MemberProblem{
-			Kind: opsv1.ProblemDistant, Text: fmt.Sprintf("a call to it takes %v, which delays changes", c.trip.Round(10*time.Millisecond)),
-			Advice: "Check the network and the load of both machines. Members should be less than 100 ms apart.",
-		})
+		list = append(list, distantProblem(c.trip))
 	}
 	return list
 }
@@ -179,36 +132,25 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 	if c.answered.IsZero() {
 		return nil
 	}
-	add := func(kind, advice, format string, args ...any) {
-		list = append(list, opsv1.MemberProblem{Kind: kind, Text: fmt.Sprintf(format, args...), Advice: advice})
-	}
 	s := &c.status
 	copying := d.logProblem(m).Kind == consensus.ProblemCopying
 	if !copying && c.answers() && s.HasLeader && lag > 0 && s.Applied < c.goal && c.answered.Sub(c.goalSet) >= lasting {
-		add(opsv1.ProblemLag, "Check its disk, its load and its network.",
-			"it is %d log entries behind, and lacks changes that are %v old", lag, c.answered.Sub(c.goalSet).Round(time.Second))
+		list = append(list, lagProblem(lag, c.answered.Sub(c.goalSet)))
 	}
 	if s.Version != "" && !s.Auth && d.any(func(other *status) bool { return other.Auth }) {
-		add(opsv1.ProblemAuth, "Restart it with --auth=on.",
-			"authentication is off on it but on for other members, so anybody who reaches it can read and change the data of all")
+		list = append(list, authProblem())
 	}
 	if s.Damage != "" {
-		add(opsv1.ProblemDamage, "Check its disk, and replace the disk if this happens again. A restart of the member ends this report.", "%s", s.Damage)
+		list = append(list, damageProblem(s.Damage))
 	}
 	if differences := d.settingDifferences(s); len(differences) > 0 {
-		add(opsv1.ProblemSettings, "Give all members the same values. A change is checked against the limits of the member that receives it, "+
-			"and the leader removes old versions and silent instances for all.", "its settings differ from those of other members: %s", strings.Join(differences, "; "))
+		list = append(list, settingsProblem(differences))
 	}
 	if s.Offset.Abs() >= warnOffset {
-		direction := "ahead of"
-		if s.Offset < 0 {
-			direction = "behind"
-		}
-		add(opsv1.ProblemClock, "Set the clocks of all members by NTP. The cluster follows most of them: forwards at once, backwards by 36 s an hour.",
-			"the time of the cluster is %v %s its clock", s.Offset.Abs().Round(time.Second), direction)
+		list = append(list, clockProblem(s.Offset))
 	}
 	if s.DiskLow {
-		add(opsv1.ProblemDiskSpace, "Make room, but delete nothing in the data directory.", "%d MiB are free on its disk", s.DiskFree>>20)
+		list = append(list, diskSpaceProblem(s.DiskFree>>20))
 	}
 	return list
 }
@@ -225,30 +167,28 @@ func (d *diagnosis) any(is func(*status) bool) bool {
 
 // versionProblem returns the problem of a member that runs another version than most, or one that
 // keeps the others from using commands. A member that is down does that, too.
-func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (problem opsv1.MemberProblem, found bool) {
-	var facts []string
+func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (_ opsv1.MemberProblem, found bool) {
+	var facts []problem.Text
 	c := d.contacts[m.ID]
 	usual, known := d.usual(func(s *status) (string, bool) { return s.Version, true })
 	if known && d.isUp(m) && !c.answered.IsZero() && c.status.Version != usual {
-		facts = append(facts, fmt.Sprintf("it runs %s, and others run %s", cmp.Or(c.status.Version, firstRelease), cmp.Or(usual, firstRelease)))
+		facts = append(facts, otherVersionText(c.status.Version, usual))
 	}
 	if len(m.UnknownCommands) > 0 {
-		facts = append(facts, "all members refuse the changes that its version cannot store ("+strings.Join(m.UnknownCommands, ", ")+")")
+		facts = append(facts, unknownCommandsText(m.UnknownCommands))
 	}
-	return opsv1.MemberProblem{
-		Kind: opsv1.ProblemVersion, Text: strings.Join(facts, "; "), Advice: "Finish the upgrade: run the same version on all members.",
-	}, len(facts) > 0
+	return upgradeProblem(facts), len(facts) > 0
 }
 
 // settingDifferences describes the settings of a member that differ from those of most others.
-func (d *diagnosis) settingDifferences(own *status) (list []string) {
+func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
 	for _, name := range slices.Sorted(maps.Keys(own.Settings)) {
 		usual, known := d.usual(func(s *status) (string, bool) {
 			value, has := s.Settings[name]
 			return value, has
 		})
 		if known && usual != own.Settings[name] {
-			list = append(list, fmt.Sprintf("%s is %s instead of %s", name, own.Settings[name], usual))
+			list = append(list, otherSettingText(name, own.Settings[name], usual))
 		}
 	}
 	return list
@@ -283,7 +223,7 @@ func isLoggedHere(kind string) bool {
 //
 // A member without a leader stays ready unless others can serve its clients better. Otherwise the
 // loss of the majority would also take the remaining members out of the load balancer.
-func (d *diagnosis) readiness(self string, problem consensus.Problem, behind, drained bool) (ready bool, warning string) {
+func (d *diagnosis) readiness(self string, trouble consensus.Problem, behind, drained bool) (ready bool, warning string) {
 	const stale = ": it gets no changes of other members, and persistent data cannot be changed"
 	othersServe := slices.ContainsFunc(d.members, func(m consensus.MemberStatus) bool {
 		c := d.contacts[m.ID]
@@ -291,13 +231,13 @@ func (d *diagnosis) readiness(self string, problem consensus.Problem, behind, dr
 	})
 	replaceable := othersServe && (behind || hasLasted(d.contacts[self].leaderless))
 	switch {
-	case problem.Kind == consensus.ProblemJoin && d.leader == "":
+	case trouble.Kind == consensus.ProblemJoin && d.leader == "":
 		return false, "this member cannot join its cluster, because the others refuse it; its log has the reason"
-	case problem.Kind == consensus.ProblemDisk:
+	case trouble.Kind == consensus.ProblemDisk:
 		return !replaceable, "this member cannot write to its disk" + stale
-	case problem.Kind == consensus.ProblemApply:
+	case trouble.Kind == consensus.ProblemApply:
 		return !replaceable, "this member does not apply the log" + stale
-	case problem.Kind == consensus.ProblemCopying:
+	case trouble.Kind == consensus.ProblemCopying:
 		return !replaceable, "this member is behind, and is copying the changes that it lacks"
 	case d.leader == "":
 		return !replaceable, "this member has no contact with a leader" + stale
@@ -305,9 +245,9 @@ func (d *diagnosis) readiness(self string, problem consensus.Problem, behind, dr
 		return !replaceable, "this member is behind: it cannot confirm that it has the latest changes"
 	case drained && othersServe:
 		return false, "this member is drained; it accepts clients again after a restart, or after ten minutes"
-	case problem.Kind == consensus.ProblemDigest:
+	case trouble.Kind == consensus.ProblemDigest:
 		return true, "this member has other persistent data than the other members"
-	case problem.Kind == consensus.ProblemOtherCluster:
+	case trouble.Kind == consensus.ProblemOtherCluster:
 		return true, "this member is called by servers of another cluster"
 	}
 	return true, ""

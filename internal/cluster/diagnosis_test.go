@@ -11,7 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -146,6 +148,7 @@ func TestDiagnosis(t *testing.T) {
 						problems = append(problems, m.ID+":"+p.Kind)
 					}
 				}
+				checkChinese(t, list)
 				if got := strings.Join(problems, " "); got != tt.problems || !strings.Contains(fmt.Sprint(list), tt.text) || list.Tolerates != tt.tolerates {
 					t.Errorf("got %+v\nwant the problems %q with %q, and %d tolerated failures", list, tt.problems, tt.text, tt.tolerates)
 				}
@@ -203,5 +206,20 @@ func TestOthersMayBeCurrent(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// checkChinese checks that each problem is also described in Chinese, with advice if it has any.
+func checkChinese(t *testing.T, list opsv1.Members) {
+	t.Helper()
+	isChinese := func(s string) bool {
+		return strings.ContainsFunc(s, func(r rune) bool { return unicode.Is(unicode.Han, r) }) && !strings.Contains(s, "%!")
+	}
+	for i := range list.Members {
+		for _, p := range list.Members[i].Problems {
+			if !isChinese(p.Chinese.Text) || p.Advice != "" && !isChinese(p.Chinese.Advice) {
+				t.Errorf("a Chinese text is missing: %+v", p)
+			}
+		}
 	}
 }

@@ -138,37 +138,37 @@ func (w Warner) MemberProblems() (list []problem.Problem) {
 	return list
 }
 
-// memberProblem converts the problem of a member. Its details stay in English.
+// memberProblem converts the problem of a member.
 func memberProblem(address, name string, p opsv1.MemberProblem) problem.Problem {
 	kind, known := memberKinds[p.Kind]
 	if !known {
-		kind = memberKind{problem.Critical, "has a problem with the replicated log", "的复制日志出现问题", "请查看该节点的日志，并保留其数据目录。"}
+		kind = memberKind{problem.Critical, "has a problem with the replicated log", "的复制日志出现问题"}
 	}
 	return problem.Problem{
 		Kind: opsv1.KindMemberPrefix + p.Kind, Subject: address, Severity: kind.severity, Command: "rollcall members",
 		Summary: problem.Textf("Member %s %s.", "节点 %s %s。", name, problem.Text{EN: kind.en, ZH: kind.zh}),
-		Cause:   problem.Untranslated(sentence(p.Text)),
-		Advice:  problem.Text{EN: p.Advice, ZH: kind.adviceZH},
+		Cause:   problem.Text{EN: sentence(p.Text), ZH: p.Chinese.Text},
+		Advice:  problem.Text{EN: p.Advice, ZH: p.Chinese.Advice},
 	}
 }
 
 // memberKind has the severity and the texts for one kind of problem of members.
 type memberKind struct {
-	severity         problem.Severity
-	en, zh, adviceZH string
+	severity problem.Severity
+	en, zh   string
 }
 
 var memberKinds = map[string]memberKind{
-	opsv1.ProblemDown:        {problem.Critical, "is down", "已宕机", "请检查其进程、机器和网络，并用原数据目录启动。仅当它永远不会恢复时才将其移除。"},
-	opsv1.ProblemNoLeader:    {problem.Critical, "has no contact with a leader", "与 Leader 失去联系", "请用原数据目录启动已宕机的节点，并检查节点之间的网络。"},
-	opsv1.ProblemAuth:        {problem.Critical, "requires no login", "未开启鉴权", "请使用 --auth=on 重启该节点。"},
-	opsv1.ProblemUnreachable: {problem.Warning, "cannot be called", "无法被其他节点访问", "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},
-	opsv1.ProblemDistant:     {problem.Warning, "answers slowly", "响应缓慢", "请检查网络和机器负载。节点之间的延迟应低于 100 毫秒。"},
-	opsv1.ProblemLag:         {problem.Warning, "lags behind the log", "的日志落后", "请检查其磁盘、负载和网络。"},
-	opsv1.ProblemVersion:     {problem.Warning, "runs another version", "的版本与其他节点不同", "请完成升级，使所有节点运行相同版本。"},
-	opsv1.ProblemClock:       {problem.Warning, "has a wrong clock", "的时钟不准", "请用 NTP 同步所有节点的时钟。"},
-	"behind":                 {problem.Warning, "cannot confirm that its data is current", "无法确认其数据是否最新", "请检查其磁盘、负载，以及与 Leader 之间的网络。"},
-	"damage":                 {problem.Warning, "has found a damaged file", "发现了损坏的文件", "请检查其磁盘。"},
-	"settings":               {problem.Warning, "has other limits than most members", "的限额设置与多数节点不同", "请在所有节点上使用相同的设置。"},
-	"copying":                {problem.Note, "is copying data from the others", "正在从其他节点复制数据", ""},
+	opsv1.ProblemDown:        {problem.Critical, "is down", "已宕机"},
+	opsv1.ProblemNoLeader:    {problem.Critical, "has no contact with a leader", "与 Leader 失去联系"},
+	opsv1.ProblemAuth:        {problem.Critical, "requires no login", "未开启鉴权"},
+	opsv1.ProblemUnreachable: {problem.Warning, "cannot be called", "无法被其他节点访问"},
+	opsv1.ProblemDistant:     {problem.Warning, "answers slowly", "响应缓慢"},
+	opsv1.ProblemLag:         {problem.Warning, "lags behind the log", "的日志落后"},
+	opsv1.ProblemVersion:     {problem.Warning, "runs another version", "的版本与其他节点不同"},
+	opsv1.ProblemClock:       {problem.Warning, "has a wrong clock", "的时钟不准"},
+	"behind":                 {problem.Warning, "cannot confirm that its data is current", "无法确认其数据是否最新"},
+	"damage":                 {problem.Warning, "has found a damaged file", "发现了损坏的文件"},
+	"settings":               {problem.Warning, "has other limits than most members", "的限额设置与多数节点不同"},
+	"copying":                {problem.Note, "is copying data from the others", "正在从其他节点复制数据"},
 }

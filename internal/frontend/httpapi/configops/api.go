@@ -80,6 +80,7 @@ func (a *API) Routes() []httpd.Route {
 		streamed(many("POST", "/configs/import", auth.Write, a.importArchive)),
 		many("POST", "/configs/rollback", auth.Write, a.rollbackToTime),
 		many("GET", "/configs/export", auth.Read, a.export),
+		many("POST", "/configs/export", auth.Read, a.exportNamed),
 		many("GET", "/configs/listeners", auth.Read, a.listeners),
 		many("GET", "/configs/health", auth.Read, a.health),
 		many("GET", "/configs/events", auth.Read, a.events),

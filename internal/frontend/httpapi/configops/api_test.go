@@ -254,6 +254,12 @@ func TestExportAndImport(t *testing.T) {
 	}
 	equal(t, "preview", counts("&dryRun=true", all), map[string]int{"created": 2})
 	equal(t, "the export of a user", counts("", part), map[string]int{"created": 1})
+	equal(t, "a selection", counts("&dryRun=true&policy=skip", r.send(200, "POST /configs/export?names=secret/b", "")), map[string]int{"created": 1})
+	r.send(404, "POST /configs/export?names=secret/b,secret/gone", "")
+	r.send(404, "POST /configs/export?names=DEFAULT_GROUP/c", "") // it has only a gray release
+	r.as("carol", "r public:DEFAULT_GROUP:config/*").send(404, "POST /configs/export?names=secret/b", "")
+	r.send(400, "POST /configs/export", "")
+	r.send(400, "POST /configs/export?names=a.yaml", "")
 	r.send(409, "POST /configs/import?namespace=dev", all)
 	r.as("eve", "w dev:DEFAULT_GROUP:config/*").send(403, "POST /configs/import?namespace=dev&policy=skip", all)
 	r.send(400, "POST /configs/import?namespace=dev", "no archive")

@@ -62,21 +62,96 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {
 		return nil, p.err
 	}
+	found, err := a.searchCurrent(x, q)
+	if err != nil {
+		return nil, err
+	}
+	return nil, sendArchive(x, found)
+}
+
+// exportNamed answers POST /configs/export. The names are in the body, because a URL is too short
+// for a large selection.
+func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
+	p := paramsOf(x)
+	namespace := p.scope()
+	if namespace == "" {
+		p.fail("namespace: an archive holds one namespace")
+	}
+	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
+		return nil, p.err
+	}
+	keys := p.namedKeys(namespace)
+	if p.err != nil {
+		return nil, p.err
+	}
+	missing := make(map[catalog.Key]bool, len(keys))
+	for _, key := range keys {
+		missing[key] = true
+	}
+	rights := x.Caller().Rights()
+	found, err := a.searchCurrent(x, configs.Query{Namespace: namespace, Filter: func(c *catalog.Config) bool {
+		return missing[c.Key] && rights.Allow(auth.Read, resource(c.Key))
+	}})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range found {
+		delete(missing, c.Key)
+	}
+	for _, key := range keys {
+		if missing[key] {
+			return nil, refuse(404, "there is no configuration %s in group %s of namespace %s that you may read", key.DataID, key.Group, namespace)
+		}
+	}
+	return nil, sendArchive(x, found)
+}
+
+// maxNamedKeys is the largest number of names in an export.
+const maxNamedKeys = 10_000
+
+// namedKeys returns the keys in the parameter names, which lists GROUP/DATAID with commas.
+func (p *params) namedKeys(namespace string) (keys []catalog.Key) {
+	names := p.text("names")
+	if strings.Count(names, ",") >= maxNamedKeys {
+		p.fail("names: there are more than %d; export them in parts, or export the namespace", maxNamedKeys)
+		return nil
+	}
+	for name := range strings.SplitSeq(names, ",") {
+		group, dataID, _ := strings.Cut(name, "/")
+		key := catalog.Key{Namespace: namespace, Group: group, DataID: dataID}
+		if configs.CheckKey(key) != nil {
+			p.fail("names: %.64q is not of the form GROUP/DATAID", name)
+			return nil
+		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// searchCurrent returns the configurations that q selects, or an error if they may be outdated.
+// Unlike a list, an archive cannot say so.
+func (a *API) searchCurrent(x *httpd.Exchange, q configs.Query) ([]*catalog.Config, error) {
 	found, err := a.store.Search(x.Context(), q)
 	if err != nil {
 		return nil, err
-	} else if found.Stale { // unlike a list, an archive cannot say so
+	}
+	if found.Stale {
 		return nil, configs.ErrOutdated()
 	}
-	if err := budget.Reserve(x.Context(), archive.WriteMemory(found.Configs)); err != nil {
-		return nil, err
+	return found.Configs, nil
+}
+
+// sendArchive answers with a ZIP archive of the normal versions.
+func sendArchive(x *httpd.Exchange, found []*catalog.Config) error {
+	if err := budget.Reserve(x.Context(), archive.WriteMemory(found)); err != nil {
+		return err
 	}
-	list, note := archive.FromConfigs(found.Configs)
+	list, note := archive.FromConfigs(found)
 	if note != "" {
 		x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}
 	now := x.Received()
 	x.SetHeader("Content-Disposition", "attachment; filename=configs-"+now.UTC().Format("20060102-150405")+".zip")
 	x.StreamLarge("application/zip", func(w io.Writer) error { return archive.Write(w, archive.Current, list, now) })
-	return nil, nil
+	return nil
 }

@@ -1,0 +1,185 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+// This file words the problems of members, in English and in Chinese. An English text is a clause
+// that commands print after the name of the member. A Chinese text is a whole sentence.
+
+func memberProblem(kind string, what, advice problem.Text) opsv1.MemberProblem {
+	return opsv1.MemberProblem{Kind: kind, Text: what.EN, Advice: advice.EN, Chinese: opsv1.MemberProblemTexts{Text: what.ZH, Advice: advice.ZH}}
+}
+
+// joinClauses returns the clauses separated by semicolons.
+func joinClauses(clauses []problem.Text) problem.Text {
+	var english, chinese []string
+	for _, clause := range clauses {
+		english = append(english, clause.EN)
+		chinese = append(chinese, clause.ZH)
+	}
+	return problem.Text{EN: strings.Join(english, "; "), ZH: strings.Join(chinese, "；")}
+}
+
+// asMemberProblem converts a problem with the log. The English texts of most kinds include the
+// remedy. They come from other members, so the Chinese ones explain the kind and quote them.
+func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
+	if p.Kind == consensus.ProblemDisk {
+		return memberProblem(string(p.Kind),
+			problem.Textf("it cannot write to its disk and gets no changes of the others: %s", "该节点无法写入磁盘，收不到其他节点的变更：%s", p.Text),
+			problem.Textf("Make room on the disk or repair it, but delete nothing in the data directory. The member then catches up by itself.",
+				"请清理或修复磁盘，但不要删除数据目录中的任何文件。之后该节点会自动追上。"))
+	}
+	chinese := explainInChinese(p.Kind)
+	chinese.Text += "原始信息：" + p.Text
+	return opsv1.MemberProblem{Kind: string(p.Kind), Text: p.Text, Chinese: chinese}
+}
+
+// explainInChinese says what a kind of problem with the log means, and what to do.
+func explainInChinese(kind consensus.ProblemKind) opsv1.MemberProblemTexts {
+	const readLog = "请查看该节点的日志，并保留其数据目录。"
+	texts, known := map[consensus.ProblemKind]opsv1.MemberProblemTexts{
+		consensus.ProblemCopying:      {Text: "该节点正在从 Leader 复制数据。", Advice: "请等复制完成后再停止其他节点。"},
+		consensus.ProblemApply:        {Text: "该节点无法应用已提交的日志。", Advice: readLog},
+		consensus.ProblemLog:          {Text: "该节点有 Leader 所没有的已提交日志，因此停止运行。", Advice: readLog},
+		consensus.ProblemDigest:       {Text: "该节点的持久化数据与其他节点不一致。", Advice: "请比较各节点上 `rollcall export` 的结果，并将此问题作为缺陷上报。"},
+		consensus.ProblemJoin:         {Text: "该节点与其他节点互相拒绝连接。", Advice: "请检查各节点的集群密钥或证书是否一致。"},
+		consensus.ProblemOtherCluster: {Text: "另一个集群的服务器在不断连接该节点。", Advice: "请检查这些服务器配置的节点地址和数据目录。"},
+		consensus.ProblemLink:         {Text: "该节点能连接 Leader，但 Leader 无法连接它。", Advice: "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},
+		consensus.ProblemReplaced:     {Text: "该节点的地址上运行着另一个 ID 的服务器。", Advice: "如果该服务器丢失了数据，请移走它的新数据目录，并用 --join 启动。"},
+	}[kind]
+	if !known {
+		return opsv1.MemberProblemTexts{Text: "该节点的复制日志出现问题。", Advice: readLog}
+	}
+	return texts
+}
+
+// downProblem returns the problem of a member that is down. err is that of the last call to it.
+func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
+	forGood := problem.Textf("Only if it will never return, run `rollcall members remove ID`, or `rollcall members recover` if most voters are lost.",
+		"仅当它永远不会恢复时，才运行 `rollcall members remove ID`；如果多数投票节点已丢失，则运行 `rollcall members recover`。")
+	what := problem.Textf("it does not answer", "该节点没有响应。")
+	advice := problem.Join(problem.Textf("Check its process, its machine and the network to %s.", "请检查其进程、机器，以及到 %s 的网络。", m.Address), forGood)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		what = problem.Textf("nothing listens at %s", "%s 上没有进程在监听。", m.Address)
+		advice = problem.Join(problem.Textf("Start it with its data directory. If it stops again, its log has the reason.",
+			"请用原数据目录启动该节点。如果它再次退出，原因见其日志。"), forGood)
+	case m.Problem.Kind != "" && m.Problem.Kind != consensus.ProblemLink:
+		return asMemberProblem(m.Problem)
+	case errors.Is(err, context.DeadlineExceeded):
+		what = problem.Textf("it does not answer: it is paused or cut off, or its machine is lost", "该节点没有响应：进程被暂停、网络中断，或机器已宕机。")
+	case err != nil:
+		what = problem.Textf("the connection to it fails: %v", "无法连接该节点：%v", err)
+		advice = problem.Textf("Read the logs of both members, and keep their data directories.", "请查看两个节点的日志，并保留它们的数据目录。")
+	}
+	return memberProblem(opsv1.ProblemDown, what, advice)
+}
+
+func unreachableProblem(address string, err error) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemUnreachable,
+		problem.Textf("it reports to the leader, but calls to %s fail (%v), so silent instances may expire later",
+			"该节点能向 Leader 汇报，但对 %s 的调用失败（%v），因此没有心跳的实例可能延迟过期。", address, err),
+		problem.Textf("Check the firewalls between the members in both directions, and its cluster-advertise.", "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"))
+}
+
+func noLeaderProblem() opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemNoLeader,
+		problem.Textf("it has no contact with a leader: it gets no changes of the others, and nothing expires on it",
+			"该节点联系不到 Leader：它收不到其他节点的变更，其上的实例也不会过期。"),
+		problem.Textf("Start the members that are down, with their data directories, and check the network between the members.",
+			"请用原数据目录启动已宕机的节点，并检查节点之间的网络。"))
+}
+
+func behindProblem() opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemBehind,
+		problem.Textf("it cannot confirm in time that it has the latest changes, and sends the clients of configurations to other members",
+			"该节点无法及时确认自己拥有最新的变更，因此会把配置客户端转到其他节点。"),
+		problem.Textf("Check its disk, its load and its network. It serves again as soon as it has caught up.", "请检查其磁盘、负载和网络。追上之后它会立即恢复服务。"))
+}
+
+func distantProblem(trip time.Duration) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemDistant,
+		problem.Textf("a call to it takes %v, which delays changes", "调用该节点需要 %v，变更会因此变慢。", trip.Round(10*time.Millisecond)),
+		problem.Textf("Check the network and the load of both machines. Members should be less than 100 ms apart.", "请检查网络和两台机器的负载。节点之间的延迟应低于 100 毫秒。"))
+}
+
+func lagProblem(entries uint64, age time.Duration) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemLag,
+		problem.Textf("it is %d log entries behind, and lacks changes that are %v old", "该节点落后 %d 条日志，还没有 %v 之前的变更。", entries, age.Round(time.Second)),
+		problem.Textf("Check its disk, its load and its network.", "请检查其磁盘、负载和网络。"))
+}
+
+func authProblem() opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemAuth,
+		problem.Textf("authentication is off on it but on for other members, so anybody who reaches it can read and change the data of all",
+			"其他节点开启了鉴权，而该节点没有，因此任何能访问它的人都可以读取和修改整个集群的数据。"),
+		problem.Textf("Restart it with --auth=on.", "请使用 --auth=on 重启该节点。"))
+}
+
+func damageProblem(damage string) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemDamage,
+		problem.Textf("%s", "该节点发现了损坏的文件。原始信息：%s", damage),
+		problem.Textf("Check its disk, and replace the disk if this happens again. A restart of the member ends this report.",
+			"请检查其磁盘；如果再次发生，请更换磁盘。重启该节点后此提示会消失。"))
+}
+
+func otherSettingText(name, value, usual string) problem.Text {
+	return problem.Textf("%s is %s instead of %s", "%s 是 %s，而不是 %s", name, value, usual)
+}
+
+func settingsProblem(differences []problem.Text) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemSettings,
+		problem.Textf("its settings differ from those of other members: %s", "该节点的设置与其他节点不同：%s。", joinClauses(differences)),
+		problem.Textf("Give all members the same values. A change is checked against the limits of the member that receives it, "+
+			"and the leader removes old versions and silent instances for all.",
+			"请在所有节点上使用相同的值。变更按接收它的节点的限额检查，而历史版本和没有心跳的实例由 Leader 统一清理。"))
+}
+
+// clockProblem returns the problem of a member whose clock the time of the cluster exceeds by offset.
+func clockProblem(offset time.Duration) opsv1.MemberProblem {
+	direction := problem.Textf("ahead of", "快")
+	if offset < 0 {
+		direction = problem.Textf("behind", "慢")
+	}
+	return memberProblem(opsv1.ProblemClock,
+		problem.Textf("the time of the cluster is %v %s its clock", "集群时间比该节点的时钟%[2]s %[1]v。", offset.Abs().Round(time.Second), direction),
+		problem.Textf("Set the clocks of all members by NTP. The cluster follows most of them: forwards at once, backwards by 36 s an hour.",
+			"请用 NTP 同步所有节点的时钟。集群时间跟随多数节点：向前立即调整，向后每小时调整 36 秒。"))
+}
+
+func diskSpaceProblem(freeMiB uint64) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemDiskSpace,
+		problem.Textf("%d MiB are free on its disk", "该节点的磁盘仅剩 %d MiB。", freeMiB),
+		problem.Textf("Make room, but delete nothing in the data directory.", "请清理磁盘，但不要删除数据目录中的任何文件。"))
+}
+
+// versionName returns the version of a member. The first release cannot name its own.
+func versionName(version string) problem.Text {
+	if version == "" {
+		return problem.Textf("an earlier version", "早期版本")
+	}
+	return problem.Untranslated(version)
+}
+
+func otherVersionText(version, usual string) problem.Text {
+	return problem.Textf("it runs %s, and others run %s", "该节点运行 %s，其他节点运行 %s", versionName(version), versionName(usual))
+}
+
+func unknownCommandsText(commands []string) problem.Text {
+	return problem.Textf("all members refuse the changes that its version cannot store (%s)", "所有节点都会拒绝该节点的版本无法存储的变更（%s）", strings.Join(commands, ", "))
+}
+
+func upgradeProblem(facts []problem.Text) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemVersion,
+		problem.Textf("%s", "%s。", joinClauses(facts)),
+		problem.Textf("Finish the upgrade: run the same version on all members.", "请完成升级，使所有节点运行相同版本。"))
+}
