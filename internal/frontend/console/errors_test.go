@@ -37,6 +37,7 @@ func testErrors(t *testing.T, chromium context.Context) {
 		{"PUT config?dataId=a.xml", "<a><b></a>", "不匹配"},
 		{"PUT config/gray?dataId=a.yaml&percent=200", "a: 2", "百分比应为 0 到 100 的整数"},
 		{"PUT config/gray?dataId=a.yaml&label=x", "a: 2", "标签“x”不是"},
+		{"PUT config/gray?dataId=a.yaml&addresses=10.0.0.0/8", "a: 2", "“10.0.0.0/8”不是客户端地址"},
 		{"DELETE config/gray?dataId=a.yaml&gray=beta", "", "灰度发布已经结束"},
 		{"POST configs/apply", `{"changes":[{"dataId":"b","content":"x"},{"dataId":"c.json","content":"{"}]}`, "DEFAULT_GROUP/c.json：JSON 第 1 行"},
 		{"POST configs/import", "text", "不是 ZIP 文件"},
@@ -70,6 +71,12 @@ func testErrors(t *testing.T, chromium context.Context) {
 			t.Errorf("%.80s with %q: got %q, want %q", tt.request, tt.body, got, tt.want)
 		}
 	}
+	for cause, want := range map[string]string{"Sent twice and not acknowledged.": "仍未收到确认", "something new": "服务端原始信息：something new"} {
+		if got := evaluate[string](p, fmt.Sprintf(`(async () => %s.serverCause(%q))()`, module("errors.js"), cause)); !strings.Contains(got, want) {
+			t.Errorf("the cause %q is shown as %q, want %q", cause, got, want)
+		}
+	}
+	p.see("#menu a[href$='/zh-CN/troubleshooting.md']", "故障排查")
 	p.open("#/history")
 	p.see(".history", "创建管理员 nacos")
 	p.see(".history", "a.yaml v1 新增")

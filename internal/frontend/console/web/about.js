@@ -1,9 +1,9 @@
 // What the frame knows about the server, and the namespace that the user has chosen.
 
-/** @import { About, Unanswered } from './types.js' */
+/** @import { About } from './types.js' */
 import { get } from './api.js'
 import { keep, t } from './i18n.js'
-import { plain } from './ui.js'
+import { plain } from './plain.js'
 
 const pause = 5e3 // ms between updates
 const stored = 'rollcall-namespace'
@@ -63,26 +63,4 @@ export function chooseNamespace(id) {
  */
 export function namespaceName(id) {
   return id === '*' ? t('namespace.all') : plain(names.get(id) ?? id)
-}
-
-/** @type {Map<string, Unanswered[]>} */
-const incomplete = new Map()
-
-/**
- * Records the members that are missing from the latest answer of a call.
- * @param {string} path
- * @param {Unanswered[] | undefined} members
- */
-export function noteUnanswered(path, members) {
-  if (members) incomplete.set(path, members)
-  else incomplete.delete(path)
-}
-
-export function forgetUnanswered() {
-  incomplete.clear()
-}
-
-/** Returns the members that are missing from the answers on this page. */
-export function unanswered() {
-  return [...new Set([...incomplete.values()].flat().map((m) => m.server || m.id))]
 }

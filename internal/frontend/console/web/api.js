@@ -1,9 +1,8 @@
 // Calls of the operator API.
 
-import { noteUnanswered } from './about.js'
 import { errorText } from './errors.js'
 import { t } from './i18n.js'
-import { login, lostSession } from './session.js'
+import { noteUnanswered } from './unanswered.js'
 
 // Relative to the page, so that the console also works below /nacos/ and behind proxies.
 const base = new URL('rollcall/v1/', document.baseURI)
@@ -60,15 +59,22 @@ export function wasUnavailable() {
   return was
 }
 
-// request sends a request. If the session has ended, it shows the login and then repeats the request.
+let renewSession = async () => false
+
+// onForbidden sets the function that is called after a refusal with status 403. If it resolves to
+// true, the user has a new session, and the request is repeated.
+export function onForbidden(renew) {
+  renewSession = renew
+}
+
+// request sends a request, and returns its response if it has succeeded.
 export async function request(method, url, body) {
   for (;;) {
     const response = await answerOf(url, { method, body, cache: 'no-store' })
     if (response.ok) return response
     unavailable ||= method === 'GET' && response.status === 503
     const answer = await response.json().catch(() => ({}))
-    if (response.status !== 403 || !await lostSession()) throw new Refusal(response.status, answer)
-    await login()
+    if (response.status !== 403 || !await renewSession()) throw new Refusal(response.status, answer)
   }
 }
 

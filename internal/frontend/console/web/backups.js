@@ -2,7 +2,9 @@
 
 /** @import { BackupStatus } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
+import { serverCause } from './errors.js'
 import { ago, lasting, t } from './i18n.js'
+import { manualLink } from './manual.js'
 import { mark, plain } from './ui.js'
 
 const signs = { ok: 'ok', off: 'off', unknown: 'warn', failing: 'bad', old: 'bad' }
@@ -15,7 +17,8 @@ export function backups(status) {
   if (!status) return nothing
   return html`<section class="backups"><h2>${t('backups')}</h2>
     <p>${mark(signs[status.state], t(`backups.${status.state}`))}</p>
-    ${status.state === 'off' ? html`<p>${t('backups.advice')}</p>` : details(status)}</section>`
+    ${status.state === 'off' ? html`<p>${t('backups.advice')}</p>` : details(status)}
+    <p>${manualLink('backups')}</p></section>`
 }
 
 /** @param {BackupStatus} status */
@@ -23,5 +26,5 @@ function details(status) {
   const last = status.last ? t('backups.last', { age: ago(status.ageMillis ?? 0), configs: status.last.contents.configs }) : t('backups.none')
   return html`<p>${last} ${status.waitingMillis ? t('backups.waiting', { time: lasting(status.waitingMillis) }) : nothing}</p>
     <p><span class="data">${plain(status.location ?? '')}</span> <span class="badge">${t(status.encrypted ? 'backups.encrypted' : 'backups.plain')}</span></p>
-    ${status.error ? html`<p class="banner bad">${plain(status.error)}</p>` : nothing}`
+    ${status.error ? html`<p class="banner bad">${plain(serverCause(status.error))}</p>` : nothing}`
 }

@@ -2,7 +2,12 @@
 
 import { endpoint } from './ui.js'
 
-function quote(word) {
+// serverAddress returns the host and the port with which clients reach this server.
+export function serverAddress() {
+  return `${location.hostname}:${location.port || (location.protocol === 'https:' ? 443 : 80)}`
+}
+
+export function quote(word) {
   return /^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 

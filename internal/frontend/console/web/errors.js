@@ -27,6 +27,18 @@ export function serverText(text) {
 }
 
 /**
+ * Returns the translation of a cause that the server has in English only. The server may have made
+ * it a sentence, and a cause without a translation is marked as the server's own words.
+ * @param {string} text
+ * @returns {string}
+ */
+export function serverCause(text) {
+  if (language === 'en') return text
+  const clause = text.charAt(0).toLowerCase() + text.slice(1).replace(/\.$/, '')
+  return translate(text) ?? translate(clause) ?? t('cause.original', { text })
+}
+
+/**
  * Returns the text for a refused request. An unknown error keeps the server's text, after the
  * meaning of its status.
  * @param {number} status

@@ -1,4 +1,4 @@
-// The search of the top bar, for services, addresses, applications and configurations.
+// The search of the top bar, for services, addresses, applications and configurations with their contents.
 
 /** @import { Address, Client, Config, Failure, FieldEvent, Service, ServiceSummary } from './types.js' */
 import { html, nothing, render } from './lit/lit-html.js'
@@ -10,14 +10,14 @@ import { sdk } from './instance.js'
 import { Refresher } from './live.js'
 import { may } from './rights.js'
 import { instanceLink, link, serviceLink } from './route.js'
-import { endpoint, fault, name, place } from './ui.js'
+import { endpoint, fault, name, place, plain } from './ui.js'
 import { available } from './widgets.js'
 
 const few = 6 // results of each kind
 const pause = 2e3 // ms until a search is repeated that the server could not answer
 
 /** @typedef {{ href: string, label: unknown, note?: unknown }} Result */
-/** @typedef {{ title: string, total: number, results: Result[] }} Section */
+/** @typedef {{ title: string, total?: number, results: Result[] }} Section */
 
 /**
  * Searches all namespaces.
@@ -39,7 +39,7 @@ async function find(search, failed) {
     title: t(page), total,
     results: total > few && page !== 'instances' ? [...results, { href: link(page, [], { namespace: '*', search }), label: t('find.all', { n: total }) }] : results,
   })
-  return [
+  const byName = [
     services && section('services', services, services.services.map((/** @type {ServiceSummary} */ s) => (
       { href: serviceLink(s), label: html`${name(s.service)} ${place(s)}`, note: available(s) }))),
     instances && section('instances', instances, instances.instances.map((/** @type {Service & Address} */ i) => (
@@ -49,6 +49,28 @@ async function find(search, failed) {
     clients && section('clients', clients, clients.clients.map((/** @type {Client} */ c) => (
       { href: link('clients', [c.id]), label: html`${name(c.app ?? '')} <span class="address">${name(c.ip || c.address || c.id)}</span>`, note: html`<small>${name(sdk(c.agent ?? ''))}</small>` }))),
   ].filter((s) => s && s.total)
+  if (!may('r', 'config')) return byName
+  // A search in the contents costs the server much more, so it runs by itself only if no name matches.
+  const everywhere = link('configs', [], { namespace: '*', search, contents: 'true' })
+  if (byName.length) return [...byName, { title: t('find.contents'), results: [{ href: everywhere, label: t('find.contents.offer', { text: plain(search) }) }] }]
+  const found = await get('configs', { namespace: '*', text: search, limit: few }).catch(failed)
+  if (!found?.total) return []
+  const all = found.total > few ? [{ href: everywhere, label: t('find.all', { n: found.total }) }] : []
+  return [{ title: t('find.contents'), total: found.total, results: [...found.configs.map(contentResult), ...all] }]
+}
+
+/**
+ * Returns the result for the first line of a configuration that has the text.
+ * @param {Config} c
+ * @returns {Result}
+ */
+function contentResult(c) {
+  const [match] = c.matches ?? []
+  return {
+    href: configLink(c, match && { line: String(match.line), gray: match.gray }),
+    label: html`${name(c.dataId)} ${place(c)}`,
+    note: match && html`<small>${t('find.line', { line: String(match.line) })}</small>`,
+  }
 }
 
 export function openFinder() {
@@ -105,7 +127,7 @@ export function openFinder() {
       @keydown=${press} @input=${(/** @type {FieldEvent} */ event) => { text = event.target.value.trim(); refresher.request() }}><kbd>Esc</kbd></label>
     ${fault(error)}
     <div id="found" role="listbox" aria-label=${t('find')} ?hidden=${!sections.length}>${sections.map((s) => html`
-      <div role="group" aria-label=${s.title}><p aria-hidden="true">${s.title} · ${s.total}</p>${s.results.map(option)}</div>`)}</div>
+      <div role="group" aria-label=${s.title}><p aria-hidden="true">${s.title}${s.total ? ` · ${s.total}` : ''}</p>${s.results.map(option)}</div>`)}</div>
     ${sections.length || error ? nothing : html`<p class="muted" role="status">${t(answered ? 'find.none' : 'find.why')}</p>`}`, dialog)
   dialog.addEventListener('close', close)
   dialog.addEventListener('click', (event) => { if (event.target === dialog) close() })

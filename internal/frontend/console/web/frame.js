@@ -2,16 +2,18 @@
 
 /** @import { FieldEvent, Update } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
-import { about, namespace, namespaceName, unanswered, unreachable } from './about.js'
+import { about, namespace, namespaceName, unreachable } from './about.js'
 import { Refusal } from './api.js'
 import { openFinder } from './finder.js'
-import { keep, language, languages, setLanguage, t } from './i18n.js'
+import { keep, t } from './i18n.js'
 import { icon } from './icons.js'
+import { languageButtons } from './language.js'
 import * as live from './live.js'
 import { mayReadAll } from './rights.js'
 import { link } from './route.js'
 import { logout, self, setPassword } from './session.js'
 import { ask, mark, plain, say } from './ui.js'
+import { unanswered } from './unanswered.js'
 
 const manyNamespaces = 8 // with more, the switcher has a filter
 let filter = ''
@@ -59,15 +61,6 @@ function clusterHealth() {
   if (unreachable) state = mark('bad', t('cluster.offline'))
   const body = html`${state}<small>${version()}</small>`
   return mayReadAll() ? html`<a class="cluster" href=${link('members')} title=${about.server}>${body}</a>` : html`<span class="cluster" title=${about.server}>${body}</span>`
-}
-
-/**
- * Draws a button for each language.
- * @param {() => void} update
- */
-export function languageButtons(update) {
-  return html`<div class="segments" role="group" aria-label=${t('language')}>${Object.entries(languages).map(([code, label]) => html`
-    <button type="button" lang=${code} aria-pressed=${code === language} @click=${() => { setLanguage(code); update() }}>${label}</button>`)}</div>`
 }
 
 /** @param {Update} update */

@@ -2,17 +2,19 @@
 // connection.
 
 import { html, nothing, render } from './lit/lit-html.js'
-import { chooseNamespace, forgetUnanswered, namespace, namespaceName, watchAbout } from './about.js'
-import { wasUnavailable } from './api.js'
+import { chooseNamespace, namespace, namespaceName, watchAbout } from './about.js'
+import { onForbidden, wasUnavailable } from './api.js'
 import { finderShortcut } from './finder.js'
 import { banners, tools } from './frame.js'
 import { t } from './i18n.js'
 import * as live from './live.js'
+import { manualMenu } from './manual.js'
 import { may, mayReadAll } from './rights.js'
 import { link, rewrite, route } from './route.js'
 import * as session from './session.js'
 import { icon } from './icons.js'
-import { fault } from './ui.js'
+import { cancelDialogs, fault } from './ui.js'
+import { forgetUnanswered } from './unanswered.js'
 import compare from './configs/compare.js'
 import configs from './configs/list.js'
 import config from './configs/page.js'
@@ -100,6 +102,7 @@ function navigate(event) {
   to.query.delete('namespace')
   const name = [namespace, to.page, ...to.parts].join('/')
   menuOpen = false
+  cancelDialogs()
   if (name === shown && page.turn) {
     page.turn(to)
     update()
@@ -138,6 +141,7 @@ function draw() {
       ${entries('', ['overview', 'services', 'configs'])}
       ${entries(t('menu.observe'), ['clients', 'calls', 'history', 'why'])}
       ${entries(t('menu.manage'), ['namespaces', 'access', 'members', 'switches'])}
+      ${manualMenu(parents[page.name] ?? page.name)}
       <p class="state ${live.state}" role="status">${live.state === 'idle' ? nothing : t(`live.${live.state}`)}</p>
     </nav>
     <main id="content">
@@ -166,4 +170,5 @@ async function start() {
   navigate()
 }
 
+onForbidden(session.renewSession)
 start()

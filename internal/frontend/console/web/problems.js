@@ -4,8 +4,9 @@
 /** @import { Failure, Problem, ProblemConfig, Problems, Query } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
 import { get, send } from './api.js'
-import { configLink, messageField, versionLabel } from './configs/common.js'
+import { configLink, messageField, placeOf, versionLabel } from './configs/common.js'
 import { askAboutDifference } from './configs/difference.js'
+import { serverCause } from './errors.js'
 import { language, lasting, t, when } from './i18n.js'
 import { may } from './rights.js'
 import { link, serviceLink } from './route.js'
@@ -58,7 +59,11 @@ function fingerprint(answer) {
 }
 
 /** @param {Problem} p */
-const textsOf = (p) => language === 'zh' ? p.zh : p
+function textsOf(p) {
+  if (language !== 'zh') return p
+  const isUntranslated = p.cause && p.zh.cause === p.cause
+  return isUntranslated ? { ...p.zh, cause: serverCause(p.cause ?? '') } : p.zh
+}
 
 /**
  * Draws the open problems.
@@ -130,7 +135,7 @@ async function rollBack(c, done) {
   const key = keyOf(c)
   const [current, earlier] = await Promise.all([get('config', { ...key, version: c.version }), get('config', { ...key, version: c.rollbackTo })])
   askAboutDifference({
-    title: `${plain(c.dataId)}: ${t('rollback.to', { version: c.rollbackTo })}`, action: t('rollback'), type: earlier.type,
+    title: t('rollback.title', { name: plain(c.dataId), version: c.rollbackTo }), place: placeOf(c), action: t('rollback'), type: earlier.type,
     before: { label: versionLabel(current), content: current.content }, after: { label: versionLabel(earlier), content: earlier.content },
     more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
     async run(form) {
@@ -148,7 +153,7 @@ async function rollBack(c, done) {
  */
 function endRelease(c, done) {
   ask({
-    title: `${plain(c.dataId)}: ${t('gray.abort.title', { version: c.version })}`, action: t('gray.abort'), danger: true,
+    title: t('gray.abort.title', { name: plain(c.dataId), version: c.version }), place: placeOf(c), action: t('gray.abort'), danger: true,
     body: () => messageField(),
     async run(/** @type {FormData} */ form) {
       await send('DELETE', 'config/gray', { ...keyOf(c), gray: c.gray, ifVersion: c.version, message: textOf(form, 'message') })

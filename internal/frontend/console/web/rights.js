@@ -53,6 +53,26 @@ export function may(action, kind, namespace = '*', group, name) {
   })
 }
 
+/**
+ * Returns the patterns of the groups and data IDs that the user may write in a namespace.
+ * @param {string} namespace
+ */
+export function writableConfigs(namespace) {
+  return /** @type {Grant[]} */ (self.grants ?? []).filter((grant) => grant.action.includes('w'))
+    .map((grant) => parseResource(grant.resource))
+    .filter((p) => p.kind !== 'naming' && matches(p.namespace, namespace))
+}
+
+/**
+ * Returns the group that is offered for a new configuration: one in which the user may write.
+ * @param {string} namespace
+ */
+export function defaultGroup(namespace) {
+  if (may('w', 'config', namespace, 'DEFAULT_GROUP')) return 'DEFAULT_GROUP'
+  const groups = writableConfigs(namespace).map((p) => p.group)
+  return groups.find((group) => !group.includes('*')) ?? groups[0]?.replaceAll('*', '') ?? 'DEFAULT_GROUP'
+}
+
 /** @param {Service} s */
 export function mayChange(s) {
   return may('w', 'naming', s.namespace, s.group, s.service)

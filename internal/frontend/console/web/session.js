@@ -3,8 +3,8 @@
 import { html, render } from './lit/lit-html.js'
 import { namespace } from './about.js'
 import { errorText } from './errors.js'
-import { languageButtons } from './frame.js'
 import { t } from './i18n.js'
+import { languageButtons } from './language.js'
 
 const base = new URL('rollcall/v1/', document.baseURI)
 
@@ -27,10 +27,12 @@ export function scope() {
   return namespace === '*' ? {} : { namespace }
 }
 
-// lostSession reports whether a request was refused because the session has ended, and not because of
-// missing permissions.
-export async function lostSession() {
-  return !!renewing || self?.auth !== false && !await readSelf()
+// renewSession shows the login if a request was refused because the session has ended, and not
+// because of missing permissions. It reports whether there is a new session.
+export async function renewSession() {
+  const lost = !!renewing || self?.auth !== false && !await readSelf()
+  if (lost) await login()
+  return lost
 }
 
 let loggingIn

@@ -3,6 +3,7 @@
 /** @import { ConfigSite, SiteLink, Sites } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
 import { rollcall } from './commands.js'
+import { serverCause } from './errors.js'
 import { ago, lasting, t } from './i18n.js'
 import { command, mark, name, plain } from './ui.js'
 
@@ -38,8 +39,8 @@ export function sitesPanel(sites) {
     ${links.length ? html`<table class="plain"><thead><tr><th>${t('site')}</th><th>${t('role')}</th><th>${t('state')}</th>
       <th class="number">${t('site.lag')}</th><th>${t('member.seen')}</th></tr></thead>
       <tbody>${primary ? row('primary', primary) : nothing}${followers.map((link) => row('follower', link))}${fallback.map((link) => row('fallback', link))}</tbody></table>` : nothing}
-    ${links.filter((link) => link.detail).map((link) => html`<p class="banner warn"><strong>${plain(link.site || link.url)}</strong><br>${plain(link.detail)}</p>`)}
-    ${warning ? html`<p class="banner bad">${plain(warning)}</p>` : nothing}
+    ${links.filter((link) => link.detail).map((link) => html`<p class="banner warn"><strong>${plain(link.site || link.url)}</strong><br>${plain(serverCause(link.detail ?? ''))}</p>`)}
+    ${warning ? html`<p class="banner bad">${plain(serverCause(warning))}</p>` : nothing}
     ${primary?.state === 'waiting' ? command(rollcall(['sites', 'follow'])) : nothing}
     ${primary?.state === 'silent' ? command(rollcall(['sites', 'promote', '--dry-run'])) : nothing}</section>`
 }

@@ -3,15 +3,9 @@
 import { html, render, nothing } from './lit/lit-html.js'
 import { namespace as chosen, namespaceName } from './about.js'
 import { t, number } from './i18n.js'
+import { plain } from './plain.js'
 
-// Invisible characters and those that change the direction of text. With them, a name could look
-// like another one.
-const unseen = /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff]/g
-
-// plain replaces invisible characters by their code point, such as ‹200b›.
-export function plain(text) {
-  return String(text).replace(unseen, (c) => `‹${c.codePointAt(0).toString(16).padStart(4, '0')}›`)
-}
+export { plain }
 
 // name shows a text from a client. Right-to-left text in it does not change the order of the text
 // around it.
@@ -76,7 +70,8 @@ export function command(text, label = t('command')) {
   return html`<div class="command"><span class="label">${label}</span><pre tabindex="0">${text}</pre><button type="button" @click=${copy}>${t('copy')}</button></div>`
 }
 
-// ask shows a dialog with a form. spec has title; body(draw), which returns the fields;
+// ask shows a dialog with a form. spec has title; place, a line below it that says where the change
+// is made; body(draw), which returns the fields;
 // command(form), which returns the equivalent command line; action, the label of the button; danger,
 // if it destroys something; and run(form), which makes the change. If run fails, the dialog stays
 // open and shows the error. If it returns false, the dialog stays open for a further step. A dialog
@@ -108,7 +103,7 @@ export function ask(spec) {
   }
   const draw = () => render(html`
     <form @submit=${submit} @input=${draw}>
-      <h2 id="dialog-title">${spec.title}</h2>
+      <hgroup><h2 id="dialog-title">${spec.title}</h2>${spec.place ? html`<p class="muted">${spec.place}</p>` : nothing}</hgroup>
       ${spec.body?.(draw) ?? nothing}
       ${command(spec.command?.(values()))}
       ${fault(error)}
@@ -118,12 +113,18 @@ export function ask(spec) {
       </footer>
     </form>`, dialog)
   dialog.setAttribute('aria-labelledby', 'dialog-title')
+  dialog.classList.add('ask')
   dialog.classList.toggle('large', !!spec.wide)
   dialog.addEventListener('close', () => { dialog.remove(); spec.closed?.() })
   document.body.append(dialog)
   draw()
   draw() // again, because the command line depends on the fields, which exist only now
   dialog.showModal()
+}
+
+// cancelDialogs closes the dialogs of ask. They belong to the page that opened them.
+export function cancelDialogs() {
+  for (const dialog of document.querySelectorAll('dialog.ask')) dialog.close()
 }
 
 // show shows a dialog with a text that the user must read, such as a new secret.

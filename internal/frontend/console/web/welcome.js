@@ -2,12 +2,14 @@
 
 import { html } from './lit/lit-html.js'
 import { namespace } from './about.js'
+import { serverAddress } from './commands.js'
 import { t } from './i18n.js'
+import { manualLink } from './manual.js'
 import { self } from './session.js'
 import { command } from './ui.js'
 
 export function welcome() {
-  const address = `${location.hostname}:${location.port || (location.protocol === 'https:' ? 443 : 80)}`
+  const address = serverAddress()
   const id = namespace === '*' || namespace === 'public' ? '' : namespace
   const properties = [`server-addr=${address}`]
   if (id) properties.push(`discovery.namespace=${id}`, `config.namespace=${id}`)
@@ -19,5 +21,6 @@ export function welcome() {
     ${command(address, t('welcome.address'))}
     ${command(properties.map((line) => `spring.cloud.nacos.${line}`).join('\n'), 'Spring Cloud Alibaba')}
     ${command(`dubbo.registry.address=nacos://${address}${id && `?namespace=${id}`}${self.auth ? '\ndubbo.registry.username=USER\ndubbo.registry.password=PASSWORD' : ''}`, 'Dubbo')}
-    ${command(curl, t('welcome.curl'))}</section>`
+    ${command(curl, t('welcome.curl'))}
+    <p>${manualLink('getting-started')} · ${manualLink('install')} · ${manualLink('moving')}</p></section>`
 }

@@ -1,10 +1,11 @@
 // Links and descriptions that all pages about configurations use.
 
 /** @import { ConfigKey, GrayRule, Query, Version } from '../types.js' */
-import { html } from '../lit/lit-html.js'
+import { html, nothing } from '../lit/lit-html.js'
+import { namespaceName } from '../about.js'
 import { short, t } from '../i18n.js'
 import { link } from '../route.js'
-import { plain } from '../ui.js'
+import { name, plain } from '../ui.js'
 
 export const types = ['yaml', 'properties', 'json', 'toml', 'xml', 'html', 'text']
 
@@ -37,6 +38,25 @@ export function idOf(c) {
  */
 export function configLink(c, query) {
   return link('config', [c.namespace, c.group, c.dataId], query)
+}
+
+/**
+ * Returns the namespace and the group of a configuration, for the dialogs that change it.
+ * @param {ConfigKey} c
+ * @returns {string}
+ */
+export function placeOf(c) {
+  return t('config.place', { namespace: namespaceName(c.namespace), group: plain(c.group) })
+}
+
+/**
+ * Draws the first few of a list of configurations.
+ * @param {ConfigKey[]} keys
+ */
+export function keyList(keys) {
+  const few = 8
+  return html`<ul>${keys.slice(0, few).map((c) => html`<li>${name(c.dataId)} <small>${name(namespaceName(c.namespace))} / ${name(c.group)}</small></li>`)}
+    ${keys.length > few ? html`<li>${t('and.more', { n: keys.length - few })}</li>` : nothing}</ul>`
 }
 
 /**

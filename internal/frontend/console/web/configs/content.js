@@ -1,6 +1,6 @@
 // The tab of a configuration with the editor.
 
-/** @import { FieldEvent, Update } from '../types.js' */
+/** @import { ConfigKey, FieldEvent, Update } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { serverText } from '../errors.js'
@@ -9,8 +9,8 @@ import { icon } from '../icons.js'
 import { link } from '../route.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
 import { bytes, namespaceOptions } from '../widgets.js'
-import { may } from '../rights.js'
-import { authorOf, configLink, idOf, ruleText, sourceNotice, types, versionLabel } from './common.js'
+import { may, writableConfigs } from '../rights.js'
+import { authorOf, configLink, idOf, placeOf, ruleText, sourceNotice, types, versionLabel } from './common.js'
 import { deliverySummary } from './delivery.js'
 import { askAboutDifference } from './difference.js'
 import { keepDraft } from './drafts.js'
@@ -27,23 +27,34 @@ export default function content(shown, query, update) {
   const edit = new Edit(shown.key, shown.gray, shown.version, update)
   /** @type {unknown} */
   let error
-  const ready = () => (edit.dirty || !!edit.latest?.gray) && !!edit.key.dataId
+  const ready = () => (edit.dirty || !!edit.latest?.gray) && !!edit.key.dataId && (!shown.isNew || mayCreate(edit.key))
   const save = () => {
     if (!shown.writable || !ready() || document.querySelector('dialog')) return
     if (edit.text) publish(edit, shown)
     else say(t('edit.empty'))
   }
+  /** @param {KeyboardEvent} event The editor handles the shortcut itself while it has the focus. */
+  const saveShortcut = (event) => {
+    if (event.defaultPrevented || !(event.ctrlKey || event.metaKey) || event.key !== 's') return
+    event.preventDefault()
+    save()
+  }
+  addEventListener('keydown', saveShortcut)
   edit.open(!shown.writable, save).catch((e) => { error = e }).then(() => update(() => {
     if (Number(query.get('line'))) edit.editor?.goTo(Number(query.get('line')))
   }))
   /** @param {FieldEvent} event */
   const set = (event) => edit.set(event.target.name, event.target.value)
-  const discard = () => ask({ title: t('edit.discard.title'), action: t('edit.discard'), danger: true, run: () => edit.reset() })
+  const discard = () => ask({ title: t('edit.discard.title'), place: `${plain(edit.key.dataId)} · ${placeOf(edit.key)}`, action: t('edit.discard'), danger: true, run: () => edit.reset() })
   return {
     changed: () => edit.follow(shown.version),
-    stop: () => edit.stop(),
+    stop() {
+      removeEventListener('keydown', saveShortcut)
+      edit.stop()
+    },
     render: () => html`
       ${shown.isNew ? keyFields(edit, set) : nothing}
+      ${shown.isNew && !mayCreate(edit.key) ? forbiddenKey(edit.key) : nothing}
       ${edit.outdated && edit.dirty ? conflict(edit) : nothing}
       ${shown.writable ? sourceNotice(shown) : nothing}
       ${edit.latest?.dataKey ? html`<p class="banner warn">${t('config.encrypted')}</p>`
@@ -68,6 +79,20 @@ export default function content(shown, query, update) {
         <div class="aside">${shown.isNew ? nothing : deliverySummary(shown)}${attributeFields(edit, shown.writable, set)}</div>
       </div>`,
   }
+}
+
+/** @param {ConfigKey} key Its data ID may still be empty. */
+function mayCreate({ namespace, group, dataId }) {
+  return may('w', 'config', namespace, group, dataId || undefined)
+}
+
+/**
+ * Draws the notice that the user may not create a configuration, with the names that are allowed.
+ * @param {ConfigKey} key
+ */
+function forbiddenKey({ namespace }) {
+  const allowed = writableConfigs(namespace).map((p) => `${p.group}/${p.name}`)
+  return html`<p class="banner warn" role="status">${t('config.forbidden', { names: plain(allowed.join(', ')) || t('none') })}</p>`
 }
 
 /**

@@ -10,7 +10,7 @@ import { wayBack } from '../problems.js'
 import { siteDelivery } from '../sites.js'
 import { ask, mark, name, plain, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
-import { configLink, messageField, ruleText, versionLabel } from './common.js'
+import { configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
 import { askAboutDifference } from './difference.js'
 
 const few = 6 // applications and late clients in the summary
@@ -133,7 +133,8 @@ async function promote(shown, release) {
   const { content } = await get('config', { ...shown.key, version: release.version })
   const { normal } = shown
   askAboutDifference({
-    title: t('gray.promote.title', { version: release.version }), action: t('gray.promote'), type: release.type,
+    title: t('gray.promote.title', { name: plain(shown.key.dataId), version: release.version }), place: placeOf(shown.key),
+    action: t('gray.promote'), type: release.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
     more: html`${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
       <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,
@@ -147,7 +148,8 @@ async function promote(shown, release) {
  */
 function abort(shown, release) {
   ask({
-    title: t('gray.abort.title', { version: release.version }), action: t('gray.abort'), danger: true,
+    title: t('gray.abort.title', { name: plain(shown.key.dataId), version: release.version }), place: placeOf(shown.key),
+    action: t('gray.abort'), danger: true,
     body: () => html`<p>${shown.normal ? t('gray.abort.why', { version: shown.normal.version }) : t('gray.abort.last')}</p>${messageField()}`,
     run: (/** @type {FormData} */ form) => end(shown, release, 'DELETE', 'config/gray', form),
   })

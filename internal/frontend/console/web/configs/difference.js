@@ -44,7 +44,7 @@ export class Difference {
 
 /**
  * Shows a dialog with a difference. Without an action, it only informs.
- * @param {{ title: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
+ * @param {{ title: string, place?: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
  */
 export function askAboutDifference(spec) {
   const difference = new Difference()

@@ -4,15 +4,17 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace, namespaceName } from '../about.js'
 import { get } from '../api.js'
+import { serverText } from '../errors.js'
 import { short, t, when } from '../i18n.js'
 import { problemList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
 import { link, rewrite } from '../route.js'
 import { Rows } from '../rows.js'
-import { fault, name, place, plain, say, search } from '../ui.js'
+import { fault, name, plain, say, search } from '../ui.js'
 import { sorter } from '../widgets.js'
 import { authorOf, configLink, idOf, types } from './common.js'
-import { copy, exportArchive, importArchive, remove } from './transfer.js'
+import { exportNamespace, exportSelection } from './export.js'
+import { copy, importArchive, remove } from './transfer.js'
 
 const most = 10_000 // configurations in one answer
 
@@ -82,24 +84,28 @@ export default function configs(to, update) {
         <option value="">${t('types.all')}</option>${types.map((type) => html`<option ?selected=${type === query.type}>${type}</option>`)}</select>
       ${check('gray')}${check('deleted')}</div>` : nothing}</form>`
 
+  const selection = () => [...picked.values()].filter((c) => c.change !== 'deleted')
+  const exportShown = () => picked.size ? exportSelection(selection()) : exportNamespace(filterOf(query))
+  const cannotExport = () => picked.size > 0 && !selection().length
+
   const actions = () => {
-    const list = [...picked.values()].filter((c) => c.change !== 'deleted')
+    const list = selection()
     return html`<div class="actions" role="toolbar" aria-label=${t('actions')}><span>${t('picked', { n: picked.size })}</span>
-      <button ?disabled=${!list.length} @click=${() => copy(list, undefined, pickNone)}>${t('copy.to')}</button>
+      <button ?disabled=${cannotExport()} @click=${exportShown}>${t('export')}</button>
+      ${may('w', 'config') ? html`<button ?disabled=${!list.length} @click=${() => copy(list, undefined, pickNone)}>${t('copy.to')}</button>` : nothing}
       ${list.length && list.every((c) => c.writable) ? html`<button class="danger" @click=${() => remove(list, pickNone)}>${t('delete')}</button>` : nothing}
       <button class="quiet" @click=${pickNone}>${t('pick.none')}</button></div>`
   }
 
   const table = () => {
     const header = sorter(query, 'name', set, false)
-    const picks = may('w', 'config')
     return html`<table id="configs" class="long" aria-rowcount=${(rows.total ?? 0) + 1}><thead><tr>
-      ${picks ? html`<th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0} .indeterminate=${picked.size > 0 && picked.size < rows.total}
-        @change=${picked.size ? pickNone : pickAll}></th>` : nothing}
+      <th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0} .indeterminate=${picked.size > 0 && picked.size < rows.total}
+        @change=${picked.size ? pickNone : pickAll}></th>
       ${header('name', 'Data ID', 'main')}<th class="place wide">${t('group')}</th><th class="type wider">${t('type')}</th><th class="version">${t('version')}</th>${header('changed', t('changed'), 'author wide')}</tr></thead>
       ${rows.body((/** @type {Config} */ c, /** @type {number} */ n) => html`<tr aria-rowindex=${n + 2}>
-        ${picks ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(c.dataId) })} .checked=${picked.has(idOf(c))}
-          @change=${(/** @type {FieldEvent} */ event) => pick([c], event.target.checked)}></td>` : nothing}${cells(c)}</tr>`)}</table>`
+        <td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(c.dataId) })} .checked=${picked.has(idOf(c))}
+          @change=${(/** @type {FieldEvent} */ event) => pick([c], event.target.checked)}></td>${cells(c)}</tr>`)}</table>`
   }
 
   const empty = () => Object.values(filterOf(query)).some(Boolean) ? html`<p class="empty">${t('configs.none')}</p>`
@@ -120,7 +126,8 @@ export default function configs(to, update) {
       rows.stop()
     },
     render: () => html`<div class="head"><h1 tabindex="-1">${t('configs')}</h1><div class="actions">
-        <a class="button" href=${link('compare')}>${t('compare')}</a><button @click=${() => exportArchive(filterOf(query))}>${t('export')}</button>
+        <a class="button" href=${link('compare')}>${t('compare')}</a>
+        <button ?disabled=${cannotExport()} @click=${exportShown}>${picked.size ? t('export.picked', { n: selection().length }) : t('export')}</button>
         ${writer ? html`<button @click=${importArchive}>${t('import')}</button><a class="button primary" href=${create}>${t('config.create')}</a>` : nothing}</div></div>
       ${problemList(problems.answer)}
       <div class="toolbar">${filters()}${picked.size ? actions() : nothing}</div>
@@ -133,10 +140,10 @@ function cells(c) {
   const [match] = c.matches ?? []
   const note = match ? html`<small class="data">${match.line}: ${name(match.text.trim())}</small>` : c.description ? html`<small class="wide">${name(c.description)}</small>` : undefined
   const query = c.change === 'deleted' ? { tab: 'versions' } : { line: match && String(match.line), gray: match?.gray ?? c.gray?.name }
-  return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow">${place(c)}</span></td>
+  return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow"><small>${namespace === '*' ? html`${name(namespaceName(c.namespace))} / ` : nothing}${name(c.group)}</small></span></td>
     <td class="wide" title="${plain(c.group)} · ${namespaceName(c.namespace)}">${name(c.group)}${namespace === '*' ? html`<small>${name(namespaceName(c.namespace))}</small>` : nothing}</td>
     <td class="wider"><span class="badge">${c.type || 'text'}</span>${c.app ? html`<small title=${plain(c.app)}>${name(c.app)}</small>` : nothing}</td>
     <td><div class="marks">v${c.version} ${c.releases ? html`<span class="badge warn">${t('gray.short')}</span>` : nothing}
-      ${c.change === 'deleted' ? html`<span class="badge bad">${t('deleted')}</span>` : c.warning ? html`<span class="badge bad" title=${c.warning}>${t('config.invalid.short')}</span>` : nothing}</div></td>
+      ${c.change === 'deleted' ? html`<span class="badge bad">${t('deleted')}</span>` : c.warning ? html`<span class="badge bad" title=${serverText(c.warning)}>${t('config.invalid.short')}</span>` : nothing}</div></td>
     <td class="wide" title="${when(c.time)} ${plain(c.message ?? '')}">${short(c.time)}<small>${authorOf(c)}${c.message ? html` · ${name(c.message)}` : nothing}</small></td>`
 }

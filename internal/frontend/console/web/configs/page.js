@@ -1,17 +1,18 @@
 // The page of one configuration, or without parts in its URL, of a new one.
 
-/** @import { Config, ConfigKey, Failure, Route, Status, Update } from '../types.js' */
+/** @import { Config, ConfigKey, Failure, Outcomes, Route, Status, Update } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { about, namespace as chosen, namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
-import { may } from '../rights.js'
+import { defaultGroup, may } from '../rights.js'
 import { link } from '../route.js'
 import { fault, name, place, plain } from '../ui.js'
 import { configLink } from './common.js'
 import content from './content.js'
 import { failingVersions, listeners, releases } from './delivery.js'
+import sample from './sample.js'
 import { copy, remove } from './transfer.js'
 import versions from './versions.js'
 
@@ -32,7 +33,7 @@ import versions from './versions.js'
 /** @typedef {{ render: () => unknown, changed?: () => void, stop?: () => void }} Tab */
 
 /** @type {Record<string, (shown: Shown, query: URLSearchParams, update: Update) => Tab>} */
-const tabs = { content, versions, listeners }
+const tabs = { content, versions, listeners, sample }
 
 // No event tells that a client has fetched a version. After a change, the page asks often at first.
 const shortestPause = 100 // ms
@@ -45,7 +46,8 @@ const longestPause = 2000
 function keyOf({ parts: [namespace, group, dataId], query }) {
   if (dataId) return { namespace, group, dataId }
   const first = about.namespaces.find((n) => may('w', 'config', n.id))?.id ?? 'public'
-  return { namespace: chosen === '*' ? first : chosen, group: query.get('group') || 'DEFAULT_GROUP', dataId: query.get('dataId') ?? '' }
+  const target = chosen === '*' ? first : chosen
+  return { namespace: target, group: query.get('group') || defaultGroup(target), dataId: query.get('dataId') ?? '' }
 }
 
 /**
@@ -137,11 +139,16 @@ export default function config(to, update) {
   }
 }
 
+/** @param {Outcomes} answer */
+function openCopy({ outcomes: [copied] }) {
+  if (copied.change !== 'skipped') location.hash = configLink(copied)
+}
+
 /** @param {Shown} shown */
 function actions({ key, normal, writable, status, reload }) {
   if (!normal) return nothing
   return html`<div class="actions"><a class="button" href=${link('compare', [], { from: key.namespace, search: key.dataId })}>${t('compare')}</a>
-    ${may('w', 'config') ? html`<button @click=${() => copy([key])}>${t('copy.to')}</button>` : nothing}
+    ${may('w', 'config') ? html`<button @click=${() => copy([key], undefined, openCopy)}>${t('copy.to')}</button>` : nothing}
     ${writable ? html`<button class="danger" @click=${() => remove([normal], reload, status?.total)}>${t('delete')}</button>` : nothing}</div>`
 }
 

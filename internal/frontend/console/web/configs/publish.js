@@ -9,7 +9,8 @@ import { upload } from '../api.js'
 import { t } from '../i18n.js'
 import { ask, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { authorOf, configLink, messageField, ruleKinds, sourceNotice, versionLabel } from './common.js'
+import { AddressChooser, splitAddresses } from './audience.js'
+import { authorOf, configLink, messageField, placeOf, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
 
 const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=hangzhou-a', tag: 'canary' }
@@ -35,13 +36,21 @@ export function publish(edit, shown) {
   let before = edit.latest // the dialog replaces only the version that it shows
   /** @type {Version | undefined} The gray release that the user has agreed to replace. */
   let replaced
+  const chooser = new AddressChooser(key, editedRule?.addresses ?? '')
+  /** @param {typeof ruleKinds[number]} chosen */
+  const ruleField = (chosen) => {
+    const placeholder = t('example', { text: examples[chosen] })
+    if (chosen === 'addresses') return chooser.field(placeholder)
+    return html`<input name="rule" required spellcheck="false" autocomplete="off" value=${editedRule?.[chosen] ?? ''}
+      ?readonly=${editedRule && chosen !== 'percent'} placeholder=${placeholder}>`
+  }
   const audience = () => html`<label>${t('audience')}<select name="audience" ?disabled=${!!editedRule}
       @input=${(/** @type {FieldEvent} */ event) => { kind = ruleKinds.find((k) => k === event.target.value) }}>
       <option value="">${t('audience.all')}</option>${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray')}: ${t(`rule.${k}`)}</option>`)}</select></label>
-    ${kind ? html`<label>${t(`rule.${kind}`)}<input name="rule" required spellcheck="false" autocomplete="off" value=${editedRule?.[kind] ?? ''}
-      ?readonly=${editedRule && (kind === 'tag' || kind === 'label')} placeholder=${t('example', { text: examples[kind] })}></label>` : nothing}`
+    ${kind ? html`<label>${t(`rule.${kind}`)}${ruleField(kind)}</label>` : nothing}`
   ask({
     title: t('publish.title', { name: plain(key.dataId), namespace: namespaceName(key.namespace) }),
+    place: placeOf(key),
     action: t('publish'),
     wide: true,
     closed: () => difference.stop(),
@@ -52,10 +61,11 @@ export function publish(edit, shown) {
       ${Object.entries(edit.changedAttributes).map(([field, value]) => html`<p class="muted">${t(field)} → ${plain(value) || t('none')}</p>`)}
       <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>
         ${before ? audience() : nothing}</div>
+      ${kind === 'addresses' ? chooser.listeners(draw) : nothing}
       ${edit.problem ? html`<p class="banner bad">${edit.problem.message}</p><label class="check"><input type="checkbox" name="force" required>${t('publish.force')}</label>` : nothing}`,
     /** @param {FormData} form */
     async run(form) {
-      const rule = kind && { [kind]: kind === 'addresses' ? textOf(form, 'rule').split(/[\s,，]+/).filter(Boolean).join() : textOf(form, 'rule') }
+      const rule = kind && { [kind]: kind === 'addresses' ? splitAddresses(textOf(form, 'rule')).join() : textOf(form, 'rule') }
       const starts = rule && !editedRule
       const existing = starts ? shown.config?.releases?.find((r) => r.gray?.name === releaseName(rule)) : undefined
       if (existing && existing.version !== replaced?.version) {

@@ -1,17 +1,19 @@
-// Changes of many configurations at once: copy, import, export and delete.
+// Changes of many configurations at once: copy, import and delete.
 
-/** @import { Config, ConfigKey, Failure, FieldEvent, Outcome, Outcomes, Query } from '../types.js' */
+/** @import { Config, ConfigKey, Failure, FieldEvent, Outcome, Outcomes } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { about, namespace as chosen, namespaceName } from '../about.js'
-import { address, get, request, upload } from '../api.js'
+import { namespace as chosen } from '../about.js'
+import { get, upload } from '../api.js'
 import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { may } from '../rights.js'
 import { ask, fault, name, plain, say } from '../ui.js'
 import { namespaceOptions, textOf } from '../widgets.js'
-import { messageField, ofConfig } from './common.js'
+import { idOf, keyList, messageField, ofConfig, placeOf } from './common.js'
 
 const mostShown = 200 // outcomes in a preview, and lines of each difference
+const mostRenamed = 10 // copies that have a field for their data ID
+const typingPause = 250 // ms after the last key until the preview is made
 const parallel = 4 // requests for contents
 /** @type {Record<string, string>} */
 const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
@@ -23,7 +25,10 @@ const writable = (id) => may('w', 'config', id)
 const apply = (body) => upload('POST', 'configs/apply', {}, JSON.stringify(body))
 
 /** @param {Outcomes} answer */
-const counts = (answer) => Object.entries(answer.counts).map(([change, n]) => `${t(`change.${change}`)} ${n}`).join(' · ')
+const counts = (answer) => Object.entries(answer.counts).map(([change, n]) => t(`preview.${change}`, { n })).join(' · ')
+
+/** @param {Outcomes} answer */
+const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(`done.${change}`, { n })).join(' ')
 
 /** @param {Outcome} o */
 function outcome(o) {
@@ -48,14 +53,16 @@ function preview(answer) {
  * Shows a dialog that previews a change whenever its fields change.
  * @param {object} spec
  * @param {string} spec.title
+ * @param {string} [spec.place]
  * @param {string} spec.action
+ * @param {string} [spec.hint] is shown while change has nothing to do
  * @param {string} spec.target the namespace that is chosen at first
  * @param {string} spec.policy
  * @param {unknown} spec.fields
  * @param {(form: FormData, previewed?: Outcomes) => Promise<Outcomes | undefined>} spec.change is a dry run without previewed
- * @param {() => void} [spec.done]
+ * @param {(answer: Outcomes) => void} [spec.done]
  */
-function askWithPreview({ title, action, target, policy, fields, change, done }) {
+function askWithPreview({ title, place, action, hint, target, policy, fields, change, done }) {
   /** @type {Outcomes | undefined} */
   let previewed
   /** @type {Failure | undefined} */
@@ -64,9 +71,10 @@ function askWithPreview({ title, action, target, policy, fields, change, done })
   let busy = false
   let asked = 0
   let redraw = () => {}
+  let timer = 0
   const tryOut = async () => {
     const mine = ++asked
-    const form = document.querySelector('dialog:not(.login) form')
+    const form = document.querySelector('dialog.ask form')
     if (!(form instanceof HTMLFormElement)) return
     previewed = error = undefined
     busy = true
@@ -79,17 +87,36 @@ function askWithPreview({ title, action, target, policy, fields, change, done })
     busy = false
     redraw()
   }
+  /** @param {FieldEvent} event */
+  const onType = ({ target: field }) => {
+    if (field.type !== 'text' || field.name === 'message') return
+    asked++
+    previewed = undefined
+    busy = true
+    clearTimeout(timer)
+    timer = window.setTimeout(tryOut, typingPause)
+  }
+  /** @param {FieldEvent} event */
+  const onChoose = (event) => {
+    if (event.target.type !== 'text') tryOut()
+  }
+  const previewOrReason = () => {
+    if (busy) return html`<p class="muted">${t('preview')}…</p>`
+    if (previewed) return preview(previewed)
+    return error || !hint ? fault(error) : html`<p class="muted">${hint}</p>`
+  }
   ask({
-    title, action,
+    title, place, action,
+    closed: () => clearTimeout(timer),
     ready: () => !!previewed?.outcomes.length,
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw
-      return html`<fieldset @change=${(/** @type {FieldEvent} */ event) => { if (event.target.name !== 'message') tryOut() }}>${fields}
+      return html`<fieldset @input=${onType} @change=${onChoose}>${fields}
         <div class="fields"><label>${t('copy.target')}<select name="namespace" required>${namespaceOptions(target, writable)}</select></label>
           <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>
         ${invalid ? html`<label class="check"><input type="checkbox" name="force">${t('publish.force')}</label>` : nothing}
-        ${busy ? html`<p class="muted">${t('preview')}…</p>` : previewed ? preview(previewed) : fault(error)}${messageField()}</fieldset>`
+        ${previewOrReason()}${messageField()}</fieldset>`
     },
     /** @param {FormData} form */
     async run(form) {
@@ -97,8 +124,9 @@ function askWithPreview({ title, action, target, policy, fields, change, done })
         if (e.status === 409) tryOut()
         throw e
       })
-      if (answer) say(counts(answer))
-      done?.()
+      if (!answer) return
+      say(report(answer))
+      done?.(answer)
     },
   })
   tryOut()
@@ -108,10 +136,34 @@ function askWithPreview({ title, action, target, policy, fields, change, done })
 const optionsOf = (form, previewed) => ({ namespace: textOf(form, 'namespace'), message: textOf(form, 'message'), force: form.has('force'), dryRun: !previewed, diff: !previewed })
 
 /**
- * Copies configurations to another namespace.
+ * Draws the fields for the group and the data IDs of copies.
  * @param {ConfigKey[]} keys
- * @param {string} [target] if it is set, existing configurations are overwritten by default
- * @param {() => void} [done]
+ */
+function nameFields(keys) {
+  const sharedGroup = keys.every((key) => key.group === keys[0].group) ? keys[0].group : ''
+  const groupField = html`<label>${t('copy.group')}<input name="group" value=${sharedGroup} placeholder=${t('copy.keep')} spellcheck="false" autocomplete="off"></label>`
+  /** @type {(key: ConfigKey, n: number) => unknown} */
+  const dataIdField = (key, n) => html`<label>${keys.length === 1 ? t('copy.dataId') : t('copy.dataId.of', { name: plain(key.dataId) })}
+    <input name="dataId${n}" value=${key.dataId} required spellcheck="false" autocomplete="off"></label>`
+  return html`<div class="fields">${keys.length <= mostRenamed ? keys.map(dataIdField) : nothing}${groupField}</div>`
+}
+
+/**
+ * Returns the key that a form gives to the copy of the nth configuration.
+ * @param {FormData} form
+ * @param {ConfigKey} key
+ * @param {number} n
+ * @returns {ConfigKey}
+ */
+function keyOfCopy(form, key, n) {
+  return { namespace: textOf(form, 'namespace'), group: textOf(form, 'group') || key.group, dataId: textOf(form, `dataId${n}`) || key.dataId }
+}
+
+/**
+ * Copies configurations to another namespace, group or data ID.
+ * @param {ConfigKey[]} keys
+ * @param {string} [target] if it is set, the names stay, and existing configurations are overwritten by default
+ * @param {(answer: Outcomes) => void} [done]
  */
 export function copy(keys, target, done) {
   /** @type {Config[]} */
@@ -120,16 +172,25 @@ export function copy(keys, target, done) {
     while (sources.length < keys.length) sources.push(...await Promise.all(keys.slice(sources.length, sources.length + parallel).map((key) => get('config', ofConfig(key)))))
   }
   let reading = Promise.resolve()
+  const [first] = keys
   askWithPreview({
-    title: t('copy.title', { n: keys.length }), action: t('copy'), done, fields: nothing, policy: target ? 'overwrite' : 'skip',
-    target: target ?? about.namespaces.findLast((n) => n.id !== keys[0].namespace && writable(n.id))?.id ?? '',
+    title: keys.length === 1 ? t('copy.title.one', { name: plain(first.dataId) }) : t('copy.title', { n: keys.length }),
+    place: keys.length === 1 ? placeOf(first) : undefined,
+    action: t('copy.action'), done, hint: t('copy.same'),
+    fields: target ? nothing : nameFields(keys),
+    policy: target ? 'overwrite' : 'skip',
+    target: target ?? first.namespace,
     async change(form, previewed) {
+      const copies = keys.map((key, n) => keyOfCopy(form, key, n))
+      if (copies.every((key, n) => idOf(key) === idOf(keys[n]))) return undefined
       await (reading = reading.then(read, read))
-      const changes = sources.map(({ group, dataId, content, dataKey, type, app = '', description = '', tags = '', use = '', effect = '', schema = '' }, n) => {
+      const undecryptable = sources.find((source, n) => source.dataKey && !copies[n].dataId.startsWith('cipher-'))
+      if (undecryptable) throw new Error(t('copy.encrypted', { name: plain(undecryptable.dataId) }))
+      const changes = sources.map(({ content, dataKey, type, app = '', description = '', tags = '', use = '', effect = '', schema = '' }, n) => {
         // Replace only the versions that the preview has shown.
         const seen = previewed?.outcomes[n]
         const ifVersion = seen && { created: 0, updated: seen.before, unchanged: seen.version }[seen.change]
-        return { group, dataId, content, dataKey, type, app, description, tags, use, effect, schema, ifVersion, keepExisting: form.get('policy') === 'skip' }
+        return { ...copies[n], content, dataKey, type, app, description, tags, use, effect, schema, ifVersion, keepExisting: form.get('policy') === 'skip' }
       })
       return apply({ ...optionsOf(form, previewed), changes })
     },
@@ -149,44 +210,21 @@ export function importArchive() {
 }
 
 /**
- * Saves the configurations of one namespace as a ZIP archive.
- * @param {Query} filter the filter of the list
- */
-export function exportArchive(filter) {
-  const filtered = Object.values(filter).some(Boolean)
-  ask({
-    title: t('export.title'), action: t('export'),
-    body: () => html`<label>${t('namespace')}<select name="namespace">${namespaceOptions(chosen, (id) => may('r', 'config', id))}</select></label>
-      ${filtered ? html`<label class="check"><input type="checkbox" name="filtered" checked>${t('export.filtered')}</label>` : nothing}<p class="muted">${t('export.why')}</p>`,
-    /** @param {FormData} form */
-    async run(form) {
-      const namespace = textOf(form, 'namespace')
-      const response = await request('GET', address('configs/export', { ...form.has('filtered') ? filter : {}, namespace }))
-      const href = URL.createObjectURL(await response.blob())
-      Object.assign(document.createElement('a'), { href, download: `configs-${namespaceName(namespace)}-${new Date().toISOString().slice(0, 10)}.zip` }).click()
-      setTimeout(() => URL.revokeObjectURL(href), 60e3)
-    },
-  })
-}
-
-/**
  * Deletes configurations, unless they have changed since they were read.
  * @param {Config[]} configs
  * @param {() => void} done
  * @param {number} [listeners]
  */
 export function remove(configs, done, listeners) {
-  const few = 8
   ask({
     title: configs.length === 1 ? t('service.delete.title', { service: plain(configs[0].dataId) }) : t('config.delete.title', { n: configs.length }),
     action: t('delete'), danger: true,
-    body: () => html`<ul>${configs.slice(0, few).map((c) => html`<li>${name(c.dataId)} <small>${name(namespaceName(c.namespace))} / ${name(c.group)}</small></li>`)}
-      ${configs.length > few ? html`<li>${t('and.more', { n: configs.length - few })}</li>` : nothing}</ul>
+    body: () => html`${keyList(configs)}
       ${listeners ? html`<p class="banner bad">${t('config.delete.used', { n: listeners })}</p>` : nothing}<p>${t('config.delete.why')}</p>${messageField()}`,
     /** @param {FormData} form */
     async run(form) {
       const changes = configs.map((c) => ({ ...ofConfig(c), delete: true, ifVersion: c.gray || c.change === 'deleted' ? undefined : c.version }))
-      say(counts(await apply({ changes, message: textOf(form, 'message') })))
+      say(report(await apply({ changes, message: textOf(form, 'message') })))
       done()
     },
   })

@@ -8,9 +8,9 @@ import { time } from '../event.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { rewrite } from '../route.js'
-import { fault, more, name, say } from '../ui.js'
+import { fault, more, name, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
+import { authorOf, configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
 import { askAboutDifference, Difference } from './difference.js'
 
 const page = 50 // versions
@@ -89,7 +89,7 @@ function badges(v) {
  */
 function rollBack({ key, normal, reload }, v) {
   askAboutDifference({
-    title: t('rollback.to', { version: v.version }), action: t('rollback'), type: v.type,
+    title: t('rollback.title', { name: plain(key.dataId), version: v.version }), place: placeOf(key), action: t('rollback'), type: v.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(v), content: v.content },
     more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
     async run(form) {

@@ -99,7 +99,7 @@ export default function history(to, update) {
     render: () => html`<h1 tabindex="-1">${t('history')}</h1>${views('history')}${self.body()}`,
     body: () => html`
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
-        ${service ? nothing : field('service')}${field('ip')}${field('actor')}
+        ${service ? nothing : html`${field('service')}${field('dataId')}`}${field('ip')}${field('actor')}
         <label>${t('kind')}<select name="kind" @change=${set}><option value="">${t('history.quiet')}</option><option value="all" ?selected=${query.kind === 'all'}>${t('all')}</option>
           ${kinds.map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</select></label>
         <label>${t('history.since')}<select name="since" @change=${set}><option value="">${t('history.always')}</option>

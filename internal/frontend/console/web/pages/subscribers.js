@@ -1,5 +1,6 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, ofService } from '../api.js'
+import { serverText } from '../errors.js'
 import { lasting, short, t } from '../i18n.js'
 import { link } from '../route.js'
 import { sdk } from '../instance.js'
@@ -32,6 +33,6 @@ export default function subscribers(s, _, update) {
 // learned shows whether a subscriber has acknowledged the latest change.
 export function learned(r) {
   const { state, took, problem } = r.learned
-  const note = r.refused || problem || (took ? t('learned.took', { time: lasting(took) }) : '')
+  const note = serverText(r.refused || problem || '') || (took ? t('learned.took', { time: lasting(took) }) : '')
   return html`${mark(signs[state] ?? 'off', t(`learned.${state}`))} <small title=${note}>${note}</small>`
 }
