@@ -57,7 +57,7 @@ func (s *session) awaitSites(ctx context.Context, deadline time.Time, d *deliver
 		case err != nil: // another member may answer, or this one later
 		case len(lacking) == 0:
 			for _, site := range d.Sites {
-				s.note("site %s has the change", table.Printable(site.Site))
+				s.note("site %s is up to date", table.Printable(site.Site))
 			}
 			return nil
 		case late:
