@@ -32,7 +32,7 @@ func testSites(t *testing.T, chromium context.Context) {
 	}))
 	done(http.Get(west.URL() + "/nacos/v1/ns/instance/list?serviceName=orders"))
 
-	p := newTab(t, chromium, east.URL())
+	p := newTab(t, chromium, east.URL(), "net::ERR_") // the tab stays open when east stops
 	p.open("#/members")
 	p.see("#sites", "east, is the primary")
 	p.see("#sites tbody", "Up to date")
