@@ -191,9 +191,11 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components, firs
 		return nil
 	}
 	group.start(task{"lease clock", c.clock.Run})
-	if err := s.restoreFirst(ctx, first, c.log); ctx.Err() != nil {
-		return nil
-	} else if err != nil {
+	err = s.restoreFirst(ctx, first, c.log)
+	if ctx.Err() != nil {
+		return nil //nolint:nilerr // the server was told to stop, and the next start repeats the restore
+	}
+	if err != nil {
 		return err
 	}
 	restore := func() error { return saved.Restore(ctx) }

@@ -249,13 +249,13 @@ func (m *centreMember) serveHTTP(ctx context.Context, host *peertest.Host, parts
 	defer func() { <-ctx.Done() }()
 	listener, err := host.Listen(ctx, m.name+":8848")
 	if err != nil {
-		return nil //nolint:nilerr // the host has crashed
+		return nil // the host has crashed
 	}
 	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
-			return nil //nolint:nilerr // the listener is closed
+			return nil // the listener is closed
 		}
 		if m.centre.earlierRelease.Load() {
 			conns.Go(func() { answerNotFound(conn) })

@@ -44,6 +44,8 @@ type received struct {
 	body     []byte
 }
 
+func (r received) String() string { return r.host + ": " + string(r.body) }
+
 func simulate(t *testing.T, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, state: NewState(), handlers: map[string]http.HandlerFunc{}}

@@ -108,7 +108,7 @@ func (s *Site) Admit(ctx context.Context, req *Request) error {
 	if req.Site == s.name {
 		return invalid("both sites have the name %s; give each its own with --site, and do not follow a member of the same cluster", s.name)
 	}
-	_, err := s.update(ctx, func(next *record) (changed bool, _ *bundle, err error) {
+	err := s.update(ctx, func(next *record) (changed bool, _ *bundle, err error) {
 		if next.Role == follower {
 			return false, nil, nil
 		}

@@ -48,7 +48,7 @@ func (s *Site) Promote(ctx context.Context, user string, force, dryRun bool) (op
 	if dryRun || plan.Refusal != "" && !force {
 		return plan, nil
 	}
-	_, err = s.update(ctx, func(next *record) (bool, *bundle, error) {
+	err = s.update(ctx, func(next *record) (bool, *bundle, error) {
 		if next.Role != follower {
 			return false, nil, nil
 		}
@@ -115,7 +115,7 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 	if primary.Position.Epoch != epoch {
 		return opsv1.SitePlan{}, invalid("epoch: site %s does not have the epoch %.64q; look at the differences again", primary.Site, epoch)
 	}
-	_, err = s.update(ctx, func(next *record) (changed bool, data *bundle, _ error) {
+	err = s.update(ctx, func(next *record) (changed bool, data *bundle, _ error) {
 		if next.Role != follower {
 			*next, data = s.asFollower(next)
 		}
@@ -137,7 +137,7 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 // Forget removes a site from the followers of a primary. If that site still runs, its next request
 // adds it again.
 func (s *Site) Forget(ctx context.Context, name string) error {
-	_, err := s.update(ctx, func(next *record) (bool, *bundle, error) {
+	err := s.update(ctx, func(next *record) (bool, *bundle, error) {
 		if !slices.Contains(next.Followers, name) {
 			return false, nil, invalid("site %s has no follower %.64q", s.name, name)
 		}

@@ -135,24 +135,24 @@ func (s *Site) propose(ctx context.Context, cmd any, payload []byte) error {
 // maxAttempts limits how often [Site.update] repeats a change that another one has overtaken.
 const maxAttempts = 10
 
-// update changes the record and returns the result. edit gets a copy of the current record, and
+// update changes the record. edit gets a copy of the current record, and
 // returns false to leave it as it is. It must not modify the slices in place.
-func (s *Site) update(ctx context.Context, edit func(next *record) (changed bool, data *bundle, err error)) (*record, error) {
+func (s *Site) update(ctx context.Context, edit func(next *record) (changed bool, data *bundle, err error)) error {
 	for range maxAttempts {
 		before, err := s.currentRecord(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		next := *before
 		changed, data, err := edit(&next)
 		if err != nil || !changed {
-			return before, err
+			return err
 		}
 		if err := s.commit(ctx, before, next, data); !errors.Is(err, errOvertaken) {
-			return &next, err
+			return err
 		}
 	}
-	return nil, command.Refuse(command.Unavailable, "", "", "site %s is being changed by others at the same time; try again", s.name)
+	return command.Refuse(command.Unavailable, "", "", "site %s is being changed by others at the same time; try again", s.name)
 }
 
 func invalid(format string, args ...any) error {

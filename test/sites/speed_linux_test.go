@@ -233,7 +233,10 @@ func fallbackTimes(t *testing.T, east, west server) (times []time.Duration) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range watch.All(t.Context()) {
+		for _, err := range watch.All(t.Context()) {
+			if err != nil {
+				t.Fatal(err)
+			}
 			if watch.Snapshot().Len() > 0 {
 				break
 			}

@@ -43,7 +43,7 @@ func (e *NoRoomError) Error() string {
 func (l *Log) CheckRoom(size, stateSize int64) error {
 	n, leave, err := l.enter()
 	if err != nil {
-		return nil //nolint:nilerr // the proposal reports it
+		return nil // the proposal reports it
 	}
 	defer leave()
 	free, ok := n.snaps.free()

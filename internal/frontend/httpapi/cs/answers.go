@@ -150,14 +150,14 @@ func (c call) fail(err error) {
 // faultOf returns the answer to an error of the store, in the words of Nacos where it has some.
 func (c call) faultOf(e *command.Error) *modern.Fault {
 	f := &modern.Fault{Status: 400, Code: modern.ParameterInvalid, Data: cmp.Or(nacostext.Refusal(e), e.Msg)}
-	switch code := e.Code; {
-	case code == command.Unavailable:
+	switch e.Code {
+	case command.Unavailable:
 		f.Status = 503
 		f.Code = modern.ServerError
-	case code == command.ConfigConflict:
+	case command.ConfigConflict:
 		f.Status = 500
 		f.Code = modern.ResourceConflict
-	case code == command.ValueMissing:
+	case command.ValueMissing:
 		param := e.Param
 		if param == "group" {
 			param = c.group

@@ -23,11 +23,12 @@ import (
 )
 
 const (
-	base = "/rollcall/v1/sites"
-	// resourceSites is administrative.
-	resourceSites httpd.Resource = "sites"
-	linesType                    = "application/x-ndjson"
+	base      = "/rollcall/v1/sites"
+	linesType = "application/x-ndjson"
 )
+
+// resourceSites is administrative.
+const resourceSites httpd.Resource = "sites"
 
 // API serves /rollcall/v1/sites.
 type API struct {
