@@ -128,6 +128,8 @@ func (s *theatre) calm(text string) string {
 	text = strings.ReplaceAll(text, s.server.URL(), "SERVER")
 	text = strings.ReplaceAll(text, s.dir, "$DIR")
 	for _, r := range []struct{ pattern, with string }{
+		// The server looks for problems once a second, so `why` may or may not show this one yet.
+		{`(?m)^critical for \w+: Service \S+ is down.*\n(  .*\n)*\n`, ""},
 		{`/\S+/before-restore-\d{8}T[\d.]+Z`, "DATA/before-restore-TIME"},
 		{`\d{4}-\d\d-\d\dT[\d:.]+Z`, "TIME"},
 		{`127\.0\.0\.1:\d{4,5}`, "127.0.0.1:PORT"},

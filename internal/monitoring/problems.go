@@ -18,11 +18,14 @@ import (
 // RegisterProblems registers the metric of open problems. Every member has those of the whole cluster.
 func RegisterProblems(m *metrics.Metrics, monitor *detect.Monitor) {
 	m.Gauges("problems", "Open problems of the cluster.", []string{"kind", "severity"}, func() (samples []metrics.Sample) {
-		// The kinds that matter most always have a series, so that dashboards show 0 instead of nothing.
+		// The kinds that alerts name always have a series, so that dashboards show 0 instead of nothing.
 		counts := map[[2]string]float64{
 			{opsv1.KindServiceDown, opsv1.SeverityCritical}:    0,
 			{opsv1.KindHarmfulVersion, opsv1.SeverityCritical}: 0,
 			{opsv1.KindServiceDegraded, opsv1.SeverityWarning}: 0,
+		}
+		for _, kind := range []string{opsv1.KindNotifyFailing, opsv1.KindLogin, opsv1.ProblemBackupOld, opsv1.ProblemSiteSilent} {
+			counts[[2]string{kind, opsv1.SeverityWarning}] = 0
 		}
 		for _, p := range monitor.List().Problems {
 			if p.Severity != problem.Note {
