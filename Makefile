@@ -59,7 +59,7 @@ test-race:
 # With the race detector, package socket uses other system calls than in a release.
 test-rest:
 	$(GO) test -vet=off ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
-	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./server
+	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
 	cd bench && $(GO) test -race -vet=off ./...
 	cd release && $(GO) test -vet=off -short ./...
 
@@ -68,7 +68,7 @@ test-rest:
 SLOW := ./test/sdk ./test/golden/... ./server ./internal/frontend/console ./internal/storage/consensus ./internal/cli
 
 # Tests that run without the race detector: the first two use a single goroutine, the third counts
-# allocations, and the last simulates 24 clusters, instead of one with the race detector.
+# allocations, and the last simulates 40 clusters, instead of one with the race detector.
 RACELESS := TestModel|TestDurableStateDependsOnTheLogAlone|TestAllocations|TestSimulation
 
 golden: ## replay the recordings of real servers

@@ -128,14 +128,13 @@ func (s *theatre) calm(text string) string {
 	text = strings.ReplaceAll(text, s.server.URL(), "SERVER")
 	text = strings.ReplaceAll(text, s.dir, "$DIR")
 	for _, r := range []struct{ pattern, with string }{
-		// The server looks for problems once a second, so `why` may or may not show this one yet.
-		{`(?m)^critical for \w+: Service \S+ is down.*\n(  .*\n)*\n`, ""},
+		{`(?m)^critical for \w+:`, "critical for AGE:"},
 		{`/\S+/before-restore-\d{8}T[\d.]+Z`, "DATA/before-restore-TIME"},
 		{`\d{4}-\d\d-\d\dT[\d:.]+Z`, "TIME"},
 		{`127\.0\.0\.1:\d{4,5}`, "127.0.0.1:PORT"},
 		{`\b\d+(\.\d+)?(µs|ms|s) after`, "SOON after"},
 		{`(ephemeral +)\d+(\.\d+)?m?s `, "${1}AGE "},
-		{`"(time|changed|seq|revision|sinceBeat|expiresIn|since|took|lag|waitingFor|lastSeen|sinceSeen|acknowledgedAt|acknowledged|index|bytes|next)": [\d.]+`, `"$1": N`},
+		{`"(time|changed|seq|revision|sinceBeat|expiresIn|since|took|lag|waitingFor|lastSeen|sinceSeen|acknowledgedAt|acknowledged|index|bytes|next|opened)": [\d.]+`, `"$1": N`},
 		{`\d+ bytes`, "N bytes"},
 		{`at byte \d+`, "at byte N"},
 		{`"id": "[0-9a-f]{32}"`, `"id": "ID"`},
@@ -158,6 +157,7 @@ func (s *theatre) calm(text string) string {
 //	disconnect         it ends its connection, and the server has noticed
 //	acknowledged N     wait until the history has so many pushes
 //	removed SERVICE    wait until a service has no instances
+//	down SERVICE       wait until the server reports that a service is down
 //	unhealthy SERVICE IP PORT  the server ends its probes of a service, and a
 //	                   persistent instance becomes unhealthy
 //	damage FILE        a byte in the middle of a file changes
@@ -185,6 +185,8 @@ func (s *theatre) happen(words []string) {
 		s.until("/rollcall/v1/pushes", func(body string) bool { return strings.Count(body, `"kind":"acknowledged"`) == int(words[1][0]-'0') })
 	case "removed":
 		s.until("/rollcall/v1/instances?service="+words[1], func(body string) bool { return strings.Contains(body, `"total":0`) })
+	case "down":
+		s.until("/rollcall/v1/problems", func(body string) bool { return strings.Contains(body, "Service "+words[1]+" is down") })
 	case "damage":
 		content := readFile(s.t, file)
 		content[len(content)/2] ^= 0xff

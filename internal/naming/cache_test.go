@@ -29,7 +29,7 @@ func TestEncodeBuildsOnce(t *testing.T) {
 func encodeTogether(t *testing.T, size int, fails bool) {
 	const askers = 40
 	e := NewEncoder(1 << 20)
-	view := &registry.View{}
+	view := &registry.View{Info: new(registry.ServiceInfo)}
 	var builds atomic.Int32
 	start := make(chan struct{})
 	answers := make(chan []byte, askers)
@@ -102,7 +102,7 @@ func TestFormsOfOldViewsGo(t *testing.T) {
 // limited, and they end with their view.
 func TestFormsOfSubscribedServicesStay(t *testing.T) {
 	e := NewEncoder(0)
-	view := &registry.View{}
+	view := &registry.View{Info: new(registry.ServiceInfo)}
 	e.HasSubscribers = func(registry.ServiceKey) bool { return true }
 	builds := make([]int, maxPinnedForms+1)
 	for range 3 {
@@ -128,7 +128,7 @@ func TestFormsOfSubscribedServicesStay(t *testing.T) {
 // A form that is too large for the cache is shared while it is in use, and then released.
 func TestLargeFormIsSharedWhileInUse(t *testing.T) {
 	e := NewEncoder(1 << 20)
-	view := &registry.View{}
+	view := &registry.View{Info: new(registry.ServiceInfo)}
 	build := func(b []byte) []byte { return append(b, bytes.Repeat([]byte("x"), 1<<20)...) }
 	held := e.Encode(view, "form", build)
 	runtime.GC()

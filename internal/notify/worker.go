@@ -143,6 +143,9 @@ func (w *worker) reportLeaderless(ctx context.Context) {
 // stops at the first failure, and when maySend returns false.
 func (w *worker) deliver(ctx context.Context, p *progress, events []event, maySend func() bool) {
 	for began := time.Now(); len(events) > 0 && time.Since(began) < sendingTime && !time.Now().Before(w.next) && maySend(); {
+		if ctx.Err() != nil {
+			return
+		}
 		batch := events
 		if w.format.pause == 0 {
 			batch = events[:1]
