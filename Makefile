@@ -52,14 +52,18 @@ run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 test: test-race test-rest arch ## run all tests, nearly all with the race detector (needs a C compiler)
 
 # Packages that wait for real time come first, two packages run at once and eight tests of
-# each, so that others compile and run meanwhile. The linters have vetted them.
+# each, so that others compile and run meanwhile. The linters have vetted them. The clusters of
+# real processes run last and alone, because starved members lose their leader.
 test-race:
-	$(GO) test -race -vet=off -timeout 30m -p 2 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -v '/internal/arch$$')
+	$(GO) test -race -vet=off -timeout 30m -p 2 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -vE '/(internal/arch|test/cluster|test/memory|test/upgrade)$$')
+	$(GO) test -race -vet=off -timeout 30m -parallel 4 ./test/cluster
 
 # With the race detector, package socket uses other system calls than in a release.
+# It also distorts memory, and makes the password hashes of released data take minutes.
 test-rest:
 	$(GO) test -vet=off ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
 	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
+	$(GO) test -vet=off ./test/memory ./test/upgrade
 	cd bench && $(GO) test -race -vet=off ./...
 	cd release && $(GO) test -vet=off -short ./...
 

@@ -42,7 +42,7 @@ export function sitesPanel(sites) {
     ${links.filter((link) => link.detail).map((link) => html`<p class="banner warn"><strong>${plain(link.site || link.url)}</strong><br>${plain(serverCause(link.detail ?? ''))}</p>`)}
     ${warning ? html`<p class="banner bad">${plain(serverCause(warning))}</p>` : nothing}
     ${primary?.state === 'waiting' ? command(rollcall(['sites', 'follow'])) : nothing}
-    ${primary?.state === 'silent' ? command(rollcall(['sites', 'promote', '--dry-run'])) : nothing}</section>`
+    ${primary?.state === 'silent' ? command(rollcall(['sites', 'promote'], { 'dry-run': true })) : nothing}</section>`
 }
 
 /**
