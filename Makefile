@@ -188,8 +188,8 @@ api-check: ## compare the Go API with the last release
 	@set -e; if ! git cat-file -e $(RELEASED) 2>/dev/null; then echo "no commit $(RELEASED): apidiff is skipped"; exit; fi; \
 	old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; apidiff=$$($(TOOL) -n apidiff); module=$$($(GO) list -m); \
 	git archive $(RELEASED) | tar -x -C "$$old"; \
-	(cd "$$old" && "$$apidiff" -m -w api "$$module"); \
-	breaks=$$("$$apidiff" -m -incompatible "$$old/api" "$$module" 2>"$$old/log") || { cat "$$old/log"; exit 1; }; \
+	(cd "$$old" && "$$apidiff" -m -w released.api "$$module"); \
+	breaks=$$("$$apidiff" -m -incompatible "$$old/released.api" "$$module" 2>"$$old/log") || { cat "$$old/log"; exit 1; }; \
 	[ -z "$$breaks" ] || { echo "programs for the last release would no longer compile:"; echo "$$breaks"; exit 1; }
 
 tidy-check:
