@@ -183,14 +183,18 @@ generate-check:
 
 # The last release. A clone without its history cannot compare with it.
 RELEASED ?= 5ec02d4d
+# Each package takes some seconds, so CI compares the main ones. test/released has the names of all.
+API ?= ./server ./client ./api/opsv1
 
-api-check: ## compare the Go API with the last release
+api-check: ## compare the Go API with the last release (API="./api/... ./client/... ./server ./servertest")
 	@set -e; if ! git cat-file -e $(RELEASED) 2>/dev/null; then echo "no commit $(RELEASED): apidiff is skipped"; exit; fi; \
-	old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; apidiff=$$($(TOOL) -n apidiff); module=$$($(GO) list -m); \
+	old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; apidiff=$$($(TOOL) -n apidiff); \
 	git archive $(RELEASED) | tar -x -C "$$old"; \
-	(cd "$$old" && "$$apidiff" -m -w released.api "$$module"); \
-	breaks=$$("$$apidiff" -m -incompatible "$$old/released.api" "$$module" 2>"$$old/log") || { cat "$$old/log"; exit 1; }; \
-	[ -z "$$breaks" ] || { echo "programs for the last release would no longer compile:"; echo "$$breaks"; exit 1; }
+	for package in $$(cd "$$old" && $(GO) list $(API) | grep -v /internal/); do \
+	  (cd "$$old" && "$$apidiff" -w released.api "$$package"); \
+	  breaks=$$("$$apidiff" -incompatible "$$old/released.api" "$$package"); \
+	  [ -z "$$breaks" ] || { echo "programs for the last release of $$package would no longer compile:"; echo "$$breaks"; broken=1; }; \
+	done; [ -z "$$broken" ]
 
 tidy-check:
 	$(GO) mod tidy -diff

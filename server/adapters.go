@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
@@ -140,7 +141,7 @@ func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, er
 	}
 	made = wireBackup(restored.BackupInfo)
 	made.Replaced = restored.Replaced
-	made.Kept = restored.Kept
+	made.Kept = strings.Join(restored.Kept, " ")
 	return made, true, nil
 }
 

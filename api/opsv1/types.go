@@ -332,7 +332,7 @@ type BackupInfo struct {
 	// Replaced is the file on the server that holds the state from before the
 	// restore, itself a backup; empty from servers that keep none.
 	Replaced string `json:"replaced,omitempty"`
-	// Kept names the kinds of data that the backup has no part for, such as "configs" or "accounts". The
-	// restore has left them as they were.
-	Kept []string `json:"kept,omitempty"`
+	// Kept names the kinds of data that the backup has no part for, such as "configs" or "accounts",
+	// separated by spaces. The restore has left them as they were.
+	Kept string `json:"kept,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -110,7 +111,7 @@ func printRestored(w io.Writer, answer *opsv1.Restored) {
 	if answer.Replaced != "" {
 		fmt.Fprintf(w, "the state before it is kept on the server, as the backup %s\n", answer.Replaced)
 	}
-	for _, section := range answer.Kept {
+	for section := range strings.FieldsSeq(answer.Kept) {
 		if section == "configs" {
 			section = "configurations"
 		}

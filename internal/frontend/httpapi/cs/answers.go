@@ -172,6 +172,7 @@ func (c call) faultOf(e *command.Error) *modern.Fault {
 			f.Code = modern.ParameterMissing
 			f.Data = "Required parameter '" + param + "' type String is not present"
 		}
+	default: // the other codes describe invalid parameters
 	}
 	return f
 }
