@@ -73,7 +73,8 @@ func outline(lines []string) []outlineLine {
 		case inCode:
 			text = codeComment.ReplaceAllString(line, "")
 		}
-		if text = strings.TrimSpace(text); text != "" {
+		text = strings.TrimSpace(text)
+		if text != "" {
 			found = append(found, outlineLine{number: i + 1, text: text})
 		}
 	}
