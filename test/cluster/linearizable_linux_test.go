@@ -47,10 +47,13 @@ func TestLinearizable(t *testing.T) {
 		cancel()
 		running.Wait()
 	}
+	// A member lists the namespaces of its own copy. A copy that has the marker has all changes
+	// of the clients, too.
+	until(t, "the marker is stored", func() bool { return members[0].createNamespace("marker") })
 	for _, m := range members {
-		until(t, "the last change at "+m.IP, func() bool {
+		until(t, "the marker at "+m.IP, func() bool {
 			have, err := m.namespaces()
-			return err == nil && have[fmt.Sprint("after-crash-", crashes-1)]
+			return err == nil && have["marker"]
 		})
 		names := m.namespaceNames(t)
 		for _, id := range h.IDs() {
