@@ -315,6 +315,20 @@ func TestConnectionsOfUnreachableMember(t *testing.T) {
 	}
 }
 
+// TestRestartOfMemberKeepsInstances checks the moment in which the leader has the first report of a
+// new run, and the log still has the run before. No report of that run is known then.
+func TestRestartOfMemberKeepsInstances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[2].memberRun()})
+		c.members[2].state = killed
+		c.members[2].seen = time.Time{}
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
 // TestPausedLeaderBlamesNobody lets a leader continue after a pause, before it has received reports
 // or learned of its successor.
 func TestPausedLeaderBlamesNobody(t *testing.T) {

@@ -63,8 +63,10 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 				delete(t.silent, run)
 				continue
 			}
-			if seen := lastSeen(m); !seen.IsZero() {
-				since = seen
+			// Without a report, the silence counts from now. The first report of a new run replaces
+			// that of the old one, just before the log records the restart.
+			if !m.Seen.IsZero() {
+				since = lastSeen(m)
 			}
 			if s := t.silent[run]; s != nil && !m.Impaired && m.Seen.Sub(s.since) > awayAfter {
 				delete(t.silent, run) // it has reported in between
