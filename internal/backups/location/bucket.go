@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -128,7 +127,7 @@ func (b *bucket) explain(action, name string, err error) error {
 	if answer, ok := errors.AsType[minio.ErrorResponse](err); ok && answer.StatusCode != 0 {
 		return fmt.Errorf("%s %s: %s answered %d %.64s: %.200s", action, subject, b.host, answer.StatusCode, answer.Code, adviceFor(answer))
 	}
-	if errors.Is(err, os.ErrDeadlineExceeded) {
+	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Timeout() { // of a dial, too
 		return fmt.Errorf("%s %s: %s did not answer in time", action, subject, b.host)
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok && !errors.Is(err, errNoCredentials) {

@@ -48,7 +48,7 @@ func (c *Client) WithSDK(ctx context.Context, f func(sdk *rollcall.Client) error
 		sdk, err := c.open(ctx, server)
 		if err == nil {
 			c.prefer(server)
-			return errors.Join(c.WithAdvice(ctx, f(sdk)), sdk.Close())
+			return c.callAndClose(ctx, sdk, f)
 		}
 		if misuse := (*program.UsageError)(nil); ctx.Err() != nil || errors.As(err, &misuse) {
 			return err
@@ -65,7 +65,14 @@ func (c *Client) WithFailoverSDK(ctx context.Context, f func(sdk *rollcall.Clien
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.WithAdvice(ctx, f(sdk)), sdk.Close())
+	return c.callAndClose(ctx, sdk, f)
+}
+
+// callAndClose calls f and closes sdk. Close fails only if it takes long, as on a busy machine. That
+// does not change what the command has done.
+func (c *Client) callAndClose(ctx context.Context, sdk *rollcall.Client, f func(sdk *rollcall.Client) error) error {
+	defer sdk.Close()
+	return c.WithAdvice(ctx, f(sdk))
 }
 
 // open is like connect, but tries the other context path if the first is not the server's.
@@ -162,7 +169,8 @@ func (c *Client) probeServers(ctx context.Context, via rollcall.Protocol, server
 	for _, server := range servers {
 		sdk, err := c.connect(ctx, via, server)
 		if err == nil {
-			return sdk.Close()
+			_ = sdk.Close() // the server was reached
+			return nil
 		}
 		failures = append(failures, err)
 	}
