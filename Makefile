@@ -19,17 +19,21 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run test test-race test-rest golden fuzz bench bench-baseline bench-e2e bench-fleet bench-sites test-memory compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-e2e bench-fleet bench-sites test-memory compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-# Two jobs run at a time, because tests mostly wait and leave the processors to the linters.
 # Nothing runs twice: `lint` includes go vet and checks the format, and the tests compare the
 # generated files.
 check: ## everything that CI runs
-	@$(MAKE) --no-print-directory -j 2 -k lint lint-python console-check test-race test-rest arch api-check tidy-check
+	@$(MAKE) --no-print-directory -j 2 -k test-race check-background
+	@$(MAKE) --no-print-directory -k test-processes
 	@echo "check: all passed"
+
+# What does not depend on real time gets the processors while the other tests wait.
+check-background:
+	@nice -n 19 $(MAKE) --no-print-directory -k lint lint-python console-check test-models arch api-check tidy-check
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
 # keep their names. `make build LDFLAGS=` keeps the tables, for delve and perf.
@@ -49,23 +53,25 @@ release-test: ## build a release for this machine, install and start it (as root
 run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 	$(GO) run ./cmd/rollcall serve $(ARGS)
 
-test: test-race test-rest arch ## run all tests, nearly all with the race detector (needs a C compiler)
+test: test-race test-models test-processes arch ## run all tests, nearly all with the race detector (needs a C compiler)
 
 # Packages that wait for real time come first, two packages run at once and eight tests of
-# each, so that others compile and run meanwhile. The linters have vetted them. The clusters of
-# real processes run last and alone, because starved members lose their leader.
+# each, so that others compile and run meanwhile. The linters have vetted them.
 test-race:
 	$(GO) test -race -vet=off -timeout 30m -p 2 -parallel 8 $(SLOW) $$($(GO) list ./... | grep -vE '/(internal/arch|test/cluster|test/memory|test/upgrade)$$')
-	$(GO) test -race -vet=off -timeout 30m -parallel 4 ./test/cluster
 
-# With the race detector, package socket uses other system calls than in a release.
+test-models:
+	$(GO) test -vet=off -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
+	cd release && $(GO) test -vet=off -timeout 30m -short ./...
+
+# These tests run last and alone, because starved servers miss
+# their timeouts. With the race detector, package socket uses other system calls than in a release.
 # It also distorts memory, and makes the password hashes of released data take minutes.
-test-rest:
+test-processes:
+	$(GO) test -race -vet=off -timeout 30m -parallel 4 ./test/cluster
 	$(GO) test -vet=off ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
-	$(GO) test -vet=off -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
 	$(GO) test -vet=off ./test/memory ./test/upgrade
 	cd bench && $(GO) test -race -vet=off ./...
-	cd release && $(GO) test -vet=off -short ./...
 
 # Recorded conversations last as long as they did; the others wait for processes, disks and
 # browsers.
