@@ -1,8 +1,6 @@
 package hosts
 
 import (
-	"strings"
-
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -49,9 +47,5 @@ func generator(i *registry.Instance) string {
 	if i.Metadata == "" {
 		return defaultIDGenerator
 	}
-	if !strings.Contains(string(i.Metadata), registry.KeyIDGenerator) { // much faster than Get
-		return ""
-	}
-	name, _ := i.Metadata.Get(registry.KeyIDGenerator)
-	return name
+	return i.Generator()
 }

@@ -42,17 +42,20 @@ type Instance struct {
 type Rare struct {
 	// ID is the instance ID that the client chose; empty when it is computed.
 	ID string `json:"id,omitempty"`
-	// Beat holds the timeouts that the metadata asks for. The store derives them.
-	Beat BeatTimes `json:"-"`
+	// Beat, Generator and Site are the timeouts, the ID generator and the [SiteKey] in the metadata.
+	// The store derives them, so that readers need not search the metadata.
+	Beat      BeatTimes `json:"-"`
+	Generator string    `json:"-"`
+	Site      string    `json:"-"`
 }
 
-// IsZero reports whether nothing needs to be stored. The timeouts are derived from the
+// IsZero reports whether nothing needs to be stored. All fields but ID are derived from the
 // metadata.
 func (r *Rare) IsZero() bool { return r == nil || r.ID == "" }
 
 // rareOf returns the rare fields of an instance, nil when all are empty.
 func rareOf(id string, m Metadata) *Rare {
-	r := Rare{ID: id, Beat: beatTimesOf(m)}
+	r := Rare{ID: id, Beat: beatTimesOf(m), Generator: m.getRare(KeyIDGenerator), Site: m.getRare(SiteKey)}
 	if r == (Rare{}) {
 		return nil
 	}
@@ -94,6 +97,22 @@ func (i *Instance) BeatTimes() BeatTimes {
 		return BeatTimes{}
 	}
 	return i.Rare.Beat
+}
+
+// Generator returns the ID generator that the metadata of a stored instance names, or "".
+func (i *Instance) Generator() string {
+	if i.Rare == nil {
+		return ""
+	}
+	return i.Rare.Generator
+}
+
+// Site returns the site from which a stored instance is a copy, or "".
+func (i *Instance) Site() string {
+	if i.Rare == nil {
+		return ""
+	}
+	return i.Rare.Site
 }
 
 // Unclustered is how a client writes that it names no cluster: Java sends null, Go an
@@ -240,9 +259,5 @@ func (i *Instance) Lease() (timeout, remove time.Duration) {
 
 // wantsSerial reports whether m asks for a snowflake ID.
 func wantsSerial(m Metadata) bool {
-	if !strings.Contains(string(m), KeyIDGenerator) { // faster than Get
-		return false
-	}
-	text, ok := m.Get(KeyIDGenerator)
-	return ok && strings.EqualFold(text, "snowflake")
+	return strings.EqualFold(m.getRare(KeyIDGenerator), "snowflake")
 }

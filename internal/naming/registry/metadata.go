@@ -166,6 +166,16 @@ func (m Metadata) Get(key string) (string, bool) {
 	return "", false
 }
 
+// getRare returns the value of key, or "". It is much faster than Get if m lacks the key, which must
+// need no escapes.
+func (m Metadata) getRare(key string) string {
+	if !strings.Contains(string(m), key) {
+		return ""
+	}
+	value, _ := m.Get(key)
+	return value
+}
+
 // All yields the entries in the order of their keys.
 func (m Metadata) All() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {

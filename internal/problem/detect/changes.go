@@ -27,7 +27,7 @@ type change struct {
 }
 
 // isCopy reports whether the instance is a copy from another site.
-func (c *change) isCopy() bool { return siteOf(c.instance) != "" }
+func (c *change) isCopy() bool { return c.instance.Site() != "" }
 
 // changeQueue passes changes from the registry to the monitor. It is safe for concurrent use.
 type changeQueue struct {

@@ -45,9 +45,6 @@ const (
 	maxLeavers  = 32  // for each service
 )
 
-// siteKey is the metadata key of an instance that is a copy from another site.
-const siteKey = "rollcall.site"
-
 // Registry reads the services of this member. [naming.Core] implements it.
 type Registry interface {
 	Service(registry.ServiceKey) *registry.View
@@ -191,18 +188,9 @@ func (s *services) scan() (hasInstances bool) {
 	return hasInstances
 }
 
-// siteOf returns the site that an instance is a copy from, or "".
-func siteOf(i *registry.Instance) string {
-	if !strings.Contains(string(i.Metadata), siteKey) {
-		return "" // this is much faster than Get
-	}
-	site, _ := i.Metadata.Get(siteKey)
-	return site
-}
-
 // isAvailable reports whether an instance of this site gets calls.
 func isAvailable(i *registry.Instance) bool {
-	return i.Healthy && i.Enabled && i.Weight > 0 && siteOf(i) == ""
+	return i.Healthy && i.Enabled && i.Weight > 0 && i.Site() == ""
 }
 
 // apply records a change of the registry.
@@ -344,7 +332,7 @@ func (svc *service) count(view *registry.View, now int64) {
 	available := false
 	if view != nil {
 		for _, i := range view.Instances {
-			if site := siteOf(i); site != "" {
+			if site := i.Site(); site != "" {
 				svc.site = site
 				continue
 			}
