@@ -28,6 +28,11 @@ type service struct {
 	instances bool
 	// removal is set if at least one change is a removal; see isRemoval.
 	removal bool
+	// additions counts the changes that add an instance which subscribers may call.
+	additions int
+	// hold ends the delay of additions to a growing service; nil if there is none.
+	hold   *alarm
+	growth growth
 	// window ends the merge window after a push; nil if there is none. length is the
 	// length of the window, 0 for a quiet service.
 	window *alarm
@@ -64,6 +69,11 @@ func (s *service) addChange(e *registry.Event) {
 	s.changes++
 	s.instances = s.instances || !settings
 	s.removal = s.removal || isRemoval(e)
+	if e.Kind == registry.InstanceRegistered && !isRemoval(e) {
+		s.additions++
+	} else {
+		s.hold = nil
+	}
 }
 
 // takeChanges returns the recorded changes and resets them.
@@ -76,11 +86,13 @@ func (s *service) takeChanges() (changes, commands int, changed command.Instant)
 	s.changed = command.Instant{}
 	s.instances = false
 	s.removal = false
+	s.additions = 0
+	s.hold = nil
 	return changes, commands, changed
 }
 
 // dirty reports whether a push to all subscribers is due.
-func (s *service) dirty() bool { return s.changes > 0 && s.window == nil }
+func (s *service) dirty() bool { return s.changes > 0 && s.window == nil && s.hold == nil }
 
 // actionable reports whether a worker has something to do.
 func (s *service) actionable() bool { return s.dirty() || len(s.due) > 0 || s.left }
@@ -99,6 +111,8 @@ func (s *service) alarmDue(a *alarm) {
 		if s.changes == 0 {
 			s.length = 0
 		}
+	case a == s.hold:
+		s.hold = nil
 	case s.scheduled[a.target] == a: // otherwise an earlier one has replaced it
 		delete(s.scheduled, a.target)
 		s.due = append(s.due, target{a.target, a.changed})
@@ -114,6 +128,7 @@ type job struct {
 	// settings is set if only settings of the service changed.
 	settings          bool
 	removal           bool // see service.removal
+	additions         bool // all changes are additions
 	targets           []target
 	changes, commands int
 	changed           command.Instant
@@ -134,6 +149,7 @@ func (s *service) begin(now time.Time) job {
 	if j.all {
 		j.settings = !s.instances
 		j.removal = s.removal
+		j.additions = s.additions == s.changes
 		j.changes, j.commands, j.changed = s.takeChanges()
 		return j
 	}
