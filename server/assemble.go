@@ -277,7 +277,7 @@ func (s *Server) newNode(c *components, probes *cluster.ProbeAssignment) *cluste
 		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
 		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: c.checker.Reassign,
 		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
-		IsBehind: c.configs.IsBehind, Settings: s.cfg.sharedSettings(),
+		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.cfg.sharedSettings(),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
 	}, s.log)
 }

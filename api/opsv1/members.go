@@ -69,6 +69,7 @@ const (
 	ProblemDiskSpace   = "disk-space"  // its disk is nearly full
 	ProblemCopying     = "copying"     // it is getting data that it lacks, usually because it is new
 	ProblemBehind      = "behind"      // it has a leader, but cannot confirm that its data is current
+	ProblemOverload    = "overload"    // it is short of processor time, and has another problem with the cluster
 	ProblemDamage      = "damage"      // it has found a damaged file while running
 	ProblemSettings    = "settings"    // its limits for shared data differ from those of most members
 )

@@ -123,6 +123,10 @@ func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.Mem
 	case hasLasted(c.distant):
 		list = append(list, distantProblem(c.trip))
 	}
+	// Overload alone only delays pushes. Beside these problems it is their likely cause.
+	if len(list) > 0 && c.status.Overloaded {
+		list = append(list, overloadProblem())
+	}
 	return list
 }
 
@@ -215,7 +219,10 @@ func (d *diagnosis) usual(valueOf func(*status) (value string, has bool)) (usual
 // isLoggedHere reports whether this package logs problems of a kind. Others are logged where they
 // are noticed.
 func isLoggedHere(kind string) bool {
-	return slices.Contains([]string{opsv1.ProblemAuth, opsv1.ProblemVersion, opsv1.ProblemDistant, opsv1.ProblemLag, opsv1.ProblemUnreachable, opsv1.ProblemSettings}, kind)
+	return slices.Contains([]string{
+		opsv1.ProblemAuth, opsv1.ProblemVersion, opsv1.ProblemDistant, opsv1.ProblemLag, opsv1.ProblemUnreachable, opsv1.ProblemSettings,
+		opsv1.ProblemOverload,
+	}, kind)
 }
 
 // readiness returns the state of the member with the given ID for load balancers. Anybody may read

@@ -92,6 +92,11 @@ func TestDiagnosis(t *testing.T) {
 			c.noticed = consensus.Problem{Kind: consensus.ProblemLink, Text: "firewall"}
 		}, "c:link", "firewall", 0, true, ""},
 		{"distant", func(_, _, c *poll) { c.trip = 700 * time.Millisecond }, "c:distant", "700ms", 1, true, ""},
+		{"overloaded", func(_, _, c *poll) { c.Overloaded = true }, "", "", 1, true, ""},
+		{"overloaded and slow", func(_, _, c *poll) {
+			c.Overloaded = true
+			c.trip = 700 * time.Millisecond
+		}, "c:distant c:overload", "processor time", 1, true, ""},
 		{"a little behind", func(_, _, c *poll) { c.Applied -= 50 }, "", "", 1, true, ""},
 		{"far behind", func(_, _, c *poll) { c.Applied = 100 + c.Applied/100 }, "c:lag", "890 log entries", 1, true, ""},
 		{"other disk", func(_, _, c *poll) { fullDisk(c) }, "c:disk", "no space", 0, true, ""},

@@ -2,16 +2,12 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"maps"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
 const (
@@ -31,35 +27,27 @@ const (
 	maxRedirectPause   = 10 * time.Minute
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
-	// callHasLeader is the path of the call that asks another member whether it has a leader and
-	// is not behind.
-	callHasLeader = "led"
-	// hasLeaderTimeout limits that call.
-	hasLeaderTimeout = time.Second
 )
-
-// answerHasLeader handles [callHasLeader].
-func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
-	return json.Marshal(n.IsCurrent())
-}
 
 // whileOutdated calls f every second until ctx ends. If this member has not been current for
 // [RedirectAfter], f gets the members to which its clients should go; otherwise none.
 func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	for lastCurrent := time.Now(); ; {
+	for since := newOutage(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
 		if n.IsCurrent() {
-			lastCurrent = time.Now()
+			since = newOutage()
 		}
 		var servers []string
-		if time.Since(lastCurrent) >= RedirectAfter {
-			servers = n.currentMembers(ctx)
+		if time.Since(since.outdated) >= RedirectAfter {
+			others := n.otherMembers(ctx)
+			since.note(others, n.log.HasLeader())
+			servers = since.targets(others, n.isOverloaded())
 		}
 		if n.IsCurrent() {
 			servers = nil
@@ -167,47 +155,6 @@ func (n *Node) handOverWhile(ctx context.Context, h Handover) {
 	n.clients.HandOver(ctx, h)
 }
 
-// currentMembers returns the client addresses of the members that are current and not
-// drained. If there are none and this member reaches no majority, it returns those of the members
-// that did not answer, because clients may still reach them. Members that refuse connections are
-// left out.
-func (n *Node) currentMembers(ctx context.Context) []string {
-	var current, unknown []string
-	var voters, silent int
-	var mu sync.Mutex // guards current, unknown and silent
-	var asking sync.WaitGroup
-	for _, m := range n.log.Members() {
-		if m.Role != consensus.RoleObserver {
-			voters++
-		}
-		if m.Self {
-			continue
-		}
-		asking.Go(func() {
-			limited, cancel := context.WithTimeout(ctx, hasLeaderTimeout)
-			defer cancel()
-			text, err := n.log.Call(limited, m.ID, callHasLeader, nil)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil && m.Role != consensus.RoleObserver {
-				silent++
-			}
-			switch address, ok := clientAddress(&m); {
-			case !ok || isDrained(&m):
-			case err == nil && string(text) == "true":
-				current = append(current, address)
-			case err != nil && !errors.Is(err, syscall.ECONNREFUSED):
-				unknown = append(unknown, address)
-			}
-		})
-	}
-	asking.Wait()
-	if len(current) > 0 || voters-silent > voters/2 {
-		return current
-	}
-	return unknown
-}
-
 // Leave asks all gRPC clients to move to other members before this one stops. Clients open
 // the new connection before they close the old one, so that no call fails.
 func (n *Node) Leave() {
@@ -219,7 +166,8 @@ func (n *Node) Leave() {
 	if clients == 0 {
 		return
 	}
-	if servers := n.currentMembers(ctx); len(servers) > 0 {
+	servers := n.otherMembers(ctx).best()
+	if len(servers) > 0 {
 		n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: 2*clients/int(leaveTime/time.Second) + 1})
 		n.awaitLeaving(ctx)
 	}

@@ -57,6 +57,8 @@ type Deps struct {
 	HostStats func() HostStats
 	// IsBehind reports whether this member has failed to confirm that it has all acknowledged changes.
 	IsBehind func() bool
+	// IsOverloaded reports whether this member is short of processor time.
+	IsOverloaded func() bool
 	// Settings has the values of the settings that should be equal on all members, by name.
 	Settings map[string]string
 }
@@ -79,6 +81,7 @@ type Node struct {
 	auth           bool
 	hostStats      func() HostStats
 	isBehind       func() bool
+	isOverloaded   func() bool
 	settings       map[string]string
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
@@ -91,7 +94,8 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
-		isBehind: d.IsBehind, settings: d.Settings, probing: d.Probes, logger: logger.With("component", "cluster"),
+		isBehind: d.IsBehind, isOverloaded: d.IsOverloaded,
+		settings: d.Settings, probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
 	n.Handle(callHeard, n.Tasks.answerHeard)
 	n.Handle(callAway, n.Tasks.answerAway)

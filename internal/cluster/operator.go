@@ -81,7 +81,7 @@ func (n *Node) Drain(ctx context.Context, id string) (drained opsv1.MemberDraine
 
 // drain hands over the leadership, all gRPC clients and the probes to other members.
 func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
-	servers := n.currentMembers(ctx)
+	servers := n.otherMembers(ctx).best()
 	if len(servers) == 0 {
 		return opsv1.MemberDrained{}, errors.New("no other member is available for the clients")
 	}

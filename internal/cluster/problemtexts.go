@@ -106,6 +106,14 @@ func behindProblem() opsv1.MemberProblem {
 		problem.Textf("Check its disk, its load and its network. It serves again as soon as it has caught up.", "请检查其磁盘、负载和网络。追上之后它会立即恢复服务。"))
 }
 
+func overloadProblem() opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemOverload,
+		problem.Textf("it is short of processor time, so it answers its clients and the other members late",
+			"该节点的 CPU 不足，因此对客户端和其他节点的响应都变慢了。"),
+		problem.Textf("Raise its CPU limit, or move other work off its machine. Do not restart it: its clients would add to the load of the others.",
+			"请提高其 CPU 限额，或把其他负载迁出这台机器。不要重启该节点，否则它的客户端会加重其他节点的负载。"))
+}
+
 func distantProblem(trip time.Duration) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemDistant,
 		problem.Textf("a call to it takes %v, which delays changes", "调用该节点需要 %v，变更会因此变慢。", trip.Round(10*time.Millisecond)),

@@ -170,6 +170,7 @@ var memberKinds = map[string]memberKind{
 	opsv1.ProblemLag:         {problem.Warning, "lags behind the log", "的日志落后"},
 	opsv1.ProblemVersion:     {problem.Warning, "runs another version", "的版本与其他节点不同"},
 	opsv1.ProblemClock:       {problem.Warning, "has a wrong clock", "的时钟不准"},
+	opsv1.ProblemOverload:    {problem.Warning, "is short of processor time", "的 CPU 不足"},
 	"behind":                 {problem.Warning, "cannot confirm that its data is current", "无法确认其数据是否最新"},
 	"damage":                 {problem.Warning, "has found a damaged file", "发现了损坏的文件"},
 	"settings":               {problem.Warning, "has other limits than most members", "的限额设置与多数节点不同"},

@@ -21,6 +21,7 @@ func (r *Replica) notify() {
 func (r *Replica) Run(ctx context.Context) error {
 	ticker := time.NewTicker(repeatEvery)
 	defer ticker.Stop()
+	patience := repeatEvery
 	for {
 		select {
 		case <-ctx.Done():
@@ -33,13 +34,27 @@ func (r *Replica) Run(ctx context.Context) error {
 			next := r.nextProposal()
 			r.sendProbes(next.unconfirmed)
 			if len(next.commands) == 0 {
+				patience = repeatEvery
 				break
 			}
-			limited, cancel := context.WithTimeout(ctx, repeatEvery)
-			r.finishProposal(next, r.log.ProposeAll(limited, next.commands))
-			cancel()
+			took := r.sendProposal(ctx, next, patience)
+			patience = min(max(2*took, repeatEvery), maxPatience)
 		}
 	}
+}
+
+// maxPatience limits how long a proposal waits for its commit. Below that, it waits twice as long as
+// the one before it took. If every proposal gave up before a slow log has committed it, the same
+// changes would be proposed for ever, and would keep the log slow.
+const maxPatience = 16 * time.Second
+
+// sendProposal proposes changes, waits up to patience for their commit, and returns how long it took.
+func (r *Replica) sendProposal(ctx context.Context, next proposal, patience time.Duration) time.Duration {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	r.finishProposal(next, r.log.ProposeAll(ctx, next.commands))
+	return time.Since(began)
 }
 
 // propose queues a command for the log and does not wait for it.

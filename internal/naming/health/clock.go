@@ -39,6 +39,7 @@ type Clock struct {
 	origin atomic.Int64
 
 	pauses, paused, latest atomic.Int64 // count, and nanoseconds
+	lateScore              atomic.Int32 // see noteDelay
 }
 
 // mark is the state of the clock at a tick. It is immutable.
@@ -126,7 +127,8 @@ func (c *Clock) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case due := <-ticker.C:
+			c.noteDelay(time.Since(due))
 			if c.BeforeTick != nil {
 				c.BeforeTick()
 			}

@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+const (
+	// callHasLeader is the path of the call that asks another member whether it has a leader and
+	// is not behind.
+	callHasLeader = "led"
+	// hasLeaderTimeout limits that call.
+	hasLeaderTimeout = time.Second
+	// overloadPatience replaces [RedirectAfter] on a member that is short of processor time. With
+	// [redirectSeconds], its clients still register elsewhere before [unreachableAfter].
+	overloadPatience = 15 * time.Second
+)
+
+// answerHasLeader handles [callHasLeader].
+func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
+	return json.Marshal(n.IsCurrent())
+}
+
+// others has the client addresses of the members that could take the clients of this one. Members
+// that are drained or refuse connections are left out.
+type others struct {
+	current []string
+	// unknown has the members that did not answer, because clients may still reach them. It is empty
+	// if this member reaches a majority.
+	unknown []string
+}
+
+// best returns the current members, or else the unknown ones.
+func (o others) best() []string {
+	if len(o.current) > 0 {
+		return o.current
+	}
+	return o.unknown
+}
+
+// otherMembers asks the other members whether they are current.
+func (n *Node) otherMembers(ctx context.Context) others {
+	var current, unknown []string
+	var voters, silent int
+	var mu sync.Mutex // guards current, unknown and silent
+	var asking sync.WaitGroup
+	for _, m := range n.log.Members() {
+		if m.Role != consensus.RoleObserver {
+			voters++
+		}
+		if m.Self {
+			continue
+		}
+		asking.Go(func() {
+			limited, cancel := context.WithTimeout(ctx, hasLeaderTimeout)
+			defer cancel()
+			text, err := n.log.Call(limited, m.ID, callHasLeader, nil)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil && m.Role != consensus.RoleObserver {
+				silent++
+			}
+			switch address, ok := clientAddress(&m); {
+			case !ok || isDrained(&m):
+			case err == nil && string(text) == "true":
+				current = append(current, address)
+			case err != nil && !errors.Is(err, syscall.ECONNREFUSED):
+				unknown = append(unknown, address)
+			}
+		})
+	}
+	asking.Wait()
+	if voters-silent > voters/2 {
+		unknown = nil
+	}
+	return others{current: current, unknown: unknown}
+}
+
+// outage has the times since which states have lasted on a member that is not current.
+type outage struct {
+	outdated      time.Time // it is not current
+	leaderless    time.Time // it has no leader
+	othersCurrent time.Time // another member is current
+}
+
+func newOutage() outage {
+	now := time.Now()
+	return outage{outdated: now, leaderless: now, othersCurrent: now}
+}
+
+// note records the result of a check.
+func (o *outage) note(found others, hasLeader bool) {
+	if hasLeader {
+		o.leaderless = time.Now()
+	}
+	if len(found.current) == 0 {
+		o.othersCurrent = time.Now()
+	}
+}
+
+// targets returns the members to which clients should go.
+//
+// The members of a cluster are often short of processor time together. Then calls between them time
+// out, each is current only for moments, and clients that move add to the load. So an overloaded
+// member keeps its clients unless it is cut off, or another member is current, for a long time.
+func (o *outage) targets(found others, overloaded bool) []string {
+	switch {
+	case !overloaded, time.Since(o.leaderless) >= overloadPatience:
+		return found.best()
+	case time.Since(o.othersCurrent) >= overloadPatience:
+		return found.current
+	}
+	return nil
+}

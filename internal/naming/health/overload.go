@@ -1,0 +1,27 @@
+package health
+
+import "time"
+
+// A tick of the [Clock] that comes more than lateTick after its time has waited for a processor. It
+// adds lateWeight to a score, and any other tick subtracts 1. So the score grows if more than a third
+// of the ticks are late, but hardly by one long pause.
+const (
+	lateTick   = 30 * time.Millisecond
+	lateWeight = 2
+	// overloadedScore takes 1.5 s to reach at least. From maxScore, it takes 12 s to fall below it.
+	overloadedScore = 12
+	maxScore        = 60
+)
+
+// noteDelay records how long after its time a tick came. Only [Clock.Run] calls it.
+func (c *Clock) noteDelay(delay time.Duration) {
+	score := c.lateScore.Load() - 1
+	if delay > lateTick {
+		score += 1 + lateWeight
+	}
+	c.lateScore.Store(min(max(score, 0), maxScore))
+}
+
+// IsOverloaded reports whether the server is short of processor time: it has lately had to wait for
+// a processor again and again.
+func (c *Clock) IsOverloaded() bool { return c.lateScore.Load() >= overloadedScore }
