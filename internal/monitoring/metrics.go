@@ -162,7 +162,7 @@ func (s *Sources) registerStorage(m *metrics.Metrics) {
 	m.Gauge("durable_healthy", "1 if durable data can be written to disk, else 0.", func() float64 {
 		return oneIf(s.Log.Health() == nil && s.Dir.ReadOnly() == nil)
 	})
-	m.Gauge("ephemeral_snapshot_seconds", "Time of the last snapshot of ephemeral instances, in seconds since the epoch; 0 before the first.",
+	m.Gauge("ephemeral_snapshot_seconds", "When the snapshot of ephemeral instances was last written or found up to date, in seconds since the epoch; 0 before the first.",
 		func() float64 { return float64(s.Snapshotter.SavedAt()) / 1000 })
 }
 

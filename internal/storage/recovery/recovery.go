@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +24,7 @@ import (
 // Config sets how often a snapshot is written, and how long the server waits for gRPC
 // clients after a start.
 type Config struct {
-	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" help:"How often the ephemeral instances are saved to disk. The history has the changes since the last time."`
+	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" help:"How often the ephemeral instances are saved to disk, if they have changed. The history has the changes since the last time."`
 	ReconnectTime    time.Duration `config:"recovery.reconnect-time" help:"How long the instances of a gRPC client stay after a restart of the server, until the client registers them again. They are unhealthy after 15s unless a connection from the client's address may still register them."`
 }
 
@@ -70,7 +71,8 @@ type Snapshotter struct {
 	log     *slog.Logger
 	clients []registry.ClientID // restored gRPC clients, until ReconnectTime is over
 	away    func([]registry.ClientID) []registry.ClientID
-	written atomic.Int64 // wall milliseconds of the latest snapshot
+	written atomic.Int64 // see SavedAt
+	saved   progress     // at the latest snapshot of this run
 }
 
 // New returns a snapshotter whose snapshot is the file at path.
@@ -154,6 +156,9 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 			}
 			continue
 		case <-ticker.C:
+			if k.confirmUnchanged() {
+				continue
+			}
 		case <-k.history.SnapshotWanted():
 		}
 		if err := k.save(); err != nil {
@@ -205,7 +210,30 @@ func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {
 	}
 }
 
-// SavedAt returns when the latest snapshot of this run was written, in
+// progress changes with the ephemeral instances.
+type progress struct {
+	seq      uint64 // of the history
+	revision int64
+}
+
+func (k *Snapshotter) progress() progress {
+	return progress{seq: k.history.LastSeq(), revision: k.store.HighestRevision()}
+}
+
+// confirmUnchanged reports whether the snapshot on disk is still up to date, and notes the time if so.
+// An idle server then writes nothing.
+func (k *Snapshotter) confirmUnchanged() bool {
+	if k.written.Load() == 0 || k.progress() != k.saved {
+		return false
+	}
+	if _, err := os.Stat(k.path); err != nil {
+		return false
+	}
+	k.written.Store(k.clock.Now().Wall)
+	return true
+}
+
+// SavedAt returns when the latest snapshot of this run was written or found up to date, in
 // milliseconds since the epoch; 0 before the first.
 func (k *Snapshotter) SavedAt() int64 { return k.written.Load() }
 
@@ -215,7 +243,8 @@ func (k *Snapshotter) save() error {
 	// Read the sequence number first: later changes may be in the snapshot, and are replayed
 	// in any case.
 	at := k.clock.Now()
-	h := head{Seq: k.history.LastSeq(), Revision: max(at.Wall, k.store.HighestRevision())}
+	now := k.progress()
+	h := head{Seq: now.seq, Revision: max(at.Wall, now.revision)}
 	instances := k.store.Ephemeral()
 	err := datadir.WriteFile(k.path, func(w io.Writer) error {
 		return datadir.WriteStream(w, snapshotKind, h, instances)
@@ -224,6 +253,7 @@ func (k *Snapshotter) save() error {
 		return err
 	}
 	k.written.Store(at.Wall)
+	k.saved = now
 	k.history.SetRecoveryFloor(h.Seq)
 	return nil
 }

@@ -303,6 +303,34 @@ func TestSnapshotsAreTaken(t *testing.T) {
 	})
 }
 
+func TestUnchangedSnapshotIsNotWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := open(t, t.TempDir(), startTime.Wall).run()
+		afterInterval := func() os.FileInfo {
+			time.Sleep(h.cfg.SnapshotInterval)
+			synctest.Wait()
+			info, err := os.Stat(h.path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return info
+		}
+		h.register(overHTTP, 1)
+		first := afterInterval()
+		if !os.SameFile(first, afterInterval()) {
+			t.Error("the snapshot was written again without a change")
+		}
+		h.register(overHTTP, 2)
+		if afterInterval().Size() <= first.Size() {
+			t.Error("the snapshot lacks the new instance")
+		}
+		if err := os.Remove(h.path); err != nil {
+			t.Fatal(err)
+		}
+		afterInterval() // a missing file is written again
+	})
+}
+
 // TestSnapshotCannotBeWritten checks that the error is logged and that the history since the
 // last snapshot is kept.
 func TestSnapshotCannotBeWritten(t *testing.T) {
