@@ -15,10 +15,10 @@ const (
 	removalMemory = time.Minute
 )
 
-// growth has the recent pushes of a service.
+// growth has the recent changes of a service.
 type growth struct {
 	added   time.Time // of the last push, if it had only additions
-	removed time.Time // of the last push with a removal
+	removed time.Time // of the last removal
 }
 
 // notePush records a push to all subscribers.
@@ -26,9 +26,6 @@ func (g *growth) notePush(j *job, now time.Time) {
 	g.added = time.Time{}
 	if j.additions {
 		g.added = now
-	}
-	if j.removal {
-		g.removed = now
 	}
 }
 

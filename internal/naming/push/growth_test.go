@@ -79,3 +79,24 @@ func TestHoldFollowsMaxWindow(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacementDuringPushIsNotHeld(t *testing.T) {
+	bubble(t, func(t *testing.T, h *rig, r *recorder) {
+		r.backlog = time.Second
+		r.during = func(key registry.ServiceKey) {
+			if calls := r.all(); calls[len(calls)-1].removal {
+				h.register(key, 3, 1)
+			}
+		}
+		h.register(service1(0), 1, 1)
+		time.Sleep(time.Second)
+		h.register(service1(0), 2, 1)
+		time.Sleep(time.Second)
+		h.register(service1(0), 1, 0)
+		time.Sleep(time.Minute)
+		want := ms(0, 1000, 2000, 2500)
+		if got := r.times(); !closeTo(got, want) {
+			t.Errorf("pushed at %v, want %v", got, want)
+		}
+	})
+}

@@ -68,7 +68,10 @@ func (s *service) addChange(e *registry.Event) {
 	s.latest = at
 	s.changes++
 	s.instances = s.instances || !settings
-	s.removal = s.removal || isRemoval(e)
+	if isRemoval(e) {
+		s.removal = true
+		s.growth.removed = time.Now()
+	}
 	if e.Kind == registry.InstanceRegistered && !isRemoval(e) {
 		s.additions++
 	} else {
