@@ -19,7 +19,7 @@ const (
 	hasLeaderTimeout = time.Second
 	// overloadPatience replaces [RedirectAfter] on a member that is short of processor time. With
 	// [redirectSeconds], its clients still register elsewhere before [unreachableAfter].
-	overloadPatience = 15 * time.Second
+	overloadPatience = 12 * time.Second
 )
 
 // answerHasLeader handles [callHasLeader].

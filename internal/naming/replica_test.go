@@ -137,7 +137,7 @@ func (m *testMember) work() {
 	}
 	m.catchUp()
 	m.replica.closeForgotten()
-	next := m.replica.nextProposal()
+	next := m.replica.nextProposal(0)
 	m.replica.sendProbes(next.unconfirmed)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }

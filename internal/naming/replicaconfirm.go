@@ -32,15 +32,16 @@ func (r *Replica) assertsConnection(key registry.RegistrationKey, p *pending) bo
 
 // checkConnection reports whether a provisional registration of a connection may be proposed now. It
 // drops the change if the connection has ended, and adds the connection to next if it needs a probe.
-// The caller holds mu.
-func (r *Replica) checkConnection(key registry.RegistrationKey, p *pending, next *proposal) bool {
+// A sign of life does not age while this member has waited for a slow commit, or none would be recent
+// enough. The caller holds mu.
+func (r *Replica) checkConnection(key registry.RegistrationKey, p *pending, waited time.Duration, next *proposal) bool {
 	if !r.hasClient(key.Client) {
 		delete(r.pending, key)
 		r.revert(key, p)
 		return false
 	}
 	c := r.open[key.Client]
-	if r.probe == nil || time.Since(c.confirmed) < confirmedFor {
+	if r.probe == nil || time.Since(c.confirmed) < confirmedFor+waited {
 		return true
 	}
 	if c.probed.Before(c.confirmed) || time.Since(c.probed) >= probeEvery {

@@ -35,7 +35,7 @@ func TestClosedConnectionIsProposedAtOnce(t *testing.T) {
 		k := key("10.0.0.1", 1, "DEFAULT")
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.Close(testCause, "client")
-		next := m.replica.nextProposal()
+		next := m.replica.nextProposal(0)
 		m.replica.finishProposal(next, m.ProposeAll(t.Context(), next.commands))
 		c.members[1].catchUp()
 		c.expect(k, 0)

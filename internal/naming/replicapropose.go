@@ -3,10 +3,12 @@ package naming
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // notify wakes Run.
@@ -21,7 +23,7 @@ func (r *Replica) notify() {
 func (r *Replica) Run(ctx context.Context) error {
 	ticker := time.NewTicker(repeatEvery)
 	defer ticker.Stop()
-	patience := repeatEvery
+	var last attempt
 	for {
 		select {
 		case <-ctx.Done():
@@ -31,30 +33,70 @@ func (r *Replica) Run(ctx context.Context) error {
 			r.closeForgotten()
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
-			next := r.nextProposal()
+			next := r.nextProposal(last.commitTime())
 			r.sendProbes(next.unconfirmed)
 			if len(next.commands) == 0 {
-				patience = repeatEvery
 				break
 			}
-			took := r.sendProposal(ctx, next, patience)
-			patience = min(max(2*took, repeatEvery), maxPatience)
+			last = r.sendProposal(ctx, next, last.patience())
 		}
+		last.committed = false // it says nothing about the time that passes now
 	}
 }
 
-// maxPatience limits how long a proposal waits for its commit. Below that, it waits twice as long as
-// the one before it took. If every proposal gave up before a slow log has committed it, the same
-// changes would be proposed for ever, and would keep the log slow.
+// maxPatience limits how long a proposal waits for its commit.
 const maxPatience = 16 * time.Second
 
-// sendProposal proposes changes, waits up to patience for their commit, and returns how long it took.
-func (r *Replica) sendProposal(ctx context.Context, next proposal, patience time.Duration) time.Duration {
+// attempt is the outcome of a proposal.
+type attempt struct {
+	took      time.Duration
+	committed bool // and this member had a leader and ran all the time
+}
+
+// patience returns how long the next proposal waits. If every proposal gave up before a slow log has
+// committed it, the same changes would be proposed for ever, and would keep the log slow.
+func (a attempt) patience() time.Duration { return min(max(2*a.took, repeatEvery), maxPatience) }
+
+// commitTime returns how long the commit took, or 0 if there was none.
+func (a attempt) commitTime() time.Duration {
+	if !a.committed {
+		return 0
+	}
+	return a.took
+}
+
+// sendProposal proposes changes, and waits up to patience for their commit. It gives up sooner after a
+// partition or a pause, so that the log drops changes that clients may have undone at other members.
+func (r *Replica) sendProposal(ctx context.Context, next proposal, patience time.Duration) attempt {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	r.finishProposal(next, r.log.ProposeAll(ctx, next.commands))
-	return time.Since(began)
+	var interrupted bool
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		interrupted = r.awaitInterruption(ctx)
+		cancel()
+	})
+	outcomes := r.log.ProposeAll(ctx, next.commands)
+	cancel()
+	watching.Wait()
+	r.finishProposal(next, outcomes)
+	pending := slices.ContainsFunc(outcomes, func(o command.Result) bool { return o.Pending })
+	return attempt{took: time.Since(began), committed: !pending && !interrupted}
+}
+
+// awaitInterruption returns true when this member has lost its leader or has been paused, and false
+// when ctx ends before that.
+func (r *Replica) awaitInterruption(ctx context.Context) bool {
+	for {
+		began := time.Now()
+		running := sleep.For(ctx, repeatEvery)
+		if !r.log.HasLeader() || time.Since(began) > repeatEvery+confirmedFor {
+			return true
+		}
+		if !running {
+			return false
+		}
+	}
 }
 
 // propose queues a command for the log and does not wait for it.
@@ -79,8 +121,8 @@ type proposal struct {
 	unconfirmed []registry.ClientID
 }
 
-// nextProposal returns the next proposal.
-func (r *Replica) nextProposal() (next proposal) {
+// nextProposal returns the next proposal. waited is how long the commit of the last one has just taken.
+func (r *Replica) nextProposal(waited time.Duration) (next proposal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next.queued = min(len(r.queued), repeatBatch)
@@ -96,7 +138,7 @@ func (r *Replica) nextProposal() (next proposal) {
 		if now.Sub(p.proposed) < repeatEvery {
 			continue
 		}
-		if r.assertsConnection(key, p) && !r.checkConnection(key, p, &next) {
+		if r.assertsConnection(key, p) && !r.checkConnection(key, p, waited, &next) {
 			continue
 		}
 		p.proposed = now

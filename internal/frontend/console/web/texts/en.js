@@ -529,6 +529,7 @@ export default {
   "problem.clock": "Clock skew",
   "problem.copying": "Copying data",
   "problem.behind": "Behind",
+  "problem.overload": "Short of CPU",
   "problem.damage": "Damaged file",
   "problem.settings": "Other settings",
   "problem.disk-space": "Disk nearly full",

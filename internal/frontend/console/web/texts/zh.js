@@ -529,6 +529,7 @@ export default {
   "problem.clock": "时钟偏差",
   "problem.copying": "正在复制数据",
   "problem.behind": "数据滞后",
+  "problem.overload": "CPU 不足",
   "problem.damage": "文件损坏",
   "problem.settings": "配置项不一致",
   "problem.disk-space": "磁盘空间不足",
