@@ -46,7 +46,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 		var servers []string
 		if time.Since(since.outdated) >= RedirectAfter {
 			others := n.otherMembers(ctx)
-			since.note(others, n.log.HasLeader())
+			since.note(others, n.lastContact())
 			servers = since.targets(others, n.isOverloaded())
 		}
 		if n.IsCurrent() {

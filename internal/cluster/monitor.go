@@ -158,6 +158,7 @@ func (n *Node) ownStatus() status {
 
 // answerStatus handles [callStatus].
 func (n *Node) answerStatus(context.Context, []byte) ([]byte, error) {
+	n.called.Store(new(time.Now()))
 	return json.Marshal(n.ownStatus())
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -85,6 +86,8 @@ type Node struct {
 	settings       map[string]string
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
+
+	called atomic.Pointer[time.Time] // see lastContact
 }
 
 // NewNode returns the node of this member, and registers its answers to the others. Call it before

@@ -24,7 +24,20 @@ const (
 
 // answerHasLeader handles [callHasLeader].
 func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
+	n.called.Store(new(time.Now()))
 	return json.Marshal(n.IsCurrent())
+}
+
+// lastContact returns when this member last had a leader or was asked for its state by another member.
+// It is zero if there is no such time.
+func (n *Node) lastContact() time.Time {
+	if n.log.HasLeader() {
+		return time.Now()
+	}
+	if called := n.called.Load(); called != nil {
+		return *called
+	}
+	return time.Time{}
 }
 
 // others has the client addresses of the members that could take the clients of this one. Members
@@ -85,20 +98,18 @@ func (n *Node) otherMembers(ctx context.Context) others {
 // outage has the times since which states have lasted on a member that is not current.
 type outage struct {
 	outdated      time.Time // it is not current
-	leaderless    time.Time // it has no leader
+	cutOff        time.Time // it has no contact with any member
 	othersCurrent time.Time // another member is current
 }
 
 func newOutage() outage {
 	now := time.Now()
-	return outage{outdated: now, leaderless: now, othersCurrent: now}
+	return outage{outdated: now, cutOff: now, othersCurrent: now}
 }
 
 // note records the result of a check.
-func (o *outage) note(found others, hasLeader bool) {
-	if hasLeader {
-		o.leaderless = time.Now()
-	}
+func (o *outage) note(found others, lastContact time.Time) {
+	o.cutOff = later(o.cutOff, lastContact)
 	if len(found.current) == 0 {
 		o.othersCurrent = time.Now()
 	}
@@ -111,7 +122,7 @@ func (o *outage) note(found others, hasLeader bool) {
 // member keeps its clients unless it is cut off, or another member is current, for a long time.
 func (o *outage) targets(found others, overloaded bool) []string {
 	switch {
-	case !overloaded, time.Since(o.leaderless) >= overloadPatience:
+	case !overloaded, time.Since(o.cutOff) >= overloadPatience:
 		return found.best()
 	case time.Since(o.othersCurrent) >= overloadPatience:
 		return found.current

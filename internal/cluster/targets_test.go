@@ -16,7 +16,7 @@ func TestTargets(t *testing.T) {
 		overloaded bool
 		// The checks take turns with these results.
 		found     []others
-		hasLeader []bool
+		inContact []bool
 		want      int
 	}{
 		{"cut off", false, []others{silent}, []bool{false}, 3},
@@ -26,7 +26,7 @@ func TestTargets(t *testing.T) {
 		{"overloaded and cut off", true, []others{silent}, []bool{false}, 12},
 		{"overloaded alone", true, []others{current}, []bool{true}, 12},
 		{"overloaded, and calls time out", true, []others{silent}, []bool{true}, never},
-		{"overloaded, and the leader comes and goes", true, []others{silent}, []bool{false, false, true}, never},
+		{"overloaded, and the others call at times", true, []others{silent}, []bool{false, false, true}, never},
 		{"overloaded, and the others are current at times", true, []others{current, current, {}}, []bool{true}, never},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -35,7 +35,11 @@ func TestTargets(t *testing.T) {
 			got := never
 			for second := 3; second < 120 && got == never; second++ {
 				found := test.found[second%len(test.found)]
-				since.note(found, test.hasLeader[second%len(test.hasLeader)])
+				var contact time.Time
+				if test.inContact[second%len(test.inContact)] {
+					contact = time.Now()
+				}
+				since.note(found, contact)
 				if len(since.targets(found, test.overloaded)) > 0 {
 					got = second
 				}
