@@ -71,6 +71,8 @@ const (
 	KindLogin           = "login"            // clients are refused, or a foreign signing key is accepted
 	KindNotifyFailing   = "notify-failing"   // a target of notifications takes no messages
 	KindMemberPrefix    = "member-"
+
+	KindServicesUnlisted = "services-unlisted" // more services have a problem than the list names
 )
 
 // The values of [Problem.Severity].

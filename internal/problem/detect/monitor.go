@@ -80,6 +80,7 @@ type Monitor struct {
 	// unsettledUntil is when the clients of a lost or restarted member have had their time to return.
 	unsettledUntil int64
 	shared         []problem.Problem // what the other members are told
+	listedServices int               // see [quota]
 	list           *List
 	listed         time.Time
 }
@@ -213,34 +214,6 @@ func (m *Monitor) versionProblems(now int64) (harmful []problem.Problem, suspect
 	}
 	slices.SortFunc(suspects, func(a, b suspectVersion) int { return cmp.Compare(b.version.ID, a.version.ID) })
 	return harmful, suspects
-}
-
-func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, degraded, notes []problem.Problem) {
-	for key, svc := range m.services.byKey {
-		switch {
-		case svc.isDown(now):
-			p := downProblem(key, svc)
-			if i := slices.IndexFunc(suspects, func(s suspectVersion) bool { return s.explains(&svc.last) }); i >= 0 {
-				suspects[i].addTo(&p)
-			}
-			down = append(down, p)
-		case svc.degraded:
-			degraded = append(degraded, degradedProblem(key, svc.shortage()))
-		case now >= m.unsettledUntil || len(svc.failed) == 0:
-			if short := svc.shortage(); short.isShrunk() {
-				notes = append(notes, shrunkNote(key, short))
-			}
-		}
-	}
-	for _, key := range m.cfg.Registry.HeldServices() {
-		if now >= m.unsettledUntil {
-			degraded = append(degraded, expiryDelayedProblem(key))
-		}
-	}
-	for key := range m.services.unknown {
-		notes = append(notes, unknownNote(key))
-	}
-	return down, degraded, notes
 }
 
 // sourceProblems returns the problems of other components, with the name of this member in the local ones.

@@ -40,9 +40,11 @@ const (
 // Limits of memory. Beyond them, changes of further services and instances are not followed.
 const (
 	maxServices = 50_000
-	maxFailed   = 200_000
-	maxUnknown  = 200 // subscribed services that never had an instance
-	maxLeavers  = 32  // for each service
+	// manyServices is the number from which empty services without subscribers are forgotten at once.
+	manyServices = 10_000
+	maxFailed    = 200_000
+	maxUnknown   = 200 // subscribed services that never had an instance
+	maxLeavers   = 32  // for each service
 )
 
 // Registry reads the services of this member. [naming.Core] implements it.
@@ -128,6 +130,7 @@ type service struct {
 	asked    int64 // when a caller last wanted the service while it was down, on any member
 	opened   int64 // when asked was first set
 	degraded bool  // it has been reported as degraded
+	listed   bool  // it has a place in the list; see [quota]
 }
 
 // services follows the services of the registry. It is not safe for concurrent use.
@@ -292,7 +295,7 @@ func (s *services) judge(now int64, unsettled bool) {
 			svc.noteCaller(s.lastAsked(key, svc, now), now)
 		}
 		svc.degraded = (!mustWait || svc.degraded) && svc.shortage().isDegraded()
-		if svc.isIdle(now, len(s.byKey) > maxServices*9/10) {
+		if svc.isIdle(now, len(s.byKey) > maxServices*9/10) || len(s.byKey) > manyServices && s.isAbandoned(key, svc, now) {
 			delete(s.byKey, key)
 		}
 	}
@@ -404,6 +407,12 @@ func (svc *service) isIdle(now int64, crowded bool) bool {
 		return svc.instances == 0 && now-max(svc.downSince, svc.asked) > emptyMemory
 	}
 	return len(svc.steps) == 0 && now-svc.created > startupTime && now-svc.deleted > lossMemory
+}
+
+// isAbandoned reports whether a service has been empty for some rounds, and is neither listed nor
+// subscribed to.
+func (s *services) isAbandoned(key registry.ServiceKey, svc *service, now int64) bool {
+	return !svc.listed && svc.instances == 0 && now-svc.downSince > 2*second && s.registry.CountSubscribers(key) == 0
 }
 
 // shortage counts the lost instances of a service that have not been replaced.

@@ -83,6 +83,16 @@ func degradedProblem(key registry.ServiceKey, short shortage) problem.Problem {
 	return p
 }
 
+func unlistedProblem(count int) problem.Problem {
+	return problem.Problem{
+		Kind: opsv1.KindServicesUnlisted, Subject: "services", Severity: problem.Critical,
+		Summary: problem.Textf("At least %d more services are down or degraded.", "另有至少 %d 个服务不可用或部分不可用。", count),
+		Cause:   problem.Textf("The list of problems is full, so it does not name them.", "问题列表已满，因此没有逐个列出。"),
+		Advice: problem.Textf("Look for a common cause, such as a lost network or data centre. `rollcall why` explains any one service.",
+			"请查找共同的原因，例如网络或机房故障。`rollcall why` 可以解释任意一个服务的状态。"),
+	}
+}
+
 func shrunkNote(key registry.ServiceKey, short shortage) problem.Problem {
 	p, name := serviceProblem(opsv1.KindServiceShrunk, problem.Note, key)
 	p.Since = time.UnixMilli(short.since)

@@ -1,0 +1,79 @@
+package detect
+
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+// Each round describes every listed service again, so their number is limited. Services without
+// subscribers are listed only while there are few problems: a test can leave tens of thousands of them
+// behind, which must not take the places of those that applications wait for.
+const (
+	maxListed             = 5000
+	maxListedUnsubscribed = 500
+)
+
+// quota decides in one round which services with a problem are listed. A service keeps its place
+// until its problem ends.
+type quota struct {
+	taken           int // places of the last round, and those given since
+	listed, leftOut int
+}
+
+// admit reports whether a service gets a place. limit is called only if it has none yet.
+func (q *quota) admit(svc *service, limit func() int) bool {
+	if !svc.listed && (q.taken >= maxListed || q.taken >= limit()) {
+		q.leftOut++
+		return false
+	}
+	if !svc.listed {
+		svc.listed = true
+		q.taken++
+	}
+	q.listed++
+	return true
+}
+
+// serviceProblems returns the problems and notes of services.
+func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, degraded, notes []problem.Problem) {
+	places := quota{taken: m.listedServices}
+	for key, svc := range m.services.byKey {
+		limit := func() int {
+			if m.cfg.Registry.CountSubscribers(key) == 0 {
+				return maxListedUnsubscribed
+			}
+			return maxListed
+		}
+		switch isDown := svc.isDown(now); {
+		case !isDown && !svc.degraded:
+			svc.listed = false
+			mayBeShrunk := now >= m.unsettledUntil || len(svc.failed) == 0
+			if short := svc.shortage(); mayBeShrunk && short.isShrunk() && len(notes) < maxListed {
+				notes = append(notes, shrunkNote(key, short))
+			}
+		case !places.admit(svc, limit):
+		case isDown:
+			p := downProblem(key, svc)
+			if i := slices.IndexFunc(suspects, func(s suspectVersion) bool { return s.explains(&svc.last) }); i >= 0 {
+				suspects[i].addTo(&p)
+			}
+			down = append(down, p)
+		default:
+			degraded = append(degraded, degradedProblem(key, svc.shortage()))
+		}
+	}
+	m.listedServices = places.listed
+	if places.leftOut > 0 {
+		down = append(down, unlistedProblem(places.leftOut))
+	}
+	for _, key := range m.cfg.Registry.HeldServices() {
+		if now >= m.unsettledUntil {
+			degraded = append(degraded, expiryDelayedProblem(key))
+		}
+	}
+	for key := range m.services.unknown {
+		notes = append(notes, unknownNote(key))
+	}
+	return down, degraded, notes
+}

@@ -1,0 +1,76 @@
+package detect
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+// abandon lets services go down just after they were looked up, as at the end of a load test.
+func (r *rig) abandon(count int) {
+	provider := r.process(0)
+	for i := range count {
+		key := registry.ServiceKey{Namespace: "test", Group: "g", Name: strconv.Itoa(i)}
+		provider.provide(key)
+		r.members[0].core.NoteLookup(key, "tester")
+	}
+	provider.exit()
+}
+
+// namesOf returns the names of the services that have a problem, sorted.
+func namesOf(problems []problem.Problem) (names []string) {
+	for _, p := range problems {
+		if p.Service != nil {
+			names = append(names, p.Service.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func TestListIsLimited(t *testing.T) {
+	simulate(t, 1, func(r *rig) {
+		m := r.members[0]
+		r.abandon(maxListedUnsubscribed + 20)
+		r.pass(2 * time.Second)
+		problems := m.problems()
+		before := namesOf(problems)
+		if len(before) != maxListedUnsubscribed {
+			t.Fatalf("%d services are listed, want %d", len(before), maxListedUnsubscribed)
+		}
+		i := slices.IndexFunc(problems, func(p problem.Problem) bool { return p.Kind == opsv1.KindServicesUnlisted })
+		if i < 0 {
+			t.Fatal("no problem counts the other services")
+		}
+		r.wantText(problems[i].Summary, "At least 20 more services")
+
+		provider := r.process(1).provide(orders)
+		r.process(2).subscribe(orders)
+		provider.exit()
+		r.pass(2 * time.Second)
+		if got, want := namesOf(m.problems()), append(before, orders.Name); !slices.Equal(got, want) {
+			t.Errorf("%d services are listed, want the same %d and the one with a subscriber", len(got), len(before))
+		}
+
+		r.pass(11 * time.Minute)
+		r.want(opsv1.KindServiceDown)
+	})
+}
+
+func TestAbandonedServicesAreForgotten(t *testing.T) {
+	simulate(t, 1, func(r *rig) {
+		r.abandon(manyServices + 1000)
+		r.pass(5 * time.Second)
+		monitor := r.members[0].running()
+		monitor.mu.Lock()
+		defer monitor.mu.Unlock()
+		if n := len(monitor.services.byKey); n > manyServices {
+			t.Errorf("%d services are followed, want at most %d", n, manyServices)
+		}
+	})
+}
