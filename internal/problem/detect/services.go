@@ -218,6 +218,9 @@ func (s *services) apply(c *change) {
 		svc.applyToInstance(c, s.failed+len(svc.failed) < maxFailed)
 	}
 	s.failed += len(svc.failed)
+	if len(svc.leavers) > 0 && s.registry.CountSubscribers(c.service) == 0 {
+		svc.leavers = nil // none of them is a subscriber
+	}
 }
 
 func (svc *service) applyToInstance(c *change, hasRoom bool) {
