@@ -1,8 +1,11 @@
 package detect
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
@@ -17,14 +20,13 @@ const (
 // quota decides in one round which services with a problem are listed. A service keeps its place
 // until its problem ends.
 type quota struct {
-	taken           int // places of the last round, and those given since
-	listed, leftOut int
+	taken  int // places of the last round, and those given since
+	listed int
 }
 
 // admit reports whether a service gets a place. limit is called only if it has none yet.
 func (q *quota) admit(svc *service, limit func() int) bool {
 	if !svc.listed && (q.taken >= maxListed || q.taken >= limit()) {
-		q.leftOut++
 		return false
 	}
 	if !svc.listed {
@@ -35,9 +37,38 @@ func (q *quota) admit(svc *service, limit func() int) bool {
 	return true
 }
 
+// unlisted counts the services without a place by namespace, because users see only the problems of
+// what they may read. Namespaces beyond the limit are counted under "".
+type unlisted map[string]*unlistedServices
+
+// maxUnlistedNamespaces limits the size of [unlisted].
+const maxUnlistedNamespaces = 500
+
+type unlistedServices struct {
+	count int
+	first registry.ServiceKey // by group and name
+}
+
+func (u unlisted) add(key registry.ServiceKey) {
+	namespace := key.Namespace
+	if u[namespace] == nil && len(u) >= maxUnlistedNamespaces {
+		namespace = ""
+	}
+	found := u[namespace]
+	if found == nil {
+		found = &unlistedServices{first: key}
+		u[namespace] = found
+	}
+	found.count++
+	if cmp.Or(strings.Compare(key.Group, found.first.Group), strings.Compare(key.Name, found.first.Name)) < 0 {
+		found.first = key
+	}
+}
+
 // serviceProblems returns the problems and notes of services.
 func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, degraded, notes []problem.Problem) {
 	places := quota{taken: m.listedServices}
+	leftOut := unlisted{}
 	for key, svc := range m.services.byKey {
 		limit := func() int {
 			if m.cfg.Registry.CountSubscribers(key) == 0 {
@@ -53,6 +84,7 @@ func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, d
 				notes = append(notes, shrunkNote(key, short))
 			}
 		case !places.admit(svc, limit):
+			leftOut.add(key)
 		case isDown:
 			p := downProblem(key, svc)
 			if i := slices.IndexFunc(suspects, func(s suspectVersion) bool { return s.explains(&svc.last) }); i >= 0 {
@@ -64,8 +96,8 @@ func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, d
 		}
 	}
 	m.listedServices = places.listed
-	if places.leftOut > 0 {
-		down = append(down, unlistedProblem(places.leftOut))
+	for namespace, services := range leftOut {
+		down = append(down, unlistedProblem(namespace, services))
 	}
 	for _, key := range m.cfg.Registry.HeldServices() {
 		if now >= m.unsettledUntil {

@@ -25,7 +25,7 @@ func (r *rig) abandon(count int) {
 // namesOf returns the names of the services that have a problem, sorted.
 func namesOf(problems []problem.Problem) (names []string) {
 	for _, p := range problems {
-		if p.Service != nil {
+		if p.Kind == opsv1.KindServiceDown {
 			names = append(names, p.Service.Name)
 		}
 	}
@@ -48,6 +48,9 @@ func TestListIsLimited(t *testing.T) {
 			t.Fatal("no problem counts the other services")
 		}
 		r.wantText(problems[i].Summary, "At least 20 more services")
+		if got := problems[i].Namespace(); got != "test" {
+			t.Errorf("the count belongs to the namespace %q, so the readers of test do not see it", got)
+		}
 
 		provider := r.process(1).provide(orders)
 		r.process(2).subscribe(orders)

@@ -83,14 +83,19 @@ func degradedProblem(key registry.ServiceKey, short shortage) problem.Problem {
 	return p
 }
 
-func unlistedProblem(count int) problem.Problem {
-	return problem.Problem{
-		Kind: opsv1.KindServicesUnlisted, Subject: "services", Severity: problem.Critical,
-		Summary: problem.Textf("At least %d more services are down or degraded.", "另有至少 %d 个服务不可用或部分不可用。", count),
-		Cause:   problem.Textf("The list of problems is full, so it does not name them.", "问题列表已满，因此没有逐个列出。"),
-		Advice: problem.Textf("Look for a common cause, such as a lost network or data centre. `rollcall why` explains any one service.",
-			"请查找共同的原因，例如网络或机房故障。`rollcall why` 可以解释任意一个服务的状态。"),
+// unlistedProblem counts the services of a namespace that the list does not name. Users see it if they
+// may read the first of them. Without a namespace, it is a problem of the server.
+func unlistedProblem(namespace string, services *unlistedServices) problem.Problem {
+	p, name := serviceProblem(opsv1.KindServicesUnlisted, problem.Critical, services.first)
+	p.Subject = namespace + "/*"
+	if namespace == "" {
+		p.Service = nil
 	}
+	p.Summary = problem.Textf("At least %d more services are down or degraded, such as %s.", "另有至少 %d 个服务不可用或部分不可用，例如 %s。", services.count, name)
+	p.Cause = problem.Textf("The list of problems is full, so it does not name them all.", "问题列表已满，因此没有逐个列出。")
+	p.Advice = problem.Textf("Look for a common cause, such as a lost network or data centre. `rollcall history` shows which instances were removed.",
+		"请查找共同的原因，例如网络或机房故障。`rollcall history` 会显示哪些实例被移除了。")
+	return p
 }
 
 func shrunkNote(key registry.ServiceKey, short shortage) problem.Problem {
