@@ -27,7 +27,7 @@ func (m *Membership) OthersMayBeCurrent(patience time.Duration) bool {
 // othersMayBeCurrent implements [Membership.OthersMayBeCurrent] for a member that runs since started.
 func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration) bool {
 	var leads, otherIsCurrent, recentlySilent bool
-	var voters, silentVoters int
+	var voters, silentVoters, electing int
 	leaderExists := d.leader != ""
 	for i := range d.members {
 		m := &d.members[i]
@@ -41,6 +41,9 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 		case c.answers() && time.Since(c.asked) <= contactLifetime:
 			leaderExists = leaderExists || c.status.HasLeader
 			otherIsCurrent = otherIsCurrent || c.status.isCurrent()
+			if votes && c.isElecting() {
+				electing++
+			}
 		case votes:
 			if silence, mayRun := c.silence(started); mayRun {
 				silentVoters++
@@ -48,9 +51,17 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 			}
 		}
 	}
+	if electing > voters/2 {
+		return true // they may have elected a leader since they answered
+	}
 	// A leader that is behind only commits slowly, and then nobody has newer data. But it may have been
 	// replaced without knowing it, so it relies on what the others say.
 	return otherIsCurrent || leaderExists && !leads || recentlySilent && silentVoters > voters/2
+}
+
+// isElecting reports whether a member had just lost its leader when it answered, and can store changes.
+func (c *contact) isElecting() bool {
+	return !c.status.HasLeader && !hasLasted(c.leaderless) && !blocksLog(c.status.Problem)
 }
 
 // silence returns for how long a member without a recent answer has been silent. mayRun is false if

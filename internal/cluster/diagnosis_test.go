@@ -190,6 +190,11 @@ func TestOthersMayBeCurrent(t *testing.T) {
 		{name: "only late", fault: func(_, _, _ *poll) {}, want: true},
 		{name: "others have a leader", fault: func(a, _, _ *poll) { a.HasLeader = false }, want: true},
 		{name: "nobody has a leader", fault: alone(nil, nil), patience: patience},
+		{name: "the others have just begun an election", fault: func(a, b, c *poll) {
+			if a.Applied == 1000 { // the last round
+				alone(nil, nil)(a, b, c)
+			}
+		}, patience: patience, want: true},
 		{name: "the others have stopped", fault: alone(refused, refused), patience: patience},
 		{name: "the silent member is no majority", fault: alone(refused, silent), patience: patience},
 		{name: "a majority is silent", fault: alone(silent, silent), patience: patience, want: true},
