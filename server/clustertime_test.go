@@ -3,12 +3,12 @@ package server
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // wantTime checks that the time of each member is ahead of the true time by ahead ± slack.
@@ -42,7 +42,7 @@ func (w *world) registerSilent(at *site) {
 
 // TestStepOfOneClockIsIgnored steps the clock of each machine in turn, including the leader's.
 func TestStepOfOneClockIsIgnored(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, 0, 0, 0)
 		for _, s := range w.sites {
 			for _, skew := range []time.Duration{time.Hour, -time.Hour, 0} {
@@ -60,14 +60,14 @@ func TestStepOfOneClockIsIgnored(t *testing.T) {
 func TestNewClusterStartsWithMedianClock(t *testing.T) {
 	skews := []time.Duration{0, time.Hour, -time.Hour, 0, time.Hour}
 	for first := range 3 {
-		synctest.Test(t, func(t *testing.T) {
+		peertest.InVirtualTime(t, func(t *testing.T) {
 			newWorld(t.Context(), t, skews[first:first+3]...).wantTime("at the start", 0, 50*time.Millisecond)
 		})
 	}
 }
 
 func TestClusterFollowsMostClocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, -3*time.Hour, -2*time.Hour, -time.Hour)
 		w.skewAll(2 * time.Second)
 		time.Sleep(11 * time.Second)
@@ -82,7 +82,7 @@ func TestClusterFollowsMostClocks(t *testing.T) {
 
 // TestRestartContinuesTime restarts all members with clocks that are behind the latest change.
 func TestRestartContinuesTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, 0, 0, 0)
 		w.registerSilent(w.sites[0])
 		for _, s := range w.sites {
@@ -101,7 +101,7 @@ func TestRestartContinuesTime(t *testing.T) {
 // TestExpiryIgnoresClockSteps checks that a silent instance is unhealthy after 15 s and removed
 // after 30 s on all members, although all clocks step by hours.
 func TestExpiryIgnoresClockSteps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, 0, 0, 0)
 		time.Sleep(5 * time.Second)
 		w.registerSilent(w.sites[1])
@@ -130,7 +130,7 @@ func TestExpiryIgnoresClockSteps(t *testing.T) {
 // TestLoneStartWithFastClock starts a member with a fast clock while it is cut off. The changes that
 // it accepts must not bring its time into the log.
 func TestLoneStartWithFastClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w, lone, heal := startAloneWithFastClock(t)
 		w.registerSilent(lone)
 		heal()
@@ -141,7 +141,7 @@ func TestLoneStartWithFastClock(t *testing.T) {
 // TestPersistentChangeWithFastClock is like TestLoneStartWithFastClock, with a persistent change that
 // is waiting when the member finds a leader.
 func TestPersistentChangeWithFastClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		w, lone, heal := startAloneWithFastClock(t)
 		register := func() error {
 			i := registry.Instance{IP: "10.0.0.1", Port: 1, Cluster: registry.DefaultCluster, Metadata: `{"generation":"1"}`, Weight: 1, Healthy: true, Enabled: true}

@@ -7,7 +7,6 @@ import (
 )
 
 func TestFollowerIgnoresImportConfigs(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "a"), []byte("outdated"), 0o600); err != nil {

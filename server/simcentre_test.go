@@ -67,7 +67,7 @@ type centreMember struct {
 
 // inCompany runs a test in virtual time.
 func inCompany(t *testing.T, test func(*testing.T, *company)) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		co := &company{t: t, net: peertest.New(), tokenFile: filepath.Join(t.TempDir(), "token")}
 		co.writeToken("none")
 		t.Cleanup(func() {

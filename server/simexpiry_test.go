@@ -2,11 +2,11 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // TestReturningMemberDoesNotRenewLeases lets an HTTP client die while a member is away. When that
@@ -24,7 +24,7 @@ func TestReturningMemberDoesNotRenewLeases(t *testing.T) {
 		{"paused until the removal", fault{begin: pause}, true, 110 * time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			peertest.InVirtualTime(t, func(t *testing.T) {
 				w := newWorld(t.Context(), t, 0, 0, 0)
 				time.Sleep(10 * time.Second)
 				leader := w.leader().run.Load()

@@ -23,7 +23,6 @@ var siteRuns = flag.Int("sim.sites", 1, "number of rounds in which two simulated
 // TestSiteSimulation runs two sites in virtual time while clients change configurations and look up
 // services. Each seed has one of [siteFaults], and half of the seeds also lose their leaders meanwhile.
 func TestSiteSimulation(t *testing.T) {
-	t.Parallel()
 	only := regexp.MustCompile(*simOnly)
 	faults := siteFaults()
 	for seed := *simFirst; seed < *simFirst+*siteRuns*len(faults); seed++ {

@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"regexp"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // The simulation runs clusters of real servers in virtual time. Each seed forms a cluster in one of
@@ -57,8 +57,7 @@ func simWorkloads() []workload {
 }
 
 func TestSimulation(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // these two save half of the processor time
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // saves much processor time
 	only := regexp.MustCompile(*simOnly)
 	faults := slices.DeleteFunc(simFaults(), func(f fault) bool { return !only.MatchString(f.name) })
 	if len(faults) == 0 {
@@ -66,7 +65,7 @@ func TestSimulation(t *testing.T) {
 	}
 	for seed := *simFirst; seed < *simFirst+*simRuns; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { simulate(t, seed, faults) })
+			peertest.InVirtualTime(t, func(t *testing.T) { simulate(t, seed, faults) })
 		})
 	}
 }

@@ -31,7 +31,6 @@ func wantList(t *testing.T, what string, got []string, want ...string) {
 }
 
 func TestSiteFollows(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		ctx := context.Background()
 		cause := command.Cause{}
@@ -97,7 +96,6 @@ func TestSiteFollows(t *testing.T) {
 }
 
 func TestNewFollowerDoesNotSayNotFound(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		ctx := context.Background()
 		east := co.startPrimary("east", 1)
@@ -127,7 +125,6 @@ func TestNewFollowerDoesNotSayNotFound(t *testing.T) {
 }
 
 func TestFirstCopyWaitsForClashes(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		east.write(publishing("same", "1"), publishing("clash", "east"))
@@ -146,7 +143,6 @@ func TestFirstCopyWaitsForClashes(t *testing.T) {
 }
 
 func TestPromotionAndReturn(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		east.write(publishing("a", "1"), publishing("b", "1"), publishing("c", "1"))
@@ -194,7 +190,6 @@ func TestPromotionAndReturn(t *testing.T) {
 }
 
 func TestFollowerWithSmallerLimits(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		east.write(publishing("a", "1"))
@@ -235,10 +230,8 @@ func configSites(c *centre, dataID string) (list []string) {
 }
 
 func TestRestoredPrimaryNeedsConfirmation(t *testing.T) {
-	t.Parallel()
 	for _, how := range []string{"backup from before the first follower", "backup", "old disk"} {
 		t.Run(how, func(t *testing.T) {
-			t.Parallel()
 			inCompany(t, func(t *testing.T, co *company) {
 				ctx := context.Background()
 				cause := command.Cause{}
@@ -280,7 +273,6 @@ func TestRestoredPrimaryNeedsConfirmation(t *testing.T) {
 }
 
 func TestRestoredFollowerDoesNotResume(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		east.write(publishing("a", "1"))
@@ -296,7 +288,6 @@ func TestRestoredFollowerDoesNotResume(t *testing.T) {
 }
 
 func TestCycleOfSitesIsRefused(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		west := co.startFollower("west", 1, east)
@@ -310,7 +301,6 @@ func TestCycleOfSitesIsRefused(t *testing.T) {
 }
 
 func TestServerWithoutSitesStoresNothing(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		time.Sleep(time.Minute)
@@ -326,7 +316,6 @@ func TestServerWithoutSitesStoresNothing(t *testing.T) {
 
 // TestSlowLink has 100 ms between the sites. The times are virtual, so they count round trips.
 func TestSlowLink(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		var changes []catalog.Change

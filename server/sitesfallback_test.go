@@ -62,7 +62,6 @@ func describeInstances(view *registry.View) (list []string) {
 }
 
 func TestFallback(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		north := co.startFollower("north", 1, east)
@@ -129,7 +128,6 @@ func TestFallback(t *testing.T) {
 }
 
 func TestCopiesAreNotPassedOn(t *testing.T) {
-	t.Parallel()
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)
 		west := co.add("west", 1)

@@ -190,7 +190,7 @@ func TestClusterOverRealSockets(t *testing.T) {
 // bubble runs a test with three members and virtual time.
 func bubble(t *testing.T, test func(t *testing.T, c *trio)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		c := newTrio(t, peertest.New())
 		test(t, c)
 		for _, m := range c.members {

@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
@@ -11,7 +10,7 @@ import (
 // TestRollingUpgrade restarts one member after the other with a version that knows another
 // command. That command must be refused until the last member knows it.
 func TestRollingUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
 		c := newTrio(t, peertest.New())
 		c.form()
 		restart := func(id string, names ...string) *running {
