@@ -213,7 +213,7 @@ func isNoHTTP1(err error) bool {
 	if ConnectionLost(err) {
 		return true
 	}
-	for _, text := range []string{"malformed HTTP", "no application protocol", "server closed idle connection"} {
+	for _, text := range []string{"malformed HTTP", "no application protocol"} {
 		if strings.Contains(err.Error(), text) {
 			return true
 		}
@@ -245,10 +245,12 @@ func ConnectionLost(err error) bool {
 	if err == nil || strings.Contains(err.Error(), "malformed HTTP response") {
 		return false // the server does not speak HTTP
 	}
-	for _, end := range []error{syscall.ECONNRESET, syscall.EPIPE, io.EOF, io.ErrUnexpectedEOF} {
+	// When the reader of net/http sees the end first, it closes the connection, and the writer
+	// of the request's body gets net.ErrClosed.
+	for _, end := range []error{syscall.ECONNRESET, syscall.EPIPE, io.EOF, io.ErrUnexpectedEOF, net.ErrClosed} {
 		if errors.Is(err, end) {
 			return true
 		}
 	}
-	return false
+	return strings.Contains(err.Error(), "server closed idle connection") // net/http has no type for it
 }
