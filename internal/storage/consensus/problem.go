@@ -230,12 +230,16 @@ func dialProblem(err error) Problem {
 }
 
 // noticed returns the problem that this member has noticed in connecting to another one. A member
-// that is simply down has none.
+// that is simply down has none. While this member cannot join, refusals are its own problem.
 func (c *cluster) noticed(id string) Problem {
 	heard, recent := c.reachable(id)
+	cannotJoin := c.joinProblem().Kind != ""
 	c.problems.mu.Lock()
 	defer c.problems.mu.Unlock()
 	f := c.problems.dials[id]
+	if f.problem.Kind == ProblemJoin && cannotJoin {
+		return Problem{}
+	}
 	if f.problem.Kind == ProblemLink && (!recent || heard.since.IsZero() || f.latest.Sub(heard.since) < silentAfter || heard.at.Sub(f.since) < lastingAfter) {
 		return Problem{}
 	}

@@ -233,6 +233,8 @@ func TestWrongSecretIsNoLostQuorum(t *testing.T) {
 		cfg.Cluster.Security = &peer.Security{Secret: bytes.Repeat([]byte("t"), peer.MinSecret)}
 		wrong := c.start(cfg)
 		c.allShow(wrong, ProblemJoin)
+		time.Sleep(20 * time.Second) // its elections fail too, which must not blame the others
+		c.allShow(wrong, ProblemJoin)
 		if p := wrong.Problem(); !strings.Contains(p.Text, "cluster-secret-file") {
 			t.Errorf("the problem is %+v", p)
 		}
