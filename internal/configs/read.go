@@ -31,7 +31,7 @@ func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Clien
 		if !current {
 			return Answer{}, errBehind()
 		}
-		if c == nil && s.awaits(key) {
+		if s.awaits(key) {
 			return Answer{}, errNoCopy()
 		}
 		return Answer{}, nil
