@@ -42,7 +42,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 	}
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
-	d.siteState = newSiteState(cfg.Sites, &d)
+	d.siteState = newSiteState(cfg, &d)
 	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
 		d.audit.AccountChanged(c)
 		d.siteState.DataChanged()

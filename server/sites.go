@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
 // callSites is the path of the call that asks another member what it knows of other sites.
@@ -22,11 +23,18 @@ type siteLinks struct {
 }
 
 // newSiteState returns the state machine that applies copies from a primary site to the other domains.
-func newSiteState(cfg sites.Config, d *domains) *sites.State {
-	return sites.NewState(cfg, sites.Domains{
+func newSiteState(cfg Config, d *domains) *sites.State {
+	admin, _ := auth.UserName(cfg.Auth.AdminUser) // [Config.Validate] has reported an error
+	return sites.NewState(cfg.Sites, admin, sites.Domains{
 		Configs: d.configState, Accounts: d.directory, Registry: d.store, AccountsCopied: d.audit.AccountsCopied,
 	})
 }
+
+// A restore gives a site the role that its own settings and history call for.
+var (
+	_ state.AdaptingFSM  = (*sites.State)(nil)
+	_ state.FinishingFSM = (*sites.State)(nil)
+)
 
 // assembleSite fills c.siteLinks.
 func (s *Server) assembleSite(c *components) error {
@@ -34,12 +42,8 @@ func (s *Server) assembleSite(c *components) error {
 	if err != nil {
 		return err
 	}
-	admin, err := auth.UserName(s.cfg.Auth.AdminUser)
-	if err != nil {
-		return err
-	}
 	deps := sites.Deps{
-		State: c.siteState, Log: c.log, Configs: c.configs, Client: client, Admin: admin, Logger: s.log,
+		State: c.siteState, Log: c.log, Configs: c.configs, Client: client, Logger: s.log,
 		Now: func() time.Time { return time.UnixMilli(c.clock.Now().Wall) },
 		AskMembers: func(ctx context.Context) (answers [][]byte) {
 			for _, r := range c.members.Ask(ctx, callSites, nil, nil) {

@@ -243,7 +243,7 @@ func (c *comparison) compareExtras(e extras) {
 		}
 	}
 	if e.Accounts != nil {
-		for _, d := range domains.Accounts.Differences(e.Accounts, c.site.deps.Admin) {
+		for _, d := range domains.Accounts.Differences(e.Accounts, c.site.deps.State.admin) {
 			c.note(d.Kind, d.Name, d.Before, d.After, false)
 		}
 	}

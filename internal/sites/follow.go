@@ -57,16 +57,6 @@ func (s *Site) Start() {
 	}
 }
 
-// sharedKeys returns the keys of the existing configurations that no pattern keeps local.
-func (s *Site) sharedKeys() (keys []catalog.Key) {
-	for _, c := range s.deps.Configs.ChangesSince(0).Configs {
-		if c.Exists() && !s.isLocal(c.Key) {
-			keys = append(keys, c.Key)
-		}
-	}
-	return keys
-}
-
 // Run does the work of the leader whenever this server is the leader. It returns nil when ctx ends.
 // It only waits on a site that neither follows nor is followed.
 func (s *Site) Run(ctx context.Context) error {
@@ -190,8 +180,8 @@ func (s *Site) asFollower(r *record) (record, *bundle) {
 	next.Admin = s.localAdmin()
 	next.Namespaces = namespaceIDs(s.deps.State.domains.Registry.Namespaces())
 	data := newBundle(extras{})
-	for _, key := range keys {
-		data.add(&catalog.CopiedKey{Key: key, Mark: new(true)})
+	for _, mark := range followedMarks(keys) {
+		data.add(mark)
 	}
 	return next, data
 }

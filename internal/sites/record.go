@@ -27,6 +27,8 @@ type record struct {
 	Epoch string `json:"epoch,omitempty"`
 	// Followers has the names of the sites that have asked a primary for changes, sorted.
 	Followers []string `json:"followers,omitempty"`
+	// Inherited is true if a primary was restored from the backup of another primary.
+	Inherited bool `json:"inherited,omitempty"`
 
 	// Primary and URL identify the site that a follower follows. The name is empty before the first copy.
 	Primary string `json:"primary,omitempty"`
@@ -57,7 +59,7 @@ type Position struct {
 
 // wasPrimary reports whether the data of a site that does not follow is that of a group of sites.
 func (r *record) wasPrimary() bool {
-	return r.Role == promoted || r.Epoch != "" || len(r.Followers) > 0
+	return r.Role == promoted || r.Inherited || r.Epoch != "" || len(r.Followers) > 0
 }
 
 // primaryText describes the primary in errors. It is empty unless the site is a follower.
@@ -74,9 +76,9 @@ func (r *record) primaryText() string {
 // noEpoch is in the position of a follower that must not copy anything before a confirmation.
 const noEpoch = "none"
 
-// forBackup returns the record that a restore installs. The restored data uses version IDs again, so
-// a primary needs a new epoch. A follower waits for a confirmation, because it may have been promoted
-// since the backup.
+// forBackup returns the record for a restore at the same site. The restored data uses version IDs
+// again, so a primary needs a new epoch. A follower waits for a confirmation, because it may have been
+// promoted since the backup.
 func (r *record) forBackup() *record {
 	restored := *r
 	restored.Stamp = "restored"

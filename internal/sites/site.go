@@ -33,8 +33,6 @@ type Deps struct {
 	Log     Log
 	Configs *configs.Store
 	Client  *Client
-	// Admin is the name of the administrator who stays local.
-	Admin string
 	// AskMembers returns the results of [Site.Report] from the other members that answer.
 	AskMembers func(ctx context.Context) (answers [][]byte)
 	// Fallback returns the state of the fallback sites. It may be nil.
@@ -76,12 +74,10 @@ func (s *Site) record() *record { return s.deps.State.record.Load() }
 
 func (s *Site) isLocal(key catalog.Key) bool { return s.deps.State.isLocal(key) }
 
-// localAdmin returns the value for [record.Admin].
-func (s *Site) localAdmin() string {
-	if !s.cfg.FollowAccounts {
-		return ""
-	}
-	return s.deps.Admin
+func (s *Site) localAdmin() string { return s.deps.State.localAdmin() }
+
+func (s *Site) sharedKeys() []catalog.Key {
+	return sharedKeys(s.deps.State.domains.Configs, s.deps.State.except)
 }
 
 // syncTimeout covers an election.

@@ -29,9 +29,14 @@ type Domains struct {
 // State is the state machine of a site. Its section must be the first of a snapshot: a restore then
 // clears the epoch before it replaces any data, so no follower gets restored data under the old epoch.
 type State struct {
+	cfg     Config
+	admin   string
 	domains Domains
 	except  Patterns
 	record  atomic.Pointer[record]
+
+	// handover is set while a snapshot is installed. It belongs to the goroutine that applies commands.
+	handover *handover
 
 	// recordChanged wakes those who wait for another record, and dataChanged the followers that wait for data.
 	recordChanged, dataChanged broadcast
@@ -41,10 +46,11 @@ type State struct {
 	parts  [][]byte
 }
 
-// NewState returns the state of a site that neither follows nor is followed.
-func NewState(cfg Config, d Domains) *State {
+// NewState returns the state of a site that neither follows nor is followed. admin is the name of the
+// administrator who stays local.
+func NewState(cfg Config, admin string, d Domains) *State {
 	except, _ := ParsePatterns(cfg.FollowExcept) // [Config.Validate] has reported an error
-	s := &State{domains: d, except: except}
+	s := &State{cfg: cfg, admin: admin, domains: d, except: except}
 	s.record.Store(&record{})
 	d.Configs.Subscribe(configs.Subscriber{Changed: func([]catalog.Event) { s.DataChanged() }, Reset: s.DataChanged})
 	return s
@@ -221,8 +227,36 @@ func (s *State) awaitCopy(incomplete bool) {
 
 // isLocal reports whether each site has a configuration for itself. It depends on the settings, so
 // commands must not.
-func (s *State) isLocal(key catalog.Key) bool {
-	return key.WrittenByFramework() || s.except.Match(key.Namespace, key.Group, key.DataID)
+func (s *State) isLocal(key catalog.Key) bool { return isLocal(key, s.except) }
+
+func isLocal(key catalog.Key, except Patterns) bool {
+	return key.WrittenByFramework() || except.Match(key.Namespace, key.Group, key.DataID)
+}
+
+// sharedKeys returns the keys of the existing configurations that do not stay local.
+func sharedKeys(state *configs.State, except Patterns) (keys []catalog.Key) {
+	for _, c := range state.ChangesSince(0).Configs {
+		if c.Exists() && !isLocal(c.Key, except) {
+			keys = append(keys, c.Key)
+		}
+	}
+	return keys
+}
+
+// followedMarks returns a copy that gives keys to the primary without changing their contents.
+func followedMarks(keys []catalog.Key) (marks []*catalog.CopiedKey) {
+	for _, key := range keys {
+		marks = append(marks, &catalog.CopiedKey{Key: key, Mark: new(true)})
+	}
+	return marks
+}
+
+// localAdmin returns the value for [record.Admin]. It depends on the settings.
+func (s *State) localAdmin() string {
+	if !s.cfg.FollowAccounts {
+		return ""
+	}
+	return s.admin
 }
 
 // snapshotHead is the first line of a snapshot. Each staged part follows as a line of base64.
@@ -230,13 +264,17 @@ type snapshotHead struct {
 	Record *record `json:"record"`
 	Upload string  `json:"upload,omitempty"`
 	Parts  int     `json:"parts,omitempty"`
+	// Site is set in a backup. It names the site that has made it.
+	Site string `json:"site,omitempty"`
+	// Handover may be set in the snapshot that a backup becomes.
+	Handover *handover `json:"handover,omitempty"`
 }
 
 // Snapshot captures the state. It returns nil if the site has never followed or been followed.
 func (s *State) Snapshot() func(io.Writer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return snapshotOf(s.record.Load(), s.upload, slices.Clone(s.parts))
+	return snapshotHead{Record: s.record.Load(), Upload: s.upload}.writer(slices.Clone(s.parts))
 }
 
 // Backup is like Snapshot, without the epoch, the position and a staged copy.
@@ -245,19 +283,23 @@ func (s *State) Backup() func(io.Writer) error {
 	if r.Stamp == "" {
 		return nil
 	}
-	return snapshotOf(r.forBackup(), "", nil)
+	return snapshotHead{Record: r.forBackup(), Site: s.cfg.SiteName()}.writer(nil)
 }
 
 // Comparable is like Snapshot, without a staged copy. Members compare its hash.
-func (s *State) Comparable() func(io.Writer) error { return snapshotOf(s.record.Load(), "", nil) }
+func (s *State) Comparable() func(io.Writer) error {
+	return snapshotHead{Record: s.record.Load()}.writer(nil)
+}
 
-func snapshotOf(r *record, upload string, parts [][]byte) func(io.Writer) error {
-	if r.Stamp == "" && len(parts) == 0 {
+// writer returns a function that writes h and the staged parts, or nil if there is nothing to store.
+func (h snapshotHead) writer(parts [][]byte) func(io.Writer) error {
+	if h.Record.Stamp == "" && len(parts) == 0 {
 		return nil
 	}
+	h.Parts = len(parts)
 	return func(w io.Writer) error {
 		encoder := json.NewEncoder(w)
-		if err := encoder.Encode(snapshotHead{Record: r, Upload: upload, Parts: len(parts)}); err != nil {
+		if err := encoder.Encode(h); err != nil {
 			return err
 		}
 		for _, data := range parts {
@@ -269,29 +311,36 @@ func snapshotOf(r *record, upload string, parts [][]byte) func(io.Writer) error 
 	}
 }
 
-// Restore reads a snapshot or backup. The returned function installs it.
-func (s *State) Restore(r io.Reader) (install func(), err error) {
+func readSnapshot(r io.Reader) (head snapshotHead, parts [][]byte, err error) {
 	decoder := json.NewDecoder(r)
-	var head snapshotHead
 	if err := decoder.Decode(&head); err != nil {
-		return nil, fmt.Errorf("read the state of the site: %w", err)
+		return head, nil, fmt.Errorf("read the state of the site: %w", err)
 	}
 	if head.Record == nil {
-		return nil, errors.New("read the state of the site: the record is missing")
+		return head, nil, errors.New("read the state of the site: the record is missing")
 	}
-	var parts [][]byte
 	for range head.Parts {
 		var data []byte
 		if err := decoder.Decode(&data); err != nil {
-			return nil, fmt.Errorf("read a staged copy: %w", err)
+			return head, nil, fmt.Errorf("read a staged copy: %w", err)
 		}
 		parts = append(parts, data)
+	}
+	return head, parts, nil
+}
+
+// Restore reads a snapshot or backup. The returned function installs it; see [State.FinishRestore].
+func (s *State) Restore(r io.Reader) (install func(), err error) {
+	head, parts, err := readSnapshot(r)
+	if err != nil {
+		return nil, err
 	}
 	return func() {
 		s.mu.Lock()
 		s.upload = head.Upload
 		s.parts = parts
 		s.mu.Unlock()
+		s.handover = head.Handover
 		s.install(head.Record)
 	}, nil
 }

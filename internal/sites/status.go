@@ -160,6 +160,9 @@ func (s *Site) primaryLink(r *record, known report) opsv1.SiteLink {
 	if status.State == opsv1.LinkWaiting && r.Position.Epoch != "" && r.Position.Epoch != l.WaitsWith {
 		status.State, status.Detail = opsv1.LinkBehind, "" // it was confirmed a moment ago
 	}
+	if status.State == opsv1.LinkCurrent && r.Incomplete {
+		status.State = opsv1.LinkUnknown // it was restored after the last answer
+	}
 	if status.State != opsv1.LinkCurrent {
 		status.LagMillis = s.millisSince(max(millis(l.Current), r.CopiedAt))
 	}

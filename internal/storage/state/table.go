@@ -40,6 +40,13 @@ type AdaptingFSM interface {
 	AdaptBackup(section io.Reader) func(io.Writer) error
 }
 
+// FinishingFSM is a [FSM] whose restore needs the restored state of other domains.
+type FinishingFSM interface {
+	// FinishRestore is called after all domains of a snapshot were installed, and before the next
+	// command. Like a command, it must have the same effect on all members.
+	FinishRestore()
+}
+
 // Domain is one row of a [Table].
 type Domain struct {
 	// Section names the domain in snapshots. It is empty for the last domain.
@@ -234,6 +241,11 @@ func (t Table) Restore(r io.Reader) (install func(), err error) {
 	return func() {
 		for _, install := range installs {
 			install()
+		}
+		for _, d := range t {
+			if finishing, ok := d.FSM.(FinishingFSM); ok {
+				finishing.FinishRestore()
+			}
 		}
 	}, nil
 }
