@@ -2,12 +2,15 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -152,5 +155,26 @@ func TestCopiesAreNotPassedOn(t *testing.T) {
 		east.register("orders", "10.0.0.1", 1)
 		time.Sleep(11 * time.Minute)
 		wantList(t, "without look-ups", describeInstances(west.any().core.Service(centreService("orders"))))
+	})
+}
+
+func TestExplanationNamesSiteOfCopy(t *testing.T) {
+	inCompany(t, func(t *testing.T, co *company) {
+		east := co.startPrimary("east", 1)
+		east.register("orders", "10.0.0.1", 1)
+		west := co.add("west", 1)
+		west.restart(east.fallbackFor)
+		co.await(func() error {
+			if len(lookUp(west.any(), "orders")) == 0 {
+				return errors.New("west has no copy")
+			}
+			return nil
+		})
+		question := inspect.Question{Service: centreService("orders"), Instance: registry.InstanceKey{IP: "10.0.0.1"}, Limit: 1}
+		why, err := newInspector(west.any()).Explain(context.Background(), question)
+		west.must(err)
+		if !strings.Contains(why.Summary, "It is a copy from site east") || strings.Contains(why.Summary, "The connection") {
+			t.Errorf("got %q, want a summary that names the site instead of a connection", why.Summary)
+		}
 	})
 }

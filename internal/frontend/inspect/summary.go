@@ -95,7 +95,7 @@ func (s *sentences) members(q *Question, e *opsv1.Explanation) {
 		s.protected(e)
 	}
 	if len(e.Candidates) == 1 {
-		s.kept(e.Candidates[0].Owners, e.Unanswered)
+		s.kept(&e.Candidates[0], e.Unanswered)
 		s.change("It", e.Change)
 	} else {
 		s.latest("The latest change: ", e.Change)
@@ -110,9 +110,13 @@ func returned(verdict string) string {
 	return "and a look-up returns it" + strings.TrimPrefix(verdict, string(registry.Kept))
 }
 
-// kept names the connections that keep an instance registered.
-func (s *sentences) kept(owners []opsv1.Owner, unanswered []opsv1.Unanswered) {
-	for _, o := range owners {
+// kept names the site that an instance is copied from, or the connections that keep it registered.
+func (s *sentences) kept(c *opsv1.Candidate, unanswered []opsv1.Unanswered) {
+	if site := c.Metadata[registry.SiteKey]; site != "" {
+		s.add("It is a copy from site %s, and is removed when this site has an available instance.", site)
+		return
+	}
+	for _, o := range c.Owners {
 		if o.Client == "" {
 			continue
 		}
