@@ -344,3 +344,26 @@ func TestSlowLink(t *testing.T) {
 		}
 	})
 }
+
+func TestFollowerThatStopsAskingIsSilent(t *testing.T) {
+	inCompany(t, func(t *testing.T, co *company) {
+		east := co.startPrimary("east", 1)
+		west := co.startFollower("west", 1, east)
+		state := func() string { return east.status().Followers[0].State }
+		co.net.Delay(2*time.Second, west.to(east))
+		for range 30 {
+			time.Sleep(time.Second)
+			if got := state(); got != opsv1.LinkCurrent {
+				t.Fatalf("a follower behind a slow link is %s, want current", got)
+			}
+		}
+		west.kill()
+		east.write(publishing("a", "1"))
+		time.Sleep(15 * time.Second)
+		if got := state(); got != opsv1.LinkSilent {
+			t.Errorf("a follower that has not asked for 15 s is %s, want silent", got)
+		}
+		wantList(t, "problems before 30 s", east.problems())
+		east.awaitProblems(opsv1.ProblemSiteSilent)
+	})
+}

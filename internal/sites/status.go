@@ -15,6 +15,10 @@ import (
 // SilentAfter is how long a site may be silent before that is a problem.
 const SilentAfter = 30 * time.Second
 
+// requestGap is the longest time between two requests of a follower that is in contact. It allows for a
+// slow link, and for the time in which the follower stores a copy.
+const requestGap = 2*pollWait + 2*time.Second
+
 // contact is the last request of a follower.
 type contact struct {
 	Position     Position `json:"position"`
@@ -183,9 +187,9 @@ func (s *Site) followerLink(r *record, name string, c contact) opsv1.SiteLink {
 	case c.At.IsZero():
 		status.State = opsv1.LinkUnknown
 		status.Detail = "it has not asked since the members of this site started"
-	case s.deps.Now().Sub(c.At) > SilentAfter:
+	case s.deps.Now().Sub(c.At) > requestGap:
 		status.State = opsv1.LinkSilent
-		status.Detail = "it is down, cannot reach this site, or cannot store the changes; ask it with `rollcall sites`"
+		status.Detail = "it is down, cannot reach this site, or has not stored the last changes yet; ask it with `rollcall sites`"
 	case c.Position.Epoch != "" && c.Position.Epoch != r.Epoch:
 		status.State = opsv1.LinkWaiting
 		status.Detail = "it has another history; run `rollcall sites follow` there"
