@@ -57,6 +57,7 @@ type Scheduler struct {
 	recipients Recipients
 	now        func() time.Time // gives backups their time
 	log        *slog.Logger
+	comparing  chan struct{} // has an element while a request computes a digest
 
 	// Only the goroutine of Run uses these.
 	leading   bool
@@ -74,7 +75,7 @@ type Scheduler struct {
 // NewScheduler returns a scheduler for valid settings. It does no I/O. getenv provides the environment
 // variables of AWS.
 func NewScheduler(cfg Config, state State, getenv func(string) string, logger *slog.Logger) (*Scheduler, error) {
-	s := &Scheduler{cfg: cfg, state: state, now: time.Now, log: logger.With("component", "backups")}
+	s := &Scheduler{cfg: cfg, state: state, now: time.Now, log: logger.With("component", "backups"), comparing: make(chan struct{}, 1)}
 	if !cfg.Enabled() {
 		return s, nil
 	}
@@ -209,7 +210,7 @@ func (s *Scheduler) findLast(ctx context.Context, l listing) (last lastBackup, o
 		}
 		return last, m.RestoredFrom, nil
 	}
-	return last, s.state.Origin(), nil
+	return last, s.origin(), nil
 }
 
 // noteDigest reports whether a state differs from that of the last backup, and notes since when.

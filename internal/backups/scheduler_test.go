@@ -89,7 +89,7 @@ func (m *member) ClusterID() string          { return m.cluster }
 func (m *member) Origin() Origin             { return m.origin }
 func (m *member) IsLeader() bool             { return locked(m, &m.leader) == m }
 func (m *member) HasLeader() bool            { return locked(m, &m.leader) != nil }
-func (m *member) Sync(context.Context) error { return nil }
+func (m *member) Sync(context.Context) error { return locked(m, &m.faults)["sync"] }
 func (m *member) Digest() (string, error)    { return locked(m, &m.data), nil }
 
 func (m *member) Backup(w io.Writer) (string, opsv1.BackupContents, error) {
@@ -297,6 +297,51 @@ func TestNewLeaderContinues(t *testing.T) {
 		pass(maxCheckPause)
 		next.expect(t, opsv1.BackupsOld, opsv1.ProblemBackupOld)
 		expectBackups(t, dir, 1, "first")
+	})
+}
+
+// The scheduler looks for changes only now and then, and not while it writes.
+func TestComparedStatusSeesEveryChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		leader := newMember(t, dir, "a").start(t)
+		follower := newMember(t, dir, "a")
+		follower.leader = leader
+		follower.start(t)
+		for name, m := range map[string]*member{"leader": leader, "follower": follower} {
+			if got := m.scheduler.ComparedStatus(t.Context()); got.State != opsv1.BackupsOK || got.WaitingMillis != 0 {
+				t.Errorf("%s without a change: %+v", name, got)
+			}
+			set(m, &m.data, "second")
+			if got := m.scheduler.ComparedStatus(t.Context()); got.State != opsv1.BackupsOK || got.WaitingMillis == 0 {
+				t.Errorf("%s after a change: %+v", name, got)
+			}
+		}
+		set(follower, &follower.data, "first")
+		set(follower, &follower.faults, map[string]error{"sync": errors.New("no majority")})
+		if got := follower.scheduler.ComparedStatus(t.Context()); got.State != opsv1.BackupsUnknown {
+			t.Errorf("a member that may lack changes: %+v", got)
+		}
+	})
+}
+
+func TestNewLeaderKnowsTheOrigin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		newMember(t, dir, "lost").start(t).stop()
+		pass(time.Minute)
+		seeder := newMember(t, dir, "restored")
+		seeder.origin = Origin{Cluster: "lost", Time: time.Now()}
+		seeder.hangs = true
+		seeder.start(t)
+		next := newMember(t, dir, "restored")
+		next.leader = seeder
+		next.data = "second"
+		next.start(t)
+		seeder.stop()
+		set(next, &next.leader, next)
+		pass(maxCheckPause)
+		expectBackups(t, dir, 2, "second")
 	})
 }
 

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ type progress struct {
 	RemovalFailure string `json:"removalFailure,omitempty"`
 	// LeaderUnable is set if the leader has no location, or is too old.
 	LeaderUnable bool `json:"leaderUnable,omitempty"`
+	// Origin comes from the member that has restored the data, which may fail before its first backup.
+	Origin Origin `json:"origin,omitzero"`
 	// Waiting carries waitingSince to other members, whose clocks may differ.
 	Waiting time.Duration `json:"waiting,omitempty"`
 
@@ -67,7 +70,13 @@ func (s *Scheduler) currentProgress() progress {
 func (s *Scheduler) Answer(context.Context, []byte) ([]byte, error) {
 	p := s.currentProgress()
 	p.LeaderUnable = s.store == nil
+	p.Origin = s.origin()
 	return json.Marshal(p)
+}
+
+// origin returns where the data came from, if the cluster began with a restore.
+func (s *Scheduler) origin() Origin {
+	return cmp.Or(s.state.Origin(), s.currentProgress().Origin)
 }
 
 // askTimeout limits a call to the leader.
@@ -129,7 +138,7 @@ func (s *Scheduler) checkVisible(ctx context.Context, name string) error {
 	return nil
 }
 
-// Status returns the state of the backups. It does no I/O.
+// Status returns the state of the backups. It does no I/O, and may not know of the latest changes.
 func (s *Scheduler) Status() opsv1.BackupStatus {
 	if s.store == nil {
 		return opsv1.BackupStatus{State: opsv1.BackupsOff}
@@ -156,6 +165,40 @@ func (s *Scheduler) Status() opsv1.BackupStatus {
 		status.State = opsv1.BackupsOK
 	}
 	return status
+}
+
+// ComparedStatus is like [Scheduler.Status], but knows of all changes that were acknowledged before
+// the call. Its cost grows with the number of records.
+func (s *Scheduler) ComparedStatus(ctx context.Context) opsv1.BackupStatus {
+	// The digest must be of the backup that the status describes, or of an older one.
+	backedUp := s.currentProgress().Last.Digest
+	status := s.Status()
+	if status.State != opsv1.BackupsOK || status.WaitingMillis > 0 {
+		return status
+	}
+	digest, err := s.currentDigest(ctx)
+	if err != nil {
+		status.State = opsv1.BackupsUnknown
+	} else if digest != backedUp {
+		status.WaitingMillis = 1
+	}
+	return status
+}
+
+// currentDigest returns the digest of a state that has all acknowledged changes.
+func (s *Scheduler) currentDigest(ctx context.Context) (string, error) {
+	syncing, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if err := s.state.Sync(syncing); err != nil {
+		return "", err
+	}
+	select {
+	case s.comparing <- struct{}{}:
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+	defer func() { <-s.comparing }()
+	return s.state.Digest()
 }
 
 // isOld reports whether a change has waited for two intervals.

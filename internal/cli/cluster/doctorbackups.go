@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -13,7 +14,7 @@ import (
 // checkBackups reports the age of the last good backup, and backups that are missing or unencrypted.
 func (d *doctor) checkBackups(ctx context.Context) []finding {
 	var status opsv1.BackupStatus
-	err := d.Get(ctx, "/backups/status", nil, &status)
+	err := d.Get(ctx, "/backups/status", url.Values{"compare": {"true"}}, &status)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
 		return nil // an older server
 	}
@@ -39,7 +40,7 @@ func backupFindings(s *opsv1.BackupStatus) []finding {
 	case s.State == opsv1.BackupsOld:
 		found = action(advice, "%s, and changes have waited for %v to be written to %s", last, seconds(s.WaitingMillis), s.Location)
 	case s.State != opsv1.BackupsOK:
-		found = unknown("%s; the leader has not reported on %s yet", last, s.Location)
+		found = unknown("%s; the leader has not said whether %s has the latest changes", last, s.Location)
 	case s.WaitingMillis > 0:
 		found = fine("%s, in %s; newer changes follow within %v", last, s.Location, seconds(s.IntervalMillis))
 	default:

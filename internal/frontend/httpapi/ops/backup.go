@@ -22,12 +22,24 @@ var ErrCluster = errors.New("a running cluster cannot restore a backup; to undo 
 type Backups interface {
 	// Status returns their state. It does no I/O.
 	Status() opsv1.BackupStatus
+	// ComparedStatus is like Status, but first compares the data with the last backup.
+	ComparedStatus(ctx context.Context) opsv1.BackupStatus
 	// List asks the folder or bucket for them. Its errors contain no secrets.
 	List(ctx context.Context) (opsv1.StoredBackups, error)
 }
 
 // backupStatus answers GET /rollcall/v1/backups/status.
-func (a *API) backupStatus(x *httpd.Exchange) { a.answer(x, a.cfg.Backups.Status()) }
+func (a *API) backupStatus(x *httpd.Exchange) {
+	compare, err := opswire.Boolean(x.Params(), "compare")
+	switch {
+	case err != nil:
+		opswire.Refuse(x, 400, err.Error())
+	case compare:
+		a.answer(x, a.cfg.Backups.ComparedStatus(x.Context()))
+	default:
+		a.answer(x, a.cfg.Backups.Status())
+	}
+}
 
 // storedBackups answers GET /rollcall/v1/backups.
 func (a *API) storedBackups(x *httpd.Exchange) {
