@@ -156,6 +156,9 @@ func TestRestoreAtStart(t *testing.T) {
 	options := []servertest.Option{servertest.WithDataDir(dir), func(c *server.Config) { c.Restore = file }}
 	s := servertest.New(t, options...)
 	wantContent(t, s, "1")
+	if kept, _ := filepath.Glob(filepath.Join(dir, "before-restore-*")); len(kept) > 0 {
+		t.Errorf("a first restore has nothing to keep, but left %v", kept)
+	}
 	operate(t, s, 200, "PUT /config?dataId=a", "2")
 	s.Stop(t)
 	wantContent(t, servertest.New(t, options...), "2")

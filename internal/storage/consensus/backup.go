@@ -3,10 +3,12 @@ package consensus
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -88,6 +90,8 @@ func (l *Log) Restore(r io.Reader) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	defer leave()
+	stopLogging := l.logSlowRestore()
+	defer stopLogging()
 	spool, err := os.CreateTemp(l.cfg.Dir, datadir.TempPattern("restore"))
 	if err != nil {
 		return BackupInfo{}, datadir.Explain("create a file in", l.cfg.Dir, err)
@@ -103,6 +107,28 @@ func (l *Log) Restore(r io.Reader) (BackupInfo, error) {
 	}
 	l.log.Info("restored a backup", "index", info.Index, "made_by", info.ID, "made_at", info.Time)
 	return info, nil
+}
+
+// logSlowRestore logs the progress of a restore until stop is called.
+func (l *Log) logSlowRestore() (stop func()) {
+	done := make(chan struct{})
+	var logging sync.WaitGroup
+	logging.Go(func() {
+		ticker := time.NewTicker(startLogEvery)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticker.C:
+				l.log.Info("the restore is still running", "step", cmp.Or(l.fsm.loadingStep(), "reading and verifying the backup"))
+			}
+		}
+	})
+	return func() {
+		close(done)
+		logging.Wait()
+	}
 }
 
 // replace installs the verified state in spool, which is size bytes long.

@@ -156,7 +156,8 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 			return nil
 		case leaderless && !warned:
 			warned = true
-			l.log.Error("no member of the cluster answers; this server has not copied its data yet and keeps waiting", "join", l.cfg.Cluster.Join)
+			l.log.Error("no leader answers; this server has not copied its data yet and keeps waiting; "+
+				"if a restore has lost the member that loaded the backup, move the data directories of all members away and restore again", "join", l.cfg.Cluster.Join)
 		}
 	}
 	return nil

@@ -35,7 +35,10 @@ type Restored struct {
 
 // Restore replaces the durable state with a backup. If the backup is damaged, the error wraps
 // [consensus.ErrBadBackup].
-func (l *Log) Restore(r io.Reader) (Restored, error) {
+func (l *Log) Restore(r io.Reader) (Restored, error) { return l.restore(r, true) }
+
+// restore implements [Log.Restore]. keep says whether the former state is saved.
+func (l *Log) restore(r io.Reader, keep bool) (Restored, error) {
 	if err := l.checkWritable(); err != nil {
 		return Restored{}, err
 	}
@@ -45,6 +48,7 @@ func (l *Log) Restore(r io.Reader) (Restored, error) {
 	l.restoring.Lock()
 	defer l.restoring.Unlock()
 	l.restored = Restored{}
+	l.keepReplaced = keep
 	info, err := l.Log.Restore(r)
 	if err != nil {
 		if l.restored.Replaced != "" {
@@ -71,6 +75,9 @@ func (t notingTable) Complete(backup io.Reader) func(io.Writer) error {
 // saveReplaced writes the current state to a file. The Raft log calls it during Restore,
 // before it replaces that state.
 func (l *Log) saveReplaced() error {
+	if !l.keepReplaced {
+		return nil
+	}
 	path := l.cfg.Dir.Path(replacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"))
 	err := datadir.WriteFile(path, func(w io.Writer) error {
 		_, err := l.Backup(w)

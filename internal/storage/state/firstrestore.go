@@ -53,7 +53,7 @@ func PlanRestore(dir *datadir.Dir, logDir string, wanted bool, check func() erro
 
 // RestoreAtStart loads the backup that [PlanRestore] has asked for. The log must be running.
 func (l *Log) RestoreAtStart(backup io.Reader) error {
-	info, err := l.Restore(backup)
+	info, err := l.restore(backup, false) // the former state is empty, or left by an interrupted attempt
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,8 @@ type Log struct {
 
 	restoring sync.Mutex // held during a restore
 	restored  Restored   // the result of that restore so far; guarded by restoring
+	// keepReplaced says whether that restore saves the former state; guarded by restoring.
+	keepReplaced bool
 }
 
 // New returns a log that applies its commands to cfg.Domains. It does no I/O.
