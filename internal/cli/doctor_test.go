@@ -76,6 +76,12 @@ func TestDoctor(t *testing.T) {
 			1,
 			[]string{"action   HTTP/2", "action   clock", "by 1h0m"},
 		},
+		{
+			"a proxy for HTTP, and another for the gRPC port",
+			[]string{"--server", odd.URL, "--grpc", open.Addrs().GRPC.String()},
+			1,
+			[]string{"ok       gRPC port", "note     HTTP/2", "action   clock"},
+		},
 		{"an open directory", []string{"--server", open.URL(), "--grpc", "off", "--data-dir", wide}, 1, []string{"action   data directory", "chmod -R go-rwx"}},
 		{"JSON", []string{"--server", odd.URL, "--grpc", "off", "--json"}, 1, []string{`"check": "HTTP/2"`, `"result": "action"`, `"advice":`}},
 	} {

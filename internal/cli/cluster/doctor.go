@@ -331,17 +331,25 @@ func (d *doctor) checkCertificate(context.Context) finding {
 	return fine("it is good until %s", end.Format(time.DateOnly))
 }
 
-// checkGRPC looks for the port that SDKs of 2.x and 3.x compute.
-func (d *doctor) checkGRPC(ctx context.Context) finding {
+// probeGRPC asks the port that SDKs of 2.x and 3.x compute. The address is empty if that port is off.
+func (d *doctor) probeGRPC(ctx context.Context) (address string, answers bool) {
 	if d.grpc == "off" {
-		return finding{}
+		return "", false
 	}
-	address := d.grpc
+	address = d.grpc
 	if address == "" {
 		port, _ := strconv.Atoi(cmp.Or(d.server.Port(), map[string]string{"https": "443"}[d.server.Scheme], "80"))
 		address = net.JoinHostPort(d.server.Hostname(), strconv.Itoa(port+grpcOffset))
 	}
-	if d.SpeaksHTTP2(ctx, &url.URL{Scheme: d.server.Scheme, Host: address}) {
+	return address, d.SpeaksHTTP2(ctx, &url.URL{Scheme: d.server.Scheme, Host: address})
+}
+
+func (d *doctor) checkGRPC(ctx context.Context) finding {
+	address, answers := d.probeGRPC(ctx)
+	if address == "" {
+		return finding{}
+	}
+	if answers {
 		return fine("%s answers", address)
 	}
 	return action("Open the port in firewalls and container settings, or name another with --grpc.",
@@ -353,7 +361,10 @@ func (d *doctor) checkHTTP2(ctx context.Context) finding {
 	if d.SpeaksHTTP2(ctx, d.server) {
 		return fine("%s takes HTTP/1.1 and HTTP/2", d.server.Host)
 	}
-	return action("Have the proxy or load balancer pass TCP, or speak HTTP/2 to the server.",
+	if address, answers := d.probeGRPC(ctx); answers {
+		return finding{Result: "note", Text: fmt.Sprintf("%s takes only HTTP/1.1, so gRPC clients must use %s, as the Nacos SDKs do", d.server.Host, address)}
+	}
+	return action("Have the proxy or load balancer pass TCP connections, on this port or on the gRPC port.",
 		"%s answers HTTP/1.1 and no HTTP/2: gRPC clients cannot use this address", d.server.Host)
 }
 
