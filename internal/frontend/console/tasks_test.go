@@ -198,6 +198,10 @@ func testFindAndRead(t *testing.T, chromium context.Context) {
 		t.Errorf("%s answers %q", url, got)
 	}
 	p.until(`document.querySelector('#menu a[href$="/docs/changing-configurations.md"]')`)
+
+	put(t, s, "com.example.shop", "a: 1")
+	p.open("#/config/public/DEFAULT_GROUP/com.example.shop?tab=sample")
+	p.see(".sample pre", "ends with .yaml")
 }
 
 // testOneGroup creates a configuration as a user who may write only one group.

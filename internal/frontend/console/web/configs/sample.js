@@ -22,8 +22,11 @@ const lines = (...list) => list.filter((line) => line !== false).join('\n')
 /** @param {Subject} c */
 function spring({ namespace, group, dataId, type = 'text' }) {
   const needsExtension = type !== 'text' && !dataId.includes('.')
+  // Spring takes the text after the last dot as the format, whatever file-extension says.
+  const hasUnknownExtension = dataId.includes('.') && !/\.(properties|ya?ml|json|xml)$/.test(dataId)
   return lines(
     '# application.properties',
+    hasUnknownExtension && `# ${t('sample.extension')}`,
     `spring.cloud.nacos.config.server-addr=${serverAddress()}`,
     !!namespace && `spring.cloud.nacos.config.namespace=${namespace}`,
     self.auth && 'spring.cloud.nacos.config.username=USER',

@@ -791,6 +791,7 @@ export default {
   "manual.moving": "Moving from Nacos",
   "manual.backups": "How to back up and restore",
   "sample": "Sample code",
+  "sample.extension": "Spring takes the end of the data ID as the format. Use a copy whose data ID ends with .yaml or .properties.",
   "sample.why": "This reads the configuration from this server.",
   "sample.login": "This reads the configuration from this server. Log in as a user who may read it.",
   "done.created": "Created {n} {n:configuration|configurations}.",

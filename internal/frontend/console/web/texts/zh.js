@@ -791,6 +791,7 @@ export default {
   "manual.moving": "从 Nacos 迁移",
   "manual.backups": "如何备份与恢复",
   "sample": "示例代码",
+  "sample.extension": "Spring 根据 Data ID 的后缀判断格式。请复制一份配置，让 Data ID 以 .yaml 或 .properties 结尾。",
   "sample.why": "从本服务器读取该配置。",
   "sample.login": "从本服务器读取该配置。请使用有读权限的用户登录。",
   "done.created": "已新增 {n} 个配置。",
