@@ -15,6 +15,8 @@ import (
 const (
 	maxListed             = 5000
 	maxListedUnsubscribed = 500
+	// maxSharedNotes limits the notes that a member reports to the others.
+	maxSharedNotes = 100
 )
 
 // quota decides in one round which services with a problem are listed. A service keeps its place
@@ -65,8 +67,9 @@ func (u unlisted) add(key registry.ServiceKey) {
 	}
 }
 
-// serviceProblems returns the problems and notes of services.
-func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, degraded, notes []problem.Problem) {
+// serviceProblems returns the problems and notes of services. The members report shared to each other,
+// because one that has just started has not seen the losses.
+func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, shared, notes []problem.Problem) {
 	places := quota{taken: m.listedServices}
 	leftOut := unlisted{}
 	for key, svc := range m.services.byKey {
@@ -92,7 +95,7 @@ func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, d
 			}
 			down = append(down, p)
 		default:
-			degraded = append(degraded, degradedProblem(key, svc.shortage()))
+			shared = append(shared, degradedProblem(key, svc.shortage()))
 		}
 	}
 	m.listedServices = places.listed
@@ -101,11 +104,13 @@ func (m *Monitor) serviceProblems(now int64, suspects []suspectVersion) (down, d
 	}
 	for _, key := range m.cfg.Registry.HeldServices() {
 		if now >= m.unsettledUntil {
-			degraded = append(degraded, expiryDelayedProblem(key))
+			shared = append(shared, expiryDelayedProblem(key))
 		}
 	}
+	slices.SortFunc(notes, func(a, b problem.Problem) int { return strings.Compare(a.Subject, b.Subject) })
+	shared = append(shared, notes[:min(len(notes), maxSharedNotes)]...)
 	for key := range m.services.unknown {
 		notes = append(notes, unknownNote(key))
 	}
-	return down, degraded, notes
+	return down, shared, notes
 }

@@ -98,10 +98,12 @@ func isSilence(detail string) bool {
 	return strings.HasPrefix(detail, "no answer") || strings.HasPrefix(detail, "silent") || strings.HasPrefix(detail, "it reads nothing")
 }
 
-// step counts the changes of a service within [stepTime].
+// step counts the changes of a service within [stepTime]. A loss and the instance that replaces it
+// cancel each other, so that a step has only losses that are still open and instances to spare.
 type step struct {
 	at                                 int64
 	joined, deregistered, disconnected int
+	firstDisconnect                    int64
 }
 
 // leaver is the client of an instance that has just left. It may have subscribed to its own service.
@@ -210,7 +212,7 @@ func (s *services) apply(c *change) {
 	}
 	s.failed -= len(svc.failed)
 	switch {
-	case c.kind == registry.ServiceCreated && !svc.used:
+	case c.kind == registry.ServiceCreated:
 		svc.created = c.at.Wall
 	case c.kind == registry.ServiceRemoved && c.cause.Kind != command.CauseExpiry:
 		*svc = service{deleted: c.at.Wall, changed: true}
@@ -235,7 +237,7 @@ func (svc *service) applyToInstance(c *change, hasRoom bool) {
 		}
 		delete(svc.failed, key)
 		isStarting := at-svc.created < startupTime && len(svc.steps) == 0 && len(svc.failed) == 0
-		if !hadFailed && !isStarting {
+		if !hadFailed && !isStarting && !svc.replaceLoss() {
 			svc.step(at).joined++
 		}
 	case registry.InstanceHealthy:
@@ -253,10 +255,15 @@ func (svc *service) applyToInstance(c *change, hasRoom bool) {
 		svc.last = l
 		svc.leavers = append(svc.leavers[max(len(svc.leavers)+1-maxLeavers, 0):], leaver{c.client, l.IP, c.at})
 		switch {
+		case l.Kind != timedOut && svc.useSpare(at):
 		case l.Kind == deregistered:
 			svc.step(at).deregistered++
 		case l.Kind == disconnected:
-			svc.step(at).disconnected++
+			st := svc.step(at)
+			if st.disconnected == 0 {
+				st.firstDisconnect = at
+			}
+			st.disconnected++
 		case hasRoom:
 			if svc.failed == nil {
 				svc.failed = map[registry.InstanceKey]int64{}
@@ -265,6 +272,33 @@ func (svc *service) applyToInstance(c *change, hasRoom bool) {
 		}
 	default:
 	}
+}
+
+// replaceLoss takes back the latest open loss of the steps, and reports whether there was one.
+func (svc *service) replaceLoss() bool {
+	for i := range slices.Backward(svc.steps) {
+		switch st := &svc.steps[i]; {
+		case st.disconnected > 0:
+			st.disconnected--
+			return true
+		case st.deregistered > 0:
+			st.deregistered--
+			return true
+		}
+	}
+	return false
+}
+
+// useSpare takes an instance that has recently joined as the replacement of one that is lost at a time,
+// and reports whether there was one.
+func (svc *service) useSpare(at int64) bool {
+	for i := range svc.steps {
+		if st := &svc.steps[i]; st.joined > 0 && at-st.at <= surgeTime {
+			st.joined--
+			return true
+		}
+	}
+	return false
 }
 
 // step returns the step that counts a change.
@@ -439,11 +473,15 @@ func (svc *service) shortage() shortage {
 		noteLoss(at)
 	}
 	firstFailure := short.since
+	firstMissing := short.since
 	for _, st := range svc.steps {
 		if n := st.deregistered + st.disconnected; n > 0 {
 			lost += n
 			closed += st.disconnected
 			noteLoss(st.at)
+		}
+		if st.disconnected > 0 && (firstMissing == 0 || st.firstDisconnect < firstMissing) {
+			firstMissing = st.firstDisconnect
 		}
 	}
 	for _, st := range svc.steps {
@@ -453,6 +491,7 @@ func (svc *service) shortage() shortage {
 	}
 	short.failed = min(lost, len(svc.failed))
 	short.missing = min(lost, len(svc.failed)+closed)
+	short.since = firstMissing
 	if short.isDegraded() {
 		short.since = firstFailure
 	}

@@ -223,6 +223,43 @@ func TestNotes(t *testing.T) {
 	})
 }
 
+func TestShrunkAgain(t *testing.T) {
+	simulate(t, 3, func(r *rig) {
+		providers := r.providers(4)[1:]
+		exit(providers)
+		r.pass(time.Minute)
+		for i := range providers {
+			providers[i] = r.process(10 + i).provide(orders)
+		}
+		r.pass(8 * time.Minute)
+		exit(providers)
+		lost := time.Now()
+		r.members[2].stop()
+		r.members[2].start()
+		for _, pause := range []time.Duration{3 * time.Second, 90 * time.Second} { // the first loss is then 10 minutes old
+			r.pass(pause)
+			for _, m := range r.members {
+				list := m.running().List().Problems
+				if len(list) != 1 || list[0].Kind != opsv1.KindServiceShrunk || !list[0].Since.Equal(lost) {
+					t.Fatalf("%s has %+v, want a note since %v", m.name, list, lost)
+				}
+			}
+		}
+	})
+}
+
+func TestShrunkSoonAfterANewStart(t *testing.T) {
+	simulate(t, 1, func(r *rig) {
+		exit(r.providers(4))
+		r.pass(15 * time.Minute)
+		exit(r.providers(4)[1:])
+		r.pass(time.Second)
+		if list := r.members[0].running().List().Problems; len(list) != 1 || list[0].Kind != opsv1.KindServiceShrunk {
+			t.Errorf("got %+v, want the note", list)
+		}
+	})
+}
+
 func TestProblemsOfOtherMembers(t *testing.T) {
 	simulate(t, 3, func(r *rig) {
 		m := r.members[2]
