@@ -50,7 +50,8 @@ type ProblemConfig struct {
 	Version int64 `json:"version"`
 	// Gray is the name of the version's gray release. Ending that release takes the version back.
 	Gray string `json:"gray,omitempty"`
-	// RollbackTo is the last version with other content, if the history has one.
+	// RollbackTo is the last version with other content that was neither suspect nor rolled back, if
+	// the history has one.
 	RollbackTo int64 `json:"rollbackTo,omitempty"`
 }
 
@@ -85,13 +86,17 @@ const (
 // VersionVerdict says what became of the clients that fetched a recent version while they ran.
 type VersionVerdict struct {
 	ProblemConfig
-	// State is "fine", "suspect" or "harmful". A version is suspect as soon as half of its clients
-	// have failed and nobody has replaced them. It is harmful when that has lasted for 30 s.
+	// State is "fine", "unknown", "suspect" or "harmful". A version is suspect as soon as half of its
+	// clients have failed and nobody has replaced them. It is harmful when that has lasted for 30 s. If it
+	// is neither, and clients are missing, the state is unknown.
 	State string `json:"state"`
 	// Fetched counts the clients that changed to this content. Failed counts those of them that went
 	// away, or whose address lost all its instances, within 2 minutes.
 	Fetched int `json:"fetched"`
 	Failed  int `json:"failed"`
+	// Missing counts the clients of lost members that have not come back. Fetched includes them. Failed
+	// includes them only if the version is suspect or harmful, and other clients were seen to fail.
+	Missing int `json:"missing,omitempty"`
 	// Listening counts the clients that have the content now, including those that started with it.
 	Listening int `json:"listening"`
 	// Others counts the listeners that did not fetch the content, and OthersFailed those of them that
@@ -105,9 +110,15 @@ type VersionVerdict struct {
 // The values of [VersionVerdict.State].
 const (
 	VerdictFine    = "fine"
+	VerdictUnknown = "unknown"
 	VerdictSuspect = "suspect"
 	VerdictHarmful = "harmful"
 )
+
+// IsFailing reports whether the version is suspect or harmful.
+func (v *VersionVerdict) IsFailing() bool {
+	return v.State == VerdictSuspect || v.State == VerdictHarmful
+}
 
 // ClientFailure describes a client that went away or failed after it had fetched a version.
 type ClientFailure struct {

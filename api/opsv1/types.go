@@ -233,7 +233,7 @@ type Explanation struct {
 	// Subscribers are the subscribers of the service, and those that have unsubscribed since
 	// Change was pushed to them.
 	Subscribers []Subscriber `json:"subscribers"`
-	// Problem is the most severe open problem of the service.
+	// Problem is the most severe open problem of the service, or else that of a version in Fetches.
 	Problem *Problem `json:"problem,omitempty"`
 	// Summary answers the question in a few sentences.
 	Summary    string       `json:"summary"`

@@ -120,6 +120,7 @@ func (l *Listener) register(keys []Held) (differs bool, err error) {
 				break
 			}
 			e = t.add(l, k.Key)
+			t.joinTrials(s.catalog.Get(k.Key), now)
 		}
 		t.setContent(e, k.MD5, now)
 		if s.wanted(e) == e.held {

@@ -39,13 +39,14 @@ type table struct {
 
 	work       chan struct{} // tells [Store.deliver] that changed has topics
 	compareAll chan struct{} // tells it to compare every listener
+	audience   chan struct{} // see [Store.AudienceChanged]
 }
 
 func newTable() table {
 	return table{
 		topics: map[string]*topic{}, listeners: map[*Listener]struct{}{}, timed: map[*Listener]struct{}{}, idle: map[pollID][]*Listener{},
 		changed: map[*topic]struct{}{}, busy: map[*topic]time.Time{}, work: make(chan struct{}, 1), compareAll: make(chan struct{}, 1),
-		trials: map[catalog.Key][]*trial{},
+		trials: map[catalog.Key][]*trial{}, audience: make(chan struct{}, 1),
 	}
 }
 

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -52,6 +53,29 @@ type Tally struct {
 	LastLoss int64 `json:"lastLoss,omitempty"`
 	// Failures has the first of the failed clients.
 	Failures []Failure `json:"failures,omitempty"`
+	Joiners  Joiners   `json:"joiners,omitzero"`
+}
+
+// Joiners counts the clients with a content that began to listen after its publication. They have
+// either started since or come from another member.
+type Joiners struct {
+	// Left counts those that went away within [TrialWindow] after the publication, and Kept the others.
+	Kept int `json:"kept,omitempty"`
+	Left int `json:"left,omitempty"`
+	// Changed counts those that came with other content right after the publication. They were
+	// running before it.
+	Changed int `json:"changed,omitempty"`
+	// Leavers has the first of those that left, and LastLeft is when the last one did, in milliseconds.
+	Leavers  []Failure `json:"leavers,omitempty"`
+	LastLeft int64     `json:"lastLeft,omitempty"`
+}
+
+// Audience counts the listeners of one member that a recent content was published to.
+type Audience struct {
+	Trial   TrialID `json:"trial"`
+	Clients int     `json:"clients"`
+	// Until is the end of the [TrialWindow] after the publication, in milliseconds.
+	Until int64 `json:"until"`
 }
 
 // ControlGroup counts the clients that listened at a publication and did not fetch the content.
@@ -85,8 +109,26 @@ type trial struct {
 	window             time.Duration // see [TrialWindow]
 	// keyListeners and allListeners are the numbers of listeners at the first publication.
 	keyListeners, allListeners int
+	audience                   int   // see [Audience]
 	asked                      int64 // when a tally was last asked for by ID
 	departed                   Tally // has Fetched, and the counts of the clients that have left
+}
+
+// setVersion records the newest version with the content, and when it was published.
+func (tr *trial) setVersion(v *catalog.Version, published int64) {
+	tr.version = v.ID
+	tr.published = published
+	tr.window = windowOf(v)
+}
+
+// until returns the end of the window that began with the publication.
+func (tr *trial) until() int64 { return tr.published + tr.window.Milliseconds() }
+
+func windowOf(v *catalog.Version) time.Duration {
+	if v.Gray != nil && v.Gray.Percent > 0 {
+		return rolloutWindow
+	}
+	return TrialWindow
 }
 
 // Trials returns the trials of the contents that clients of a configuration get now, each with its
@@ -97,16 +139,19 @@ func Trials(c *catalog.Config) map[TrialID]*catalog.Version {
 	}
 	trials := map[TrialID]*catalog.Version{}
 	for _, v := range c.Gray {
-		trials[TrialID{c.Key, originOf(c, v)}] = v
+		trials[TrialOf(c, v)] = v
 	}
 	for _, v := range slices.Backward(c.Versions) {
 		if v.Gray == nil {
-			trials[TrialID{c.Key, originOf(c, v)}] = v
+			trials[TrialOf(c, v)] = v
 			break
 		}
 	}
 	return trials
 }
+
+// TrialOf returns the trial that the version v of c belongs to.
+func TrialOf(c *catalog.Config, v *catalog.Version) TrialID { return TrialID{c.Key, originOf(c, v)} }
 
 // originOf returns the ID of the first version in the unbroken row of versions with the content of v.
 func originOf(c *catalog.Config, v *catalog.Version) int64 {
@@ -133,22 +178,23 @@ func (t *table) updateTrials(all *catalog.Catalog, event *catalog.Event) {
 		return
 	}
 	var next []*trial
-	for id, v := range Trials(all.Get(event.Key)) {
+	c := all.Get(event.Key)
+	for id, v := range Trials(c) {
 		tr := t.trial(id)
 		isNew := v.Number == event.Number
 		if tr == nil && isNew && event.Delivered {
-			tr = &trial{origin: id.Origin, md5: v.MD5, keyListeners: listeners, allListeners: len(t.listeners)}
+			tr = &trial{origin: id.Origin, md5: v.MD5}
 		}
 		if tr == nil {
 			continue
 		}
 		if isNew {
-			tr.version = v.ID
-			tr.published = event.Written
-			tr.window = TrialWindow
-			if v.Gray != nil && v.Gray.Percent > 0 {
-				tr.window = rolloutWindow
-			}
+			tr.setVersion(v, event.Written)
+			t.countAudience(c, tr)
+		}
+		if isNew && event.Delivered && tr.allListeners == 0 {
+			tr.keyListeners = listeners
+			tr.allListeners = len(t.listeners)
 		}
 		next = append(next, tr)
 	}
@@ -157,6 +203,56 @@ func (t *table) updateTrials(all *catalog.Catalog, event *catalog.Event) {
 		delete(t.trials, event.Key)
 	}
 }
+
+// countAudience counts the clients that have changed to the content of a trial, or are about to.
+func (t *table) countAudience(c *catalog.Config, tr *trial) {
+	tr.audience = tr.departed.Fetched
+	t.eachApplication(c.Key, func(e *entry) {
+		if e.held != tr.md5 && c.Choose(&e.listener.client).Sum() == tr.md5 {
+			tr.audience++
+		}
+	})
+	if tr.audience > 0 {
+		signal(t.audience)
+	}
+}
+
+// joinTrials begins the trials of the recent versions of c, if nobody listened here when they were
+// published. The clients of a lost member may come here. c may be nil.
+func (t *table) joinTrials(c *catalog.Config, now time.Time) {
+	isRecent := func(v *catalog.Version) bool { return now.UnixMilli()-v.StoredAt() < windowOf(v).Milliseconds() }
+	if c == nil || !isRecent(c.Latest()) && !slices.ContainsFunc(c.Gray, isRecent) || t.trials[c.Key] != nil {
+		return
+	}
+	for id, v := range Trials(c) {
+		if isRecent(v) {
+			tr := &trial{origin: id.Origin, md5: v.MD5}
+			tr.setVersion(v, v.StoredAt())
+			t.trials[c.Key] = append(t.trials[c.Key], tr)
+		}
+	}
+}
+
+// Audiences returns up to limit audiences whose window is open. It prefers those that end last.
+func (s *Store) Audiences(limit int) (list []Audience) {
+	t := &s.table
+	now := s.opts.Now().UnixMilli()
+	t.mu.Lock()
+	for key, trials := range t.trials {
+		for _, tr := range trials {
+			if tr.audience > 0 && now < tr.until() {
+				list = append(list, Audience{Trial: TrialID{key, tr.origin}, Clients: tr.audience, Until: tr.until()})
+			}
+		}
+	}
+	t.mu.Unlock()
+	slices.SortFunc(list, func(a, b Audience) int { return cmp.Compare(b.Until, a.Until) })
+	return list[:min(len(list), limit)]
+}
+
+// AudienceChanged returns a channel for one receiver. It has a value after a content was published to
+// listeners of this member.
+func (s *Store) AudienceChanged() <-chan struct{} { return s.table.audience }
 
 func (t *table) trial(id TrialID) *trial {
 	for _, tr := range t.trials[id.Key] {
@@ -200,9 +296,13 @@ func (t *table) setContent(e *entry, sum catalog.MD5, now time.Time) {
 		return
 	}
 	e.flags &^= onTrial | failedTrial
-	if tr := t.trialOf(e, sum); tr != nil && e.since != 0 && e.since <= tr.published {
+	switch tr := t.trialOf(e, sum); {
+	case tr == nil || e.since == 0:
+	case e.since <= tr.published:
 		e.flags |= onTrial
 		tr.departed.Fetched++
+	case e.held != catalog.MD5{} && e.since-tr.published < TrialStay.Milliseconds():
+		tr.departed.Joiners.Changed++
 	}
 	e.held = sum
 	e.since = now.UnixMilli()
@@ -236,9 +336,27 @@ func (t *table) noteDeparture(e *entry) {
 		tr.departed.addFailure(e, max(left.UnixMilli(), e.since), false)
 	case isIdlePoll && lasted < time.Second:
 		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
-	case lasted < TrialStay:
+	case e.flags&onTrial == 0:
+		tr.noteLeaver(e, left.UnixMilli())
+	}
+}
+
+// noteLeaver counts the departure of one of the [Joiners].
+func (tr *trial) noteLeaver(e *entry, at int64) {
+	if at-e.since < TrialStay.Milliseconds() {
 		tr.departed.ShortLived++
-		tr.departed.LastLoss = left.UnixMilli()
+		tr.departed.LastLoss = at
+	}
+	j := &tr.departed.Joiners
+	if at > tr.until() {
+		j.Kept++
+		return
+	}
+	j.Left++
+	j.LastLeft = max(j.LastLeft, at)
+	if len(j.Leavers) < MaxTrialFailures {
+		client := &e.listener.client
+		j.Leavers = append(j.Leavers, Failure{Address: client.Address, App: client.App, Fetched: tr.published, At: at})
 	}
 }
 
@@ -262,8 +380,9 @@ func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
 		inUse := false
 		for _, tr := range trials {
 			inUse = inUse || now-max(tr.published, tr.asked) < trialMemory.Milliseconds()
-			switch {
-			case tr.departed.Failed > 0 && now-tr.departed.LastLoss < TrialWindow.Milliseconds():
+			switch d := &tr.departed; {
+			case d.Failed > 0 && now-d.LastLoss < TrialWindow.Milliseconds(),
+				d.Joiners.Changed > 0 && now-d.Joiners.LastLeft < TrialWindow.Milliseconds():
 				troubled = append(troubled, TrialID{key, tr.origin})
 			case failedAt != nil && now-tr.published < (tr.window+TrialStay).Milliseconds():
 				recent = append(recent, TrialID{key, tr.origin})
@@ -298,6 +417,7 @@ func (s *Store) Tally(id TrialID, failedAt FailedAt) (Tally, bool) {
 	tr.asked = now
 	tally := tr.departed
 	tally.Failures = slices.Clone(tally.Failures)
+	tally.Joiners.Leavers = slices.Clone(tally.Joiners.Leavers)
 	if failedAt == nil {
 		failedAt = func(string, int64, int64) (int64, bool) { return 0, false }
 	}
@@ -311,12 +431,12 @@ func (s *Store) Tally(id TrialID, failedAt FailedAt) (Tally, bool) {
 			return
 		}
 		e.flags &^= failedTrial
-		if e.flags&onTrial != 0 {
-			if at, failed := failedAt(address, e.since, e.since+tr.window.Milliseconds()); failed {
-				e.flags |= failedTrial
-				tally.addFailure(e, at, true)
-				return
-			}
+		if e.flags&onTrial == 0 {
+			tally.Joiners.Kept++
+		} else if at, failed := failedAt(address, e.since, e.since+tr.window.Milliseconds()); failed {
+			e.flags |= failedTrial
+			tally.addFailure(e, at, true)
+			return
 		}
 		switch poll := e.listener.poll; {
 		case poll != nil && !poll.idleSince.IsZero() && time.Since(poll.idleSince) > time.Second:

@@ -92,8 +92,8 @@ type Config struct {
 	Version   int64  `json:"version"`
 	// Gray is the name of the version's gray release, or empty.
 	Gray string `json:"gray,omitempty"`
-	// RollbackTo is the last version with other content. It is 0 for a gray release, and if the
-	// history has no such version.
+	// RollbackTo is the last version with other content that was neither suspect nor rolled back. It is
+	// 0 for a gray release, and if the history has no such version.
 	RollbackTo int64 `json:"rollbackTo,omitempty"`
 }
 

@@ -98,9 +98,10 @@ type rollout struct {
 	failures historyCursor
 	cohorts  cohorts
 	// byServer is true if the server judges the content. Otherwise cohorts does.
-	byServer  bool
-	suspicion suspicion
-	status    opsv1.ConfigStatus // the last one
+	byServer     bool
+	suspicion    suspicion
+	notedMissing int                // the clients of lost members that a warning has counted
+	status       opsv1.ConfigStatus // the last one
 
 	result struct {
 		opsv1.ConfigKey

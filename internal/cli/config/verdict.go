@@ -23,7 +23,7 @@ type suspicion struct{ since time.Time }
 // confirms records the newest verdict, which may be nil, and reports whether the command should give up.
 func (s *suspicion) confirms(v *opsv1.VersionVerdict) bool {
 	switch {
-	case v == nil || v.State == opsv1.VerdictFine:
+	case v == nil || !v.IsFailing():
 		s.since = time.Time{}
 		return false
 	case s.since.IsZero():
@@ -34,16 +34,37 @@ func (s *suspicion) confirms(v *opsv1.VersionVerdict) bool {
 
 func (s *suspicion) isPending() bool { return !s.since.IsZero() }
 
-// failingVerdict returns a verdict against one of the outcomes, or nil.
-func failingVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) *opsv1.VersionVerdict {
+// worstVerdict returns a verdict against one of the outcomes, or else an unknown one, or nil.
+func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) (worst *opsv1.VersionVerdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
 		isAwaited := func(o opsv1.ConfigOutcome) bool { return o.ConfigKey == v.ConfigKey && o.Gray == v.Gray }
-		if v.State != opsv1.VerdictFine && slices.ContainsFunc(outcomes, isAwaited) {
+		if v.State == opsv1.VerdictFine || !slices.ContainsFunc(outcomes, isAwaited) {
+			continue
+		}
+		if v.IsFailing() {
 			return v
 		}
+		worst = v
 	}
-	return nil
+	return worst
+}
+
+// describeMissing says how many clients of a version were lost with their member.
+func (s *session) describeMissing(v *opsv1.VersionVerdict) string {
+	return fmt.Sprintf("%d of %s of version %d of %s lost their member and did not come back", v.Missing, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
+}
+
+// checkMissing returns an error if it is unknown what became of some clients of a version. v may be nil.
+func (s *session) checkMissing(v *opsv1.VersionVerdict, f *changeFlags) error {
+	switch {
+	case v == nil || v.State != opsv1.VerdictUnknown:
+		return nil
+	case f.ignoreUnanswered:
+		s.note("note: %s", s.describeMissing(v))
+		return nil
+	}
+	return fmt.Errorf("the change is stored, but its effect is unknown: %s; check that they still run; %s", s.describeMissing(v), s.wayBack(v))
 }
 
 // describeLoss says how many clients of a version went away.
@@ -65,6 +86,9 @@ func (s *session) wayBack(v *opsv1.VersionVerdict) string {
 // explainLoss names the clients that went away, and returns an error with the way back.
 func (s *session) explainLoss(v *opsv1.VersionVerdict) error {
 	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { failureRows(w, v.Failures) }) // the error below matters more
+	if v.Missing > 0 {
+		s.note("note: %s", s.describeMissing(v))
+	}
 	return fmt.Errorf("the change is stored, but %s; %s", s.describeLoss(v), s.wayBack(v))
 }
 
@@ -72,10 +96,13 @@ func (s *session) explainLoss(v *opsv1.VersionVerdict) error {
 func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
+		if v.Missing > 0 {
+			fmt.Fprintf(w, "%s; whether they still run is unknown.\n", s.paint(yellow, s.describeMissing(v)))
+		}
 		switch {
 		case v.Failed == 0:
-		case v.State == opsv1.VerdictFine:
-			fmt.Fprintf(w, "%s; %d now listen with it.\n", s.describeLoss(v), v.Listening)
+		case !v.IsFailing():
+			fmt.Fprintf(w, "%s; it now has %s.\n", s.describeLoss(v), count(v.Listening, "listener"))
 		default:
 			fmt.Fprintf(w, "\n%s\n", s.paint(red, s.describeLoss(v)+":"))
 			failureRows(w, v.Failures)
@@ -97,8 +124,12 @@ func (r *rollout) judgeByServer() verdict {
 	}
 	v := &r.status.Verdicts[i]
 	isHarmful := r.suspicion.confirms(v)
+	if v.Missing > r.notedMissing {
+		r.notedMissing = v.Missing
+		r.note("warning: %s", r.describeMissing(v))
+	}
 	// A minority that has failed does not stop the rollout, but it goes on only when they are replaced.
-	isShort := v.Failed > 0 && v.Listening < v.Fetched && v.Failed*cmp.Or(v.Others, 1) > v.OthersFailed*v.Fetched
+	isShort := v.Failed > 0 && v.Listening < v.Fetched-v.Missing && v.Failed*cmp.Or(v.Others, 1) > v.OthersFailed*v.Fetched
 	return verdict{
 		Fetched: max(v.Fetched, v.Listening), Failed: v.Failed, Failures: v.Failures, Others: v.Others, OthersFailed: v.OthersFailed,
 		harmful: isHarmful, undecided: isShort || r.suspicion.isPending(),

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -30,7 +31,7 @@ type delivery struct {
 	Sites []opsv1.ConfigSite `json:"sites,omitempty"`
 	// Lost counts the listeners that went away while they were behind. Listeners and Behind include them.
 	Lost int `json:"lost,omitempty"`
-	// Verdict is set if clients went away after fetching the change.
+	// Verdict is set if clients went away after fetching the change, or were lost with their member.
 	Verdict *opsv1.VersionVerdict `json:"verdict,omitempty"`
 	// Truncated is set if there are too many listeners to notice lost ones.
 	Truncated bool `json:"truncated,omitempty"`
@@ -147,7 +148,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			status = &list.ConfigStatus
 			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost, Truncated: list.truncated}
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
-			d.Verdict = failingVerdict(status.Verdicts, outcomes)
+			d.Verdict = worstVerdict(status.Verdicts, outcomes)
 			if suspect.confirms(d.Verdict) {
 				return s.explainLoss(d.Verdict)
 			}
@@ -165,7 +166,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			if late {
 				return fmt.Errorf("the change is stored, but it has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
 			}
-		case isDelivered(status) && status.Total == 0:
+		case isDelivered(status) && status.Total == 0 && d.Verdict == nil:
 			s.note("no client listens")
 			return nil
 		case isDelivered(status):
@@ -188,9 +189,12 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 }
 
 // observeClients fails if the clients that have fetched outcomes go away within the time of --observe.
+// If a member is lost meanwhile, it waits until the clients of that member have had time to come back.
 func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
 	var suspect suspicion
-	for end := time.Now().Add(f.observe); time.Now().Before(end) || suspect.isPending(); {
+	end := time.Now().Add(f.observe)
+	extend := sync.OnceFunc(func() { end = time.Now().Add(max(time.Until(end), goneAfter)) })
+	for time.Now().Before(end) || suspect.isPending() {
 		pause := min(maxPause/2, time.Until(end))
 		if suspect.isPending() {
 			pause = maxPause / 4
@@ -209,12 +213,17 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 		if err != nil {
 			continue // another member may answer
 		}
-		d.Verdict = failingVerdict(list.Verdicts, outcomes)
+		s.NoteUnanswered(list.Unanswered)
+		d.Unanswered = list.Unanswered
+		if len(list.Unanswered) > 0 {
+			extend()
+		}
+		d.Verdict = worstVerdict(list.Verdicts, outcomes)
 		if suspect.confirms(d.Verdict) {
 			return s.explainLoss(d.Verdict)
 		}
 	}
-	return nil
+	return s.checkMissing(d.Verdict, f)
 }
 
 // listenersOf returns the listeners of the configurations in outcomes.

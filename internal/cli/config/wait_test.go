@@ -96,3 +96,50 @@ func TestRolloutWarnsOfListenersBeyondOnePage(t *testing.T) {
 		t.Errorf("got %q, want one warning", got)
 	}
 }
+
+func TestWaitLosesAMember(t *testing.T) {
+	key := opsv1.ConfigKey{Namespace: "dev", Group: "G", DataID: "a"}
+	member := []opsv1.Unanswered{{ID: "m3", Server: "127.0.0.3:8848", Problem: "nothing listens"}}
+	fine := opsv1.VersionVerdict{State: opsv1.VerdictFine, Fetched: 4}
+	unknown := opsv1.VersionVerdict{State: opsv1.VerdictUnknown, Fetched: 4, Missing: 2}
+	for name, tt := range map[string]struct {
+		lostAfter time.Duration
+		listeners int                  // after the loss
+		verdict   opsv1.VersionVerdict // from 5 s after the loss
+		ignore    bool
+		want      string // in the error
+	}{
+		"its clients move":       {time.Second, 4, fine, false, ""},
+		"its clients vanish":     {time.Second, 2, unknown, false, "2 of 4 clients"},
+		"before the first look":  {0, 2, unknown, false, "2 of 4 clients"},
+		"it had all listeners":   {0, 0, unknown, false, "2 of 4 clients"},
+		"it is ignored":          {time.Second, 2, unknown, true, ""},
+		"other clients fail too": {time.Second, 1, opsv1.VersionVerdict{State: opsv1.VerdictSuspect, Fetched: 4, Failed: 3, Missing: 2}, false, "went away"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			s, printed := fakeServer(func(*http.Request) any {
+				status := opsv1.ConfigStatus{ConfigCount: opsv1.ConfigCount{Total: tt.listeners, Current: tt.listeners}, Verdicts: []opsv1.VersionVerdict{fine}}
+				switch lost := time.Since(start) - tt.lostAfter; {
+				case lost < 0:
+					status.ConfigCount = opsv1.ConfigCount{Total: 4, Current: 4}
+				case lost < 5*time.Second:
+					status.Unanswered = member
+				default:
+					status.Stopped = member
+					status.Verdicts[0] = tt.verdict
+				}
+				status.Verdicts[0].ConfigKey = key
+				return status
+			}).session()
+			flags := &changeFlags{waitTimeout: time.Minute, observe: 3 * time.Second, ignoreUnanswered: tt.ignore}
+			err := s.awaitDelivery(t.Context(), []opsv1.ConfigOutcome{{ConfigKey: key, Change: opsv1.ConfigDeleted}}, flags, new(delivery))
+			if (err != nil) != (tt.want != "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("%s: got the error %v, want %q", name, err, tt.want)
+			}
+			if !strings.Contains(printed.String(), member[0].Server) || time.Since(start) > 20*time.Second {
+				t.Errorf("%s: got after %v:\n%s\nwant the lost member within 20s", name, time.Since(start), printed)
+			}
+		})
+	}
+}

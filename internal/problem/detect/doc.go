@@ -5,7 +5,7 @@
 //
 //   - Services, from the events of the registry. It looks only at services that have changed or are
 //     in trouble.
-//   - Recent versions of configurations, from the counts of [configs.Tally].
+//   - Recent versions of configurations, from the counts of [configs.Tally] and [configs.Audience].
 //   - Everything else, by asking each [problem.Source].
 //
 // Instances and configurations are the same on all members, but subscribers and listeners are not.

@@ -91,8 +91,11 @@ func New(cfg Config) *Monitor {
 		cfg: cfg, log: cfg.Logger.With("component", "problems"), queue: changeQueue{full: make(chan struct{}, 1)},
 		services:  newServices(cfg.Registry),
 		addresses: addresses{lost: map[string]*lostAddress{}},
-		versions:  versions{configs: cfg.Configs, run: rand.Text(), trials: map[configs.TrialID]*trial{}},
-		peers:     map[string]*peer{}, list: &List{},
+		versions: versions{
+			configs: cfg.Configs, run: rand.Text(), reconnectTime: cfg.ReconnectTime.Milliseconds(),
+			trials: map[configs.TrialID]*trial{}, announced: map[string]*announcement{}, discredited: discredited{},
+		},
+		peers: map[string]*peer{}, list: &List{},
 	}
 }
 
@@ -105,9 +108,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 	defer tasks.Wait()
 	if m.cfg.Cluster != nil {
 		tasks.Go(func() { m.askMembers(ctx) })
+		tasks.Go(func() { m.announceAudiences(ctx) })
 	}
 	if m.cfg.Storage != nil {
-		tasks.Go(func() { m.saveReports(ctx, len(saved.Outages)+len(saved.Trials)) })
+		tasks.Go(func() { m.saveReports(ctx, saved.size()) })
 	}
 	rounds := time.NewTicker(roundTime)
 	defer rounds.Stop()
@@ -181,8 +185,8 @@ func (m *Monitor) refresh() {
 	m.versions.judge(now, m.runningMembers(), &m.addresses)
 
 	harmful, suspects := m.versionProblems(now)
-	down, degraded, notes := m.serviceProblems(now, suspects)
-	m.shared = append(m.sourceProblems(), degraded...)
+	down, shared, notes := m.serviceProblems(now, suspects)
+	m.shared = append(m.sourceProblems(), shared...)
 	all := slices.Concat(harmful, down, m.shared, notes, m.peerProblems(now))
 	if m.cfg.OwnView != nil {
 		all = append(all, m.cfg.OwnView()...)
@@ -205,8 +209,8 @@ func (m *Monitor) versionProblems(now int64) (harmful []problem.Problem, suspect
 		if !t.isSuspect() || v == nil {
 			continue
 		}
-		sum, _ := t.sum(now)
-		suspect := suspectVersion{config: c, version: v, sum: sum}
+		suspect := suspectVersion{config: c, version: v, sum: t.sum(now), rollbackTo: m.versions.discredited.rollbackTarget(c, v)}
+		suspect.doubtful = t.isDoubtful(&suspect.sum)
 		suspects = append(suspects, suspect)
 		if t.Harmful {
 			harmful = append(harmful, suspect.problem())
@@ -274,9 +278,9 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	return list
 }
 
-// rank orders problems by severity. A harmful version comes first, because it may explain the rest.
+// rank orders problems by severity. A critical version comes first, because it may explain the rest.
 func rank(p *problem.Problem) int {
-	if p.Kind == opsv1.KindHarmfulVersion {
+	if p.Kind == opsv1.KindHarmfulVersion && p.Severity == problem.Critical {
 		return -1
 	}
 	return slices.Index([]problem.Severity{problem.Critical, problem.Warning, problem.Note}, p.Severity)

@@ -57,10 +57,12 @@ type Storage interface {
 
 // question is what a member asks the others.
 type question struct {
-	// Full asks for all outages, and for the subscribed services that never had an instance.
+	// Full asks for all outages and discredits, and for the subscribed services that never had an instance.
 	Full bool `json:"full,omitempty"`
 	// Trials asks only for the tallies of these trials, even if no client has failed.
 	Trials []configs.TrialID `json:"trials,omitempty"`
+	// Announcement tells of the audiences of the member that asks, and asks for nothing.
+	Announcement *announcement `json:"announcement,omitempty"`
 }
 
 // report has what a member knows and the others may not.
@@ -70,7 +72,13 @@ type report struct {
 	Outages  []outage              `json:"outages,omitempty"`
 	Unknown  []registry.ServiceKey `json:"unknown,omitempty"`
 	Trials   []trial               `json:"trials,omitempty"`
+
+	Announcement *announcement `json:"announcement,omitempty"`
+	Discredits   []discredit   `json:"discredits,omitempty"`
 }
+
+// size counts the entries of a saved report.
+func (r *report) size() int { return len(r.Outages) + len(r.Trials) + len(r.Discredits) }
 
 // peer is what is known about another member.
 type peer struct {
@@ -102,9 +110,13 @@ func (m *Monitor) report(q *question) (report, error) {
 	if m.started == 0 {
 		return report{}, errStarting
 	}
+	r := report{Run: m.versions.run}
+	if q.Announcement != nil {
+		m.versions.hear(q.Announcement)
+		return r, nil
+	}
 	m.refresh()
 	now := m.cfg.Now()
-	r := report{Run: m.versions.run}
 	if len(q.Trials) > 0 {
 		for _, id := range q.Trials {
 			if tally, isLive := m.cfg.Configs.Tally(id, m.addresses.failedAt(now)); isLive {
@@ -115,12 +127,14 @@ func (m *Monitor) report(q *question) (report, error) {
 	}
 	r.Problems = m.shared[:min(len(m.shared), maxReportedProblems)]
 	r.Trials = m.versions.list()
+	r.Announcement = m.announcement()
+	since := now - fullReportEvery*second
 	if q.Full {
-		r.Outages = m.services.outages(now, 0)
+		since = 0
 		r.Unknown = m.services.subscribedUnknown(now)
-	} else {
-		r.Outages = m.services.outages(now, now-fullReportEvery*second)
 	}
+	r.Outages = m.services.outages(now, since)
+	r.Discredits = m.versions.discredited.since(since)
 	return r, nil
 }
 
@@ -139,6 +153,10 @@ func (m *Monitor) adopt(r *report) {
 	for i := range r.Trials {
 		m.versions.adopt(&r.Trials[i])
 	}
+	for _, d := range r.Discredits {
+		m.versions.discredited.add(d)
+	}
+	m.versions.hear(r.Announcement)
 	if len(r.Outages) > 0 || len(r.Trials) > 0 {
 		m.listed = time.Time{}
 	}
@@ -275,9 +293,12 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 		t := judged.follow(id)
 		tally, _ := m.cfg.Configs.Tally(id, m.addresses.failedAt(now))
 		t.Tallies[judged.run] = memberTally{Tally: tally, At: now}
-		t.judge(now, 0, &m.addresses) // the caller reports the members that did not answer
-		if verdict := t.verdict(c, v, &m.addresses, now); verdict.Fetched > 0 {
+		m.versions.judgeTrial(t, now, 0, &m.addresses) // the caller reports the members that did not answer
+		if verdict := m.verdict(t, c, v, now); verdict.Fetched > 0 {
 			verdicts = append(verdicts, verdict)
+		}
+		if t.isSuspect() && len(t.Tallies) >= m.runningMembers() {
+			m.versions.adopt(t) // the caller may replace the version before the next round
 		}
 	}
 	slices.SortFunc(verdicts, func(a, b opsv1.VersionVerdict) int { return cmp.Compare(b.Version, a.Version) })
@@ -294,8 +315,12 @@ func (m *Monitor) troubledVerdicts(ctx context.Context, namespace string) (verdi
 	m.refresh()
 	for id, t := range m.versions.trials {
 		c := m.cfg.Configs.Peek(id.Key)
-		if v := configs.Trials(c)[id]; v != nil && (namespace == "" || namespace == id.Key.Namespace) {
-			verdicts = append(verdicts, t.verdict(c, v, &m.addresses, m.cfg.Now()))
+		v := configs.Trials(c)[id]
+		if v == nil || namespace != "" && namespace != id.Key.Namespace {
+			continue
+		}
+		if verdict := m.verdict(t, c, v, m.cfg.Now()); verdict.Failed > 0 || verdict.Missing > 0 {
+			verdicts = append(verdicts, verdict)
 		}
 	}
 	slices.SortFunc(verdicts, func(a, b opsv1.VersionVerdict) int {
@@ -320,11 +345,12 @@ func (m *Monitor) loadReport() (saved report) {
 }
 
 // saveReports writes the outages and suspect versions to the disk until ctx ends: when their number
-// changes, once a minute while there are any, and at the end. savedCount is the number in the file.
+// changes, once a minute while any is open, and at the end. savedCount is the number in the file.
 func (m *Monitor) saveReports(ctx context.Context, savedCount int) {
 	ticker := time.NewTicker(savePause)
 	defer ticker.Stop()
 	var savedAt time.Time
+	wasOpen := savedCount > 0
 	for stopping := false; !stopping; {
 		select {
 		case <-ctx.Done():
@@ -332,11 +358,12 @@ func (m *Monitor) saveReports(ctx context.Context, savedCount int) {
 		case <-ticker.C:
 		}
 		m.mu.Lock()
-		r := report{Outages: m.services.outages(m.cfg.Now(), 0), Trials: m.versions.list()}
+		r := report{Outages: m.services.outages(m.cfg.Now(), 0), Trials: m.versions.list(), Discredits: m.versions.discredited.since(0)}
 		m.mu.Unlock()
 		r.Trials = slices.DeleteFunc(r.Trials, func(t trial) bool { return t.Suspected == 0 })
-		count := len(r.Outages) + len(r.Trials)
-		if count == savedCount && (count == 0 || !stopping && time.Since(savedAt) < time.Minute) {
+		count := r.size()
+		isOpen := len(r.Outages)+len(r.Trials) > 0
+		if count == savedCount && isOpen == wasOpen && (!isOpen || !stopping && time.Since(savedAt) < time.Minute) {
 			continue
 		}
 		data, err := json.Marshal(r)
@@ -347,6 +374,7 @@ func (m *Monitor) saveReports(ctx context.Context, savedCount int) {
 			m.log.Warn("the open problems cannot be saved; a restart would forget them", "err", err)
 		}
 		savedCount = count
+		wasOpen = isOpen
 		savedAt = time.Now()
 	}
 }

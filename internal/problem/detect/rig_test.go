@@ -316,6 +316,15 @@ func (p *process) listen() *process {
 // fetch reads the configuration as a listener does after a notice.
 func (p *process) fetch() { p.listener.Fetched(ordersYAML, p.read()) }
 
+// move connects the process to another member. It listens with the content that it has.
+func (p *process) move(to *member, content string) {
+	p.member = to
+	p.listener = to.configs.NewListener(p.client(), 0, func() {})
+	if _, err := p.listener.Listen(context.Background(), []configs.Held{{Key: ordersYAML, MD5: catalog.Sum(content)}}); err != nil {
+		to.rig.t.Fatal(err)
+	}
+}
+
 // write applies a change of the configuration on all members.
 func (r *rig) write(change catalog.Change) {
 	r.t.Helper()

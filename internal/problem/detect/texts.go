@@ -125,7 +125,10 @@ func expiryDelayedProblem(key registry.ServiceKey) problem.Problem {
 type suspectVersion struct {
 	config  *catalog.Config
 	version *catalog.Version
-	sum     configs.Tally
+	sum     total
+	// rollbackTo is the version to go back to, or 0.
+	rollbackTo int64
+	doubtful   bool // see [trial.isDoubtful]
 }
 
 func (s *suspectVersion) reference() *problem.Config {
@@ -133,7 +136,7 @@ func (s *suspectVersion) reference() *problem.Config {
 	v := s.version
 	return &problem.Config{
 		Namespace: key.Namespace, Group: key.Group, DataID: key.DataID,
-		Version: v.Number, Gray: v.GrayName(), RollbackTo: rollbackTarget(s.config, v),
+		Version: v.Number, Gray: v.GrayName(), RollbackTo: s.rollbackTo,
 	}
 }
 
@@ -150,9 +153,22 @@ func (s *suspectVersion) problem() problem.Problem {
 		p.Summary = problem.Textf("The only client that fetched version %d of %s went away after fetching it.", "唯一获取了 %[2]s 版本 %[1]d 的客户端随后失联。",
 			v.Number, problem.ConfigName(*ref))
 	}
+	if len(s.sum.Failures) > 0 {
+		p.Since = time.UnixMilli(s.sum.Failures[0].At)
+	}
+	p.Cause = problem.Join(describePublication(v), s.describeClients(), s.describeMissing())
+	if s.doubtful {
+		p.Severity = problem.Warning
+		p.Cause = problem.Join(p.Cause, problem.Textf("No instance was lost with it, and it may have been stopped on purpose.", "没有实例随之消失，它也可能是被有意停止的。"))
+	}
+	p.Advice, p.Command = wayBack(ref)
+	return p
+}
+
+// describeClients says where the clients were that were seen to fail.
+func (s *suspectVersion) describeClients() problem.Text {
 	var named []string
 	for _, f := range s.sum.Failures {
-		p.Since = cmp.Or(p.Since, time.UnixMilli(f.At))
 		if !slices.Contains(named, f.Address) {
 			named = append(named, f.Address)
 		}
@@ -160,9 +176,25 @@ func (s *suspectVersion) problem() problem.Problem {
 	if len(named) > maxNamedClients {
 		named = append(named[:maxNamedClients], "…")
 	}
-	p.Cause = problem.Join(describePublication(v), problem.Textf("The clients were at %s.", "这些客户端位于 %s。", strings.Join(named, ", ")))
-	p.Advice, p.Command = wayBack(ref)
-	return p
+	switch {
+	case len(named) == 0:
+		return problem.Text{}
+	case s.sum.Failed == 1:
+		return problem.Textf("The client was at %s.", "该客户端位于 %s。", named[0])
+	case len(s.sum.Failures) == 1:
+		return problem.Textf("One client was at %s.", "其中一个客户端位于 %s。", named[0])
+	}
+	return problem.Textf("The clients were at %s.", "这些客户端位于 %s。", strings.Join(named, ", "))
+}
+
+func (s *suspectVersion) describeMissing() problem.Text {
+	switch s.sum.missing {
+	case 0:
+		return problem.Text{}
+	case 1:
+		return problem.Textf("The count includes a client of a lost member that has not come back.", "其中包括失联节点上一个没有重连的客户端。")
+	}
+	return problem.Textf("The count includes %d clients of a lost member that have not come back.", "其中包括失联节点上 %d 个没有重连的客户端。", s.sum.missing)
 }
 
 func describePublication(v *catalog.Version) problem.Text {
@@ -188,7 +220,7 @@ func wayBack(c *problem.Config) (advice problem.Text, command string) {
 		return problem.Textf("If this version is the cause, roll back to version %d.", "如果原因是该版本，请回滚到版本 %d。", c.RollbackTo),
 			cmdline.Format("config rollback", flags, c.DataID, strconv.FormatInt(c.RollbackTo, 10))
 	}
-	return problem.Textf("There is no earlier version. If this version is the cause, correct or delete the configuration.", "没有更早的版本。如果原因是该版本，请修正或删除该配置。"),
+	return problem.Textf("There is no earlier version to go back to. If this version is the cause, correct or delete the configuration.", "没有可以回滚到的更早版本。如果原因是该版本，请修正或删除该配置。"),
 		cmdline.Format("config status", flags, c.DataID)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 // wantVerdict checks the newest verdict, as the first running member gives it.
@@ -130,6 +131,56 @@ func TestOnlyClientCrashes(t *testing.T) {
 	})
 }
 
+func TestOnlyClientWithoutAnInstanceIsAWarning(t *testing.T) {
+	stop := func(r *rig) {
+		r.write(catalog.Change{Content: "pool: 10"})
+		client := r.process(0).listen()
+		r.pass(time.Minute)
+		r.write(catalog.Change{Content: "pool: 0"})
+		client.fetch()
+		r.pass(3 * time.Second)
+		client.exit()
+		r.pass(40 * time.Second)
+	}
+	wantSeverity := func(r *rig, want problem.Severity) {
+		r.t.Helper()
+		if got := r.want(opsv1.KindHarmfulVersion)[0].Severity; got != want {
+			r.t.Errorf("got the severity %s, want %s", got, want)
+		}
+	}
+	simulate(t, 3, func(r *rig) {
+		stop(r)
+		wantSeverity(r, problem.Warning)
+		r.wantText(r.want(opsv1.KindHarmfulVersion)[0].Cause, "The client was at 10.0.0.0.", "may have been stopped")
+		r.pass(15 * time.Minute)
+		r.want()
+	})
+	simulate(t, 3, func(r *rig) {
+		stop(r)
+		r.process(0).listen().exit()
+		r.pass(20 * time.Minute)
+		wantSeverity(r, problem.Critical)
+	})
+	simulate(t, 3, func(r *rig) {
+		exit(r.listeners(1))
+		r.pass(20 * time.Minute)
+		wantSeverity(r, problem.Critical)
+	})
+}
+
+func TestFailureHasTheTimeOfItsEvent(t *testing.T) {
+	simulate(t, 1, func(r *rig) {
+		client := r.listeners(1)[0]
+		client.deregister(orders)
+		removed := time.Now().UnixMilli()
+		r.pass(1400 * time.Millisecond)
+		client.exit()
+		if f := r.wantVerdict(opsv1.VerdictSuspect, 1, 1).Failures[0]; f.Kind != "removed" || f.Time != removed {
+			t.Errorf("got %+v, want the removal at %d", f, removed)
+		}
+	})
+}
+
 func TestPollingClientCrashes(t *testing.T) {
 	simulate(t, 1, func(r *rig) {
 		r.write(catalog.Change{Content: "pool: 10"})
@@ -200,6 +251,14 @@ func TestNoFalseAlarmForVersions(t *testing.T) {
 			clients := r.listeners(4)
 			r.pass(3 * time.Minute)
 			exit(clients)
+		},
+		"the replacements stop a minute later": func(r *rig) {
+			old := r.listeners(2)
+			replacements := []*process{r.process(10).listen(), r.process(11).listen()}
+			r.pass(20 * time.Second)
+			exit(old)
+			r.pass(40 * time.Second)
+			exit(replacements)
 		},
 		"short jobs": func(r *rig) {
 			r.listeners(1)

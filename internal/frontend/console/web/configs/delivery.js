@@ -27,7 +27,7 @@ export function deliverySummary({ key, status }) {
   const apps = Object.entries(status.apps ?? {}).sort(([, a], [, b]) => (b.total - b.current) - (a.total - a.current))
   const late = status.listeners.filter((l) => !l.current).slice(0, few)
   const losses = lossesOf(status)
-  const complete = status.current === status.total && !status.unanswered && !losses.some(isFailing)
+  const complete = status.current === status.total && !status.unanswered && !status.verdicts?.some((v) => v.state !== 'fine')
   return html`<section class="card delivery"><h2>${t('delivery')}</h2>
     ${losses.map((v) => html`<p>${mark(isFailing(v) ? 'bad' : 'off', lossText(v))}</p>`)}
     <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
@@ -41,7 +41,7 @@ export function deliverySummary({ key, status }) {
 const lossesOf = (status) => status?.verdicts?.filter((v) => v.failed) ?? []
 
 /** @param {Verdict} v */
-const isFailing = (v) => v.state !== 'fine'
+const isFailing = (v) => v.state === 'suspect' || v.state === 'harmful'
 
 /** @param {Verdict} v */
 const lossText = (v) => t('delivery.lost', { n: v.failed, all: v.fetched, version: String(v.version) })
