@@ -31,6 +31,9 @@ func (in *Inspector) Explain(ctx context.Context, q Question) (opsv1.Explanation
 	out.Summary = summarize(&q, &out) + whyOverdue(out.Candidates, in.warnings)
 	in.addFetches(ctx, &out, in.addLastInstance(ctx, &q, &out))
 	out.Problem = in.ProblemOf(q.Service)
+	if out.Problem == nil {
+		out.Problem = in.problemOfFetches(out.Fetches)
+	}
 	return out, nil
 }
 

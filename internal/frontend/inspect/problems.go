@@ -97,6 +97,24 @@ func (in *Inspector) ProblemOf(key registry.ServiceKey) *opsv1.Problem {
 	return new(wireProblem(p))
 }
 
+// problemOfFetches returns the open problem of a version that was fetched, or nil.
+func (in *Inspector) problemOfFetches(fetches []opsv1.Event) *opsv1.Problem {
+	list := in.problems()
+	visible := in.problemFilter()
+	for i := range list.Problems {
+		p := &list.Problems[i]
+		if p.Kind != opsv1.KindHarmfulVersion || visible(p) == nil {
+			continue
+		}
+		out := wireProblem(p)
+		version := opsv1.EventConfig{ConfigKey: out.Config.ConfigKey, Version: out.Config.Version}
+		if slices.ContainsFunc(fetches, func(e opsv1.Event) bool { return e.Config != nil && *e.Config == version }) {
+			return &out
+		}
+	}
+	return nil
+}
+
 // vanishedServices returns the services that have an open problem and no longer exist, because the
 // registry removes empty services. Lists for operators still show them.
 func (in *Inspector) vanishedServices() (keys []registry.ServiceKey) {
