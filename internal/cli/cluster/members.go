@@ -215,13 +215,21 @@ func changeMember(ctx context.Context, c *remote.Client, args []string, method, 
 	err = c.Show(map[string]any{"done": done, "member": id, "clients": drained.Clients, "remaining": drained.Remaining}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s member %s", done, id)
 		if drained.Clients > 0 {
-			fmt.Fprintf(w, ", %d clients were asked to go to others", drained.Clients)
+			fmt.Fprintf(w, ", %s asked to go to others", countClients(drained.Clients, "was", "were"))
 		}
 		fmt.Fprintln(w)
 	})
 	if err == nil && drained.Remaining > 0 {
-		err = fmt.Errorf("%d clients are still connected to member %.8s. Clients of Nacos only connect to the servers in their own settings, "+
-			"so give them the addresses of all members, or a load balancer that checks /readyz", drained.Remaining, id)
+		err = fmt.Errorf("%s still connected to member %.8s. Clients of Nacos only connect to the servers in their own settings, "+
+			"so give them the addresses of all members, or a load balancer that checks /readyz", countClients(drained.Remaining, "is", "are"), id)
 	}
 	return err
+}
+
+// countClients returns a number of clients with the verb for one or for several.
+func countClients(n int, one, several string) string {
+	if n == 1 {
+		return "1 client " + one
+	}
+	return fmt.Sprintf("%d clients %s", n, several)
 }

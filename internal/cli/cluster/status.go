@@ -51,7 +51,8 @@ type status struct {
 	// Problems is absent for a server that is too old to know them.
 	Problems *opsv1.Problems `json:"problems,omitempty"`
 
-	readiness string // the warning of the server's readiness, or empty
+	readiness  string // the warning of the server's readiness, or empty
+	unanswered []opsv1.Unanswered
 }
 
 // counts are the totals of one namespace, or of all if Namespace is empty.
@@ -105,6 +106,7 @@ func (s *status) readAll(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	c.NoteUnanswered(all.Unanswered)
+	s.unanswered = all.Unanswered
 	s.Counts = &counts{Services: all.Services, Instances: all.Instances, Healthy: all.Healthy, Subscribers: all.Subscribers}
 	for _, w := range all.Warnings {
 		if !slices.Contains(s.Warnings, w.Text) {
@@ -140,7 +142,7 @@ func (s *status) print(w io.Writer) {
 	}
 	table.Row(w, "namespace", s.Namespace)
 	if s.Cluster != nil {
-		table.Row(w, "members", describeMembers(s.Cluster))
+		table.Row(w, "members", describeMembers(s.Cluster, s.unanswered))
 	}
 	if n := s.Counts; n != nil {
 		table.Row(w, "services", fmt.Sprintf("%d in %s", n.Services, cmp.Or(n.Namespace, "all namespaces")))
@@ -173,19 +175,29 @@ func describeLogin(self *opsv1.Self) string {
 	}
 }
 
-func describeMembers(all *opsv1.Members) string {
+// describeMembers counts the members that are up. It takes the cluster some seconds to find that a member
+// is down, so those that have not answered are counted apart.
+func describeMembers(all *opsv1.Members, unanswered []opsv1.Unanswered) string {
 	up := 0
+	silent := 0
 	leader := "no leader"
 	for _, m := range all.Members {
 		if m.Role == "standalone" {
 			return "standalone"
 		}
-		if m.State == "up" {
+		switch {
+		case m.State != "up":
+		case slices.ContainsFunc(unanswered, func(u opsv1.Unanswered) bool { return u.ID == m.ID }):
+			silent++
+		default:
 			up++
 		}
 		if m.ID == all.Leader {
 			leader = "the leader is " + m.Server
 		}
+	}
+	if silent > 0 {
+		return fmt.Sprintf("%d of %d up, %d not answering, %s", up, len(all.Members), silent, leader)
 	}
 	return fmt.Sprintf("%d of %d up, %s", up, len(all.Members), leader)
 }

@@ -62,7 +62,9 @@ func Age(ms *int64) string {
 }
 
 // Took formats a duration in fractional milliseconds.
-func Took(ms float64) string { return time.Duration(ms * float64(time.Millisecond)).String() }
+func Took(ms float64) string {
+	return time.Duration(ms * float64(time.Millisecond)).Round(time.Microsecond).String()
+}
 
 // Plain formats a JSON value, with strings unquoted.
 func Plain(value json.RawMessage) string {

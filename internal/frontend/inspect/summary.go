@@ -143,10 +143,10 @@ func (s *sentences) service(q *Question, e *opsv1.Explanation) {
 	case e.Disabled:
 		s.add("%s is disabled and answers no look-ups.", q.Service.Grouped())
 	case e.Omitted > 0:
-		s.add("A look-up of %s gives %d of the first %d instances of %d; %d are healthy.",
-			q.Service.Grouped(), kept, len(e.Candidates), e.Total, e.Healthy)
+		s.add("A look-up of %s gives %d of the first %s of %d; %s healthy.",
+			q.Service.Grouped(), kept, plural(len(e.Candidates), "instance"), e.Total, plural(e.Healthy, "is", "are"))
 	default:
-		s.add("A look-up of %s gives %d of %d instances; %d are healthy.", q.Service.Grouped(), kept, e.Total, e.Healthy)
+		s.add("A look-up of %s gives %d of %s; %s healthy.", q.Service.Grouped(), kept, plural(e.Total, "instance"), plural(e.Healthy, "is", "are"))
 	}
 	if e.Protected {
 		s.protected(e)
@@ -225,7 +225,7 @@ func (s *sentences) learned(e *opsv1.Explanation) {
 	if pushed := acknowledged + failed + count[opsv1.Waiting]; pushed > 0 {
 		text := fmt.Sprintf("%d of %s acknowledged it", acknowledged, plural(pushed, "subscriber"))
 		if slowest > 0 {
-			text += fmt.Sprintf(", the last %v after it", time.Duration(slowest*float64(time.Millisecond)))
+			text += fmt.Sprintf(", the last %v after it", time.Duration(slowest*float64(time.Millisecond)).Round(time.Microsecond))
 		}
 		if failed > 0 {
 			text += fmt.Sprintf(", %d could not be told", failed)

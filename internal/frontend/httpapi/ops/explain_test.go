@@ -80,14 +80,14 @@ func TestExplainSummary(t *testing.T) {
 			"protected", func(r *rig) {
 				r.register(and("healthy=false")...)
 			}, "service=orders healthyOnly=true",
-			"A look-up of DEFAULT_GROUP@@orders gives 1 of 1 instances; 0 are healthy. No instance is healthy, so callers get all of them, shown as healthy: the protect threshold of the service is 0. " +
+			"A look-up of DEFAULT_GROUP@@orders gives 1 of 1 instance; 0 are healthy. No instance is healthy, so callers get all of them, shown as healthy: the protect threshold of the service is 0. " +
 				"The latest change: 10.0.0.1:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
 			"not protected in 2.x", func(r *rig) {
 				r.register(and("healthy=false")...)
 			}, "service=orders healthyOnly=true api=v2",
-			"A look-up of DEFAULT_GROUP@@orders gives 0 of 1 instances; 0 are healthy. " +
+			"A look-up of DEFAULT_GROUP@@orders gives 0 of 1 instance; 0 are healthy. " +
 				"The latest change: 10.0.0.1:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
@@ -95,7 +95,7 @@ func TestExplainSummary(t *testing.T) {
 				r.register(here...)
 				r.register("serviceName=orders", "ip=10.0.0.2", "port=80")
 			}, "service=orders limit=1",
-			"A look-up of DEFAULT_GROUP@@orders gives 1 of the first 1 instances of 2; 2 are healthy. " +
+			"A look-up of DEFAULT_GROUP@@orders gives 1 of the first 1 instance of 2; 2 are healthy. " +
 				"The latest change: 10.0.0.2:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
