@@ -113,22 +113,29 @@ func (c *trio) form() {
 		m := c.start(c.config(id, first.cluster.address))
 		until(c.tb, id+" is ready", m.isReady)
 	}
-	until(c.tb, "three voters", func() bool { return c.roles() == "leader voter voter" })
+	// A member that has not heard of a promotion needs the old leader for an election.
+	for id, m := range c.members {
+		until(c.tb, id+" knows three voters", func() bool { return m.roles() == "leader voter voter" })
+	}
 }
 
 // roles returns the roles of all members, as reported by one that knows the leader.
 func (c *trio) roles() string {
 	for _, m := range c.members {
-		if m.Leader() == "" {
-			continue
+		if m.Leader() != "" {
+			return m.roles()
 		}
-		var roles []string
-		for _, s := range m.Members() {
-			roles = append(roles, string(s.Role))
-		}
-		return strings.Join(roles, " ")
 	}
 	return ""
+}
+
+// roles returns the roles of all members, as this one sees them.
+func (r *running) roles() string {
+	var roles []string
+	for _, s := range r.Members() {
+		roles = append(roles, string(s.Role))
+	}
+	return strings.Join(roles, " ")
 }
 
 // leader waits for a leader and returns it.
