@@ -8,8 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 )
 
@@ -145,5 +148,32 @@ func TestDrainMovesConfigListeners(t *testing.T) {
 	waitFor(t, "a publish succeeds", func() bool { return writer.ask(grpcv2.ConfigPublish, "content", "a").Success })
 	if got := m.configConn(2).ask(grpcv2.ConfigListen); len(got.ChangedConfigs) != 1 {
 		t.Errorf("the listen on another member: %+v", got)
+	}
+}
+
+func TestDrainedListenersHaveNotFailed(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3)
+	c := m.configConn(0)
+	store := m.members[0].components.Load().configs
+	c.ask(grpcv2.ConfigListen)
+	listened := store.Now()
+	waitFor(t, "no adjustment of the clock can put the publish before the listen", func() bool { return store.Now().Sub(listened) > time.Second })
+	waitFor(t, "a publish succeeds", func() bool { return c.ask(grpcv2.ConfigPublish, "content", "a").Success })
+	c.stream.Expect(t, grpcv2.ConfigNotify)
+	c.ask(grpcv2.ConfigListen, "md5", catalog.Sum("a").String())
+	var draining sync.WaitGroup
+	defer draining.Wait()
+	draining.Go(func() {
+		m.call(0, http.MethodPost, "/rollcall/v1/members/"+m.members[0].components.Load().dir.ID()+"/drain")
+	})
+	reset := c.stream.Expect(t, grpcv2.ConnectReset).Members(t)
+	c.stream.Say(t, grpcv2.ConnectResetResponse, fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, reset["requestId"]))
+	c.client.Close()
+	waitFor(t, "the listener is removed", func() bool { return store.Stats().Listeners == 0 })
+
+	config := store.Peek(catalog.Key{Namespace: "prod", Group: "mapping", DataID: "com.example.Orders"})
+	if tally, _ := store.Tally(configs.TrialOf(config, config.Current), nil); tally.Failed != 0 || tally.Moved.Clients != 1 {
+		t.Errorf("got %+v, want one client that has moved", tally)
 	}
 }

@@ -42,6 +42,7 @@ type Listener struct {
 	woken   bool              // wake was called, and Take has not emptied the queue since
 	syncing int               // listens that wait for sync
 	poll    *poll             // nil for a connection
+	moved   bool              // see CloseMoved
 }
 
 // NewListener adds a listener for a connection. The caller must close it.
@@ -64,6 +65,15 @@ func (s *Store) NewListener(client catalog.Client, repeat time.Duration, wake fu
 func (l *Listener) Close() {
 	l.store.table.mu.Lock()
 	defer l.store.table.mu.Unlock()
+	l.close()
+}
+
+// CloseMoved is like Close for a client that was asked to go to another member. It does not count as
+// failed, and is expected there.
+func (l *Listener) CloseMoved() {
+	l.store.table.mu.Lock()
+	defer l.store.table.mu.Unlock()
+	l.moved = true
 	l.close()
 }
 

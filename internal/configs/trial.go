@@ -54,6 +54,16 @@ type Tally struct {
 	// Failures has the first of the failed clients.
 	Failures []Failure `json:"failures,omitempty"`
 	Joiners  Joiners   `json:"joiners,omitzero"`
+	// Moved counts those of Fetched that were asked to go to another member within [TrialWindow].
+	Moved Move `json:"moved,omitzero"`
+}
+
+// Move counts clients on trial that have had to leave their member.
+type Move struct {
+	Clients int `json:"clients"`
+	// At is when the last one left, and Until is the end of their [TrialWindow], in milliseconds.
+	At    int64 `json:"at"`
+	Until int64 `json:"until"`
 }
 
 // Joiners counts the clients with a content that began to listen after its publication. They have
@@ -332,6 +342,10 @@ func (t *table) noteDeparture(e *entry) {
 	}
 	lasted := left.Sub(time.UnixMilli(e.since))
 	switch {
+	case l.moved && e.flags&failedTrial == 0:
+		if e.flags&onTrial != 0 && lasted <= tr.window {
+			tr.departed.Moved = Move{Clients: tr.departed.Moved.Clients + 1, At: left.UnixMilli(), Until: tr.until()}
+		}
 	case e.flags&failedTrial != 0, e.flags&onTrial != 0 && lasted <= tr.window:
 		tr.departed.addFailure(e, max(left.UnixMilli(), e.since), false)
 	case isIdlePoll && lasted < time.Second:
@@ -369,8 +383,8 @@ func (t *Tally) addFailure(e *entry, at int64, listens bool) {
 	}
 }
 
-// TroubledTrials returns the trials in which a client of this member has recently gone away or
-// failed. failedAt may be nil if no instance has failed. It also forgets old trials.
+// TroubledTrials returns the trials in which a client of this member has recently gone away, moved
+// or failed. failedAt may be nil if no instance has failed. It also forgets old trials.
 func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
 	t := &s.table
 	now := s.opts.Now().UnixMilli()
@@ -382,7 +396,8 @@ func (s *Store) TroubledTrials(failedAt FailedAt) (troubled []TrialID) {
 			inUse = inUse || now-max(tr.published, tr.asked) < trialMemory.Milliseconds()
 			switch d := &tr.departed; {
 			case d.Failed > 0 && now-d.LastLoss < TrialWindow.Milliseconds(),
-				d.Joiners.Changed > 0 && now-d.Joiners.LastLeft < TrialWindow.Milliseconds():
+				d.Joiners.Changed > 0 && now-d.Joiners.LastLeft < TrialWindow.Milliseconds(),
+				now < d.Moved.Until:
 				troubled = append(troubled, TrialID{key, tr.origin})
 			case failedAt != nil && now-tr.published < (tr.window+TrialStay).Milliseconds():
 				recent = append(recent, TrialID{key, tr.origin})

@@ -107,7 +107,7 @@ func (c *client) leave(why string) bool {
 	c.pending = nil
 	c.requests = nil
 	c.services.clear()
-	c.configs.close()
+	c.configs.close(time.Duration(c.moving.Load()) > c.api.core.Now().Lease)
 	c.mu.Unlock()
 	c.api.forget(c)
 	c.leaveConnection()

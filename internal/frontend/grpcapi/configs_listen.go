@@ -343,9 +343,14 @@ func (c *client) writeNotice(m *grpcconn.Message, key catalog.Key) {
 	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &named)
 }
 
-// close ends all listens. The caller holds the client's mutex.
-func (m *configListens) close() {
-	if l := m.listener.Swap(nil); l != nil {
+// close ends all listens. moves says that the client was asked to go to another server. The caller
+// holds the client's mutex.
+func (m *configListens) close(moves bool) {
+	switch l := m.listener.Swap(nil); {
+	case l == nil:
+	case moves:
+		l.CloseMoved()
+	default:
 		l.Close()
 	}
 	m.waiting = false

@@ -26,13 +26,6 @@ type announcement struct {
 	Audiences []configs.Audience `json:"audiences,omitempty"`
 }
 
-// lostAudience is the audience of a member that fell silent while its clients were on trial.
-type lostAudience struct {
-	Clients int   `json:"clients"`
-	At      int64 `json:"at"`    // of the member's last announcement
-	Until   int64 `json:"until"` // see [configs.Audience]
-}
-
 // announcement returns the audiences of this member. It needs no lock.
 func (m *Monitor) announcement() *announcement {
 	return &announcement{Run: m.versions.run, At: m.cfg.Now(), Audiences: m.cfg.Configs.Audiences(maxAudiences)}
@@ -70,34 +63,51 @@ func (v *versions) followLostAudiences(now int64) {
 		}
 		for _, audience := range a.Audiences {
 			if t := v.follow(audience.Trial); t != nil {
-				t.addLost(run, lostAudience{Clients: audience.Clients, At: a.At, Until: audience.Until})
+				t.addLost(run, configs.Move{Clients: audience.Clients, At: a.At, Until: audience.Until})
 			}
 		}
 		return true
 	})
 }
 
-func (t *trial) addLost(run string, audience lostAudience) {
+func (t *trial) addLost(run string, audience configs.Move) {
 	known, ok := t.Lost[run]
 	if audience.At > known.At && (ok || len(t.Lost) < maxTallies) {
 		t.Lost[run] = audience
 	}
 }
 
-// addMoved adds the clients that were on trial at a member that is lost. They are counted, not
-// identified: a joiner that is still there stands for one of them, and so does one that has left, which
-// then counts as failed. The rest are missing.
+// isLost reports whether a run has fallen silent while its clients were on trial, and has not come back.
+func (t *trial) isLost(run string, now int64) bool {
+	audience, ok := t.Lost[run]
+	tally := t.Tallies[run]
+	return ok && !tally.isCurrent(now) && tally.At <= audience.Until
+}
+
+// addMoved adds the clients that were on trial at a member that is lost or has sent them away. They are
+// counted, not identified: a joiner that is still there stands for one of them, and so does one that has
+// left, which then counts as failed. The rest are missing.
 func (s *total) addMoved(t *trial, now int64) {
 	expected := 0
-	for run, audience := range t.Lost {
-		tally := t.Tallies[run]
-		if tally.isCurrent(now) || tally.At > audience.Until {
-			continue // the member has come back
+	expect := func(move configs.Move) {
+		s.movesUntil = max(s.movesUntil, move.Until)
+		if now-move.At > tallyLife { // until then they may be on their way
+			expected += move.Clients
+			s.memberLost = max(s.memberLost, move.At)
 		}
-		s.Fetched += max(audience.Clients-tally.Fetched, 0)
-		expected += max(audience.Clients-tally.Failed, 0)
-		s.memberLost = max(s.memberLost, audience.At)
-		s.movesUntil = max(s.movesUntil, audience.Until)
+	}
+	for run, move := range t.Lost {
+		if t.isLost(run, now) {
+			tally := t.Tallies[run]
+			s.Fetched += max(move.Clients-tally.Fetched, 0)
+			move.Clients = max(move.Clients-tally.Failed, 0)
+			expect(move)
+		}
+	}
+	for run, tally := range t.Tallies {
+		if !t.isLost(run, now) {
+			expect(tally.Moved)
+		}
 	}
 	// Clients that came with the old content may have lost their member before the publication.
 	unannounced := max(s.Joiners.Changed-expected, 0)

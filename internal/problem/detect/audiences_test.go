@@ -135,3 +135,33 @@ func TestLossOfAMemberAccusesNoVersion(t *testing.T) {
 		})
 	}
 }
+
+func TestClientsThatAreSentToAnotherMember(t *testing.T) {
+	sendAway := func(r *rig) []*process {
+		clients := r.listeners(4)[:3]
+		for _, p := range clients {
+			p.listener.CloseMoved()
+		}
+		r.pass(2 * time.Second)
+		r.wantVerdict(opsv1.VerdictFine, 0, 4)
+		return clients
+	}
+	simulate(t, 2, func(r *rig) {
+		sendAway(r)
+		r.members[0].stop()
+		r.pass(7 * time.Second)
+		r.wantVerdict(opsv1.VerdictUnknown, 0, 4)
+		r.wantNoAlarm()
+	})
+	simulate(t, 2, func(r *rig) {
+		clients := sendAway(r)
+		for _, p := range clients {
+			p.move(r.members[1], "pool: 0")
+		}
+		r.pass(time.Minute)
+		r.wantVerdict(opsv1.VerdictFine, 0, 4)
+		exit(clients)
+		r.pass(35 * time.Second)
+		r.wantText(r.want(opsv1.KindHarmfulVersion)[0].Summary, "3 of 4 clients")
+	})
+}

@@ -53,7 +53,7 @@ type trial struct {
 	// Tallies has one tally for each run of a member.
 	Tallies map[string]memberTally `json:"tallies"`
 	// Lost has the audiences of the runs that have fallen silent.
-	Lost map[string]lostAudience `json:"lost,omitempty"`
+	Lost map[string]configs.Move `json:"lost,omitempty"`
 	// Replacements is the highest number of clients that had started with the content and stayed. They
 	// speak for it even after they have stopped.
 	Replacements int `json:"replacements,omitempty"`
@@ -81,7 +81,7 @@ type versions struct {
 // follow returns the record of a trial, or nil if there are too many.
 func (v *versions) follow(id configs.TrialID) *trial {
 	if v.trials[id] == nil && len(v.trials) < maxTrials {
-		v.trials[id] = &trial{ID: id, Tallies: map[string]memberTally{}, Lost: map[string]lostAudience{}}
+		v.trials[id] = &trial{ID: id, Tallies: map[string]memberTally{}, Lost: map[string]configs.Move{}}
 	}
 	return v.trials[id]
 }
@@ -212,8 +212,8 @@ type total struct {
 	// content looks harmful only because Failed includes them.
 	missing      int
 	needsMissing bool
-	// memberLost is when a member with clients on trial was last lost, and movesUntil is the end of their
-	// trial. Both are 0 if none was lost.
+	// memberLost is when clients on trial last lost their member, and movesUntil is the end of their trial.
+	// Both are 0 if none did.
 	memberLost, movesUntil int64
 }
 
@@ -228,7 +228,7 @@ func (t *trial) sum(now int64) total {
 		sum.LastLoss = max(sum.LastLoss, tally.LastLoss)
 		sum.Failures = append(sum.Failures, tally.Failures...)
 		sum.Joiners.Changed += tally.Joiners.Changed
-		// A member that stops closes its connections, so its last losses prove little.
+		// The joiners that have left a member that is lost may have moved on.
 		if !tally.isCurrent(now) && !t.Harmful {
 			continue
 		}
