@@ -125,7 +125,7 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "java-3.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.2.4", "v2"), labels: true,
+			name: "java-3.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("3.2.1", "v2"), labels: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
