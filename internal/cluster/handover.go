@@ -74,7 +74,7 @@ func (n *Node) redirectClients(ctx context.Context) {
 		}
 		if due := asked.due(n.clients.Connections()); len(due) > 0 {
 			n.handOverWhile(ctx, Handover{
-				Servers: servers, PerSecond: max(len(due)/redirectSeconds, drainPace),
+				Servers: servers, PerSecond: max(len(due)/redirectSeconds, drainPace), EvictSilent: true,
 				Select: func(c *naming.Connection) bool { return due[c.ID] },
 			})
 		}

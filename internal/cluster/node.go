@@ -32,6 +32,8 @@ type Handover struct {
 	Servers   []string // host:port
 	PerSecond int      // clients that are asked in a second
 	Evict     bool     // close the connections of clients that stay
+	// EvictSilent closes the connections of clients that do not answer the request to move.
+	EvictSilent bool
 	// Select returns whether a client is asked; nil asks all.
 	Select func(*naming.Connection) bool
 }

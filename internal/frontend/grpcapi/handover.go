@@ -27,28 +27,35 @@ func (a *API) Reset(ctx context.Context, id registry.ClientID, redirect string) 
 	if c == nil || c.identity.Load() == nil {
 		return false
 	}
-	to := grpcv2.ResetTarget{Connection: string(id)}
+	c.askToMove(ctx, redirect)
+	return true
+}
+
+// askToMove implements [API.Reset]. It reports whether the client has let the request time out.
+func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
+	to := grpcv2.ResetTarget{Connection: string(c.id)}
 	if host, port, err := net.SplitHostPort(redirect); err == nil {
 		to.Host, to.Port = host, port
 	}
-	answered := make(chan struct{})
+	ended := make(chan outcome, 1)
 	asked := c.send(&serverRequest{
 		kind:    grpcv2.ConnectReset,
 		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
 		timeout: resetTimeout,
-		done:    func(outcome) { close(answered) },
+		done:    func(o outcome) { ended <- o },
 	})
 	if !asked {
-		return true
+		return false
 	}
-	c.moving.Store(int64(a.core.Now().Lease + a.reconnectTime))
-	ctx, cancel := context.WithTimeout(ctx, resetTimeout)
-	defer cancel()
+	c.moving.Store(int64(c.api.core.Now().Lease + c.api.reconnectTime))
 	select {
-	case <-answered:
+	case o := <-ended:
+		return o == timedOut
+	case <-time.After(resetTimeout):
+		return true
 	case <-ctx.Done():
+		return false
 	}
-	return true
 }
 
 // awaitReturn keeps the instances of a client that has left for another server until a
@@ -87,9 +94,7 @@ const unsettledFor = time.Minute
 // mayReconnect reports whether a client whose connection has ended is likely to register its
 // instances again with a new one.
 func (c *client) mayReconnect(now time.Duration) bool {
-	who := c.identity.Load()
-	return who != nil && now-c.since.Lease < unsettledFor && naming.ParseSDK(who.version).Name == "java" &&
-		c.api.core.LostMemberWithin(unsettledFor)
+	return now-c.since.Lease < unsettledFor && c.isJava() && c.api.core.LostMemberWithin(unsettledFor)
 }
 
 // Count returns the number of [API.Connections].
@@ -113,6 +118,9 @@ type Handover struct {
 	PerSecond int
 	// Evict closes the connections of clients that do not go.
 	Evict bool
+	// EvictSilent closes the connections of clients that do not answer. The Python SDK cannot read
+	// the request, and moves only when its connection is closed.
+	EvictSilent bool
 	// Select returns whether a client is asked. If it is nil, all are.
 	Select func(*naming.Connection) bool
 }
@@ -156,12 +164,39 @@ func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
 			asked++
 			waiting.Go(func() {
 				defer func() { <-room }()
-				if a.Reset(ctx, c.ID, server) && h.Evict {
-					a.evictAfter(ctx, c.ID, evictAfter)
-				}
+				a.sendAway(ctx, c.ID, server, h)
 			})
 		}
 	}
+}
+
+// sendAway asks one client to move to server, and evicts it if h says so.
+func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string, h Handover) {
+	c := a.client(id)
+	if c == nil {
+		return
+	}
+	if c.mistakesForThisServer(server) {
+		server = "" // the client then takes the next server of its list
+	}
+	silent := c.askToMove(ctx, server)
+	if silent && h.EvictSilent {
+		c.evict("no answer to the request to go to another server")
+	} else if h.Evict {
+		a.evictAfter(ctx, id, evictAfter)
+	}
+}
+
+// mistakesForThisServer reports whether the client may come back if it is sent to server. The Java
+// SDK ignores the port of a target, and takes the first server in its list that has the host.
+func (c *client) mistakesForThisServer(server string) bool {
+	host, _, _ := net.SplitHostPort(server)
+	return host == c.local && c.isJava()
+}
+
+func (c *client) isJava() bool {
+	who := c.identity.Load()
+	return who != nil && naming.ParseSDK(who.version).Name == "java"
 }
 
 // evictAfter evicts a client that is still connected after a time.

@@ -172,3 +172,50 @@ func TestHandOver(t *testing.T) {
 		}
 	})
 }
+
+// The Python SDK cannot read a ConnectResetRequest.
+func TestHandOverEvictsSilentClients(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		willing, answering := r.join()
+		silent, _ := r.join()
+		silent.register(1)
+		done := make(chan int)
+		go func() { done <- r.HandOver(t.Context(), Handover{PerSecond: 100, EvictSilent: true}) }()
+		time.Sleep(time.Second)
+		answering.ack(answering.one(grpcv2.ConnectReset))
+		<-done
+		synctest.Wait()
+		if status := willing.status(); status != nil {
+			t.Errorf("the client that answered was closed with %v", status)
+		}
+		if silent.status() == nil {
+			t.Error("the silent client is still connected")
+		}
+		if r.listed() != "1" {
+			t.Error("the instance of the evicted client was removed at once")
+		}
+	})
+}
+
+// The Java SDK ignores the port of a target, and takes that of the first server in its list
+// that has the host.
+func TestHandOverToTheSameHost(t *testing.T) {
+	tests := []struct {
+		sdk, server string
+		named       bool
+	}{
+		{"Nacos-Java-Client:v2.5.1", "10.9.9.9:8858", false},
+		{"Nacos-Java-Client:v2.5.1", "10.0.0.2:8848", true},
+		{"Nacos-Go-Client:v2.3.5", "10.9.9.9:8858", true},
+	}
+	for _, tt := range tests {
+		bubble(t, func(t *testing.T, r *rig) {
+			s := r.connect().open()
+			s.say(grpcv2.ConnectionSetup, fmt.Sprintf(`{"clientVersion":%q,"labels":{"module":"naming"}}`, tt.sdk))
+			r.HandOver(t.Context(), Handover{Servers: []string{tt.server}, PerSecond: 100})
+			if reset := s.one(grpcv2.ConnectReset); strings.Contains(reset.text, "serverIp") != tt.named {
+				t.Errorf("%s is sent to %s with %s", tt.sdk, tt.server, reset.text)
+			}
+		})
+	}
+}
