@@ -29,8 +29,9 @@ import (
 //
 // $DIR is a folder of the test. Times, ages, ports and the like are replaced by
 // words, and blanks between columns are two.
+//
+// A transcript must end before its instances expire, so the other tests do not run meanwhile.
 func TestTranscripts(t *testing.T) {
-	t.Parallel()
 	files, err := filepath.Glob("testdata/commands/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)
