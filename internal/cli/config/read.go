@@ -44,7 +44,7 @@ func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
 		case page.Stale && f.current:
 			return nil, fmt.Errorf("%s has no contact with a leader, so its configurations may be outdated; try again, or ask another member", s.Server())
 		case page.Stale && len(all) == 0:
-			s.note("note: %s has no contact with a leader; recent changes may be missing", s.Server())
+			s.note("note: %s may lack recent changes; `rollcall status` says why", s.Server())
 		}
 		all = append(all, page.Configs...)
 		if page.Next == "" {
