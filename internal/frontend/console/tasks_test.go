@@ -202,6 +202,17 @@ func testFindAndRead(t *testing.T, chromium context.Context) {
 	put(t, s, "com.example.shop", "a: 1")
 	p.open("#/config/public/DEFAULT_GROUP/com.example.shop?tab=sample")
 	p.see(".sample pre", "ends with .yaml")
+
+	delivery := evaluate[string](p, fmt.Sprintf(`(async () => {
+		const status = { current: 0, total: 0, listeners: [], verdicts: [{ state: 'unknown', version: 7, missing: 2 }] }
+		const box = document.createElement('div')
+		const { render } = %s
+		render(%s.deliverySummary({ status }), box)
+		return box.textContent
+	})()`, module("lit/lit-html.js"), module("configs/delivery.js")))
+	if !strings.Contains(delivery, "The effect of v7 is unknown: 2 clients") {
+		t.Errorf("the delivery to clients of a lost member is shown as %q", delivery)
+	}
 }
 
 // testOneGroup creates a configuration as a user who may write only one group.

@@ -103,6 +103,7 @@ export default {
   "problems.notes": "{n} {n:note|notes}",
   "health.degraded": "Degraded",
   "delivery.lost": "{n} of {all} {all:client|clients} fetched v{version} and went away",
+  "delivery.missing": "The effect of v{version} is unknown: {n} {n:client|clients} of a lost member did not come back",
   "delivery.lost.why": "The server knows only the addresses and times, so a deployment can look the same.",
   "delivery.gone": "Went away after fetching",
   "delivery.failed": "Its instances failed after fetching",

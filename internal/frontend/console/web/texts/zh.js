@@ -103,6 +103,7 @@ export default {
   "problems.notes": "{n} 条提示",
   "health.degraded": "部分不可用",
   "delivery.lost": "{all} 个客户端中有 {n} 个在获取 v{version} 后失联",
+  "delivery.missing": "v{version} 的影响未知：失联节点上的 {n} 个客户端没有重新连接",
   "delivery.lost.why": "服务端只能根据地址和时间判断，应用发版时也可能出现同样的现象。",
   "delivery.gone": "获取后失联",
   "delivery.failed": "获取后实例故障",
