@@ -11,13 +11,26 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// abandon lets services go down just after they were looked up, as at the end of a load test.
+// abandon lets services go down just after they were looked up, as at the end of a load test. The
+// registry forgets look-ups whose hashes collide, so abandon adds services until it remembers count.
 func (r *rig) abandon(count int) {
 	provider := r.process(0)
-	for i := range count {
-		key := registry.ServiceKey{Namespace: "test", Group: "g", Name: strconv.Itoa(i)}
-		provider.provide(key)
-		r.members[0].core.NoteLookup(key, "tester")
+	core := r.members[0].core
+	isForgotten := func(key registry.ServiceKey) bool {
+		_, ok := core.LastLookup(key)
+		return !ok
+	}
+	var remembered []registry.ServiceKey
+	next := 0
+	for len(remembered) < count {
+		for range count - len(remembered) {
+			key := registry.ServiceKey{Namespace: "test", Group: "g", Name: strconv.Itoa(next)}
+			next++
+			provider.provide(key)
+			core.NoteLookup(key, "tester")
+			remembered = append(remembered, key)
+		}
+		remembered = slices.DeleteFunc(remembered, isForgotten)
 	}
 	provider.exit()
 }
