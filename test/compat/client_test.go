@@ -58,7 +58,9 @@ func startClient(t *testing.T, name string, command []string, addr, namespace st
 	args := append(slices.Clone(command[1:]), host, port, namespace)
 	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, contents: map[string][]string{}}
 	c.cmd.Dir = t.TempDir() // for caches and logs of the SDK
-	c.cmd.Env = append(append(os.Environ(), "HOME="+c.cmd.Dir), env...)
+	// Otherwise all Node.js clients of the machine share one configuration client, on a fixed port.
+	_, nodePort, _ := strings.Cut(freeAddr(t), ":")
+	c.cmd.Env = append(append(os.Environ(), "HOME="+c.cmd.Dir, "NODE_CLUSTER_CLIENT_PORT="+nodePort), env...)
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // some SDKs start processes
 	var err error
 	if c.in, err = c.cmd.StdinPipe(); err != nil {
