@@ -217,7 +217,7 @@ func TestFullDiskIsRetriedWithPauses(t *testing.T) {
 		for range 200 {
 			leader.propose(t, "x")
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute - time.Millisecond) // an attempt is due at the end of the minute
 		if attempts.Load() > 600 {
 			t.Errorf("%d writes were tried in a minute", attempts.Load())
 		}
