@@ -51,7 +51,34 @@ func (l *Log) runCluster(ctx context.Context) (err error) {
 	if ctx.Err() != nil {
 		err = nil
 	}
+	release := c.finishEntries()
+	defer release()
 	return errors.Join(err, n.close())
+}
+
+// finishTime is how long a stopping member waits for its entries. A leader without a majority gives
+// them up sooner.
+const finishTime = 2 * heartbeat
+
+// finishEntries waits for the change of the membership and the decision that are in progress, and
+// admits no new ones until release is called. The library never reports the result of an entry that is
+// committed, but not yet applied, when it shuts down.
+func (c *cluster) finishEntries() (release func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
+	defer cancel()
+	var held []chan struct{}
+	for _, lock := range []chan struct{}{c.changing, c.deciding} {
+		select {
+		case lock <- struct{}{}:
+			held = append(held, lock)
+		case <-ctx.Done():
+		}
+	}
+	return func() {
+		for _, lock := range held {
+			<-lock
+		}
+	}
 }
 
 // serveCluster runs the member's background tasks until ctx ends or the member must
