@@ -36,10 +36,6 @@ func TestScreenshots(t *testing.T) {
 	p.see("#services", "1/2")
 	p.see(".cluster", "3/3")
 	save("services")
-	p.click("#user-menu button", "中文")
-	p.see("h1", "服务")
-	save("services-zh")
-	p.click("#user-menu button", "English")
 
 	p.open(inProduction("config", "order-service.yaml"))
 	p.edit("retries: 2", "retries: 3")

@@ -41,29 +41,64 @@ func readBook(files fs.FS) (*book, error) {
 	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
 	markdown := goldmark.New(goldmark.WithExtensions(tables, extension.CJK))
 	b := &book{pages: map[string]*page{}}
-	err := fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(name) != ".md" {
-			return err
-		}
-		source, err := fs.ReadFile(files, name)
+	// The English pages come first, because their translations need their anchors.
+	for _, pattern := range []string{"*.md", "*/*.md"} {
+		names, err := fs.Glob(files, pattern)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		document := markdown.Parser().Parse(text.NewReader(source))
-		p := &page{title: name, sections: readSections(document, source)}
-		if len(p.sections) > 0 {
-			p.title = p.sections[0].Heading
+		for _, name := range names {
+			if err := b.add(markdown, files, name); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
 		}
-		unlinkMissing(document, name, files)
-		var body bytes.Buffer
-		if err := markdown.Renderer().Render(&body, source, document); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+	}
+	return b, nil
+}
+
+// add renders the file name as a page.
+func (b *book) add(markdown goldmark.Markdown, files fs.FS, name string) error {
+	source, err := fs.ReadFile(files, name)
+	if err != nil {
+		return err
+	}
+	document := markdown.Parser().Parse(text.NewReader(source))
+	p := &page{title: name, sections: readSections(document, source)}
+	if len(p.sections) > 0 {
+		p.title = p.sections[0].Heading
+	}
+	if original := b.pages[strings.TrimPrefix(name, chinese+"/")]; original != nil {
+		addOriginalAnchors(document, p, original)
+	}
+	unlinkMissing(document, name, files)
+	var body bytes.Buffer
+	if err := markdown.Renderer().Render(&body, source, document); err != nil {
+		return err
+	}
+	p.body = template.HTML(body.String()) // goldmark escapes texts and leaves out raw HTML
+	b.pages[name] = p
+	return nil
+}
+
+// addOriginalAnchors gives each heading of a translation the anchor of the English heading too, so that
+// the console can link to a section in either language. A page with other headings gets none.
+func addOriginalAnchors(document ast.Node, translation, original *page) {
+	if len(translation.sections) != len(original.sections) {
+		return
+	}
+	i := 0
+	for block := document.FirstChild(); block != nil; block = block.NextSibling() {
+		if block.Kind() != ast.KindHeading {
+			continue
 		}
-		p.body = template.HTML(body.String()) // goldmark escapes texts and leaves out raw HTML
-		b.pages[name] = p
-		return nil
-	})
-	return b, err
+		anchor := original.sections[i].Anchor
+		if anchor != translation.sections[i].Anchor {
+			target := ast.NewString([]byte(`<span id="` + anchor + `"></span>`))
+			target.SetCode(true) // not escaped; an anchor has only letters, digits, - and _
+			block.InsertBefore(block, block.FirstChild(), target)
+		}
+		i++
+	}
 }
 
 // readSections returns the sections of a document, and gives its headings their anchors.
@@ -146,7 +181,11 @@ func unlinkMissing(document ast.Node, name string, files fs.FS) {
 		return ast.WalkContinue, nil
 	})
 	for _, picture := range pictures {
-		picture.Parent().RemoveChild(picture.Parent(), picture)
+		paragraph := picture.Parent()
+		paragraph.RemoveChild(paragraph, picture)
+		if paragraph.Kind() == ast.KindParagraph && !paragraph.HasChildren() {
+			paragraph.Parent().RemoveChild(paragraph.Parent(), paragraph)
+		}
 	}
 	for _, link := range links {
 		target, err := url.Parse(string(link.Destination))

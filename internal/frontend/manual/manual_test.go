@@ -41,7 +41,7 @@ func sample() fstest.MapFS {
 			"## Restore\n\n```sh\nrollcall serve --restore <FILE>\n```\n")},
 		"tokens.md":        {Data: []byte("# Tokens\n\n## Add a token\n\nOnly for a server with logins.\n")},
 		"zh-CN/README.md":  {Data: []byte("# 手册\n")},
-		"zh-CN/backups.md": {Data: []byte("# 备份\n\n## 恢复（restore）\n\n先停止\n服务端 server。\n")},
+		"zh-CN/backups.md": {Data: []byte("# 备份\n\n## 恢复（restore）\n\n先停止\n服务端 server。\n\n## 再次恢复\n")},
 	}
 }
 
@@ -57,10 +57,12 @@ func TestPages(t *testing.T) {
 		{"/docs/", 302, "", ""},
 		{"/docs/README.md", 200, `<a href="backups.md#restore">backups</a>`, "<img"},
 		{"/docs/README.md", 200, "the <code>examples</code> (in the source: examples/README.md)", `href="../examples`},
+		{"/docs/README.md", 200, "<h1", "<p></p>"},
 		{"/docs/backups.md", 200, `<h2 id="restore-1">`, "<script"},
 		{"/docs/backups.md", 200, `href="zh-CN/backups.md">简体中文`, ""},
 		{"/docs/tokens.md", 200, `href="zh-CN/README.md">简体中文`, ""},
 		{"/docs/zh-CN/backups.md", 200, `<h2 id="恢复restore">`, ""},
+		{"/docs/zh-CN/backups.md", 200, `<span id="restore-1"></span>再次恢复`, ""},
 		{"/docs/zh-CN/backups.md", 200, `href="../backups.md">English`, ""},
 		{"/docs/zh-CN/tokens.md", 302, "", ""},
 		{"/docs/style.css", 200, "color-scheme", ""},
@@ -143,6 +145,19 @@ func TestLinks(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// TestSectionsOfProblems checks the sections to which the console links its problems.
+func TestSectionsOfProblems(t *testing.T) {
+	get := site(t, docs.Pages())
+	for _, target := range []string{"/docs/problems.md", "/docs/zh-CN/problems.md"} {
+		body := get(target).Body
+		for _, anchor := range []string{"a-service-is-down", "a-version-is-harmful", "kinds"} {
+			if !strings.Contains(body, `id="`+anchor+`"`) {
+				t.Errorf("%s has no section #%s", target, anchor)
+			}
+		}
 	}
 }
 
