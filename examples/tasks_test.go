@@ -44,15 +44,15 @@ func tasks(webhook string) map[string]task {
 		"backups.md": {
 			needs: "age-keygen",
 			replace: []string{
-				"s3://backups/rollcall", "$PWD/backups", "age1...", "$(age-keygen -y backup.key)",
+				"/mnt/backups/rollcall", "$PWD/backups", "age1...", "$(age-keygen -y backup.key)",
 				"2026-12-26T05:43:14.539Z", "$then", "--time 2h", "--time 0s",
 				"rollcall doctor", "{ rollcall doctor || true; }", // it objects to backups on the disk of the data
 			},
 			before: map[string]string{
-				"rollcall backups": "until rollcall backups | grep encrypted; do sleep 0.2; done",
-				"--to 1h":          prod + "sleep 1; then=$(date -u +%FT%TZ)\necho 'pool: 2' | rollcall config publish -n prod orders.yaml",
+				"rollcall backups":         "until rollcall backups | grep encrypted; do sleep 0.2; done",
+				"--backup-recipient $(age": "kill $server; wait $server; server=; mv rollcall-data lost\n", // the restore
+				"--to 1h":                  prod + "sleep 1; then=$(date -u +%FT%TZ)\necho 'pool: 2' | rollcall config publish -n prod orders.yaml",
 			},
-			skip: []string{"--bootstrap-expect"}, // the tests of the server restore clusters
 		},
 		"changing-configurations.md": {},
 		"cli.md": {
@@ -100,7 +100,7 @@ func tasks(webhook string) map[string]task {
 			replace: []string{"localhost", "127.0.0.1", "./rollcall-new serve --check", "kill $server; wait $server; rollcall serve --check"},
 			skip:    []string{"mv rollcall-data"}, // test/upgrade has the earlier releases
 		},
-		"problems.md": {setup: running + "echo 'a: 1' > common.yaml\n"},
+		"problems.md": {setup: running},
 		"security.md": {
 			setup: "head -c 48 /dev/urandom | base64 > nacos-key; printf 'a password of alice' > password\n",
 			replace: []string{

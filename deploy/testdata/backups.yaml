@@ -1,4 +1,4 @@
-# The values of docs/backups.md, during a restore.
+# The values of docs/kubernetes.md for backups, during a restore.
 settings:
   backup-to: s3://backups/rollcall?region=eu-west-1
   backup-recipient: age1yeercn30h436yzhrs35ya74ka4hzpymzsdvpptcxx5e6j7xh34qsmlz844
