@@ -131,7 +131,7 @@ func (f *fleet) judgeSecond() int {
 	f.now += second
 	f.monitor.listed = time.Time{}
 	if f.now/second%int64(savePause/time.Second) == 0 {
-		if _, err := f.monitor.judge.Save(); err != nil {
+		if _, err := f.monitor.encodeMemory(); err != nil {
 			f.tb.Fatal(err)
 		}
 	}

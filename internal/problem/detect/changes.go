@@ -2,31 +2,11 @@ package detect
 
 import (
 	"strings"
-	"sync"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
-
-const (
-	// maxQueued limits the changes that wait for the monitor. Further ones are dropped, and the monitor
-	// then reads all instances once.
-	maxQueued = 1 << 15
-	// wakeAt is the number of queued changes at which the monitor does not wait for its next round.
-	wakeAt = 1 << 9
-)
-
-// changeQueue passes changes from the registry to the monitor. It is safe for concurrent use.
-type changeQueue struct {
-	full chan struct{} // capacity 1
-
-	mu      sync.Mutex
-	changes []judge.Change
-	dropped bool
-	// subscribed has the services with a new subscriber.
-	subscribed map[registry.ServiceKey]struct{}
-}
 
 // Emit implements [registry.Sink].
 func (m *Monitor) Emit(e *registry.Event) {
@@ -47,59 +27,13 @@ func (m *Monitor) Emit(e *registry.Event) {
 	m.queue.add(&c)
 }
 
-func (q *changeQueue) add(c *judge.Change) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	switch {
-	case len(q.changes) >= maxQueued:
-		q.dropped = true
-		return
-	case len(q.changes) == wakeAt:
-		select {
-		case q.full <- struct{}{}:
-		default:
-		}
-	}
-	q.changes = append(q.changes, *c)
-}
-
-func (q *changeQueue) noteSubscriber(key registry.ServiceKey) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.subscribed == nil {
-		q.subscribed = map[registry.ServiceKey]struct{}{}
-	}
-	if len(q.subscribed) < maxQueued {
-		q.subscribed[key] = struct{}{}
-	}
-}
-
-// take returns the queued changes, and whether any were dropped. The queue reuses the memory of spare.
-func (q *changeQueue) take(spare []judge.Change) (changes []judge.Change, dropped bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	changes = q.changes
-	dropped = q.dropped
-	q.changes = spare[:0]
-	q.dropped = false
-	return changes, dropped
-}
-
-// takeSubscribed returns the services that have had a new subscriber since the last call.
-func (q *changeQueue) takeSubscribed() map[registry.ServiceKey]struct{} {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	subscribed := q.subscribed
-	q.subscribed = nil
-	return subscribed
-}
-
 // applyChanges gives the queued changes to the judge.
 func (m *Monitor) applyChanges() {
-	changes, dropped := m.queue.take(m.spare)
-	now := m.cfg.Now()
-	for i := range changes {
-		c := &changes[i]
+	var now int64
+	dropped := m.queue.drain(func(c *judge.Change) {
+		if c.At > now {
+			now = m.cfg.Now()
+		}
 		c.At = min(c.At, now)
 		switch c.Kind {
 		case registry.NamespaceRemoved:
@@ -109,12 +43,7 @@ func (m *Monitor) applyChanges() {
 		default:
 			m.judge.Apply(c)
 		}
-	}
-	clear(changes)
-	m.spare = nil
-	if cap(changes) <= 2*wakeAt {
-		m.spare = changes
-	}
+	})
 	if dropped {
 		m.readInstances()
 	}
@@ -123,14 +52,16 @@ func (m *Monitor) applyChanges() {
 // readInstances gives all instances of the registry to the judge, and reports whether there are any.
 func (m *Monitor) readInstances() (found bool) {
 	now := m.cfg.Now()
-	var owned []registry.Ownership
-	m.cfg.Registry.EachOwnership(func(o registry.Ownership) { owned = append(owned, o) })
+	c := judge.Change{Kind: registry.InstanceRegistered, At: now}
 	m.judge.Sync(now, func(yield func(*judge.Change) bool) {
-		for _, o := range owned {
-			if !yield(&judge.Change{Kind: registry.InstanceRegistered, At: now, Service: o.Service, Instance: o.Instance, Client: o.Owner.Client}) {
-				return
-			}
-		}
+		goOn := true
+		m.cfg.Registry.EachOwnership(func(o registry.Ownership) {
+			found = true
+			c.Service = o.Service
+			c.Instance = o.Instance
+			c.Client = o.Owner.Client
+			goOn = goOn && yield(&c)
+		})
 	})
-	return len(owned) > 0
+	return found
 }

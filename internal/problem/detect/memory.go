@@ -1,11 +1,16 @@
 package detect
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
@@ -54,7 +59,7 @@ func (l lineage) isBetter(other lineage) bool {
 	return l.Started < other.Started
 }
 
-// savedMemory is the content of the file.
+// savedMemory is the content of the file, which is compressed with gzip. The last release does not compress it.
 type savedMemory struct {
 	Origin int64           `json:"origin,omitempty"`
 	Memory json.RawMessage `json:"memory,omitempty"`
@@ -68,6 +73,9 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 	}
 	var saved savedMemory
 	data, err := m.cfg.Storage.Load()
+	if err == nil {
+		data, err = decompress(data)
+	}
 	if err == nil {
 		err = json.Unmarshal(data, &saved)
 	}
@@ -83,6 +91,18 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 	}
 	saved.teach(loaded)
 	return loaded, saved.Origin
+}
+
+// decompress returns the content of a file that may be compressed.
+func decompress(data []byte) ([]byte, error) {
+	r, err := gzip.NewReader(bytes.NewReader(data))
+	if errors.Is(err, gzip.ErrHeader) {
+		return data, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(r)
 }
 
 // saveMemory writes the memory to the disk from time to time until ctx ends, and then once more.
@@ -113,18 +133,30 @@ func (m *Monitor) saveMemory(ctx context.Context) {
 }
 
 func (m *Monitor) save() error {
-	m.mu.Lock()
-	memory, err := m.judge.Save()
-	origin := m.lineage.Origin
-	m.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	data, err := json.Marshal(savedMemory{Origin: origin, Memory: memory})
+	data, err := m.encodeMemory()
 	if err != nil {
 		return err
 	}
 	return m.cfg.Storage.Save(data)
+}
+
+// encodeMemory returns the content of the file. Judging must not wait for the disk, so the whole content is
+// buffered. Uncompressed, it would be as large as the memory of the judge.
+func (m *Monitor) encodeMemory() ([]byte, error) {
+	var file bytes.Buffer
+	w, err := gzip.NewWriterLevel(&file, gzip.BestSpeed)
+	if err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	fmt.Fprintf(w, `{"origin":%d,"memory":`, m.lineage.Origin)
+	if err := m.judge.Save(w); err != nil {
+		return nil, err
+	}
+	fmt.Fprint(w, "}")
+	err = w.Close()
+	return file.Bytes(), err
 }
 
 // noteLeader records whether this member has a leader. Without one, it may miss what the others see.
@@ -203,7 +235,7 @@ func (m *Monitor) fetchMemory(ctx context.Context, others []string) *judge.Judge
 // whether the registry has instances.
 func (m *Monitor) useJudge(next *judge.Judge) (hasInstances bool) {
 	m.judge = next
-	m.queue.take(nil)
+	m.queue.drain(func(*judge.Change) {})
 	hasInstances = m.readInstances()
 	m.judge.NoteRestore(m.restored)
 	for _, f := range m.journal.facts {

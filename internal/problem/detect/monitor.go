@@ -86,7 +86,6 @@ type Monitor struct {
 	// called with it, so they must not call the monitor.
 	mu      sync.Mutex
 	judge   *judge.Judge
-	spare   []judge.Change
 	journal journal
 	peers   map[string]*peer // by member ID
 	started int64            // 0 before Run

@@ -173,7 +173,7 @@ func TestFileOfTheLastRelease(t *testing.T) {
 }
 
 func TestDamagedFileIsIgnored(t *testing.T) {
-	for _, content := range []string{"", "{", `{"memory":{"apps":[null]}}`} {
+	for _, content := range []string{"", "{", "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff cut off", `{"memory":{"apps":[null]}}`} {
 		simulate(t, 1, func(r *rig) {
 			m := r.members[0]
 			m.stop()

@@ -1,6 +1,7 @@
 package detect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -95,7 +96,9 @@ func (m *Monitor) report(q *question) (r report, err error) {
 			m.learn(f)
 		}
 	case q.Memory:
-		r.Memory, err = m.judge.Save()
+		var memory bytes.Buffer
+		err = m.judge.Save(&memory)
+		r.Memory = memory.Bytes()
 	default:
 		r.Problems = m.shared[:min(len(m.shared), maxReportedProblems)]
 		if q.Next == nil {

@@ -1,8 +1,6 @@
 package judge
 
 import (
-	"slices"
-
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -35,8 +33,7 @@ func (j *Judge) Census() []Remembered {
 		r := Remembered{Key: a.Key, IsRecent: len(a.Instances) > 0 || a.Incident != nil}
 		for _, p := range a.Provides {
 			r.Services = append(r.Services, p.Service)
-			isEmpty := !slices.ContainsFunc(p.service.Clusters, func(cl *cluster) bool { return cl.registrations > 0 })
-			if isEmpty && j.ProviderOf(p.service.Key) == a.Key {
+			if !p.service.hasRegistrations() && j.ProviderOf(p.service.Key) == a.Key {
 				r.Emptied = append(r.Emptied, p.Service)
 			}
 		}

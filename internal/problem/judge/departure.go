@@ -55,6 +55,8 @@ type Departure struct {
 	Failing bool `json:"failing,omitempty"`
 	// AfterLoss marks a deregistration that has emptied a cluster just after the loss of another instance.
 	AfterLoss bool `json:"afterLoss,omitempty"`
+	// Preceded marks a loss after the replacement had started; see [instance.isUnreplaced].
+	Preceded bool `json:"preceded,omitempty"`
 	// Doubtful marks a timeout while clients were looking for a member.
 	Doubtful bool `json:"doubtful,omitempty"`
 }

@@ -51,7 +51,7 @@ func (j *Judge) sweep(m *Moment) {
 	}
 	var empty []*service
 	for _, svc := range j.services {
-		if !slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations > 0 }) {
+		if !svc.hasRegistrations() {
 			empty = append(empty, svc)
 		}
 		if !slices.ContainsFunc(svc.providers, func(p *provision) bool { return p.app.Incident != nil }) {
@@ -91,10 +91,11 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 		j.unindex(inst)
 		return true
 	})
+	a.Instances = shrink(a.Instances)
 	if len(a.Instances) == 0 && a.Incident == nil {
 		a.Longest = min(a.Longest, jobTime) // its next run may be a short one
 	}
-	a.spares = slices.DeleteFunc(a.spares, func(inst *instance) bool { return !inst.Spare })
+	a.spares = shrink(slices.DeleteFunc(a.spares, func(inst *instance) bool { return !inst.Spare }))
 	if len(a.vacancies) > 0 {
 		a.orderVacancies()
 	}
@@ -136,7 +137,7 @@ func (j *Judge) sweepLists(svc *service) {
 		}
 	}
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
-		return cl.registrations == 0 && cl.Last != nil && j.now-cl.Last.At > day
+		return cl.registrations.len() == 0 && cl.Last != nil && j.now-cl.Last.At > day
 	})
 }
 

@@ -1,7 +1,10 @@
 package judge
 
 import (
+	"hash/maphash"
 	"slices"
+	"sort"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -11,6 +14,8 @@ import (
 // This file finds the instances and applications that subscribers and listeners belong to.
 
 const (
+	// hostBuckets leaves 50 instances in a bucket if there are 100,000.
+	hostBuckets = 2048
 	// maxAtHost limits the instances that can be found by one IP address.
 	maxAtHost = 256
 	// maxClients limits the connections of one instance. Dubbo has two if it registers in both modes.
@@ -19,49 +24,89 @@ const (
 	maxUses = 64
 )
 
-func (j *Judge) addToHost(inst *instance) {
-	there := j.hosts[inst.IP]
-	if len(there) == maxAtHost {
-		oldest := slices.IndexFunc(there, func(other *instance) bool { return other.registrations == 0 })
+// hosts finds instances by their canonical IP address. It is a hash table. Each bucket is sorted by IP address, and
+// has the instances of one address oldest first.
+type hosts struct {
+	seed    maphash.Seed
+	buckets [hostBuckets][]*instance
+}
+
+func newHosts() *hosts { return &hosts{seed: maphash.MakeSeed()} }
+
+// search returns the bucket of an address, and the range of its instances in the bucket.
+func (h *hosts) search(ip string) (bucket *[]*instance, start, end int) {
+	bucket = &h.buckets[maphash.String(h.seed, ip)%hostBuckets]
+	all := *bucket
+	start, found := slices.BinarySearchFunc(all, ip, func(inst *instance, ip string) int { return strings.Compare(inst.IP, ip) })
+	if !found {
+		return bucket, start, start
+	}
+	return bucket, start, start + sort.Search(len(all)-start, func(i int) bool { return all[start+i].IP != ip })
+}
+
+// at returns the instances at an address. The result is valid until the next change.
+func (h *hosts) at(ip string) []*instance {
+	bucket, start, end := h.search(ip)
+	return (*bucket)[start:end]
+}
+
+func (h *hosts) add(inst *instance) {
+	bucket, start, end := h.search(inst.IP)
+	if end-start == maxAtHost {
+		oldest := slices.IndexFunc((*bucket)[start:end], func(other *instance) bool { return other.registrations == 0 })
 		if oldest < 0 {
 			return
 		}
-		there = slices.Delete(there, oldest, oldest+1)
+		*bucket = slices.Delete(*bucket, start+oldest, start+oldest+1)
+		end--
 	}
-	j.hosts[inst.IP] = append(there, inst)
+	*bucket = insert(*bucket, end, inst)
+}
+
+func (h *hosts) remove(inst *instance) {
+	bucket, start, end := h.search(inst.IP)
+	if i := slices.Index((*bucket)[start:end], inst); i >= 0 {
+		*bucket = shrink(slices.Delete(*bucket, start+i, start+i+1))
+	}
+}
+
+// connection is an element of the list of connections that have registered an instance. The newest is the first.
+type connection struct {
+	Hash    uint64      `json:"hash"` // see [registry.ClientID.Hash]
+	Earlier *connection `json:"earlier,omitempty"`
 }
 
 // noteClient records that a connection has registered an instance.
 func (j *Judge) noteClient(inst *instance, client uint64) {
 	j.clients[client] = inst
-	if slices.Contains(inst.Clients, client) {
-		return
+	for c := inst.Clients; c != nil; c = c.Earlier {
+		if c.Hash == client {
+			return
+		}
 	}
-	if len(inst.Clients) == maxClients {
-		j.dropClient(inst, inst.Clients[0])
-		inst.Clients = slices.Delete(inst.Clients, 0, 1)
+	inst.Clients = &connection{Hash: client, Earlier: inst.Clients}
+	last := inst.Clients
+	for n := 1; n < maxClients && last.Earlier != nil; n++ {
+		last = last.Earlier
 	}
-	inst.Clients = append(inst.Clients, client)
+	j.dropClients(inst, last.Earlier)
+	last.Earlier = nil
 }
 
-func (j *Judge) dropClient(inst *instance, client uint64) {
-	if j.clients[client] == inst {
-		delete(j.clients, client)
+// dropClients removes a list of connections of an instance from the index.
+func (j *Judge) dropClients(inst *instance, list *connection) {
+	for c := list; c != nil; c = c.Earlier {
+		if j.clients[c.Hash] == inst {
+			delete(j.clients, c.Hash)
+		}
 	}
 }
 
 // unindex removes an instance without registrations from the indexes.
 func (j *Judge) unindex(inst *instance) {
 	j.departed--
-	for _, client := range inst.Clients {
-		j.dropClient(inst, client)
-	}
-	there := slices.DeleteFunc(j.hosts[inst.IP], func(other *instance) bool { return other == inst })
-	if len(there) == 0 {
-		delete(j.hosts, inst.IP)
-	} else {
-		j.hosts[inst.IP] = there
-	}
+	j.dropClients(inst, inst.Clients)
+	j.hosts.remove(inst)
 }
 
 // Describe returns what the judge knows about a client: its connection, which may be empty, the IP address
@@ -71,7 +116,7 @@ func (j *Judge) Describe(connection registry.ClientID, ip, named string) applica
 	if inst := j.clients[connection.Hash()]; inst != nil {
 		c.Registered = []string{inst.app.Key.Name}
 	}
-	for _, inst := range j.hosts[registry.CanonicalIP(ip)] {
+	for _, inst := range j.hosts.at(registry.CanonicalIP(ip)) {
 		if inst.registrations > 0 {
 			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
 		}
@@ -94,7 +139,7 @@ type use struct {
 // AppOf returns the application with instances that a listener in a namespace belongs to.
 func (j *Judge) AppOf(namespace, ip, named string) (application.Key, bool) {
 	name := application.ProvidedBy(j.Describe("", ip, named))
-	for _, inst := range j.hosts[registry.CanonicalIP(ip)] {
+	for _, inst := range j.hosts.at(registry.CanonicalIP(ip)) {
 		if inst.app.Key.Name == name {
 			return inst.app.Key, true
 		}

@@ -31,8 +31,8 @@ type app struct {
 	Key      application.Key `json:"key"`
 	Provides []*provision    `json:"provides"`
 	// Instances has those that are registered, and those that have left lately or are missed.
-	Instances []*instance `json:"instances,omitempty"`
-	Configs   []use       `json:"configs,omitempty"`
+	Instances byAddress `json:"instances,omitempty"`
+	Configs   []use     `json:"configs,omitempty"`
 
 	// Longest is the longest time for which one of its instances has stayed.
 	Longest int64 `json:"longest,omitempty"`
@@ -62,34 +62,28 @@ type app struct {
 }
 
 // instance is one run of an application at an address. It is available while any of its registrations is.
+// There may be millions, so the order of the fields leaves no padding.
 type instance struct {
-	IP      string   `json:"ip"` // canonical
-	Port    int32    `json:"port"`
-	Clients []uint64 `json:"clients,omitempty"` // see [registry.ClientID.Hash]
-	Up      bool     `json:"up,omitempty"`
-	Started int64    `json:"started,omitempty"`
+	IP      string      `json:"ip"` // canonical
+	Clients *connection `json:"client,omitempty"`
+	Started int64       `json:"started,omitempty"`
 	// Left is nil while the instance is up, and before it has been.
 	Left *Departure `json:"left,omitempty"`
+	Port int32      `json:"port"`
+	Up   bool       `json:"up,omitempty"`
 	// Vacant is true if it has left and no other instance has replaced it. Spare is true if it has
 	// replaced no other instance yet.
 	Vacant bool `json:"vacant,omitempty"`
 	Spare  bool `json:"spare,omitempty"`
-	// Preceded is true if it was lost after its replacement had started; see [instance.isUnreplaced].
-	Preceded bool `json:"preceded,omitempty"`
-	// Tries counts its predecessors in a row that were lost while they were young.
-	Tries int `json:"tries,omitempty"`
+	// Tries counts its predecessors in a row that were lost while they were young, up to loopingTries.
+	Tries uint8 `json:"tries,omitempty"`
 
+	// app is nil for a copy from another site, which has only an address.
 	app                      *app
-	registrations, available int
+	registrations, available int32
 }
 
-type instanceKey struct {
-	app  *app
-	ip   string
-	port int32
-}
-
-func (i *instance) key() instanceKey { return instanceKey{i.app, i.IP, i.Port} }
+func (i *instance) address() address { return address{i.IP, i.Port} }
 
 // stay returns how long the instance has been available, or was.
 func (i *instance) stay(now int64) int64 {
@@ -107,7 +101,7 @@ func (i *instance) stay(now int64) int64 {
 // leaves a vacancy shows that the losses just before it were no deployment either.
 func (i *instance) isUnreplaced() bool {
 	first := i.app.FirstLoss
-	return i.Vacant || i.Preceded && first != 0 && i.Left.At >= first-waitTime
+	return i.Vacant || i.Left != nil && i.Left.Preceded && first != 0 && i.Left.At >= first-waitTime
 }
 
 // wasLostYoung reports whether the instance failed soon after its start.
@@ -115,11 +109,14 @@ func (i *instance) wasLostYoung() bool {
 	return i.Left != nil && i.Left.IsLoss() && !i.Left.Doubtful && i.stay(0) < stayTime
 }
 
-func (j *Judge) addInstance(key instanceKey) *instance {
-	inst := &instance{IP: key.ip, Port: key.port, app: key.app}
-	key.app.Instances = append(key.app.Instances, inst)
-	j.registered[key] = inst
-	j.addToHost(inst)
+// instanceAt returns the instance of an application that is registered at an address. It adds one if there is none.
+func (j *Judge) instanceAt(a *app, at address) *instance {
+	if inst := a.Instances.find(at); inst != nil && (inst.registrations > 0 || j.isLoaded) {
+		return inst
+	}
+	inst := &instance{IP: at.ip, Port: at.port, app: a}
+	a.Instances.add(inst)
+	j.hosts.add(inst)
 	j.departed++ // until it is up
 	return inst
 }
@@ -134,15 +131,15 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	if !inst.Vacant {
 		before = a.takeVacancy()
 	}
-	tries := 0
+	var tries uint8
 	if before != nil {
 		if before.wasLostYoung() {
-			tries = before.Tries + 1
+			tries = min(before.Tries+1, loopingTries)
 		}
 		a.replace(before)
 	} else {
 		inst.Spare = true
-		a.spares = append(a.spares, inst)
+		a.spares = insert(a.spares, len(a.spares), inst)
 	}
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
 	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Doubtful {
@@ -150,7 +147,6 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	}
 	inst.Up = true
 	inst.Left = nil
-	inst.Preceded = false
 	inst.Tries = tries
 	if tries < loopingTries {
 		a.Grew = at
@@ -177,7 +173,7 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	}
 	if a.takeSpare(inst) {
 		a.replace(inst)
-		inst.Preceded = d.IsLoss() && j.departed <= maxDeparted
+		d.Preceded = d.IsLoss() && j.departed <= maxDeparted
 	} else if j.departed <= maxDeparted {
 		inst.Vacant = true
 		a.vacancies = append(a.vacancies, inst)
@@ -250,7 +246,7 @@ func (a *app) giveUp(inst *instance, removal *Departure) {
 		return
 	}
 	inst.Vacant = false
-	inst.Preceded = false
+	inst.Left.Preceded = false
 	if a.Incident != nil {
 		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: removal.Cause.Actor}
 	}

@@ -35,13 +35,12 @@ type Judge struct {
 	restored int64
 
 	// These index the instances.
-	registrations map[registrationKey]registration
-	registered    map[instanceKey]*instance
-	hosts         map[string][]*instance // by canonical IP address
-	clients       map[uint64]*instance   // by [registry.ClientID.Hash]
-	lastDeparted  []*instance            // oldest first
-	departed      int                    // the instances that have left and are still known
-	generation    uint8                  // see [Judge.Sync]
+	hosts        *hosts
+	clients      map[uint64]*instance // by [registry.ClientID.Hash]
+	lastDeparted []*instance          // oldest first
+	departed     int                  // the instances that have left and are still known
+	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
+	isLoaded bool
 
 	watches map[catalog.Key]*watch
 	listens int              // in all watches
@@ -60,8 +59,7 @@ type Judge struct {
 func New() *Judge {
 	return &Judge{
 		apps: map[application.Key]*app{}, services: map[registry.ServiceKey]*service{}, unknown: map[registry.ServiceKey]int64{},
-		registrations: map[registrationKey]registration{}, registered: map[instanceKey]*instance{},
-		hosts: map[string][]*instance{}, clients: map[uint64]*instance{},
+		hosts: newHosts(), clients: map[uint64]*instance{},
 		watches: map[catalog.Key]*watch{}, heard: map[string]int64{}, discredited: map[Trial]int64{}, alarms: map[Trial]*Alarm{},
 	}
 }

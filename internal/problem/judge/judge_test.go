@@ -1,7 +1,9 @@
 package judge
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net/netip"
@@ -76,9 +78,10 @@ func (w *world) sync() {
 }
 
 func (w *world) restart(t *testing.T) {
-	data, err := w.Save()
+	var data bytes.Buffer
+	err := w.Save(&data)
 	if err == nil {
-		w.Judge, err = Load(data)
+		w.Judge, err = Load(data.Bytes())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +100,7 @@ func (w *world) checkCounts(t *testing.T) {
 	}
 	for key, svc := range w.services {
 		for _, cl := range svc.Clusters {
-			if want := available[key.Name+"/"+cl.Name]; cl.available != want || cl.Served != (want > 0) {
+			if want := available[key.Name+"/"+cl.Name]; int(cl.available) != want || cl.Served != (want > 0) {
 				t.Fatalf("the cluster %s of %s is %+v, want %d available", cl.Name, key.Name, cl, want)
 			}
 		}
@@ -105,7 +108,10 @@ func (w *world) checkCounts(t *testing.T) {
 	departed := 0
 	for _, a := range w.apps {
 		up := 0
-		for _, inst := range a.Instances {
+		for i, inst := range a.Instances {
+			if i > 0 && a.Instances[i-1].address().compare(inst.address()) > 0 || !slices.Contains(w.hosts.at(inst.IP), inst) {
+				t.Fatalf("%s has not indexed the instance %+v", a.Key, inst)
+			}
 			if inst.Up != (inst.available > 0) || inst.Up && inst.Vacant {
 				t.Fatalf("%s has the instance %+v", a.Key, inst)
 			}
@@ -118,14 +124,14 @@ func (w *world) checkCounts(t *testing.T) {
 		}
 		departed += len(a.Instances) - up
 	}
-	if len(w.registrations) != len(w.registered) || w.departed != departed {
-		t.Fatalf("got %d registrations and %d departures, want %d and %d", len(w.registrations), w.departed, len(w.registered), departed)
+	if len(w.allRegistrations()) != len(w.registered) || w.departed != departed {
+		t.Fatalf("got %d registrations and %d departures, want %d and %d", len(w.allRegistrations()), w.departed, len(w.registered), departed)
 	}
 }
 
 func (w *world) checkEmpty(t *testing.T) {
 	t.Helper()
-	sizes := []int{len(w.apps), len(w.services), len(w.registrations), len(w.Judge.registered), len(w.hosts), len(w.clients), len(w.lastDeparted), w.departed, len(w.ends)}
+	sizes := []int{len(w.apps), len(w.services), len(slices.Concat(w.hosts.buckets[:]...)), len(w.clients), len(w.lastDeparted), w.departed, len(w.ends)}
 	if slices.Max(sizes) != 0 {
 		t.Errorf("the judge remembers %v", sizes)
 	}
@@ -218,6 +224,34 @@ func TestLoadTestLeavesNothingBehind(t *testing.T) {
 	w.checkEmpty(t)
 }
 
+func TestFullHostPrefersRegisteredInstances(t *testing.T) {
+	w := newWorld()
+	w.start("other", "2")
+	w.remove(w.start("gone", "1"), request)
+	for i := range maxAtHost + 1 {
+		w.start(fmt.Sprint(i), "1")
+	}
+	there := w.hosts.at("1")
+	if len(there) != maxAtHost || there[0].app.Key.Name != "0" || there[maxAtHost-1].app.Key.Name != fmt.Sprint(maxAtHost-1) {
+		t.Errorf("got %d instances from %s on, want the first %d that are registered", len(there), there[0].app.Key.Name, maxAtHost)
+	}
+}
+
+func TestInstanceKeepsItsNewestConnections(t *testing.T) {
+	w := newWorld()
+	c := w.registered[w.start("orders", "1")]
+	for i := range 2 * maxClients {
+		c.Client = registry.ClientID(fmt.Sprint("client-", i))
+		w.Apply(&c)
+	}
+	for i := range 2 * maxClients {
+		known := w.Describe(registry.ClientID(fmt.Sprint("client-", i)), "", "").Registered != nil
+		if known != (i >= maxClients) {
+			t.Errorf("connection %d: known is %v", i, known)
+		}
+	}
+}
+
 func FuzzLoad(f *testing.F) {
 	w := newWorld()
 	w.start("stock", "1")
@@ -226,11 +260,11 @@ func FuzzLoad(f *testing.F) {
 	w.Listened(Listen{Key: catalog.Key{DataID: "a"}, IP: "2"})
 	w.remove(id, crash)
 	w.pass(second)
-	seed, err := w.Save()
-	if err != nil {
+	var seed bytes.Buffer
+	if err := w.Save(&seed); err != nil {
 		f.Fatal(err)
 	}
-	f.Add(seed)
+	f.Add(seed.Bytes())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		loaded, err := Load(data)
 		if err != nil {
@@ -242,7 +276,7 @@ func FuzzLoad(f *testing.F) {
 		w.remove(w.start("orders", "2"), crash)
 		w.pass(second)
 		w.pass(day)
-		if _, err := w.Save(); err != nil {
+		if err := w.Save(io.Discard); err != nil {
 			t.Error(err)
 		}
 	})

@@ -1,9 +1,13 @@
 package judge
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
+	"io"
+	"iter"
 	"maps"
 	"slices"
 )
@@ -27,21 +31,56 @@ type Discredit struct {
 	At    int64 `json:"at"`
 }
 
-// Save returns the memory of the judge as JSON.
-func (j *Judge) Save() ([]byte, error) {
-	m := memory{
-		Now: j.now, Restored: j.restored, Apps: slices.Collect(maps.Values(j.apps)), Services: slices.Collect(maps.Values(j.services)),
-		Heard: j.heard, Alarms: slices.Collect(maps.Values(j.alarms)), Ends: j.ends,
-	}
-	for _, w := range j.watches {
-		if w.hasFetchers {
-			m.Listens = slices.AppendSeq(m.Listens, maps.Values(w.listens))
-		}
-	}
+// Save writes the memory of the judge as JSON. It encodes long lists element by element, so that it needs
+// no buffer for the whole text.
+func (j *Judge) Save(w io.Writer) error {
+	m := memory{Now: j.now, Restored: j.restored, Heard: j.heard, Alarms: slices.Collect(maps.Values(j.alarms))}
 	for trial, at := range j.discredited {
 		m.Discredited = append(m.Discredited, Discredit{trial, at})
 	}
-	return json.Marshal(m)
+	short, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriter(w) // Flush reports the errors of writes
+	_, _ = out.Write(bytes.TrimSuffix(short, []byte("}")))
+	err = errors.Join(
+		saveList(out, "apps", maps.Values(j.apps)),
+		saveList(out, "services", maps.Values(j.services)),
+		saveList(out, "listens", j.savedListens),
+		saveList(out, "ends", slices.Values(j.ends)),
+	)
+	_ = out.WriteByte('}')
+	return cmp.Or(err, out.Flush())
+}
+
+// saveList adds a field with a list to a JSON object.
+func saveList[T any](out *bufio.Writer, field string, list iter.Seq[T]) error {
+	encoder := json.NewEncoder(out)
+	_, _ = out.WriteString(`,"` + field + `":[`)
+	separator := ""
+	for element := range list {
+		_, _ = out.WriteString(separator)
+		separator = ","
+		if err := encoder.Encode(element); err != nil {
+			return err
+		}
+	}
+	return out.WriteByte(']')
+}
+
+// savedListens yields the listeners of the configurations that have changed while clients listened.
+func (j *Judge) savedListens(yield func(*Listen) bool) {
+	for _, w := range j.watches {
+		if !w.hasFetchers {
+			continue
+		}
+		for _, l := range w.listens {
+			if !yield(l) {
+				return
+			}
+		}
+	}
 }
 
 var errDamaged = errors.New("its parts do not fit together")
@@ -56,6 +95,7 @@ func Load(data []byte) (*Judge, error) {
 		return nil, errDamaged
 	}
 	j := New()
+	j.isLoaded = true
 	j.now = m.Now
 	j.restored = m.Restored
 	j.ends = m.Ends
@@ -98,14 +138,15 @@ func (j *Judge) loadApp(a *app) bool {
 		}
 		p.service.providers = append(p.service.providers, p)
 	}
+	slices.SortStableFunc(a.Instances, func(a, b *instance) int { return a.address().compare(b.address()) })
 	for _, inst := range a.Instances {
-		if (inst.Vacant || inst.Preceded) && inst.Left == nil || inst.Up && inst.Left != nil {
+		if inst.Vacant && inst.Left == nil || inst.Up && inst.Left != nil {
 			return false
 		}
 		inst.app = a
-		j.addToHost(inst)
-		for _, client := range inst.Clients {
-			j.clients[client] = inst
+		j.hosts.add(inst)
+		for c := inst.Clients; c != nil; c = c.Earlier {
+			j.clients[c.Hash] = inst
 		}
 		if inst.Up {
 			a.up++
@@ -115,8 +156,6 @@ func (j *Judge) loadApp(a *app) bool {
 		if inst.Spare {
 			a.spares = append(a.spares, inst)
 		}
-		// The last one at an address is the one that may still be registered.
-		j.registered[inst.key()] = inst
 	}
 	slices.SortStableFunc(a.spares, func(a, b *instance) int { return cmp.Compare(a.Started, b.Started) })
 	a.orderVacancies()

@@ -13,123 +13,139 @@ import (
 // The registry has one instance for each service of a process. This file calls those registrations, and
 // adds them up to the instances of applications and to the clusters of services.
 
-type registrationKey struct {
-	cluster *cluster
-	ip      string
-	port    int32
+// registrations has the instances that are registered in a cluster.
+type registrations struct {
+	available, unavailable byAddress
 }
 
+// find returns the instance at an address, or nil, and whether its registration is available.
+func (r *registrations) find(at address) (inst *instance, isAvailable bool) {
+	if inst := r.available.find(at); inst != nil {
+		return inst, true
+	}
+	return r.unavailable.find(at), false
+}
+
+// those returns the available registrations, or the others.
+func (r *registrations) those(available bool) *byAddress {
+	if available {
+		return &r.available
+	}
+	return &r.unavailable
+}
+
+func (r *registrations) len() int { return len(r.available) + len(r.unavailable) }
+
+// registration is an instance in a cluster of a service.
 type registration struct {
-	// provision is nil for a copy from another site.
-	provision  *provision
-	available  bool
-	generation uint8
+	service  *service
+	cluster  *cluster
+	instance *instance
 }
 
 // Apply records a change of an instance. Changes of one service must come in order.
-func (j *Judge) Apply(c *Change) {
+func (j *Judge) Apply(c *Change) { j.apply(c) }
+
+// apply returns the registration that the change has added or kept, or else the zero value.
+func (j *Judge) apply(c *Change) registration {
 	if application.IsConsumers(c.Service) {
-		return
+		return registration{}
 	}
 	// The events about an override do not say whether the instance exists.
 	mayCreate := c.Kind != registry.InstanceRemoved && c.Kind != registry.OverrideSet && c.Kind != registry.OverrideDropped
 	svc, cl := j.cluster(c.Service, c.Instance.Cluster, mayCreate)
 	if cl == nil {
-		return
+		return registration{}
 	}
-	key := registrationKey{cl, registry.CanonicalIP(c.Instance.IP), c.Instance.Port}
-	old, existed := j.registrations[key]
-	if !existed && !mayCreate {
-		return
+	at := address{registry.CanonicalIP(c.Instance.IP), c.Instance.Port}
+	old, wasAvailable := cl.registrations.find(at)
+	if old == nil && !mayCreate {
+		return registration{}
 	}
+	r := registration{svc, cl, old}
 	if c.Kind == registry.InstanceRemoved {
-		j.removeRegistration(key, old, j.departureOf(c))
-		return
+		j.removeRegistration(r, j.departureOf(c))
+		return registration{}
 	}
 
-	next := registration{available: isAvailable(c.Instance), generation: j.generation}
+	var provider *app
 	if application.Provides(c.Service, c.Instance) {
-		next.provision = j.provision(application.OfInstance(c.Service, c.Instance), svc, c.At)
-		if next.provision == nil {
-			return
+		p := j.provision(application.OfInstance(c.Service, c.Instance), svc, c.At)
+		if p == nil {
+			return registration{}
 		}
+		provider = p.app
 	}
-	if existed && old.provision != next.provision {
-		j.removeRegistration(key, old, &Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: key.port, Cause: c.Cause, Removed: true})
-		old = registration{}
-		existed = false
+	if old != nil && old.app != provider {
+		j.removeRegistration(r, &Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: at.port, Cause: c.Cause, Removed: true})
+		old = nil
+		wasAvailable = false
 	}
-	j.registrations[key] = next
-	if !existed {
+	available := isAvailable(c.Instance)
+	if old == nil {
 		svc.joined = c.At
-		j.addRegistration(key, next.provision, c)
+		r.instance = j.addRegistration(cl, at, provider, c)
+	} else if available != wasAvailable {
+		cl.registrations.those(wasAvailable).remove(at)
+		cl.registrations.those(available).add(old)
 	}
 	switch {
-	case next.available && !old.available:
+	case available && !wasAvailable:
 		cl.site = c.Instance.Site()
-		j.raise(key, next.provision, c.At)
-	case old.available && !next.available:
-		j.lower(key, next.provision, j.departureOf(c))
+		j.raise(r, c.At)
+	case wasAvailable && !available:
+		j.lower(r, j.departureOf(c))
 	}
-	if next.provision != nil && c.Client != "" && c.Kind != registry.OwnerRemoved {
-		j.noteClient(j.instanceAt(key, next.provision), c.Client.Hash())
+	if provider != nil && c.Client != "" && c.Kind != registry.OwnerRemoved {
+		j.noteClient(r.instance, c.Client.Hash())
 	}
-	if next.provision != nil && !existed || c.Kind == registry.OwnerAdded {
+	if provider != nil && old == nil || c.Kind == registry.OwnerAdded {
 		j.dropOwnDemands(svc)
 	}
+	return r
 }
 
-func (j *Judge) instanceAt(key registrationKey, p *provision) *instance {
-	return j.registered[instanceKey{p.app, key.ip, key.port}]
+// addRegistration adds a registration, and returns its instance. The provider is nil for a copy from another site.
+func (j *Judge) addRegistration(cl *cluster, at address, provider *app, c *Change) (inst *instance) {
+	available := isAvailable(c.Instance)
+	if provider == nil {
+		inst = &instance{IP: at.ip, Port: at.port}
+	} else {
+		inst = j.instanceAt(provider, at)
+		inst.registrations++
+		if cl.App == "" && !available {
+			cl.empty(provider, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: at.port})
+		}
+	}
+	cl.registrations.those(available).add(inst)
+	return inst
 }
 
-// addRegistration counts a new registration as not available.
-func (j *Judge) addRegistration(key registrationKey, p *provision, c *Change) {
-	cl := key.cluster
-	cl.registrations++
-	if p == nil {
+func (j *Judge) removeRegistration(r registration, d *Departure) {
+	inst := r.instance
+	_, wasAvailable := r.cluster.registrations.find(inst.address())
+	r.cluster.registrations.those(wasAvailable).remove(inst.address())
+	if wasAvailable {
+		j.lower(r, d)
+	}
+	if inst.app == nil {
 		return
 	}
-	inst := j.instanceAt(key, p)
-	if inst == nil {
-		inst = j.addInstance(instanceKey{p.app, key.ip, key.port})
-	}
-	inst.registrations++
-	if cl.App == "" && !isAvailable(c.Instance) {
-		cl.empty(p.app, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: key.port})
-	}
-}
-
-func (j *Judge) removeRegistration(key registrationKey, r registration, d *Departure) {
-	if r.available {
-		j.lower(key, r.provision, d)
-	}
-	delete(j.registrations, key)
-	key.cluster.registrations--
-	if r.provision == nil {
-		return
-	}
-	inst := j.instanceAt(key, r.provision)
 	inst.registrations--
-	if inst.registrations > 0 {
-		return
-	}
-	delete(j.registered, inst.key())
-	if !r.available && (d.How == Stopped || d.How == Deregistered) {
+	if inst.registrations == 0 && !wasAvailable && (d.How == Stopped || d.How == Deregistered) {
 		inst.app.giveUp(inst, d)
 	}
 }
 
 // raise counts a registration that has become available.
-func (j *Judge) raise(key registrationKey, p *provision, at int64) {
-	cl := key.cluster
-	if p == nil {
+func (j *Judge) raise(r registration, at int64) {
+	cl, inst := r.cluster, r.instance
+	if inst.app == nil {
 		cl.copies++
 		return
 	}
 	cl.available++
-	cl.fill(p.app, at)
-	inst := j.instanceAt(key, p)
+	cl.fill(inst.app, at)
 	inst.available++
 	if !inst.Up {
 		j.arrive(inst, at)
@@ -137,19 +153,18 @@ func (j *Judge) raise(key registrationKey, p *provision, at int64) {
 }
 
 // lower counts a registration that is no longer available.
-func (j *Judge) lower(key registrationKey, p *provision, d *Departure) {
-	cl := key.cluster
-	if p == nil {
+func (j *Judge) lower(r registration, d *Departure) {
+	cl, inst := r.cluster, r.instance
+	if inst.app == nil {
 		cl.copies--
 		return
 	}
-	p.Departed = d.At
+	inst.app.provisionOf(r.service).Departed = d.At
 	cl.available--
 	if cl.available == 0 {
-		d.AfterLoss = d.How == Deregistered && p.app.hasLostSince(d.At-waitTime)
-		cl.empty(p.app, d)
+		d.AfterLoss = d.How == Deregistered && inst.app.hasLostSince(d.At-waitTime)
+		cl.empty(inst.app, d)
 	}
-	inst := j.instanceAt(key, p)
 	inst.available--
 	if inst.available == 0 {
 		j.depart(inst, d)
@@ -159,16 +174,18 @@ func (j *Judge) lower(key registrationKey, p *provision, d *Departure) {
 // Sync compares the memory with all instances of the registry, when their events are not known: at the
 // start, and after events were dropped.
 func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
-	j.generation++
+	unseen := j.allRegistrations()
 	for c := range all {
-		j.Apply(c)
+		delete(unseen, j.apply(c))
 	}
+	j.isLoaded = false
 	vanished := func(ip string, port int32) *Departure {
 		return &Departure{How: Vanished, At: now, IP: ip, Port: port, Removed: true, Doubtful: true}
 	}
-	for key, r := range j.registrations {
-		if r.generation != j.generation {
-			j.removeRegistration(key, r, vanished(key.ip, key.port))
+	for r := range unseen {
+		// Another application may have taken over the address.
+		if inst, _ := r.cluster.registrations.find(r.instance.address()); inst == r.instance {
+			j.removeRegistration(r, vanished(inst.IP, inst.Port))
 		}
 	}
 	// A memory that was loaded has instances and clusters, but no registrations.
@@ -176,9 +193,6 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 		for _, inst := range a.Instances {
 			if inst.Up && inst.available == 0 {
 				j.depart(inst, vanished(inst.IP, inst.Port))
-			}
-			if inst.registrations == 0 && j.registered[inst.key()] == inst {
-				delete(j.registered, inst.key())
 			}
 		}
 		for _, p := range a.Provides {
@@ -190,6 +204,18 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 			}
 		}
 	}
+}
+
+func (j *Judge) allRegistrations() map[registration]struct{} {
+	all := map[registration]struct{}{}
+	for _, svc := range j.services {
+		for _, cl := range svc.Clusters {
+			for _, inst := range slices.Concat(cl.registrations.available, cl.registrations.unavailable) {
+				all[registration{svc, cl, inst}] = struct{}{}
+			}
+		}
+	}
+	return all
 }
 
 // DeleteService records that a user has deleted a service, which then has no problem.
@@ -209,7 +235,7 @@ func (j *Judge) DeleteNamespace(namespace, by string) {
 }
 
 func (j *Judge) deleteService(svc *service, by string) {
-	if slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations > 0 }) {
+	if svc.hasRegistrations() {
 		return
 	}
 	j.revision++
@@ -233,7 +259,10 @@ func (j *Judge) provision(key application.Key, svc *service, at int64) *provisio
 		if len(j.apps) >= maxApps {
 			return nil
 		}
-		a = &app{Key: application.Key{Namespace: svc.Key.Namespace, Group: svc.Key.Group, Name: strings.Clone(key.Name)}, WellStarted: at}
+		a = &app{Key: application.Key(svc.Key), WellStarted: at}
+		if key.Name != svc.Key.Name {
+			a.Key.Name = strings.Clone(key.Name) // it is part of the metadata
+		}
 		j.apps[a.Key] = a
 	}
 	if p := a.provisionOf(svc); p != nil {

@@ -42,10 +42,15 @@ type cluster struct {
 	// Gaps has the last times in which it was empty, the oldest first.
 	Gaps []gap `json:"gaps,omitempty"`
 
-	registrations, available int
-	// copies counts the available copies from other sites, and site has made the last one.
-	copies int
-	site   string
+	registrations registrations
+	// available counts the available instances of this site, and copies those from other sites. site has made
+	// the last copy.
+	available, copies int32
+	site              string
+}
+
+func (svc *service) hasRegistrations() bool {
+	return slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations.len() > 0 })
 }
 
 // empty records that the last available instance of the cluster has left.
@@ -74,7 +79,7 @@ func (j *Judge) cluster(key registry.ServiceKey, name string, mayCreate bool) (*
 		return nil, nil
 	}
 	if len(svc.Clusters) >= maxClusters {
-		svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations == 0 })
+		svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations.len() == 0 })
 	}
 	cl := &cluster{Name: name}
 	svc.Clusters = append(svc.Clusters, cl)
@@ -158,7 +163,7 @@ func (j *Judge) isOwn(svc *service, c Caller, at int64) bool {
 		inst := j.clients[c.Connection]
 		return inst != nil && inst.app.provisionOf(svc) != nil
 	}
-	return slices.ContainsFunc(j.hosts[c.IP], func(inst *instance) bool {
+	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool {
 		wasRunning := inst.Left == nil || inst.Left.At >= at
 		return wasRunning && inst.app.provisionOf(svc) != nil
 	})

@@ -205,7 +205,7 @@ func (n *counter) countSeat(s *seat) {
 // client describes a listener with the applications that were at its address when it got its content.
 func (n *counter) client(l *Listen) application.Client {
 	c := application.Client{Named: l.App}
-	for _, inst := range n.hosts[l.IP] {
+	for _, inst := range n.hosts.at(l.IP) {
 		if wasThere(inst, l) {
 			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
 		}
@@ -224,14 +224,14 @@ func (n *counter) countFetcher(l *Listen, s *seat) {
 	name, _ := application.OfClient(c)
 	provided := application.ProvidedBy(c)
 	gone := n.goneAt(l)
-	lives := slices.ContainsFunc(n.hosts[l.IP], func(inst *instance) bool {
+	lives := slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
 		return inst.Up && inst.app.Key.Name == provided && inst.Started <= l.Since
 	})
 	var departed *instance
 	switch {
 	case gone == 0 && lives:
 	case len(c.AtAddress) > 0:
-		departed = n.claim(l, n.hosts[l.IP], provided)
+		departed = n.claim(l, n.hosts.at(l.IP), provided)
 	case len(s.fetchers) > 1 || name != "":
 		// Clients behind a proxy do not have the addresses of their instances.
 		departed = n.claim(l, n.lastDeparted, name)
