@@ -105,8 +105,8 @@ type pending struct {
 	// sent is true if the log may have proposals of this registration that this member has not
 	// applied yet.
 	sent bool
-	// superseded is true if the log has a later registration of the instance by another connection.
-	superseded bool
+	// superseded is what another connection has done with the instance later, according to the log.
+	superseded laterRequest
 	// checked is true if this member has caught up with the log since the change became stale.
 	checked  bool
 	meta     registry.Meta
@@ -397,10 +397,15 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 	next.wanted.Instance.Healthy = true
 	next.wanted.TakeHealth = true
 	r.pending[key] = next
-	shown := *next.wanted
-	shown.Provisional = true
-	_ = r.store.Register(&shown) // cannot fail: it is registered
+	r.show(next.wanted)
 	r.notify()
+}
+
+// show makes the registration of a provisional change in the store.
+func (r *Replica) show(wanted *registry.Register) {
+	shown := *wanted
+	shown.Provisional = true
+	_ = r.store.Register(&shown) // cannot fail: the service has accepted it before
 }
 
 // keepRegistration returns a provisional change that keeps a registration as it is on this

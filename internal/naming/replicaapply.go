@@ -26,16 +26,17 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 	switch c := cmd.(type) {
 	case *registry.Register:
 		if c.Owner.Kind != registry.OwnerDurable {
+			earlier := r.otherProvisional(c.RegistrationKey()) // before the registration takes their instance
 			err := r.register(c, at)
 			if err == nil {
-				r.supersede(c.RegistrationKey(), at-c.Age)
+				r.supersede(earlier, registeredLater, at-c.Age)
 			}
 			return registry.Result{}, err
 		}
 	case *registry.Deregister:
 		if c.Owner.Kind != registry.OwnerDurable {
 			if c.Cause.Kind == command.CauseRequest {
-				r.supersede(c.RegistrationKey(), at-c.Age)
+				r.supersede(r.otherProvisional(c.RegistrationKey()), deregisteredLater, at-c.Age)
 			}
 			return r.deregister(c, at)
 		}
@@ -46,7 +47,7 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 	case *registry.CloseClient:
 		r.dropPending(c)
 	case *registry.DetachClient:
-		r.store.Detach(c, r.isUncommitted)
+		r.applyDetach(c)
 		return registry.Result{}, nil
 	case *registry.MemberLost:
 		if c.Run == r.self {
@@ -99,11 +100,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 	}
 	p.committed = committed(c, p.committed)
 	if key.Kind == registry.OwnerConnection {
-		m := c.Meta
-		if p.wanted == nil {
-			m.Cause = p.meta.Cause // the instance may go, because this member has ended the registration since
-		}
-		r.store.TakeOver(key, m)
+		r.takeOver(key, p, c.Meta)
 	}
 	if p.repeats && !c.Changed.Before(p.wanted.Changed) {
 		delete(r.pending, key)
@@ -112,6 +109,18 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 	}
 	r.proposeNow(p)
 	return nil
+}
+
+// takeOver removes the detached owners of an instance, because the log has got a registration of
+// which this member has a provisional change. The instance goes only if that change ends the
+// registration, and then for the cause of that change.
+func (r *Replica) takeOver(key registry.RegistrationKey, p *pending, m registry.Meta) {
+	if p.wanted == nil {
+		m.Cause = p.meta.Cause
+	} else if r.shown(key) == nil { // another connection has taken the instance meanwhile
+		r.show(p.wanted)
+	}
+	r.store.TakeOver(key, m)
 }
 
 // lateness returns the age of an entry with a time on the log's clock; 0 if it is not known.

@@ -16,13 +16,43 @@ import (
 // or the end of the connection after the client's time to reconnect. The registrations in a snapshot
 // do not count, because it does not say when they were made.
 
-// supersede notes a committed request of a connection in the earlier provisional registrations of the
-// same instance. requested is its time on the log's clock. The caller holds mu.
-func (r *Replica) supersede(by registry.RegistrationKey, requested int64) {
-	for key, p := range r.otherProvisional(by) {
+// laterRequest is a committed request of a connection that supersedes the provisional registration of
+// another one. The zero value means that there is none.
+type laterRequest uint8
+
+const (
+	registeredLater laterRequest = iota + 1
+	deregisteredLater
+)
+
+// supersede notes a committed request of a connection in the provisional registrations that others
+// have made of the same instance before. requested is its time on the log's clock. The caller holds mu.
+func (r *Replica) supersede(others map[registry.RegistrationKey]*pending, request laterRequest, requested int64) {
+	for key, p := range others {
 		if p.repeats || r.lateness(requested) <= time.Since(p.asked) {
-			p.superseded = true
-			r.endIfSuperseded(key, p)
+			p.superseded = request
+		}
+		r.endIfSuperseded(key, p)
+	}
+}
+
+// applyDetach applies a committed [registry.DetachClient]. It is the last command that a member
+// proposes when a client leaves, so no registration of that connection is on its way any more. The caller
+// holds mu.
+func (r *Replica) applyDetach(c *registry.DetachClient) {
+	var registered map[registry.ServiceKey][]registry.InstanceKey
+	if len(r.pending) > 0 && r.open[c.Client].moved {
+		registered = r.store.ClientInstances(c.Client)
+	}
+	r.store.Detach(c, r.isUncommitted)
+	for service, instances := range registered {
+		for _, instance := range instances {
+			key := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
+			p := r.pending[key]
+			if p != nil && r.assertsConnection(key, p) {
+				p.sent = false
+				r.endIfSuperseded(key, p)
+			}
 		}
 	}
 }
@@ -59,10 +89,24 @@ func (r *Replica) otherProvisional(of registry.RegistrationKey) (found map[regis
 	return found
 }
 
-// endIfSuperseded ends a provisional registration whose client has left and registered elsewhere. The
-// caller holds mu.
+// endIfSuperseded ends a provisional registration whose client has left, once another connection has
+// replaced it.
+//
+// If the client has registered elsewhere and the log may get this registration, only the log ends it.
+// Its commit takes the instance over if the client has moved on again, so a deregistration would
+// remove a running instance. The caller holds mu.
 func (r *Replica) endIfSuperseded(key registry.RegistrationKey, p *pending) {
-	if p.superseded && !r.hasClient(key.Client) {
+	if r.hasClient(key.Client) {
+		return
+	}
+	released := r.shown(key) == nil // the log has given the instance to another connection
+	if released {
+		p.committed = nil
+	}
+	switch {
+	case p.superseded == deregisteredLater:
+		r.endMoved(key)
+	case isUnknownToLog(key, p) && (released || p.superseded == registeredLater):
 		r.endMoved(key)
 	}
 }
