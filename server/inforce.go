@@ -46,10 +46,11 @@ func newSettingsInForce(own Config, notes *audit.Recorder) *settingsInForce {
 func (s *settingsInForce) ofSites() sites.Settings     { return s.current.Load().sites }
 func (s *settingsInForce) ofBackups() backups.Settings { return s.current.Load().backups }
 func (s *settingsInForce) targetNames() []string       { return s.Values()[inforce.Targets] }
+func (s *settingsInForce) siteName() string            { return s.ofSites().Name }
 
 // namedSite returns the name of the site, or "" if it has the default one.
 func (s *settingsInForce) namedSite() string {
-	name := s.ofSites().Name
+	name := s.siteName()
 	if name == sites.DefaultConfig().SiteName() {
 		return ""
 	}

@@ -43,7 +43,7 @@ func (s *Server) assembleSite(c *components) error {
 		// The monitor is created later, because it asks the site for its problems.
 		Verdicts: func() []opsv1.VersionVerdict { return c.problems.KnownVerdicts() },
 	}
-	c.siteSource = fallback.NewSource(s.cfg.Sites.SiteName(), c.core)
+	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {
 		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.log)
 		deps.Fallback = c.copier.Status

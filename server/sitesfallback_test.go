@@ -130,6 +130,19 @@ func TestFallback(t *testing.T) {
 	})
 }
 
+func TestCopiesNameSiteWhoseFlagIsForgotten(t *testing.T) {
+	inCompany(t, func(t *testing.T, co *company) {
+		east := co.startPrimary("east", 1)
+		east.restart(func(cfg *Config) { cfg.Sites.Name = "" })
+		east.register("orders", "10.0.0.1", 1)
+		west := co.add("west", 1)
+		west.restart(east.fallbackFor)
+		lookUp(west.any(), "orders")
+		time.Sleep(10 * time.Second)
+		wantList(t, "west", lookUp(west.any(), "orders"), "10.0.0.1 from east")
+	})
+}
+
 func TestCopiesAreNotPassedOn(t *testing.T) {
 	inCompany(t, func(t *testing.T, co *company) {
 		east := co.startPrimary("east", 1)

@@ -58,7 +58,7 @@ func startSite(t *testing.T, name string, others ...*testSite) *testSite {
 	s := &testSite{t: t, name: name, events: &naming.EventRelay{}, conns: make(chan net.Conn)}
 	logger := slog.New(slog.DiscardHandler)
 	s.core = naming.New(naming.DefaultConfig(), registry.NewStore(registry.DefaultConfig(), s.events), nil, wallClock{}, s, logger)
-	s.source = NewSource(name, s.core)
+	s.source = NewSource(func() string { return name }, s.core)
 	s.events.Open(s.source)
 
 	var tasks sync.WaitGroup

@@ -25,15 +25,15 @@ const (
 
 // Source streams the instances of this site to others.
 type Source struct {
-	site string
+	site func() string
 	core *naming.Core
 
 	mu      sync.Mutex                // serializes changes of streams
 	streams atomic.Pointer[[]*Stream] // nil while there are none
 }
 
-// NewSource returns the source of the site with a name. It must get the events of the registry.
-func NewSource(site string, core *naming.Core) *Source { return &Source{site: site, core: core} }
+// NewSource returns the source of a site, whose name may change. It must get the events of the registry.
+func NewSource(site func() string, core *naming.Core) *Source { return &Source{site: site, core: core} }
 
 // Emit implements [registry.Sink].
 func (s *Source) Emit(e *registry.Event) {
@@ -67,8 +67,8 @@ func (s *Source) Open(request []byte) (*Stream, error) {
 		return nil, command.Refuse(command.InvalidArgument, "", "", "the body is not a list of services: %v", err)
 	case sites.CheckName(req.Site) != nil:
 		return nil, command.Refuse(command.InvalidArgument, "site", "", "site: %v", sites.CheckName(req.Site))
-	case req.Site == s.site:
-		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own with --site", s.site)
+	case req.Site == s.site():
+		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own with --site", req.Site)
 	case len(req.Services) > MaxServices:
 		return nil, command.Refuse(command.LimitExceeded, "", "", "the request has %d services, and the limit is %d", len(req.Services), MaxServices)
 	}
@@ -164,7 +164,7 @@ func (st *Stream) sendBatch(ctx context.Context, encoder *json.Encoder) error {
 			return err
 		}
 	}
-	return encoder.Encode(line{Site: st.source.site})
+	return encoder.Encode(line{Site: st.source.site()})
 }
 
 // sendService writes the instances of a service, unless the other site has them.
