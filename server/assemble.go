@@ -118,6 +118,9 @@ const (
 // to [components.openEvents], and through the pusher back to the front-ends.
 func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (_ *components, err error) {
 	c := &components{host: s.newHost()}
+	if c.certs, c.tls, err = s.cfg.TLS.load(s.log); err != nil {
+		return nil, err
+	}
 	c.domains = newDomains(s.cfg, c.clock, s.cfg.Cluster.Enabled(), s.log)
 	if c.storage, err = s.newStorage(dir, first, c.table, c.observer.Metrics); err != nil {
 		return nil, err
@@ -197,13 +200,10 @@ func (s *Server) assembleWorkers(c *components) (err error) {
 	return err
 }
 
-// assembleOtherFrontends creates DNS, UDP and HTTP, and loads the certificates.
+// assembleOtherFrontends creates DNS, UDP and HTTP.
 func (s *Server) assembleOtherFrontends(c *components) (err error) {
 	if s.cfg.DNS.Enabled() {
 		c.dns = dnsapi.New(s.cfg.DNS, dnsRegistry{c.core}, s.log)
-	}
-	if c.certs, c.tls, err = s.cfg.TLS.load(s.log); err != nil {
-		return err
 	}
 	apis := s.newNamingAPIs(c)
 	c.udp = apis.udp

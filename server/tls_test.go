@@ -127,6 +127,21 @@ func TestTLSBesideClearText(t *testing.T) {
 	}
 }
 
+// The certificate of the test is valid for an hour.
+func TestExpiringCertificateIsAProblem(t *testing.T) {
+	t.Parallel()
+	web := newSecured(t, nil).web(t, "https")
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) {
+		_, list, err := web.do("GET", "/rollcall/v1/problems", nil)
+		if strings.Contains(list, `"kind":"certificate"`) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("got the problems %s, %v; want one of the kind certificate", list, err)
+		}
+	}
+}
+
 func TestTLSOnly(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t, func(c *server.Config) { c.TLS.Mode = "only" })
