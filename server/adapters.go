@@ -27,7 +27,7 @@ import (
 // another, so that neither imports the other.
 
 // others returns the other members for components that ask them, or nil on a standalone server.
-func (c *components) others() members.Cluster {
+func (c *cores) others() members.Cluster {
 	if !c.log.IsClustered() {
 		return nil
 	}

@@ -5,103 +5,28 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
-	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
-	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/notify"
-	"github.com/rollcall-registry/rollcall/internal/problem"
-	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
-	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/h2"
-	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
-	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
-
-// components holds the components of a running server, in layers. A layer uses those before it.
-type components struct {
-	host
-	domains
-	storage
-	cores
-	siteLinks
-	frontends
-	workers
-}
-
-// host has the clock, the budget of requests and the measurements of this process.
-type host struct {
-	clock    *health.Clock
-	budget   *budget.Budget
-	hostLoad *metrics.HostLoad
-	observer monitoring.Observer
-	// problemSources are added with [components.reportProblems].
-	problemSources []problem.Source
-}
-
-// storage has what is kept in the data directory.
-type storage struct {
-	dir     *datadir.Dir
-	log     *state.Log
-	history *history.Log
-	pushes  *history.Log // nil if pushes are not recorded
-}
-
-// cores has the APIs of the domains, which front-ends call.
-type cores struct {
-	members *cluster.Membership
-	keeper  *inforce.Keeper
-	link    *cluster.Link // nil on a standalone server
-	core    *naming.Core
-	pusher  *push.Pusher
-	configs *configs.Store
-	users   accounts
-}
-
-// frontends has the APIs for clients and operators, and their transports.
-type frontends struct {
-	rate    *admission.Rate
-	encoder *naming.Encoder
-	feed    *inspect.Feed
-	grpc    *grpcapi.API
-	conns   *h2.Server
-	udp     *udppush.Sender
-	http    *httpd.Server
-	dns     *dnsapi.Server // nil if DNS is off
-	certs   *certs.Files   // nil without TLS, like tls
-	tls     *portmux.TLS
-	// pendingRefused counts connections that were closed before their protocol was known.
-	pendingRefused atomic.Uint64
-}
-
-// workers has the tasks that run without a request.
-type workers struct {
-	node        *cluster.Node // nil on a standalone server
-	checker     *health.Checker
-	expirer     *health.Expirer
-	snapshotter *recovery.Snapshotter
-	problems    *detect.Monitor
-	notifier    *notify.Notifier
-	backups     *backups.Scheduler
-}
 
 // Entries of the data directory.
 const (
@@ -111,104 +36,122 @@ const (
 	ephemeralFile = "ephemeral"
 )
 
-// assemble creates and connects all components for an open data directory. It starts nothing.
+// assemble creates and connects all components for an open data directory, layer by layer. It starts nothing.
 //
 // Commands flow from the front-ends to the cores, and from there through the log to the state of
 // the domains; a standalone server applies ephemeral changes directly. Events flow from the domains
 // to [components.openEvents], and through the pusher back to the front-ends.
-func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (_ *components, err error) {
-	c := &components{host: s.newHost()}
-	if c.certs, c.tls, err = s.cfg.TLS.load(s.log); err != nil {
+func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (*components, error) {
+	base, err := s.newBase(dir, first)
+	if err != nil {
 		return nil, err
 	}
-	c.domains = newDomains(s.cfg, c.clock, s.cfg.Cluster.Enabled(), s.log)
-	if c.storage, err = s.newStorage(dir, first, c.table, c.observer.Metrics); err != nil {
+	cores, err := s.addCores(base)
+	if err != nil {
 		return nil, err
 	}
-	if err := s.assembleCores(c); err != nil {
+	workers, err := s.addWorkers(s.addGRPC(cores))
+	if err != nil {
 		return nil, err
 	}
-	if err := s.assembleSite(c); err != nil {
+	alerting, err := s.addAlerting(workers)
+	if err != nil {
 		return nil, err
 	}
-	s.assembleGRPC(c) // before the workers, which ask it about its clients
-	if err := s.assembleWorkers(c); err != nil {
+	links, err := s.addSiteLinks(alerting)
+	if err != nil {
 		return nil, err
 	}
-	// HTTP and the metrics come last, because they show all the rest.
-	if err := s.assembleOtherFrontends(c); err != nil {
+	c, err := s.addOtherFrontends(links)
+	if err != nil {
 		return nil, err
 	}
 	c.registerMetrics()
 	return c, nil
 }
 
-func (s *Server) newHost() (h host) {
+func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err error) {
+	b := &base{}
+	if b.host, err = s.newHost(); err != nil {
+		return nil, err
+	}
+	b.domains = newDomains(s.cfg, b.clock, s.cfg.Cluster.Enabled(), s.log)
+	b.storage, err = s.newStorage(dir, first, b.table, b.observer.Metrics)
+	return b, err
+}
+
+func (s *Server) newHost() (h host, err error) {
 	h.clock = health.NewClock(s.cfg.Health, s.log)
 	h.hostLoad = metrics.NewHostLoad()
 	h.budget = budget.New(budget.Limits{
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
 	})
 	h.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
-	return h
+	h.pendingRefused = &atomic.Uint64{}
+	h.certs, h.tls, err = s.cfg.TLS.load(s.log)
+	return h, err
 }
 
-// assembleCores fills c.cores: the APIs of naming, configurations and accounts.
-func (s *Server) assembleCores(c *components) (err error) {
+func (s *Server) addCores(below *base) (_ *cores, err error) {
+	c := &cores{base: below}
 	c.members = cluster.NewMembership(c.log, c.clock)
-	c.keeper = s.newKeeper(c)
+	c.keeper = s.newKeeper(below, c.others())
+	c.namingHost = &namingHost{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.log)
 		others := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, AskSubscribers: c.members.AskSubscribers}
-		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, namingHost{c}, others, s.log)
+		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, others, s.log)
 	} else {
-		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, namingHost{c}, s.log)
+		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, s.log)
 	}
 	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.log)
 	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
 	c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock)
-	return err
+	return c, err
 }
 
-// assembleGRPC creates the gRPC front-end, and what it shares with the others.
-func (s *Server) assembleGRPC(c *components) {
+func (s *Server) addGRPC(below *cores) *grpcFrontend {
+	c := &grpcFrontend{cores: below, feed: &inspect.Feed{}}
 	c.rate = admission.NewRate(s.cfg.ClientRate)
 	c.encoder = naming.NewEncoder(s.cfg.CacheBytes, c.store.HasSubscribers)
-	c.feed = &inspect.Feed{}
-	c.grpc = s.newGRPC(c)
+	c.grpc = s.newGRPC(below, c.encoder, c.rate)
 	c.conns = h2.New(s.cfg.GRPCConn, c.budget, c.grpc, s.log)
+	return c
 }
 
-// assembleWorkers fills c.workers. In a cluster only the leader decides what has expired, and each
+// addWorkers creates the workers. In a cluster only the leader decides what has expired, and each
 // persistent instance is probed by one member.
-func (s *Server) assembleWorkers(c *components) (err error) {
+func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
+	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.log)
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.log)
-		c.node = s.newNode(c, probes)
+		c.node = s.newNode(below, probes, c.checker)
 		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.log)
 	} else {
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, nil, s.log)
 		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.log)
 	}
-	if c.backups, err = s.newBackups(c); err != nil {
-		return err
-	}
-	c.problems = s.newProblemMonitor(c)
-	c.notifier, err = s.newNotifier(c)
-	return err
+	c.backups, err = s.newBackups(c.cores)
+	return c, err
 }
 
-// assembleOtherFrontends creates DNS, UDP and HTTP.
-func (s *Server) assembleOtherFrontends(c *components) (err error) {
+func (s *Server) addAlerting(below *workers) (*alerting, error) {
+	monitor := s.newProblemMonitor(below)
+	notifier, err := s.newNotifier(below.cores, monitor)
+	return &alerting{workers: below, problems: monitor, notifier: notifier}, err
+}
+
+// addOtherFrontends creates DNS, UDP and HTTP.
+func (s *Server) addOtherFrontends(below *siteLinks) (_ *components, err error) {
+	apis := s.newNamingAPIs(below.workers)
+	c := &components{siteLinks: below, udp: apis.udp}
 	if s.cfg.DNS.Enabled() {
 		c.dns = dnsapi.New(s.cfg.DNS, dnsRegistry{c.core}, s.log)
 	}
-	apis := s.newNamingAPIs(c)
-	c.udp = apis.udp
 	c.http, err = s.newHTTP(c, apis)
-	return err
+	return c, err
 }
 
 func (c *components) registerMetrics() {
@@ -288,12 +231,12 @@ func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membersh
 	return configs.New(d.configState, log, opts)
 }
 
-func (s *Server) newNode(c *components, probes *cluster.ProbeAssignment) *cluster.Node {
+func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, checker *health.Checker) *cluster.Node {
 	return cluster.NewNode(cluster.Deps{
 		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
-		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: c.checker.Reassign,
+		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: checker.Reassign,
 		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
-		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.settingsOfMember(c),
+		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.settingsOfMember(c.cores),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
 	}, s.log)
 }
@@ -310,14 +253,19 @@ func (c *components) metricSources() *monitoring.Sources {
 }
 
 // namingHost implements [naming.Host].
-type namingHost struct{ c *components }
+type namingHost struct {
+	budget *budget.Budget
+	sites  *sites.State
+	// copier is nil without fallback sites. It and the core call each other, so it is set later.
+	copier *fallback.Copier
+}
 
-func (h namingHost) CheckGrowth() error { return h.c.budget.CheckGrowth() }
+func (h *namingHost) CheckGrowth() error { return h.budget.CheckGrowth() }
 
-func (h namingHost) CheckNamespace(id string) error { return h.c.siteState.CheckNamespace(id) }
+func (h *namingHost) CheckNamespace(id string) error { return h.sites.CheckNamespace(id) }
 
-func (h namingHost) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
-	if h.c.copier != nil { // it is made after the core, which it calls
-		h.c.copier.LookedUp(key, clusters, view)
+func (h *namingHost) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
+	if h.copier != nil {
+		h.copier.LookedUp(key, clusters, view)
 	}
 }

@@ -37,7 +37,7 @@ func (c Config) validateBackups() error {
 
 // newBackups returns the scheduler of backups. A member without a location has one too, because it may
 // have to act on the settings in force.
-func (s *Server) newBackups(c *components) (*backups.Scheduler, error) {
+func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	if s.cfg.Backups.Enabled() {
 		store, err := location.Open(s.cfg.Backups.To, s.getenv) // the environment may name a wrong endpoint
 		if err != nil {

@@ -25,14 +25,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-func (s *Server) newGRPC(c *components) *grpcapi.API {
+func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate) *grpcapi.API {
 	deps := grpcapi.Deps{
-		Core: c.core, Configs: c.configs, Encoder: c.encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
+		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		Limit: c.rate.Refusal, Authorize: c.users.required, Log: s.log,
+		Limit: rate.Refusal, Authorize: c.users.required, Log: s.log,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses
@@ -65,7 +66,7 @@ func (a *namingAPIs) payload(view *registry.View, key registry.ServiceKey, sub *
 	return a.v1.Payload(view, key, sub)
 }
 
-func (s *Server) newNamingAPIs(c *components) *namingAPIs {
+func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	a := &namingAPIs{}
 	a.udp = udppush.New(s.cfg.UDP, udppush.Deps{
 		Store: c.store, Clock: c.clock, Payload: a.payload, Later: c.pusher.Schedule,
@@ -148,7 +149,8 @@ func (s *Server) operatorMembers(c *components) ops.Members {
 
 func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
-		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Configs: c.configs, Durable: durableData{c.log}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c),
+		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Configs: c.configs,
+		Durable: durableData{c.log}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c),
 		Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.log,
 	})
 }
@@ -176,6 +178,6 @@ func newInspector(c *components) *inspect.Inspector {
 	return inspect.New(cfg)
 }
 
-func (c *components) clientNames() *inspect.ClientNames {
+func (c *alerting) clientNames() *inspect.ClientNames {
 	return &inspect.ClientNames{Connected: c.grpc, Describe: c.problems.Describe}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -58,9 +59,9 @@ func (s *settingsInForce) namedSite() string {
 }
 
 // newKeeper returns the keeper of the settings in force.
-func (s *Server) newKeeper(c *components) *inforce.Keeper {
+func (s *Server) newKeeper(c *base, others members.Cluster) *inforce.Keeper {
 	keeper := inforce.NewKeeper(inforce.Deps{
-		State: c.inForce.State, Log: c.log, ID: c.dir.ID(), Others: c.others(), Expected: s.cfg.Cluster.Expect,
+		State: c.inForce.State, Log: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
 		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
 	})
 	c.reportProblems(keeper.Problems)
@@ -76,10 +77,10 @@ type taskLog struct {
 // IsLeader is [inforce.Keeper.MayLead].
 func (l taskLog) IsLeader() bool { return l.keeper.MayLead() }
 
-func (c *components) taskLog() taskLog { return taskLog{c.log, c.keeper} }
+func (c *cores) taskLog() taskLog { return taskLog{c.log, c.keeper} }
 
 // settingsOfMember returns a function that describes the settings of this member for the others.
-func (s *Server) settingsOfMember(c *components) func() cluster.Settings {
+func (s *Server) settingsOfMember(c *cores) func() cluster.Settings {
 	shared := s.cfg.sharedSettings()
 	// Without a record, each leader acts on its own values, so members compare those too.
 	all := maps.Clone(shared)

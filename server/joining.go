@@ -52,5 +52,5 @@ func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
 		return err
 	}
 	defer ports.close()
-	return ports.serve(ctx, portConfig(s.cfg, &c.frontends), portmux.Backends{HTTP: status.ServeConn}, s.log)
+	return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: status.ServeConn}, s.log)
 }

@@ -164,10 +164,10 @@ func (l *listeners) serve(ctx context.Context, cfg portmux.Config, backends port
 
 // portConfig returns the connection settings of a port. They are configured for HTTP but
 // apply to all protocols.
-func portConfig(cfg Config, f *frontends) portmux.Config {
+func portConfig(cfg Config, h host) portmux.Config {
 	c := portmux.Config{
-		Timeout: cfg.HTTP.HeaderTimeout, Idle: cfg.HTTP.IdleTimeout, MaxPending: max(cfg.HTTP.MaxConns, 1), TLS: f.tls,
-		Overflow: func() { f.pendingRefused.Add(1) },
+		Timeout: cfg.HTTP.HeaderTimeout, Idle: cfg.HTTP.IdleTimeout, MaxPending: max(cfg.HTTP.MaxConns, 1), TLS: h.tls,
+		Overflow: func() { h.pendingRefused.Add(1) },
 	}
 	if cfg.HTTP.ProxyProtocol {
 		c.Proxies = cfg.HTTP.TrustedProxies
@@ -226,7 +226,7 @@ func (s *Server) openSockets(ctx context.Context, group *taskGroup, c *component
 	}
 	addrs.UDP = c.udp.Addr()
 	clients = []task{{"clients", func(ctx context.Context) error {
-		return ports.serve(ctx, portConfig(s.cfg, &c.frontends), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.log)
+		return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.log)
 	}}}
 	if c.dns != nil {
 		if err := c.dns.Listen(ctx); err != nil {

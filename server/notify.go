@@ -5,6 +5,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/notify"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -12,7 +13,7 @@ import (
 type NotifyTarget = notify.Target
 
 // newNotifier returns the sender of notifications, and registers its problems and metrics.
-func (s *Server) newNotifier(c *components) (*notify.Notifier, error) {
+func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifier, error) {
 	if err := s.cfg.Notify.CheckFiles(); err != nil {
 		return nil, err
 	}
@@ -21,7 +22,7 @@ func (s *Server) newNotifier(c *components) (*notify.Notifier, error) {
 		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.log,
 		Others: c.others(), InForce: c.inForce.targetNames, LeaderKnows: c.leaderKnows, Site: c.inForce.namedSite,
 		Problems: func() notify.View {
-			list := c.problems.List()
+			list := monitor.List()
 			return notify.View{Open: list.Problems, Ends: list.Ends, Settled: list.Settled, IsMember: c.isMember}
 		},
 		ConsoleURL: func() string {
@@ -37,7 +38,7 @@ func (s *Server) newNotifier(c *components) (*notify.Notifier, error) {
 }
 
 // leaderKnows reports false if the leader runs a version that does not know a command.
-func (c *components) leaderKnows(command string) bool {
+func (c *base) leaderKnows(command string) bool {
 	if !c.log.IsClustered() {
 		return true
 	}
@@ -48,6 +49,6 @@ func (c *components) leaderKnows(command string) bool {
 }
 
 // isMember reports whether a member has an address for the other members.
-func (c *components) isMember(address string) bool {
+func (c *base) isMember(address string) bool {
 	return c.log.IsClustered() && slices.ContainsFunc(c.log.Members(), func(m consensus.MemberStatus) bool { return m.Address == address })
 }

@@ -14,16 +14,16 @@ import (
 const problemsFile = "problems"
 
 // reportProblems adds a source of problems. Call it while the server is assembled.
-func (c *components) reportProblems(source problem.Source) {
+func (c *base) reportProblems(source problem.Source) {
 	c.problemSources = append(c.problemSources, source)
 }
 
-func (c *components) warner() monitoring.Warner {
+func (c *workers) warner() monitoring.Warner {
 	return monitoring.Warner{Dir: c.dir, Log: c.log, Configs: c.configs, Node: c.node, Restarts: &monitoring.Restarts{}, Certs: c.certs, Authorizer: c.users.required}
 }
 
 // newProblemMonitor returns the monitor of problems. It also asks the sources that are added later.
-func (s *Server) newProblemMonitor(c *components) *detect.Monitor {
+func (s *Server) newProblemMonitor(c *workers) *detect.Monitor {
 	warner := c.warner()
 	c.reportProblems(warner.Problems)
 	cfg := detect.Config{
@@ -35,7 +35,7 @@ func (s *Server) newProblemMonitor(c *components) *detect.Monitor {
 			return list
 		},
 		Silence: c.silenceOf, Resolutions: c.triageState.Resolutions,
-		Members: c.others(), HasLeader: c.log.HasLeader, PrimaryOf: c.site.PrimaryOf,
+		Members: c.others(), HasLeader: c.log.HasLeader, PrimaryOf: c.siteState.PrimaryOf,
 		Storage: savedProblems(c.dir.Path(problemsFile)), ReconnectTime: s.cfg.Recovery.ReconnectTime,
 		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
 	}

@@ -2,21 +2,12 @@ package server
 
 import (
 	"errors"
-	"time"
 
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
-
-// siteLinks has the part of this server in the links between sites.
-type siteLinks struct {
-	site       *sites.Site
-	siteSource *fallback.Source
-	copier     *fallback.Copier // nil without fallback sites
-}
 
 // newSiteState returns the state machine that applies copies from a primary site to the other domains.
 func newSiteState(cfg Config, d *domains) *sites.State {
@@ -31,31 +22,30 @@ var (
 	_ state.FinishingFSM = (*sites.State)(nil)
 )
 
-// assembleSite fills c.siteLinks.
-func (s *Server) assembleSite(c *components) error {
+func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
 	client, err := sites.NewClient(s.cfg.Sites, s.dialSite)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	c := &siteLinks{alerting: below}
 	deps := sites.Deps{
-		State: c.siteState, Log: c.taskLog(), Configs: c.configs, Client: client, Members: c.others(), Logger: s.log,
-		Now: func() time.Time { return time.UnixMilli(c.clock.Now().Wall) },
-		// The monitor is created later, because it asks the site for its problems.
-		Verdicts: func() []opsv1.VersionVerdict { return c.problems.KnownVerdicts() },
+		State: c.siteState, Log: c.taskLog(), Configs: c.configs, Client: client, Members: c.others(),
+		Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.log,
 	}
 	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {
 		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.log)
+		c.namingHost.copier = c.copier
 		deps.Fallback = c.copier.Status
 		c.reportProblems(c.copier.Problems)
 	}
 	c.site = sites.New(deps)
 	c.reportProblems(c.site.Problems)
-	return nil
+	return c, nil
 }
 
 // siteSinks returns the receivers of the registry's events that serve other sites.
-func (c *components) siteSinks() []registry.Sink {
+func (c *siteLinks) siteSinks() []registry.Sink {
 	sinks := []registry.Sink{c.siteState, c.siteSource}
 	if c.copier != nil {
 		sinks = append(sinks, c.copier)

@@ -34,7 +34,7 @@ func (s *Server) startStatusPort(ctx context.Context, group *taskGroup, c *compo
 		return nil, err
 	}
 	// Probes come straight from the orchestrator, without TLS and PROXY headers.
-	plain := portConfig(s.cfg, &c.frontends)
+	plain := portConfig(s.cfg, c.host)
 	plain.TLS = nil
 	plain.Proxies = nil
 	port := &listeners{clients: []net.Listener{ln}}

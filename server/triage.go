@@ -9,7 +9,7 @@ import (
 )
 
 // triageDesk returns the API for silences and resolutions.
-func (c *components) triageDesk() *triage.Desk {
+func (c *alerting) triageDesk() *triage.Desk {
 	return &triage.Desk{
 		State: c.triageState, Log: c.log, Now: c.clusterTime, Stored: c.problems.Invalidate,
 		Open: func() []problem.Problem { return c.problems.List().Problems },
@@ -17,8 +17,8 @@ func (c *components) triageDesk() *triage.Desk {
 }
 
 // silenceOf returns the silence that a user has set for a problem, or else the one that its source has set.
-func (c *components) silenceOf(p *problem.Problem) *problem.Silence {
+func (c *base) silenceOf(p *problem.Problem) *problem.Silence {
 	return cmp.Or(c.triageState.Covering(p, c.clusterTime()), p.Silence)
 }
 
-func (c *components) clusterTime() time.Time { return time.UnixMilli(c.clock.Now().Wall) }
+func (c *base) clusterTime() time.Time { return time.UnixMilli(c.clock.Now().Wall) }

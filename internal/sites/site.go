@@ -1,7 +1,6 @@
 package sites
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/members"
 )
 
@@ -80,16 +78,6 @@ func New(deps Deps) *Site {
 
 // Name returns the name of the site.
 func (s *Site) Name() string { return s.settings().Name }
-
-// PrimaryOf returns the name and the address of the site at which a configuration can be changed, if
-// the configuration is a copy. config may be nil.
-func (s *Site) PrimaryOf(config *catalog.Config) (site, url string, copied bool) {
-	r := s.record()
-	if r.Role != follower || config == nil || !config.Followed {
-		return "", "", false
-	}
-	return cmp.Or(r.Primary, r.URL), r.URL, true
-}
 
 func (s *Site) settings() Settings { return s.deps.State.settings() }
 

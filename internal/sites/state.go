@@ -2,6 +2,7 @@ package sites
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -65,6 +66,16 @@ func (s *State) SettingsChanged() {
 	s.staysPrimary.Store(false)
 	s.restrict()
 	s.recordChanged.wake()
+}
+
+// PrimaryOf returns the name and the address of the site at which a configuration can be changed, if
+// the configuration is a copy. config may be nil.
+func (s *State) PrimaryOf(config *catalog.Config) (site, url string, copied bool) {
+	r := s.record.Load()
+	if r.Role != follower || config == nil || !config.Followed {
+		return "", "", false
+	}
+	return cmp.Or(r.Primary, r.URL), r.URL, true
 }
 
 // DataChanged wakes the followers that wait. Call it after a change of the accounts. It does not block.

@@ -1,0 +1,123 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/dnsapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
+	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/metrics"
+	"github.com/rollcall-registry/rollcall/internal/monitoring"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/notify"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
+	"github.com/rollcall-registry/rollcall/internal/transport/admission"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/internal/transport/h2"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
+)
+
+// The components of a server are built in layers. Each layer embeds the one below it, and its constructor gets
+// only that one. So code that uses a component of a later layer does not compile.
+
+// base is the lowest layer: this process, the state of the domains, and the data directory.
+type base struct {
+	host
+	domains
+	storage
+	// problemSources are added by all layers, with [base.reportProblems].
+	problemSources []problem.Source
+}
+
+// host has the clock, the budget of requests, the certificate and the measurements of this process.
+type host struct {
+	clock    *health.Clock
+	budget   *budget.Budget
+	certs    *certs.Files // nil without TLS, like tls
+	tls      *portmux.TLS
+	hostLoad *metrics.HostLoad
+	observer monitoring.Observer
+	// pendingRefused counts connections that were closed before their protocol was known.
+	pendingRefused *atomic.Uint64
+}
+
+// storage has what is kept in the data directory.
+type storage struct {
+	dir     *datadir.Dir
+	log     *state.Log
+	history *history.Log
+	pushes  *history.Log // nil if pushes are not recorded
+}
+
+// cores adds the APIs of the domains, which front-ends call.
+type cores struct {
+	*base
+	members    *cluster.Membership
+	keeper     *inforce.Keeper
+	link       *cluster.Link // nil on a standalone server
+	namingHost *namingHost
+	core       *naming.Core
+	pusher     *push.Pusher
+	configs    *configs.Store
+	users      accounts
+}
+
+// grpcFrontend adds the API for gRPC clients, and what it shares with the other front-ends. It comes
+// before the workers, which ask it about its clients.
+type grpcFrontend struct {
+	*cores
+	rate    *admission.Rate
+	encoder *naming.Encoder
+	feed    *inspect.Feed
+	grpc    *grpcapi.API
+	conns   *h2.Server
+}
+
+// workers adds the tasks that keep the data current and safe.
+type workers struct {
+	*grpcFrontend
+	node        *cluster.Node // nil on a standalone server
+	checker     *health.Checker
+	expirer     *health.Expirer
+	snapshotter *recovery.Snapshotter
+	backups     *backups.Scheduler
+}
+
+// alerting adds the tasks that find problems and send them.
+type alerting struct {
+	*workers
+	problems *detect.Monitor
+	notifier *notify.Notifier
+}
+
+// siteLinks adds the part of this server in the links between sites.
+type siteLinks struct {
+	*alerting
+	site       *sites.Site
+	siteSource *fallback.Source
+	copier     *fallback.Copier // nil without fallback sites
+}
+
+// components is the top layer, and so has all components. HTTP comes last, because it shows all the rest.
+type components struct {
+	*siteLinks
+	udp  *udppush.Sender
+	http *httpd.Server
+	dns  *dnsapi.Server // nil if DNS is off
+}
