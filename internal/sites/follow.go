@@ -35,8 +35,8 @@ type puller struct {
 	// them do not concern this site, so they are not worth a write to the log.
 	ahead   Position
 	aheadOf string
-	// held is the selection that waits for a confirmation, and blocked the last copy that was not stored.
-	held, blocked setback
+	// unconfirmed is the selection that waits for a confirmation, and blocked the last copy that was not stored.
+	unconfirmed, blocked setback
 }
 
 // setback is a copy that is not read again for a while.
@@ -97,10 +97,10 @@ func (p *puller) choose(r *record) (chosen selection, trial bool) {
 	stored, known := r.storedSelection(settings)
 	switch {
 	case r.Settings == "", known && stored.String() == wanted.String():
-		p.held = setback{}
+		p.unconfirmed = setback{}
 		p.site.setLink(func(l *link) { l.Held = "" })
 		return wanted, false
-	case known && p.held.concerns(wanted.String()):
+	case known && p.unconfirmed.concerns(wanted.String()):
 		return stored, false
 	}
 	return wanted, true
@@ -111,20 +111,48 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 	s := p.site
 	selected, trial := p.choose(r)
 	c := s.newComparison(r, selected, r.positionFor(selected))
-	isWhole := c.have != r.Position
-	if !isWhole && p.aheadOf == r.Stamp {
+	answer, err := p.askForChanges(ctx, c, trial)
+	if err != nil {
+		return err
+	}
+	defer answer.body.Close()
+	answered := s.deps.Now()
+	s.setLink(func(l *link) { l.Site, l.URL, l.Contact = answer.Site, answer.url, answered })
+	if c.have.Epoch != "" && answer.Position.Epoch != c.have.Epoch {
+		return &waitingError{fmt.Sprintf("site %s has another history than this site, because one of them was restored, promoted or created anew", answer.Site)}
+	}
+	if p.blocked.concerns(c.subject()) {
+		return s.storeAccounts(ctx, answer, c, trial, p.blocked.err)
+	}
+	p.blocked = setback{}
+	if err := p.store(ctx, answer, c, trial); err != nil {
+		return p.setAside(ctx, answer, c, trial, err)
+	}
+	stamp := s.record().Stamp
+	s.setLink(func(l *link) {
+		*l = link{Site: l.Site, URL: l.URL, State: opsv1.LinkCurrent, Held: l.Held, Stamp: stamp, Contact: s.deps.Now(), Current: answered}
+	})
+	return nil
+}
+
+// askForChanges finds the primary if necessary, and asks it for the changes that c lacks. It first moves c past
+// those that do not concern this site. The caller closes the body of the answer.
+func (p *puller) askForChanges(ctx context.Context, c *comparison, trial bool) (*reply, error) {
+	s := p.site
+	isWhole := c.have != c.record.Position
+	if !isWhole && p.aheadOf == c.record.Stamp {
 		c.have = p.ahead
 	}
-	req := s.request(Pull, c.have, selected)
+	req := s.request(Pull, c.have, c.selected)
 	if s.deps.Verdicts != nil {
 		req.judges = true
 		req.failing = s.recentlyFailing()
 	}
 	// A request for everything has no position, so only the probe lets the primary check that.
 	if isWhole || !slices.Contains(s.settings().Follow, p.url) {
-		primary, err := s.findPrimary(ctx, r, c.have.Epoch)
+		primary, err := s.findPrimary(ctx, c.record, c.have.Epoch)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		p.url = primary.url
 		// The first request after a pause does not wait, so that the state of the link is known at once.
@@ -135,41 +163,31 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 	if trial {
 		req.Mode = Preview
 	}
-	answer, err := s.ask(ctx, p.url, req)
-	if err != nil {
-		return err
-	}
-	defer answer.body.Close()
-	answered := s.deps.Now()
-	s.setLink(func(l *link) { l.Site, l.URL, l.Contact = answer.Site, answer.url, answered })
-	if c.have.Epoch != "" && answer.Position.Epoch != c.have.Epoch {
-		return &waitingError{fmt.Sprintf("site %s has another history than this site, because one of them was restored, promoted or created anew", answer.Site)}
-	}
+	return s.ask(ctx, p.url, req)
+}
 
-	subject := fmt.Sprint(c.have.Epoch, c.have.ID, r.Settings, selected)
-	if p.blocked.concerns(subject) {
-		return s.storeAccounts(ctx, answer, c, trial, p.blocked.err)
-	}
-	p.blocked = setback{}
-	err = p.store(ctx, answer, c, trial)
+// subject identifies the copy that c compares, for a [setback].
+func (c *comparison) subject() string {
+	return fmt.Sprint(c.have.Epoch, c.have.ID, c.record.Settings, c.selected)
+}
+
+// setAside handles the error of a copy that was not stored, and returns the result of the pull. A copy that needs a
+// confirmation or more room is not read again for a while. If only a changed setting needs the confirmation, the
+// site goes on with the previous one.
+func (p *puller) setAside(ctx context.Context, answer *reply, c *comparison, trial bool, err error) error {
+	s := p.site
 	_, waits := errors.AsType[*waitingError](err)
-	_, canHold := r.storedSelection(s.settings())
+	_, hasPrevious := c.record.storedSelection(s.settings())
 	switch {
-	case waits && trial && canHold:
-		p.held = newSetback(selected.String(), err)
+	case waits && trial && hasPrevious:
+		p.unconfirmed = newSetback(c.selected.String(), err)
 		s.setLink(func(l *link) { l.Held = err.Error() })
 		return nil
 	case waits || hasCode(err, command.LimitExceeded):
-		p.blocked = newSetback(subject, err)
+		p.blocked = newSetback(c.subject(), err)
 		return s.storeAccounts(ctx, answer, c, trial, err)
-	case err != nil:
-		return err
 	}
-	stamp := s.record().Stamp
-	s.setLink(func(l *link) {
-		*l = link{Site: l.Site, URL: l.URL, State: opsv1.LinkCurrent, Held: l.Held, Stamp: stamp, Contact: s.deps.Now(), Current: answered}
-	})
-	return nil
+	return err
 }
 
 // store reads the data of an answer and applies it, together with the new position.
