@@ -99,7 +99,7 @@ const formOverhead = 160
 // shared when it is too large for the cache. Smaller forms are quickly built again.
 const largeBytes = 64 << 10
 
-// At most maxLargeBuilds forms of views with a [ListSize] above largeList are built at a time.
+// At most maxLargeBuilds forms of views with a [registry.View.ListSize] above largeList are built at a time.
 const (
 	maxLargeBuilds = 4
 	largeList      = 1 << 20
@@ -187,7 +187,7 @@ func (e *Encoder) claim(id formID) (bytes []byte, p *pendingForm, mustBuild bool
 func (e *Encoder) build(id formID, p *pendingForm, build func([]byte) []byte) []byte {
 	defer e.finish(id, p)
 	p.subscribed = e.hasSubscribers != nil && e.hasSubscribers(id.view.Key)
-	if ListSize(id.view) > largeList {
+	if id.view.ListSize() > largeList {
 		e.building <- struct{}{}
 		defer func() { <-e.building }()
 	}

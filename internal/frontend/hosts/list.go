@@ -63,7 +63,7 @@ const largeBytes = 4 << 10
 
 // IsLarge reports whether the list of all instances of a view is worth compressing. view may be nil.
 func IsLarge(view *registry.View) bool {
-	return view != nil && (len(view.Instances)*fixedLen >= largeBytes || Size(view) >= largeBytes)
+	return Size(view) >= largeBytes
 }
 
 // Size estimates the length of the list of all instances of a view, in bytes. view may be nil.
@@ -71,7 +71,7 @@ func Size(view *registry.View) int {
 	if view == nil {
 		return 0
 	}
-	return tailLen(view.Instances, view.Grouped)
+	return int(view.ListSize())
 }
 
 // choice is a [Filter] that has been normalized for one view.
@@ -91,7 +91,7 @@ func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 	if !c.nobody {
 		sel = registry.Select(view, registry.Query{Clusters: c.clusters, HealthyOnly: c.healthyOnly, Policy: registry.PolicyV2})
 	}
-	b = slices.Grow(b, tailLen(sel.Instances, view.Grouped))
+	b = slices.Grow(b, int(registry.EncodedSize(sel.Instances, view.Grouped)))
 	tail := grpcv2.ServiceTail{LastRefTime: view.Revision, Protected: sel.Protected}
 	return grpcv2.AppendServiceTail(b, tail, func(b []byte) []byte {
 		for n, i := range sel.Instances {
@@ -109,18 +109,6 @@ func listOf(tail []byte) List {
 	const before, after = `"hosts":`, `,"lastRefTime":`
 	end := bytes.LastIndex(tail, []byte(after))
 	return List{Array: tail[len(before):end:end], Tail: tail, Protected: bytes.HasSuffix(tail, []byte("true}}"))}
-}
-
-// fixedLen is the length of the member names, flags and numbers of an encoded instance.
-const fixedLen = 280
-
-// tailLen estimates the length of the encoded instances.
-func tailLen(list []*registry.Instance, grouped string) int {
-	n := 100 + len(list)*(fixedLen+2*len(grouped))
-	for _, i := range list {
-		n += 2*len(i.IP) + 2*len(i.Cluster) + len(i.Metadata)
-	}
-	return n
 }
 
 // inView returns those clusters of the view that text names, sorted and without duplicates;

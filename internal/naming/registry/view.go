@@ -23,6 +23,29 @@ type View struct {
 	// Encodings belongs to the cache of encoded lists; see naming.Encoder.
 	Encodings Encodings
 	stale     atomic.Bool
+	listSize  atomic.Int64 // 0 until ListSize has computed it
+}
+
+// ListSize returns about the length of an answer with all instances, in bytes. It can be far
+// more than their memory, because instances share equal metadata.
+func (v *View) ListSize() int64 {
+	size := v.listSize.Load()
+	if size == 0 {
+		size = int64(len(v.Info.Metadata)) + EncodedSize(v.Instances, v.Grouped)
+		v.listSize.Store(size)
+	}
+	return size
+}
+
+// EncodedSize returns about the length of a list of instances in an answer, in bytes. grouped is
+// the name of their service with its group.
+func EncodedSize(list []*Instance, grouped string) int64 {
+	const perList, perInstance = 100, 280 // names of members, flags and numbers
+	size := perList + int64(len(list))*int64(perInstance+2*len(grouped))
+	for _, i := range list {
+		size += int64(2*len(i.IP) + 2*len(i.Cluster) + len(i.Metadata))
+	}
+	return size
 }
 
 // Stale reports whether the service has changed since.

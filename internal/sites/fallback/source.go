@@ -157,7 +157,7 @@ func (st *Stream) sendBatch(ctx context.Context, encoder *json.Encoder) error {
 		// All streams encode a changed service at the same time.
 		var cost budget.Cost
 		if view := st.source.core.Service(key); view != nil {
-			cost.Input = naming.ListSize(view)
+			cost.Input = view.ListSize()
 			cost.Memory = budget.EncodeFactor * cost.Input
 		}
 		if err := budget.Compute(ctx, cost, func() error { return st.sendService(encoder, key) }); err != nil {

@@ -109,7 +109,7 @@ func viewMemory(view *registry.View) int64 {
 	if view == nil {
 		return 0
 	}
-	return copies * naming.ListSize(view)
+	return copies * view.ListSize()
 }
 
 func allNames(core *naming.Core, _ *httpd.Exchange) int64 {
