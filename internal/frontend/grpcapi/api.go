@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +115,7 @@ type API struct {
 func New(cfg Config, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
-		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay},
+		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)},
 		ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}

@@ -19,9 +19,9 @@ func pushCost(size int) time.Duration {
 }
 
 const (
-	// batchInterval is the average time between two batches, to any clients, above which the server is
-	// not busy. The system calls for a batch and its acknowledgements take about a tenth of it.
-	batchInterval = 500 * time.Microsecond
+	// batchInterval is the average time between two batches, for each core, above which the server is
+	// not busy. The system calls for a batch and its acknowledgements take about a twentieth of it.
+	batchInterval = time.Millisecond
 	// batchTick is the precision of the times of delayed batches. Those that are due at about the same
 	// time then share one wake-up of the process.
 	batchTick = 20 * time.Millisecond
@@ -31,19 +31,21 @@ const (
 //
 // Most of the cost of a push is that of its system calls and packets, which all pushes of a batch
 // share. A pause also merges the changes of each service. pushPace is a leaky bucket: each batch
-// adds batchInterval to a backlog that time reduces, and the pause equals the backlog. So there is
-// no pause on a quiet server, and on a busy one it grows until it limits the rate of batches.
+// adds batchInterval to a backlog that time reduces on each core, and the pause equals the backlog. So
+// there is no pause on a quiet server, and on a busy one it grows until it limits the rate of batches.
 type pushPace struct {
 	maxDelay  time.Duration // see [Deps.MaxPushDelay]
+	cores     int           // that the server may use
 	busyUntil atomic.Int64  // when the backlog will be 0, on the lease clock
 }
 
 // addBatch counts a batch that begins now.
 func (p *pushPace) addBatch(now time.Duration) {
 	maxPause := p.maxDelay * 4 / 5
+	interval := batchInterval / time.Duration(p.cores)
 	for {
 		old := p.busyUntil.Load()
-		next := min(max(time.Duration(old), now)+batchInterval, now+maxPause)
+		next := min(max(time.Duration(old), now)+interval, now+maxPause)
 		if p.busyUntil.CompareAndSwap(old, int64(next)) {
 			return
 		}

@@ -56,7 +56,7 @@ func TestBatches(t *testing.T) {
 			}
 		}
 		beBusy := func() {
-			for range maxDelay / batchInterval {
+			for range int(maxDelay/batchInterval) * r.pace.cores {
 				r.pace.addBatch(r.core.Now().Lease)
 			}
 		}
@@ -94,7 +94,7 @@ func TestBatches(t *testing.T) {
 
 // The pause never makes a change wait longer than MaxPushDelay.
 func TestPauseEndsAtMaxDelay(t *testing.T) {
-	pace := pushPace{maxDelay: 500 * time.Millisecond}
+	pace := pushPace{maxDelay: 500 * time.Millisecond, cores: 2}
 	const now = time.Hour
 	for range 10_000 {
 		pace.addBatch(now)
@@ -107,6 +107,19 @@ func TestPauseEndsAtMaxDelay(t *testing.T) {
 	w.changed.Lease = now - 400*time.Millisecond
 	if got := pace.due(w, now, now) - now; got != 100*time.Millisecond {
 		t.Errorf("for a change that has waited 400ms the pause is %v, want 100ms", got)
+	}
+}
+
+func TestPauseDependsOnCores(t *testing.T) {
+	const now = time.Hour
+	for cores, want := range map[int]time.Duration{1: 320 * time.Millisecond, 2: 160 * time.Millisecond, 16: 20 * time.Millisecond, 64: 0} {
+		pace := pushPace{maxDelay: 500 * time.Millisecond, cores: cores}
+		for range 320 {
+			pace.addBatch(now)
+		}
+		if got := pace.due(&watch{}, now, now) - now; got != want {
+			t.Errorf("after 320 batches on %d cores the pause is %v, want %v", cores, got, want)
+		}
 	}
 }
 

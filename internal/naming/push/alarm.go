@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// alarm is a timer of a service: the end of its merge window or hold, or the time of a
+// alarm is a timer of a service: the end of its merge window, or the time of a
 // scheduled push to one subscriber.
 type alarm struct {
 	at      time.Time

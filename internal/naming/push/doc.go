@@ -9,9 +9,6 @@
 // Config.MaxWindow. After a window without changes the service is quiet again. So the last
 // state of a service is always pushed, at most MaxWindow and one push after its change.
 //
-// The one exception is a service that only grows while the server is busy, as when a fleet starts.
-// Its further instances are delayed for up to 3 s. Any other change of the service ends the delay.
-//
 // No change is lost: a service is marked as pushed before its state is read, so a change
 // during a push marks it again.
 //

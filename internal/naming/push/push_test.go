@@ -100,6 +100,21 @@ func TestStreamOfChanges(t *testing.T) {
 	})
 }
 
+// New instances of a growing service wait no longer than other changes, however busy the senders are.
+func TestGrowingServiceIsPushedWithinMaxWindow(t *testing.T) {
+	bubble(t, func(t *testing.T, h *rig, r *recorder) {
+		r.backlog = time.Hour
+		for port := range int32(4) {
+			h.register(service1(0), port+1, 1)
+			time.Sleep(400 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		if got, want := r.times(), ms(0, 500, 1000, 1500); !closeTo(got, want) {
+			t.Errorf("pushed at %v, want %v", got, want)
+		}
+	})
+}
+
 func TestChangeDuringPushIsNotLost(t *testing.T) {
 	bubble(t, func(t *testing.T, h *rig, r *recorder) {
 		weight := 1.0

@@ -69,7 +69,6 @@ type Pusher struct {
 	pending  int        // services with changes that were not pushed
 	queue    []*service // services to push, each at most once
 	alarms   alarms
-	load     load
 	timer    *time.Timer // fires for the earliest alarm; nil unless Run runs
 	armed    time.Time   // when timer fires; zero if it is stopped
 }
@@ -87,7 +86,6 @@ func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.L
 		log:      logger.With("component", "push"),
 		wake:     make(chan struct{}, 1),
 		services: map[registry.ServiceKey]*service{},
-		load:     newLoad(cfg),
 	}
 }
 
@@ -117,9 +115,6 @@ func (p *Pusher) addChange(e *registry.Event) {
 	s.addChange(e)
 	if s.changes == 1 {
 		p.pending++
-	}
-	if s.changes == 1 && s.additions == 1 {
-		p.delayAddition(s)
 	}
 	p.enqueue(s)
 }

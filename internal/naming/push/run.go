@@ -173,13 +173,10 @@ func (p *Pusher) startWindow(j *job, cost time.Duration) {
 	unwatched := (j.all || j.left) && !p.store.HasSubscribers(s.key)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := time.Now()
 	s.busy = false
-	p.load.add(cost, now)
 	if j.all {
-		s.growth.notePush(j, now)
 		s.length = p.cfg.nextWindow(s.length, j.commands, j.late+cost)
-		s.window = &alarm{at: now.Add(s.length), service: s}
+		s.window = &alarm{at: time.Now().Add(s.length), service: s}
 		p.setAlarm(s.window)
 	}
 	// A subscription that began since HasSubscribers was called may have been missed.
@@ -222,7 +219,6 @@ func (p *Pusher) abandonWindows() []*service {
 	var left []*service
 	for _, s := range p.services {
 		s.window = nil
-		s.delay = nil
 		if s.actionable() {
 			s.busy = true
 			s.queuedAt = time.Now()

@@ -28,11 +28,6 @@ type service struct {
 	instances bool
 	// removal is set if at least one change is a removal; see isRemoval.
 	removal bool
-	// additions counts the changes that add an instance which subscribers may call.
-	additions int
-	// delay is due when additions to a growing service may be pushed; nil if they need not wait.
-	delay  *alarm
-	growth growth
 	// window ends the merge window after a push; nil if there is none. length is the
 	// length of the window, 0 for a quiet service.
 	window *alarm
@@ -68,15 +63,7 @@ func (s *service) addChange(e *registry.Event) {
 	s.latest = at
 	s.changes++
 	s.instances = s.instances || !settings
-	if isRemoval(e) {
-		s.removal = true
-		s.growth.removed = time.Now()
-	}
-	if e.Kind == registry.InstanceRegistered && !isRemoval(e) {
-		s.additions++
-	} else {
-		s.delay = nil
-	}
+	s.removal = s.removal || isRemoval(e)
 }
 
 // takeChanges returns the recorded changes and resets them.
@@ -89,13 +76,11 @@ func (s *service) takeChanges() (changes, commands int, changed command.Instant)
 	s.changed = command.Instant{}
 	s.instances = false
 	s.removal = false
-	s.additions = 0
-	s.delay = nil
 	return changes, commands, changed
 }
 
 // dirty reports whether a push to all subscribers is due.
-func (s *service) dirty() bool { return s.changes > 0 && s.window == nil && s.delay == nil }
+func (s *service) dirty() bool { return s.changes > 0 && s.window == nil }
 
 // actionable reports whether a worker has something to do.
 func (s *service) actionable() bool { return s.dirty() || len(s.due) > 0 || s.left }
@@ -114,8 +99,6 @@ func (s *service) alarmDue(a *alarm) {
 		if s.changes == 0 {
 			s.length = 0
 		}
-	case a == s.delay:
-		s.delay = nil
 	case s.scheduled[a.target] == a: // otherwise an earlier one has replaced it
 		delete(s.scheduled, a.target)
 		s.due = append(s.due, target{a.target, a.changed})
@@ -131,7 +114,6 @@ type job struct {
 	// settings is set if only settings of the service changed.
 	settings          bool
 	removal           bool // see service.removal
-	additions         bool // all changes are additions
 	targets           []target
 	changes, commands int
 	changed           command.Instant
@@ -152,7 +134,6 @@ func (s *service) begin(now time.Time) job {
 	if j.all {
 		j.settings = !s.instances
 		j.removal = s.removal
-		j.additions = s.additions == s.changes
 		j.changes, j.commands, j.changed = s.takeChanges()
 		return j
 	}
