@@ -25,8 +25,34 @@ type Usage struct {
 	Unencrypted int
 }
 
-// add counts c once (sign 1) or takes it away (sign -1). c may be nil.
-func (u *Usage) add(c *Config, sign int) {
+// replace counts next instead of old. Either may be nil. It skips the versions that stay in the history.
+func (u *Usage) replace(old, next *Config) {
+	u.addKey(old, -1)
+	u.addKey(next, 1)
+	var added []*Version
+	if next != nil {
+		added = next.Versions
+	}
+	if old != nil {
+		for _, v := range old.Versions {
+			if len(added) == 0 || added[0] != v {
+				u.addVersion(old, v, -1)
+				continue
+			}
+			added = added[1:]
+			if old.isOld(v) != next.isOld(v) {
+				u.addVersion(old, v, -1)
+				u.addVersion(next, v, 1)
+			}
+		}
+	}
+	for _, v := range added {
+		u.addVersion(next, v, 1)
+	}
+}
+
+// addKey counts c without its versions once (sign 1), or takes it away (sign -1). c may be nil.
+func (u *Usage) addKey(c *Config, sign int) {
 	if c == nil {
 		return
 	}
@@ -37,16 +63,19 @@ func (u *Usage) add(c *Config, sign int) {
 		u.Unencrypted += sign
 	}
 	u.Gray += sign * len(c.Gray)
-	for _, v := range c.Versions {
-		u.SnapshotBytes += int64(sign) * v.snapshotSize(c.Key)
-		if c.isOld(v) {
-			u.OldVersions += sign
-			u.OldBytes += int64(sign) * v.oldSize()
-			u.OldTextBytes += int64(sign) * max(v.textSize(c.Key)-int64(len(v.Message)), 0) // oldSize has the message
-		} else {
-			u.Bytes += int64(sign) * v.size()
-			u.TextBytes += int64(sign) * v.textSize(c.Key)
-		}
+}
+
+// addVersion is like addKey, for a version of c.
+func (u *Usage) addVersion(c *Config, v *Version, sign int) {
+	text := v.textSize(c.Key)
+	u.SnapshotBytes += int64(sign) * (v.snapshotSize() + text)
+	if c.isOld(v) {
+		u.OldVersions += sign
+		u.OldBytes += int64(sign) * v.oldSize()
+		u.OldTextBytes += int64(sign) * max(text-int64(len(v.Message)), 0) // oldSize has the message
+	} else {
+		u.Bytes += int64(sign) * v.size()
+		u.TextBytes += int64(sign) * text
 	}
 }
 
@@ -232,9 +261,9 @@ func (s *state) put(next *Config) {
 		s.added = append(s.added, at)
 		s.indexIDs(at, nil, next.Versions)
 	} else {
-		s.count(at.config, -1)
 		s.indexIDs(at, at.config.Versions, next.Versions)
 	}
+	s.count(at.config, next)
 	if len(next.Versions) == 0 {
 		delete(s.slots, next.Key)
 		at.config = nil
@@ -242,23 +271,26 @@ func (s *state) put(next *Config) {
 		return
 	}
 	at.config = next
-	s.count(next, 1)
 }
 
-// count adds a configuration to the totals (sign 1) or removes it (sign -1).
-func (s *state) count(c *Config, sign int) {
-	s.usage.add(c, sign)
-	inNamespace := s.namespaces[c.Key.Namespace]
-	inNamespace.add(c, sign)
-	s.namespaces[c.Key.Namespace] = inNamespace
+// count replaces old, which may be nil, by next in the totals.
+func (s *state) count(old, next *Config) {
+	namespace := next.Key.Namespace
+	s.usage.replace(old, next)
+	inNamespace := s.namespaces[namespace]
+	inNamespace.replace(old, next)
+	s.namespaces[namespace] = inNamespace
 	if inNamespace == (Usage{}) {
-		delete(s.namespaces, c.Key.Namespace)
+		delete(s.namespaces, namespace)
 	}
-	if c.Current != nil {
-		s.counts[c.Key.Namespace] += sign
-		if s.counts[c.Key.Namespace] == 0 {
-			delete(s.counts, c.Key.Namespace)
-		}
+	if old.Live("") != nil {
+		s.counts[namespace]--
+	}
+	if next.Current != nil {
+		s.counts[namespace]++
+	}
+	if s.counts[namespace] == 0 {
+		delete(s.counts, namespace)
 	}
 }
 

@@ -320,8 +320,7 @@ func (c *Catalog) ApplyCopy(cp *Copy) Applied {
 		}
 		next.keepNewest(cp.Limits.Versions)
 		p.changed = append(p.changed, next)
-		after.add(old, -1)
-		after.add(next, 1)
+		after.replace(old, next)
 	}
 	if err := cp.Limits.check(before, after); err != nil {
 		return Applied{Err: err}

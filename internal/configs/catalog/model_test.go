@@ -223,7 +223,7 @@ func compare(c *Catalog, m model) error {
 	all := c.List("", "")
 	ids := map[int64]bool{}
 	for _, config := range all {
-		usage.add(config, 1)
+		usage.replace(nil, config)
 		for _, gray := range []string{"", "tag_a"} {
 			if v := config.Live(gray); v != nil {
 				live[release{config.Key, gray}] = modelVersion{v.Number, v.Content}

@@ -82,8 +82,7 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 		next.keepNewest(w.Limits.Versions)
 		latest[key] = next
 		p.changed = append(p.changed, next)
-		after.add(old, -1)
-		after.add(next, 1)
+		after.replace(old, next)
 	}
 	p.before, p.after = before, after
 	return p, w.Limits.check(before, after)

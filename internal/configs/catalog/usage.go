@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"cmp"
+	"encoding/binary"
+	"math/bits"
 	"slices"
 	"strings"
 )
@@ -29,12 +31,12 @@ func (v *Version) textSize(key Key) int64 {
 // recordBytes is the length of a version in a snapshot without its large fields.
 const recordBytes = 400
 
-// snapshotSize returns about the length of a version in a snapshot.
-func (v *Version) snapshotSize(key Key) int64 {
+// snapshotSize returns about the length of a version in a snapshot, without [Version.textSize].
+func (v *Version) snapshotSize() int64 {
 	if v.escapes.Load() == 0 {
 		v.escapes.Store(1 + escapeBytes(v.Content) + escapeBytes(v.DataKey) + escapeBytes(v.Attributes().Schema))
 	}
-	return recordBytes + v.size() + v.textSize(key) + v.escapes.Load() - 1
+	return recordBytes + v.size() + v.escapes.Load() - 1
 }
 
 // SnapshotGrowth returns how much more the changes need in a snapshot than in the log.
@@ -46,16 +48,32 @@ func SnapshotGrowth(changes []Change) (size int64) {
 }
 
 // escapeBytes returns how many bytes longer a text is in a snapshot, which has it as JSON.
-func escapeBytes(text string) (size int64) {
+func escapeBytes(text string) int64 {
+	if text == "" {
+		return 0
+	}
+	// The short escapes have two bytes. Other control characters, and the two separators of three
+	// bytes, have six.
+	spaces := strings.Count(text, "\n") + strings.Count(text, "\r") + strings.Count(text, "\t")
+	quoted := strings.Count(text, `"`) + strings.Count(text, `\`)
+	separators := strings.Count(text, "\u2028") + strings.Count(text, "\u2029")
+	return int64(spaces + quoted + 5*(countControls(text)-spaces) + 3*separators)
+}
+
+// countControls returns the number of bytes below the space. It tests eight at a time.
+func countControls(text string) (n int) {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	for ; len(text) >= 8; text = text[8:] {
+		w := binary.LittleEndian.Uint64([]byte(text[:8]))
+		// With its high bit set, a byte keeps that bit in the subtraction if it is at least a space.
+		n += bits.OnesCount64(^(w | ((w | high) - ones*' ')) & high)
+	}
 	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '"', c == '\\', c == '\n', c == '\r', c == '\t':
-			size++
-		case c < ' ':
-			size += int64(len(`\u0000`)) - 1
+		if text[i] < ' ' {
+			n++
 		}
 	}
-	return size + 3*int64(strings.Count(text, "\u2028")+strings.Count(text, "\u2029"))
+	return n
 }
 
 // NamespaceUsage is what one namespace has stored.
