@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type database struct {
 	db      *bbolt.DB
 	msgpack codec.MsgpackHandle
 	mapped  atomic.Int64 // see maxMapped
+	buffers sync.Pool    // of *[]byte, for the values of one write
 }
 
 // boltOptions returns the options for the log file. The list of free pages is not
@@ -121,15 +123,25 @@ func (f *database) read(index uint64, entry *raft.Log) error {
 
 // write stores all entries or none.
 func (f *database) write(entries []raft.Log) error {
-	size := 0
+	size := len(entries) * EntryOverhead
+	for i := range entries {
+		size += len(entries[i].Data)
+	}
+	buffer, _ := f.buffers.Get().(*[]byte)
+	if buffer == nil || len(*buffer) < size {
+		buffer = new(make([]byte, size))
+	}
+	defer f.buffers.Put(buffer) // bbolt keeps the values until the commit
 	err := f.db.Update(func(tx *bbolt.Tx) error {
+		free := *buffer
 		bucket := entriesOf(tx)
 		encoder := codec.NewEncoderBytes(new([]byte), &f.msgpack)
 		bucket.FillPercent = 1 // entries are only appended, so no page needs room for more
 		var value []byte
 		for i := range entries {
 			entry := &entries[i]
-			value = make([]byte, 0, len(entry.Data)+EntryOverhead) // bbolt keeps it until the commit
+			room := len(entry.Data) + EntryOverhead
+			value, free = free[:0:room], free[room:]
 			encoder.ResetBytes(&value)
 			if err := encoder.Encode(entry); err != nil {
 				return err
@@ -137,7 +149,6 @@ func (f *database) write(entries []raft.Log) error {
 			if err := bucket.Put(indexKey(entry.Index), value); err != nil {
 				return err
 			}
-			size += len(value)
 		}
 		return nil
 	})
