@@ -121,12 +121,13 @@ func (c Config) Validate() error {
 // Log is the durable log of one member. Create it with [New] and start it with
 // [Log.Run].
 type Log struct {
-	cfg   Config
-	log   *slog.Logger
-	fsm   *raftFSM
-	disk  *diskHealth
-	ready chan struct{} // closed when the state is complete, see Ready
-	slots chan struct{} // holds one token for each proposal in flight
+	cfg    Config
+	log    *slog.Logger
+	fsm    *raftFSM
+	disk   *diskHealth
+	ready  chan struct{} // closed when the state is complete, see Ready
+	slots  chan struct{} // holds one token for each proposal in flight
+	groups groupCommit   // of a standalone server
 
 	inspected atomic.Bool // Run has checked the files
 
@@ -155,14 +156,16 @@ func New(cfg Config, fsm FSM, logger *slog.Logger) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	return &Log{
+	l := &Log{
 		cfg:   cfg,
 		log:   logger.With("component", "consensus"),
 		fsm:   &raftFSM{fsm: fsm},
 		disk:  newDiskHealth(),
 		ready: make(chan struct{}),
 		slots: make(chan struct{}, maxInFlight),
-	}, nil
+	}
+	l.groups = groupCommit{commit: l.commitGroup, goroutine: &l.inFlight}
+	return l, nil
 }
 
 // Ready returns a channel that is closed when the state machine holds all acknowledged

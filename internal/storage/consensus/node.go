@@ -62,6 +62,7 @@ type node struct {
 	stagger float64
 	// refused is set when [Log.CheckRoom] has refused growth, until the next snapshot for that reason.
 	refused atomic.Bool
+	diskUse atomic.Pointer[diskUse] // see [node.recentDiskUse]
 
 	// commits stores which entries are committed; nil on a standalone server.
 	commits *logfile.CommitFile
@@ -169,6 +170,8 @@ func raftConfig(cfg Config, hlog hclog.Logger) *raft.Config {
 	conf.ElectionTimeout = heartbeat
 	conf.LeaderLeaseTimeout = lease
 	conf.MaxAppendEntries = maxBatch
+	// Without this buffer, the library would start a write for the first entry of a group.
+	conf.BatchApplyCh = cfg.Cluster == nil
 	// [node.compact] takes the snapshots: the library would by the number of entries.
 	conf.SnapshotInterval = 1 << 60
 	if cfg.Cluster != nil {
@@ -262,6 +265,7 @@ func (n *node) lead(ctx context.Context, patient bool) error {
 	for {
 		select {
 		case <-ctx.Done():
+			awaitBarrier(applied)
 			return ctx.Err()
 		case leads := <-n.raft.LeaderCh():
 			if leads {
@@ -288,6 +292,18 @@ func (n *node) barrier() <-chan error {
 	done := make(chan error, 1)
 	go func() { done <- n.raft.Barrier(0).Error() }() // ends with the library
 	return done
+}
+
+// awaitBarrier waits briefly for the result of [node.barrier], which may be nil. A library that shuts
+// down does not answer the entries in its queues.
+func awaitBarrier(result <-chan error) {
+	if result == nil {
+		return
+	}
+	select {
+	case <-result:
+	case <-time.After(heartbeat):
+	}
 }
 
 // campaign makes the only voter start its election at once instead of after the

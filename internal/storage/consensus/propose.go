@@ -26,40 +26,42 @@ func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer leave()
 	if c := l.runningCluster(); c != nil {
-		defer leave()
 		return l.proposeToCluster(ctx, c, cmd)
 	}
 	if n.raft.State() != raft.Leader {
-		leave()
 		return nil, l.noLeader()
 	}
 	select {
 	case l.slots <- struct{}{}:
+		defer func() { <-l.slots }()
 	case <-ctx.Done():
-		leave()
 		return nil, ctx.Err()
 	}
-	// The library's future cannot be cancelled by ctx. This goroutine ends with the
-	// commit or with the library, and holds a slot until then.
-	result := make(chan proposed, 1)
-	go func() {
-		defer leave()
-		defer func() { <-l.slots }()
-		future := n.raft.Apply(cmd, 0)
-		err := future.Error()
-		if err != nil {
-			result <- proposed{err: l.explain(err)}
-			return
-		}
-		result <- proposed{result: future.Response()}
-	}()
-	select {
-	case p := <-result:
-		return p.result, p.err
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
+	return l.groups.propose(ctx, cmd)
+}
+
+// commitGroup implements [groupCommit].commit. The library's futures cannot be cancelled, so it
+// blocks while the disk hangs.
+func (l *Log) commitGroup(group []*proposal) []proposed {
+	library := l.node.raft // set before the first proposal
+	if library.State() != raft.Leader {
+		return slices.Repeat([]proposed{{err: l.noLeader()}}, len(group))
 	}
+	futures := make([]raft.ApplyFuture, len(group))
+	for i, p := range group {
+		futures[i] = library.Apply(p.command, 0)
+	}
+	outcomes := make([]proposed, len(group))
+	for i, future := range futures {
+		if err := future.Error(); err != nil {
+			outcomes[i].err = l.explain(err)
+		} else {
+			outcomes[i].result = future.Response()
+		}
+	}
+	return outcomes
 }
 
 // proposeToCluster implements Propose for a member of a cluster.

@@ -27,6 +27,8 @@ const (
 	maxSpare = 320 << 20
 	// refusalSnapshots is how often a log that refuses growth takes a snapshot, in case the state shrank.
 	refusalSnapshots = 30 * time.Second
+	// diskUseAge is the longest time for which a [diskUse] is valid.
+	diskUseAge = 10 * time.Millisecond
 )
 
 // NoRoomError is the error of [Log.CheckRoom]. Its sizes are in bytes.
@@ -46,17 +48,16 @@ func (l *Log) CheckRoom(size, stateSize int64) error {
 		return nil // the proposal reports it
 	}
 	defer leave()
-	free, ok := n.snaps.free()
-	if !ok {
+	use := n.recentDiskUse()
+	if !use.known {
 		return nil
 	}
-	last := n.snaps.lastSize()
-	unfinished, _ := n.snaps.written()
-	available := free + unfinished
-	usable := available + last + n.logs.file.Size()
+	last := use.snapshot
+	available := use.available
+	usable := available + last + use.log
 	// The next snapshot must fit beside the last one, and the one after it beside the next.
 	needed := max(roomFor(last), stateSize+roomFor(stateSize)-last)
-	logGrowth := min(usable/logShare, max(stateSize, snapshotBytes)) - n.logs.file.Size()
+	logGrowth := min(usable/logShare, max(stateSize, snapshotBytes)) - use.log
 	needed += size + max(logGrowth, 0) + min(usable/logShare, maxSpare)
 	if available < needed {
 		available += n.snaps.olderSize()
@@ -66,6 +67,32 @@ func (l *Log) CheckRoom(size, stateSize int64) error {
 	}
 	n.refused.Store(true)
 	return &NoRoomError{Available: available, Needed: needed}
+}
+
+// diskUse is what the files of the log take and leave of the disk, in bytes.
+type diskUse struct {
+	known     bool  // the system has reported the free space
+	available int64 // free, or taken by an unfinished snapshot
+	snapshot  int64 // the newest one
+	log       int64
+
+	at     time.Time
+	writes uint64 // to the log until then
+}
+
+// recentDiskUse reads the use of the disk. The commands that share a write to the log also share a
+// reading, because its system calls would take a sixth of the time of a small command.
+func (n *node) recentDiskUse() *diskUse {
+	writes := n.logs.writes.Load()
+	if use := n.diskUse.Load(); use != nil && use.writes == writes && time.Since(use.at) < diskUseAge {
+		return use
+	}
+	use := &diskUse{at: time.Now(), writes: writes, snapshot: n.snaps.lastSize(), log: n.logs.file.Size()}
+	use.available, use.known = n.snaps.free()
+	unfinished, _ := n.snaps.written()
+	use.available += unfinished
+	n.diskUse.Store(use)
+	return use
 }
 
 // roomFor returns the space that must be free before the successor of a snapshot of size bytes is
