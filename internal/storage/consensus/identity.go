@@ -25,6 +25,8 @@ type identity struct {
 	Address string `json:"address,omitempty"`
 	// FoundedEmpty is set if this server started its cluster alone and without data.
 	FoundedEmpty bool `json:"foundedEmpty,omitempty"`
+	// Recovered is the index at which [Recover] has last ended the log, or 0.
+	Recovered uint64 `json:"recovered,omitempty"`
 	// Banned is the reason for which the cluster has permanently refused this
 	// directory; empty if it has not.
 	Banned string `json:"banned,omitempty"`

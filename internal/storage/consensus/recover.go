@@ -18,6 +18,7 @@ import (
 // may use the directory. Recover must be called for each remaining member, with the
 // same list. Changes that only the lost members had are lost; changes that were never
 // acknowledged may take effect. If an entry cannot be applied, Recover fails and keeps the log.
+// The first election afterwards needs all kept members; see [transport.allKeptGrant].
 func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -54,10 +55,13 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err == nil {
 		err = logfile.RemoveCommitFile(cfg.Dir) // it may name entries of a lost journal
 	}
-	if err != nil || !member || !self.FoundedEmpty || len(m.members.list()) > 1 {
+	if err != nil || !member {
 		return err
 	}
-	self.FoundedEmpty, self.Banned = false, "" // the operator keeps this cluster, see [cluster.noteOtherCluster]
+	self.Recovered = m.snaps.last.Load().index
+	if self.FoundedEmpty && len(m.members.list()) <= 1 {
+		self.FoundedEmpty, self.Banned = false, "" // the operator keeps this cluster, see [cluster.noteOtherCluster]
+	}
 	return self.write(cfg.Dir)
 }
 
@@ -81,6 +85,34 @@ func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raf
 		return datadir.Explain("recover", cfg.Dir, err)
 	}
 	return nil
+}
+
+// allKeptGrant reports whether the other voters grant a pre-vote that the member with the ID granted
+// has granted. After [Recover], a majority is not enough: a change may be on only one of the kept
+// members, which has applied it. So the first leader must have the most complete log of all.
+func (t *transport) allKeptGrant(granted raft.ServerID, args *raft.RequestPreVoteRequest) bool {
+	c := t.cluster
+	servers, err := c.configuration()
+	if err != nil {
+		return false
+	}
+	for _, s := range voters(servers) {
+		if s.ID == granted || string(s.ID) == c.cfg.ID {
+			continue
+		}
+		var resp raft.RequestPreVoteResponse
+		if err := t.NetworkTransport.RequestPreVote(s.ID, s.Address, args, &resp); err != nil {
+			if _, logged := t.missedKept.LoadOrStore(s.ID, true); !logged {
+				c.log.Warn("the first election after `members recover` needs all kept members; start the missing one, or recover again without it",
+					"missing", string(s.ID), "err", err)
+			}
+			return false
+		}
+		if !resp.Granted {
+			return false
+		}
+	}
+	return true
 }
 
 // reduce returns the servers in keep, all of them as voters.

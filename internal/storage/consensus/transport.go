@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,6 +37,8 @@ type transport struct {
 	cluster *cluster
 	disk    *diskHealth
 	notices notices
+	// missedKept holds the IDs of the members that [transport.allKeptGrant] has logged as missing.
+	missedKept sync.Map
 }
 
 // newTransport returns the transport between the members of a cluster. The library
@@ -162,6 +165,9 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	for end := time.Now().Add(heartbeat); ; time.Sleep(retryPreVote) {
 		*resp = raft.RequestPreVoteResponse{}
 		err := t.NetworkTransport.RequestPreVote(id, target, args, resp)
+		if err == nil && resp.Granted && args.LastLogIndex == t.cluster.self.Load().Recovered {
+			resp.Granted = t.allKeptGrant(id, args)
+		}
 		if err != nil || resp.Granted || resp.Term > args.Term || time.Now().After(end) {
 			return err
 		}

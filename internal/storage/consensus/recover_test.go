@@ -1,0 +1,77 @@
+package consensus
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+)
+
+// recoverUneven keeps three of five voters, of which only the last has the acknowledged change "x".
+// It returns their configurations.
+func (c *trio) recoverUneven() []Config {
+	c.tb.Helper()
+	c.formEqual("a", "b", "c", "d", "e")
+	leader := c.leader()
+	rest := c.followersOf(leader)
+	c.halt(rest[0], rest[1])
+	leader.propose(c.tb, "x")
+	c.halt(leader, rest[2], rest[3])
+	kept := []Config{rest[0].cfg, rest[1].cfg, leader.cfg}
+	c.recover(kept...)
+	return kept
+}
+
+// recover makes stopped members the only voters.
+func (c *trio) recover(kept ...Config) {
+	c.tb.Helper()
+	var ids []string
+	for _, cfg := range kept {
+		ids = append(ids, cfg.ID)
+	}
+	for _, cfg := range kept {
+		if err := Recover(cfg, newCounts(), ids, slog.New(slog.DiscardHandler)); err != nil {
+			c.tb.Fatal(err)
+		}
+	}
+}
+
+func TestRecoveredMembersElectTheMostCompleteOne(t *testing.T) {
+	for _, late := range []time.Duration{0, 2 * leaderlessStart} {
+		bubble(t, func(t *testing.T, c *trio) {
+			kept := c.recoverUneven()
+			first := c.start(kept[0])
+			c.start(kept[1])
+			time.Sleep(late)
+			if leader := first.Leader(); leader != "" {
+				t.Errorf("%s leads without the change of a member that has not started", leader)
+			}
+			c.start(kept[2])
+			c.agree("x", 1)
+
+			// From now on a majority is enough.
+			until(t, "the member is ready", first.isReady)
+			first.propose(t, "y")
+			c.agree("y", 1)
+			c.halt(c.leader())
+			c.leader().propose(t, "y")
+			c.agree("y", 2)
+		})
+	}
+}
+
+func TestRecoverAgainWithoutAMemberThatDoesNotStart(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		kept := c.recoverUneven()
+		var log logged
+		c.logger = slog.New(slog.NewTextHandler(&log, nil))
+		c.start(kept[1])
+		c.start(kept[2])
+		until(t, "the log names the missing member", func() bool { return strings.Contains(log.take(), "missing="+kept[0].ID) })
+		c.halt(c.members[kept[1].ID], c.members[kept[2].ID])
+		c.recover(kept[1:]...)
+		c.start(kept[1])
+		c.start(kept[2])
+		c.agree("x", 1)
+	})
+}
