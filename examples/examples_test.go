@@ -32,6 +32,8 @@ func TestExamples(t *testing.T) {
 		{"drill of sites", testSitesDrill},
 		{"manual", testManual},
 		{"tasks", testTasks},
+		{"go install", testGoInstall},
+		{"page of the SDK", testSDKPage},
 		{"python", testPython},
 		{"spring-cloud", testSpringCloud},
 		{"dubbo", testDubbo},

@@ -123,8 +123,12 @@ func tasks(webhook string) map[string]task {
 // testedElsewhere has the other pages with commands, and the tests that cover their topics.
 var testedElsewhere = map[string]string{
 	"getting-started.md": "testManual",
-	"sites.md":           "testSitesDrill", "kubernetes.md": "test/kubernetes", "install.md": "release", "sdk.md": "client",
-	"bench.md": "internal/tools/bench", "performance.md": "bench/fleet",
+	"sites.md":           "testSitesDrill",
+	"sdk.md":             "testSDKPage",
+	"install.md":         "testGoInstall, and TestInstallationPage in release",
+	"kubernetes.md":      "deploy/manual_test.go",
+	"bench.md":           "internal/tools/bench",
+	"performance.md":     "bench/fleet",
 }
 
 // testTasks pastes the commands of the pages for tasks into a shell whose servers require a login.

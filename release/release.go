@@ -78,16 +78,21 @@ func (r *release) build(ctx context.Context, platforms []string) error {
 		}
 	}
 	fmt.Fprintln(os.Stderr, "release: packing")
+	return r.pack(programs, modules)
+}
+
+// pack writes all files of the release. The keys of programs are their platforms.
+func (r *release) pack(programs map[string]string, modules modules) error {
 	common, err := r.commonFiles(modules)
 	if err != nil {
 		return err
 	}
-	for _, platform := range platforms {
-		if err := r.writeArchive(platform, programs[platform], common); err != nil {
+	for platform, program := range programs {
+		if err := r.writeArchive(platform, program, common); err != nil {
 			return fmt.Errorf("archive for %s: %w", platform, err)
 		}
 		if strings.HasPrefix(platform, "linux/") {
-			if err := r.writePackages(platform, programs[platform], common); err != nil {
+			if err := r.writePackages(platform, program, common); err != nil {
 				return fmt.Errorf("packages for %s: %w", platform, err)
 			}
 		}
