@@ -90,6 +90,8 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	defer stop()
 	c.raft.Store(n.raft)
 	n.logs.contradicted = c.stopContradicted
+	election := &firstElection{cluster: c, node: n}
+	c.peers.Handle(callStanding, election.answer)
 	c.peers.Start()
 	defer c.reportFatal(work)
 	if err := l.begin(work, c, n); err != nil {
@@ -97,6 +99,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	}
 	background.Go(func() { c.own.run(work) })
 	background.Go(func() { c.watchLeader(work) })
+	background.Go(func() { election.run(work) })
 	background.Go(func() { c.replaceCrashedLeader(work, n) })
 	background.Go(func() { c.keepReporting(work) })
 	background.Go(func() { c.tend(work) })
@@ -200,7 +203,7 @@ func (c *cluster) hasJoined() bool {
 	return votes
 }
 
-// watchLeader logs each new leader and notifies the proposer.
+// watchLeader logs each new leader, reports to it at once, and notifies the proposer.
 func (c *cluster) watchLeader(ctx context.Context) {
 	changes := make(chan raft.Observation, 16) // further changes are dropped; the proposer also checks periodically
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
@@ -219,6 +222,7 @@ func (c *cluster) watchLeader(ctx context.Context) {
 			if leader, ok := o.Data.(raft.LeaderObservation); ok && leader.LeaderID != "" && string(leader.LeaderID) != latest {
 				latest = string(leader.LeaderID)
 				c.log.Info("the cluster has a new leader", "member", string(leader.LeaderID))
+				c.reportSoon()
 			}
 			c.own.leaderChanged()
 		}
@@ -361,10 +365,15 @@ func (l *Log) SetInfo(info json.RawMessage) {
 	l.info.Store(&info)
 	if c := l.runningCluster(); c != nil {
 		c.info.Store(&info)
-		select {
-		case c.changed <- struct{}{}:
-		default: // it will be reported already
-		}
+		c.reportSoon()
+	}
+}
+
+// reportSoon ends the pause before the next report.
+func (c *cluster) reportSoon() {
+	select {
+	case c.changed <- struct{}{}:
+	default: // it has ended already
 	}
 }
 

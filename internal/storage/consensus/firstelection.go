@@ -1,0 +1,120 @@
+package consensus
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// callStanding is the path of the call that asks a voter for its [standing]. Earlier versions do
+	// not know it.
+	callStanding = "standing"
+	// standingEvery is the pause between two rounds of these calls, and standingTimeout limits a round.
+	standingEvery   = 50 * time.Millisecond
+	standingTimeout = heartbeat / 2
+)
+
+// firstElection lets members that start together elect a leader at once. The library first waits
+// one to two seconds for a leader's heartbeat, which cannot come if a majority knows no leader.
+//
+// It decides only when an election begins, so a wrong decision costs no more than that wait.
+type firstElection struct {
+	cluster *cluster
+	node    *node
+	running atomic.Bool // see [standing.Willing]
+}
+
+// standing is what decides whether a voter begins the first election.
+type standing struct {
+	ID        string `json:"id"`
+	HasLeader bool   `json:"hasLeader,omitempty"`
+	LastIndex uint64 `json:"lastIndex"`
+	// Willing is set if the voter will begin the election if it is the best candidate.
+	Willing bool `json:"willing,omitempty"`
+}
+
+// precedes reports whether a voter is a better candidate than another one. Voters refuse a candidate
+// with a shorter log, and two that begin at the same time would vote for themselves.
+func (s standing) precedes(other standing) bool {
+	if s.LastIndex != other.LastIndex {
+		return s.LastIndex > other.LastIndex
+	}
+	return s.Willing && s.ID < other.ID
+}
+
+func (e *firstElection) standing() standing {
+	_, leader := e.node.raft.LeaderWithID()
+	return standing{ID: e.cluster.cfg.ID, HasLeader: leader != "", LastIndex: e.node.raft.LastIndex(), Willing: e.running.Load()}
+}
+
+// answer handles [callStanding].
+func (e *firstElection) answer(context.Context, peer.Identity, []byte) ([]byte, error) {
+	return json.Marshal(e.standing())
+}
+
+// run begins an election if this member is the best candidate of a majority. It returns then, or when
+// there is a leader, or when the library has begun an election by itself.
+func (e *firstElection) run(ctx context.Context) {
+	servers, _ := e.cluster.configuration() // none after an error
+	electorate := voters(servers)
+	if _, votes := serverOf(electorate, e.cluster.cfg.ID); !votes || len(electorate) == 1 {
+		return
+	}
+	e.running.Store(true)
+	for {
+		others := e.ask(ctx, electorate)
+		own := e.standing()
+		isLed := own.HasLeader || slices.ContainsFunc(others, func(s standing) bool { return s.HasLeader })
+		if isLed || e.node.raft.State() != raft.Follower {
+			e.running.Store(false)
+			return
+		}
+		isBest := !slices.ContainsFunc(others, func(s standing) bool { return s.precedes(own) })
+		if isBest && len(others) >= len(electorate)/2 {
+			break
+		}
+		if !sleep.For(ctx, standingEvery) {
+			return
+		}
+	}
+	// This member stays willing, so that no other one begins a second election during this one.
+	if err := e.node.campaign(); err != nil {
+		e.cluster.log.Warn("cannot start an election", "err", err)
+	}
+}
+
+// ask returns the standings of the other voters that answer.
+func (e *firstElection) ask(ctx context.Context, electorate []raft.Server) (answers []standing) {
+	ctx, cancel := context.WithTimeout(ctx, standingTimeout)
+	defer cancel()
+	var mu sync.Mutex // guards answers
+	var asking sync.WaitGroup
+	for _, voter := range electorate {
+		id := string(voter.ID)
+		address, err := e.cluster.locate(id)
+		if err != nil || id == e.cluster.cfg.ID {
+			continue
+		}
+		asking.Go(func() {
+			var answer standing
+			text, err := e.cluster.peers.Call(ctx, address, callStanding, nil)
+			if err != nil || json.Unmarshal(text, &answer) != nil || answer.ID != id {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answers = append(answers, answer)
+		})
+	}
+	asking.Wait()
+	return answers
+}
