@@ -72,6 +72,9 @@ const SiteKey = "rollcall.site"
 // IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
 // fallback. A copy never hides the registration of a client, nor answers for its heartbeats.
 func (i *Instance) IsCopy() bool {
+	if text := string(i.Metadata); !strings.Contains(text, mirroredFrom) && !strings.Contains(text, SiteKey) {
+		return false // much faster than decoding the keys
+	}
 	for key := range i.Metadata.All() {
 		if key == mirroredFrom || key == SiteKey {
 			return true
