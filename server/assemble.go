@@ -75,7 +75,7 @@ func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err er
 	if b.host, err = s.newHost(); err != nil {
 		return nil, err
 	}
-	b.domains = newDomains(s.cfg, b.clock, s.cfg.Cluster.Enabled(), s.log)
+	b.domains = newDomains(s.cfg, b.clock, s.cfg.Cluster.Enabled())
 	b.storage, err = s.newStorage(dir, first, b.table, b.observer.Metrics)
 	return b, err
 }
@@ -98,7 +98,8 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c.keeper = s.newKeeper(below, c.others())
 	c.namingHost = &namingHost{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
-		c.link = cluster.NewLink(c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.log)
+		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.log)
+		c.replica = naming.NewReplica(c.replicaState, c.link)
 		others := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, AskSubscribers: c.members.AskSubscribers}
 		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, others, s.log)
 	} else {

@@ -117,7 +117,7 @@ func RecoverMembers(cfg Config, keep []string, logger *slog.Logger) (err error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	d := newDomains(cfg, health.NewClock(cfg.Health, logger), true, logger)
+	d := newDomains(cfg, health.NewClock(cfg.Health, logger), true)
 	d.inForce.ForgetLastBackup()
 	return consensus.Recover(consensus.DefaultConfig(dir.Path(raftDir), dir.ID()), d.table, keep, logger)
 }

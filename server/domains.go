@@ -1,8 +1,6 @@
 package server
 
 import (
-	"log/slog"
-
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -22,27 +20,27 @@ type domains struct {
 	table state.Table
 	// events gets the changes of the registry, and audit those of the other domains. Both drop them
 	// until the log has been replayed.
-	events      *naming.EventRelay
-	audit       *audit.Recorder
-	store       *registry.Store
-	replica     *naming.Replica // nil on a standalone server
-	directory   *auth.Directory
-	configState *configs.State
-	notifyState *notify.State
-	triageState *triage.State
-	siteState   *sites.State
-	inForce     *settingsInForce
+	events       *naming.EventRelay
+	audit        *audit.Recorder
+	store        *registry.Store
+	replicaState *naming.ReplicaState // nil on a standalone server
+	directory    *auth.Directory
+	configState  *configs.State
+	notifyState  *notify.State
+	triageState  *triage.State
+	siteState    *sites.State
+	inForce      *settingsInForce
 }
 
 // newDomains returns the empty state of a standalone server or a member of a cluster. A new domain
 // needs one row in the table.
-func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Logger) domains {
+func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	events := &naming.EventRelay{}
 	d := domains{events: events, audit: audit.New(clock), store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
 	var services state.FSM = naming.NewStateMachine(d.store, clock)
 	if clustered {
-		d.replica = naming.NewReplica(d.store, clock, logger)
-		services = d.replica
+		d.replicaState = naming.NewReplicaState(d.store, clock)
+		services = d.replicaState
 	}
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
@@ -68,4 +66,4 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool, logger *slog.Lo
 }
 
 // Members compare the registry without revisions and health.
-var _ state.ComparableFSM = (*naming.Replica)(nil)
+var _ state.ComparableFSM = (*naming.ReplicaState)(nil)

@@ -70,7 +70,8 @@ type cores struct {
 	*base
 	members    *cluster.Membership
 	keeper     *inforce.Keeper
-	link       *cluster.Link // nil on a standalone server
+	link       *cluster.Link // nil on a standalone server, like replica
+	replica    *naming.Replica
 	namingHost *namingHost
 	core       *naming.Core
 	pusher     *push.Pusher

@@ -221,9 +221,9 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components, firs
 	if c.node == nil {
 		return restore()
 	}
-	c.node.Join(ctx)
+	c.link.Time.Start(ctx)
 	group.start(task{"cluster time", c.link.Time.Run})
-	group.start(task{"provisional changes", c.replica.Run})
+	group.start(task{"provisional changes", func(ctx context.Context) error { return c.replica.Run(ctx, c.grpc.Probe) }})
 	if err := c.node.Open(ctx, restore); err != nil {
 		return err
 	}

@@ -24,16 +24,27 @@ type Link struct {
 	// Time keeps the wall clock of this member at the time of the cluster.
 	Time *TimeSync
 
+	id     string // of this member
 	log    *state.Log
 	logger *slog.Logger
 }
 
 // NewLink returns the link of a member. founders is the number of members that start a new cluster
 // together.
-func NewLink(log *state.Log, store *registry.Store, clock WallClock, founders int, logger *slog.Logger) *Link {
-	l := &Link{log: log, logger: logger.With("component", "cluster")}
+func NewLink(id string, log *state.Log, store *registry.Store, clock WallClock, founders int, logger *slog.Logger) *Link {
+	l := &Link{id: id, log: log, logger: logger.With("component", "cluster")}
 	l.Time = &TimeSync{Clock: clock, Peers: l, HighestRevision: store.HighestRevision, Founders: founders, Log: l.logger}
 	return l
+}
+
+// Self implements [naming.ClusterLog].
+func (l *Link) Self() registry.MemberRun {
+	select {
+	case <-l.log.Ready():
+		return registry.MemberRun{Member: l.id, Epoch: l.log.Epoch()}
+	default:
+		return registry.MemberRun{}
+	}
 }
 
 // Leader returns the ID of the leader, or "" if there is none.

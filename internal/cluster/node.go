@@ -23,8 +23,6 @@ type Clients interface {
 	Count() int
 	// Away returns those of the clients that have not reconnected to this member.
 	Away([]registry.ClientID) []registry.ClientID
-	// Probe is the [naming.Prober] of the connections.
-	Probe(id registry.ClientID, answered func())
 	// HandOver asks the clients to connect to other members, and returns how many it asked.
 	HandOver(context.Context, Handover) (asked int)
 }
@@ -68,7 +66,7 @@ type Deps struct {
 	Settings func() Settings
 }
 
-// Node does the work of one member of a cluster: it joins, answers the other members, divides the
+// Node does the work of one member of a cluster: it answers the other members, divides the
 // probes, sends its clients elsewhere, and does the leader's tasks while it is the leader.
 type Node struct {
 	*Membership
@@ -117,13 +115,6 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	n.Handle(callSubscribe, n.takeOverSubscribers)
 	n.Handle(callSubscribers, func(_ context.Context, body []byte) ([]byte, error) { return d.Core.AnswerSubscribers(body) })
 	return n
-}
-
-// Join takes the time of the cluster and connects the replica to the log. Call it when the log is
-// ready, and before [TimeSync.Run] and [naming.Replica.Run].
-func (n *Node) Join(ctx context.Context) {
-	n.replica.Join(n.link, registry.MemberRun{Member: n.id, Epoch: n.log.Epoch()}, n.clients.Probe)
-	n.link.Time.Start(ctx)
 }
 
 // adoptTime is the maximum time to store the ephemeral instances of a former

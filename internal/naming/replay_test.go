@@ -1,7 +1,6 @@
 package naming
 
 import (
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,9 +39,10 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 
 		store := registry.NewStore(registry.DefaultConfig(), noEvents{})
 		clock := bubbleClock{time.Now().Add(-time.Second)}
-		restarted := &testMember{cluster: c, store: store, linked: true, replica: NewReplica(store, clock, slog.New(slog.DiscardHandler))}
+		restarted := &testMember{cluster: c, store: store, linked: true}
+		restarted.replica = NewReplica(NewReplicaState(store, clock), restarted)
 		restarted.catchUp()
-		restarted.replica.Join(restarted, registry.MemberRun{Member: "m0", Epoch: 2}, nil)
+		restarted.run = registry.MemberRun{Member: "m0", Epoch: 2}
 		expect := func(what string, want int) {
 			t.Helper()
 			if view := store.View(key); view == nil && want > 0 || view != nil && len(view.Instances) != want || restarted.replica.Pending() != 0 {

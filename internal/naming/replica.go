@@ -2,7 +2,6 @@ package naming
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,16 +14,23 @@ import (
 
 // ClusterLog is the replicated log of a cluster.
 type ClusterLog interface {
+	LogPosition
 	// ProposeAll proposes the commands, which are applied in order. It returns when
 	// they are committed and applied on this member, or when ctx ends.
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader.
 	HasLeader() bool
-	// LogTime returns the current time on the log's clock in milliseconds; 0 if it is not known.
-	LogTime() int64
 	// HasClient asks another member whether a client uses one of its connections. It returns false
 	// if that member has restarted or does not answer.
 	HasClient(ctx context.Context, connection registry.Owner) bool
+}
+
+// LogPosition is what the state of a replica asks its log. Its methods must not block.
+type LogPosition interface {
+	// Self returns this run of this member; zero until the log has been replayed.
+	Self() registry.MemberRun
+	// LogTime returns the current time on the log's clock in milliseconds; 0 if it is not known.
+	LogTime() int64
 }
 
 // ReplicaClock is a [Clock] that notices when the process does not run. Its methods must not block.
@@ -56,24 +62,27 @@ const (
 )
 
 // Replica applies changes of ephemeral instances on a member of a cluster: through the
-// log while there is a leader, and provisionally otherwise. It is also the state
-// machine of that log.
+// log while there is a leader, and provisionally otherwise. Use it when the log has been replayed.
+type Replica struct {
+	*ReplicaState
+	log   ClusterLog
+	probe Prober // the argument of Run, whose goroutine alone uses it
+
+	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
+}
+
+// ReplicaState is the state machine of the log of a [Replica].
 //
 // The store holds the instances that this member returns to clients. They are those of
 // the log, except for the registrations in pending. These are provisional changes,
 // which the replica proposes until they are committed.
-type Replica struct {
-	store *registry.Store
-	clock ReplicaClock
-	log   ClusterLog
-	slog  *slog.Logger
-	wake  chan struct{} // capacity 1
-	probe Prober        // nil if open connections need no confirmation
+type ReplicaState struct {
+	store    *registry.Store
+	clock    ReplicaClock
+	position LogPosition   // nil if the state has no replica, and only reads a log
+	wake     chan struct{} // capacity 1
 
-	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
-
-	mu      sync.Mutex         // guards the fields below; locked before the store's locks
-	self    registry.MemberRun // this run of this member; zero before Join
+	mu      sync.Mutex // guards the fields below; locked before the store's locks
 	pending map[registry.RegistrationKey]*pending
 	ended   map[endedRegistration]registry.Tick  // when they last changed; see endedMemory
 	open    map[registry.ClientID]openConnection // of clients to this member
@@ -82,7 +91,7 @@ type Replica struct {
 	queued []registry.Command
 	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
-	// restored is when this member joined or last installed a snapshot, on the lease clock.
+	// restored is when this member last replayed an entry or installed a snapshot, on the lease clock.
 	// Heartbeat times before that are those at which the log was read.
 	restored time.Duration
 	// keepUntil is when closeForgotten may close connections again; see registerAgainTime
@@ -120,31 +129,30 @@ type endedRegistration struct {
 	instance registry.InstanceKey
 }
 
-// NewReplica returns a replica with the given store, which must be empty.
-func NewReplica(store *registry.Store, clock ReplicaClock, logger *slog.Logger) *Replica {
-	return &Replica{
-		store: store, clock: clock, slog: logger.With("component", "naming"), wake: make(chan struct{}, 1),
+// NewReplicaState returns a state with the given store, which must be empty.
+func NewReplicaState(store *registry.Store, clock ReplicaClock) *ReplicaState {
+	return &ReplicaState{
+		store: store, clock: clock, wake: make(chan struct{}, 1),
 		pending: map[registry.RegistrationKey]*pending{}, ended: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
 	}
 }
 
-// Join ends the replay of the log: from now on the replica proposes changes as this run of the
-// member. It must be called when the log has been loaded, and before anything but the log uses
-// the replica. probe confirms the connections of this member; with nil they need no confirmation.
-//
-// [NewReplica] cannot take these arguments: the log needs the replica as its state machine, and
-// the epoch of the run is known only after the log has been loaded.
-func (r *Replica) Join(log ClusterLog, self registry.MemberRun, probe Prober) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.log = log
-	r.self = self
-	r.probe = probe
-	r.restored = r.clock.Now().Lease
+// NewReplica returns the replica of a state, which is the state machine of log. The log must not run yet.
+func NewReplica(state *ReplicaState, log ClusterLog) *Replica {
+	state.position = log
+	return &Replica{ReplicaState: state, log: log}
 }
 
-// hasJoined reports whether [Replica.Join] has been called. The caller holds r.mu.
-func (r *Replica) hasJoined() bool { return r.log != nil }
+// self returns this run of this member; zero while the log is replayed.
+func (r *ReplicaState) self() registry.MemberRun {
+	if r.position == nil {
+		return registry.MemberRun{}
+	}
+	return r.position.Self()
+}
+
+// isReplaying reports whether the log is still being replayed.
+func (r *ReplicaState) isReplaying() bool { return r.self() == registry.MemberRun{} }
 
 // Pending returns the number of provisional changes.
 func (r *Replica) Pending() int {
@@ -244,9 +252,7 @@ func (r *Replica) registerOne(ctx context.Context, c *registry.Register) error {
 
 // connection returns the owner of the registrations of a connection to this member.
 func (r *Replica) connection(id registry.ClientID) registry.Owner {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self}
+	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self()}
 }
 
 // publish applies a [registry.Publish]. It returns the instances that it deregistered.
@@ -293,7 +299,7 @@ func (r *Replica) applyProvisionally(commands []registry.Command, asked time.Tim
 	return nil
 }
 
-func (r *Replica) applyOneProvisionally(c registry.Command, next pending) error {
+func (r *ReplicaState) applyOneProvisionally(c registry.Command, next pending) error {
 	switch c := c.(type) {
 	case *registry.Register:
 		next.meta = c.Meta
@@ -333,7 +339,7 @@ func isUnknownToLog(key registry.RegistrationKey, p *pending) bool {
 
 // addPending records a provisional change of a registration and calls show, which makes the
 // change in the store. The caller holds mu.
-func (r *Replica) addPending(key registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
+func (r *ReplicaState) addPending(key registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
 	next := &change
 	if p := r.pending[key]; p != nil {
 		next.committed = p.committed
@@ -360,17 +366,17 @@ func (r *Replica) addPending(key registry.RegistrationKey, wanted *registry.Regi
 }
 
 // shown returns a registration from the store, or nil if there is none.
-func (r *Replica) shown(key registry.RegistrationKey) *registry.Registration {
+func (r *ReplicaState) shown(key registry.RegistrationKey) *registry.Registration {
 	if have, ok := r.store.Registration(key); ok {
 		return &have
 	}
 	return nil
 }
 
-func (r *Replica) ownerOf(key registry.RegistrationKey) registry.Owner {
+func (r *ReplicaState) ownerOf(key registry.RegistrationKey) registry.Owner {
 	o := registry.Owner{Kind: key.Kind, Client: key.Client}
 	if o.Kind == registry.OwnerConnection {
-		o.Run = r.self
+		o.Run = r.self()
 	}
 	return o
 }
@@ -402,7 +408,7 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 }
 
 // show makes the registration of a provisional change in the store.
-func (r *Replica) show(wanted *registry.Register) {
+func (r *ReplicaState) show(wanted *registry.Register) {
 	shown := *wanted
 	shown.Provisional = true
 	_ = r.store.Register(&shown) // cannot fail: the service has accepted it before

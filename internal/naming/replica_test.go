@@ -47,6 +47,7 @@ type testEntry struct {
 type testMember struct {
 	*Core
 	cluster *testCluster
+	run     registry.MemberRun
 	replica *Replica
 	store   *registry.Store
 	events  registry.Sink // of the store
@@ -64,8 +65,8 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		store := registry.NewStore(registry.DefaultConfig(), m)
 		clock := bubbleClock{c.start}
 		m.store = store
-		m.replica = NewReplica(store, clock, slog.New(slog.DiscardHandler))
-		m.replica.Join(m, registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1}, nil)
+		m.run = registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1}
+		m.replica = NewReplica(NewReplicaState(store, clock), m)
 		m.Core = New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHost{}, slog.New(slog.DiscardHandler))
 		m.Core.replica = m.replica
 		c.members = append(c.members, m)
@@ -78,6 +79,9 @@ func (m *testMember) Emit(e *registry.Event) { m.events.Emit(e) }
 
 // HasLeader implements [ClusterLog].
 func (m *testMember) HasLeader() bool { return m.linked }
+
+// Self implements [ClusterLog].
+func (m *testMember) Self() registry.MemberRun { return m.run }
 
 // LogTime implements [ClusterLog].
 func (m *testMember) LogTime() int64 { return m.cluster.now() }
@@ -225,7 +229,7 @@ func TestSnapshotKeepsLiveInstances(t *testing.T) {
 func TestForgottenConnectionsWaitForLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t, 1).members[0]
-		m.store.OpenClientAt("forgotten", m.replica.self)
+		m.store.OpenClientAt("forgotten", m.run)
 		m.linked = false
 		for range 3 {
 			m.replica.closeForgotten()
@@ -235,7 +239,7 @@ func TestForgottenConnectionsWaitForLeader(t *testing.T) {
 		}
 		time.Sleep(rejoinTime)
 		m.link(true)
-		if left := m.store.ClientsOf(m.replica.self); len(left) != 0 {
+		if left := m.store.ClientsOf(m.run); len(left) != 0 {
 			t.Errorf("with a leader, the connections %v are still open", left)
 		}
 	})

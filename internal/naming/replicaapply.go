@@ -10,19 +10,23 @@ import (
 )
 
 // Apply applies one committed command. at is the time on the log's clock, in milliseconds.
-func (r *Replica) Apply(data []byte, _ uint64, at int64) command.Result {
+func (r *ReplicaState) Apply(data []byte, _ uint64, at int64) command.Result {
 	cmd, err := registry.DecodeCommand(data)
 	if err != nil {
 		return command.Result{Err: err, Unreadable: true}
 	}
-	registry.Restamp(cmd, r.clock.Now())
+	now := r.clock.Now()
+	registry.Restamp(cmd, now)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.isReplaying() {
+		r.restored = now.Lease
+	}
 	res, err := r.apply(cmd, at)
 	return command.Result{Value: res, Err: err}
 }
 
-func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error) {
+func (r *ReplicaState) apply(cmd registry.Command, at int64) (registry.Result, error) {
 	switch c := cmd.(type) {
 	case *registry.Register:
 		if c.Owner.Kind != registry.OwnerDurable {
@@ -50,7 +54,7 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 		r.applyDetach(c)
 		return registry.Result{}, nil
 	case *registry.MemberLost:
-		if c.Run == r.self {
+		if c.Run == r.self() {
 			r.keepOwnInstances(c)
 			return registry.Result{}, nil
 		}
@@ -69,7 +73,7 @@ func (r *Replica) apply(cmd registry.Command, at int64) (registry.Result, error)
 // The revision of the service grows even if nothing changes for clients. A member that was cut
 // off may have removed the instance and told its clients, with a revision of its own. When they
 // move to this member, they accept only a list with a higher one.
-func (r *Replica) register(c *registry.Register, at int64) error {
+func (r *ReplicaState) register(c *registry.Register, at int64) error {
 	key := c.RegistrationKey()
 	p := r.pending[key]
 	if key.Kind == registry.OwnerHTTP {
@@ -82,7 +86,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 		delete(r.ended, endedRegistration{key.Service, key.Instance})
 		c.At.Lease = max(c.At.Lease-r.lateness(at), 0) // a member that catches up has not heard from the client
 	}
-	if p == nil && c.Owner.Run == r.self && key.Kind == registry.OwnerConnection && r.isClosed(key.Client) {
+	if p == nil && c.Owner.Run == r.self() && key.Kind == registry.OwnerConnection && r.isClosed(key.Client) {
 		closed := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}}
 		p = &pending{meta: closed, asked: time.Now()} // deregister it
 		r.pending[key] = p
@@ -114,7 +118,7 @@ func (r *Replica) register(c *registry.Register, at int64) error {
 // takeOver removes the detached owners of an instance, because the log has got a registration of
 // which this member has a provisional change. The instance goes only if that change ends the
 // registration, and then for the cause of that change.
-func (r *Replica) takeOver(key registry.RegistrationKey, p *pending, m registry.Meta) {
+func (r *ReplicaState) takeOver(key registry.RegistrationKey, p *pending, m registry.Meta) {
 	if p.wanted == nil {
 		m.Cause = p.meta.Cause
 	} else if r.shown(key) == nil { // another connection has taken the instance meanwhile
@@ -124,16 +128,16 @@ func (r *Replica) takeOver(key registry.RegistrationKey, p *pending, m registry.
 }
 
 // lateness returns the age of an entry with a time on the log's clock; 0 if it is not known.
-func (r *Replica) lateness(at int64) time.Duration {
-	if !r.hasJoined() || at == 0 {
+func (r *ReplicaState) lateness(at int64) time.Duration {
+	if r.isReplaying() || at == 0 {
 		return 0
 	}
-	return time.Duration(max(r.log.LogTime()-at, 0)) * time.Millisecond
+	return time.Duration(max(r.position.LogTime()-at, 0)) * time.Millisecond
 }
 
 // proposeNow proposes a provisional change at once, because the log has another change of the
 // same registration. The proposal shows which of the two is newer.
-func (r *Replica) proposeNow(p *pending) {
+func (r *ReplicaState) proposeNow(p *pending) {
 	p.proposed = time.Time{}
 	r.notify()
 }
@@ -149,7 +153,7 @@ func committed(c *registry.Register, before *registry.Registration) *registry.Re
 }
 
 // lastChange returns when the log last changed the registration of an HTTP client.
-func (r *Replica) lastChange(key registry.RegistrationKey, p *pending, at int64) registry.Tick {
+func (r *ReplicaState) lastChange(key registry.RegistrationKey, p *pending, at int64) registry.Tick {
 	have := r.shown(key)
 	if p != nil {
 		have = p.committed
@@ -166,7 +170,7 @@ func (r *Replica) lastChange(key registry.RegistrationKey, p *pending, at int64)
 
 // revert shows the state of the log for a registration. The caller has removed it from
 // pending.
-func (r *Replica) revert(key registry.RegistrationKey, p *pending) {
+func (r *ReplicaState) revert(key registry.RegistrationKey, p *pending) {
 	m := p.meta
 	m.Provisional = true // other members do not make this change
 	if (p.wanted == nil) != (p.committed == nil) {
@@ -185,7 +189,7 @@ func (r *Replica) revert(key registry.RegistrationKey, p *pending) {
 }
 
 // deregister applies a committed deregistration of an ephemeral instance.
-func (r *Replica) deregister(c *registry.Deregister, at int64) (registry.Result, error) {
+func (r *ReplicaState) deregister(c *registry.Deregister, at int64) (registry.Result, error) {
 	key := c.RegistrationKey()
 	p := r.pending[key]
 	if key.Kind == registry.OwnerHTTP {
@@ -212,7 +216,7 @@ func (r *Replica) deregister(c *registry.Deregister, at int64) (registry.Result,
 
 // rememberEnd records when an ended registration last changed. From time to time it deletes what
 // is older than endedMemory at the time at on the log's clock.
-func (r *Replica) rememberEnd(key endedRegistration, changed registry.Tick, at int64) {
+func (r *ReplicaState) rememberEnd(key endedRegistration, changed registry.Tick, at int64) {
 	r.ended[key] = changed
 	if len(r.ended)%1024 != 0 {
 		return
@@ -227,7 +231,7 @@ func (r *Replica) rememberEnd(key endedRegistration, changed registry.Tick, at i
 // expireLease applies the leader's decision that an HTTP client has expired. If this member
 // has received a heartbeat within the timeout, it keeps the instance and proposes its
 // registration again.
-func (r *Replica) expireLease(c *registry.ExpireLease, at int64) (registry.Result, error) {
+func (r *ReplicaState) expireLease(c *registry.ExpireLease, at int64) (registry.Result, error) {
 	key := registry.RegistrationKey{Service: c.Service, Instance: c.Instance.Identity(), Kind: registry.OwnerHTTP}
 	p := r.pending[key]
 	have := r.shown(key)
@@ -260,7 +264,7 @@ func (r *Replica) expireLease(c *registry.ExpireLease, at int64) (registry.Resul
 // proposeAnew replaces a provisional change by a copy that is proposed at once. It is used when
 // the leader has declared a client or this member lost. An earlier proposal of the change may
 // have been applied before that, and must not end the copy; see [Replica.finishProposal].
-func (r *Replica) proposeAnew(key registry.RegistrationKey, p *pending) *pending {
+func (r *ReplicaState) proposeAnew(key registry.RegistrationKey, p *pending) *pending {
 	next := *p
 	next.proposed = time.Time{}
 	r.pending[key] = &next
@@ -270,15 +274,15 @@ func (r *Replica) proposeAnew(key registry.RegistrationKey, p *pending) *pending
 
 // isAlive reports whether this member has received a heartbeat of an instance within its
 // timeout.
-func (r *Replica) isAlive(key registry.RegistrationKey, i *registry.Instance) bool {
+func (r *ReplicaState) isAlive(key registry.RegistrationKey, i *registry.Instance) bool {
 	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
 	timeout, _ := i.Lease()
-	return ok && r.hasJoined() && state.Heard > r.restored && r.clock.Age(state.Heard) < timeout
+	return ok && state.Heard > r.restored && r.clock.Age(state.Heard) < timeout
 }
 
 // setHealth updates the health in the committed state of registrations that have
 // provisional changes.
-func (r *Replica) setHealth(c *registry.SetHealth) {
+func (r *ReplicaState) setHealth(c *registry.SetHealth) {
 	identity := c.Instance.Identity()
 	for key, p := range r.pending {
 		if key.Service == c.Service && key.Instance == identity && p.committed != nil && (c.All || key.Kind == c.Kind) {
@@ -291,7 +295,7 @@ func (r *Replica) setHealth(c *registry.SetHealth) {
 }
 
 // dropPending deletes the provisional changes of a connection whose end is committed.
-func (r *Replica) dropPending(c *registry.CloseClient) {
+func (r *ReplicaState) dropPending(c *registry.CloseClient) {
 	for key := range r.pending {
 		if key.Client == c.Client {
 			r.store.Advance(key.Service, c.At.Wall)
@@ -303,8 +307,8 @@ func (r *Replica) dropPending(c *registry.CloseClient) {
 // keepOwnInstances keeps the instances of open connections when the leader has declared this
 // member lost, and registers them again. Connections that have ended are treated as on all other
 // members, as far as the log knows them: their clients may have deregistered elsewhere.
-func (r *Replica) keepOwnInstances(lost *registry.MemberLost) {
-	for _, id := range r.store.ClientsOf(r.self) {
+func (r *ReplicaState) keepOwnInstances(lost *registry.MemberLost) {
+	for _, id := range r.store.ClientsOf(r.self()) {
 		if !r.hasClient(id) {
 			r.loseConnection(lost, id)
 		}
@@ -325,7 +329,7 @@ func (r *Replica) keepOwnInstances(lost *registry.MemberLost) {
 }
 
 // keepOwnInstance keeps one registration of an open connection.
-func (r *Replica) keepOwnInstance(key registry.RegistrationKey, c *registry.MemberLost) {
+func (r *ReplicaState) keepOwnInstance(key registry.RegistrationKey, c *registry.MemberLost) {
 	p := r.pending[key]
 	if p == nil {
 		have := r.shown(key)

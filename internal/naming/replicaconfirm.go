@@ -23,8 +23,8 @@ type Prober func(id registry.ClientID, answered func())
 
 // assertsConnection reports whether a provisional change registers an instance for a connection to
 // this run of the member.
-func (r *Replica) assertsConnection(key registry.RegistrationKey, p *pending) bool {
-	return key.Kind == registry.OwnerConnection && p.wanted != nil && p.wanted.Owner.Run == r.self
+func (r *ReplicaState) assertsConnection(key registry.RegistrationKey, p *pending) bool {
+	return key.Kind == registry.OwnerConnection && p.wanted != nil && p.wanted.Owner.Run == r.self()
 }
 
 // checkConnection reports whether a provisional registration of a connection may be proposed now. It

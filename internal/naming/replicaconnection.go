@@ -33,12 +33,12 @@ func (r *Replica) connect(id registry.ClientID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.open[id] = openConnection{}
-	r.store.OpenClientAt(id, r.self)
+	r.store.OpenClientAt(id, r.self())
 }
 
 // isClosed reports whether a connection to this member has ended, and nobody waits for its client to
 // register elsewhere. The caller holds mu.
-func (r *Replica) isClosed(id registry.ClientID) bool {
+func (r *ReplicaState) isClosed(id registry.ClientID) bool {
 	_, open := r.open[id]
 	return !open && !r.store.HasClient(id)
 }
@@ -155,7 +155,7 @@ func (r *Replica) closeForgotten() {
 	if r.stopping || time.Now().Before(r.keepUntil) {
 		return
 	}
-	for _, id := range r.store.ClientsOf(r.self) {
+	for _, id := range r.store.ClientsOf(r.self()) {
 		if _, ok := r.open[id]; !ok {
 			r.queued = append(r.queued, &registry.CloseClient{Client: id, Meta: registry.Meta{
 				At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(

@@ -17,7 +17,7 @@ import (
 // clients. It returns the instances for which there was such a connection.
 func (c *Core) releaseFormer(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
 	// The kind lets a member that still has the connection keep the registration; see
-	// [Replica.keepIfConnected].
+	// [ReplicaState.keepIfConnected].
 	cause.Kind = command.CauseDisconnect
 	cause.Detail = "its client deregistered it with a new connection"
 	var commands []registry.Command
@@ -68,14 +68,14 @@ func (r *Replica) HasClient(id registry.ClientID) bool {
 	return r.hasClient(id)
 }
 
-func (r *Replica) hasClient(id registry.ClientID) bool {
+func (r *ReplicaState) hasClient(id registry.ClientID) bool {
 	c, ok := r.open[id]
 	return ok && !c.moved
 }
 
 // keepIfConnected keeps a registration that another member has ended because it could not reach
 // this one, if the connection is in use. It reports whether it did. The caller holds mu.
-func (r *Replica) keepIfConnected(c *registry.Deregister) bool {
+func (r *ReplicaState) keepIfConnected(c *registry.Deregister) bool {
 	key := c.RegistrationKey()
 	if c.Cause.Kind != command.CauseDisconnect || !r.hasClient(key.Client) {
 		return false

@@ -162,7 +162,7 @@ func TestRandomMovesKeepInstance(t *testing.T) {
 			for range 120 {
 				m := s.members[random.IntN(len(s.members))]
 				step := kinds[random.IntN(len(kinds))]
-				steps = append(steps, step+" "+m.replica.self.Member)
+				steps = append(steps, step+" "+m.run.Member)
 				switch step {
 				case "move":
 					move(s, m)
@@ -175,7 +175,7 @@ func TestRandomMovesKeepInstance(t *testing.T) {
 				case "wait":
 					time.Sleep(700 * time.Millisecond)
 				case "away":
-					lost := &registry.MemberLost{Meta: m.meta(testCause), Run: m.replica.self, State: registry.RunAway}
+					lost := &registry.MemberLost{Meta: m.meta(testCause), Run: m.run, State: registry.RunAway}
 					s.log = append(s.log, testEntry{m.encode(lost), s.now()})
 				case "speed":
 					m.slow = random.IntN(4) > 0
@@ -190,7 +190,7 @@ func TestRandomMovesKeepInstance(t *testing.T) {
 			s.settle()
 			for _, m := range s.members {
 				if m.generation(s.instance.Key()) != 0 {
-					t.Errorf("%s lists the instance after its deregistration", m.replica.self.Member)
+					t.Errorf("%s lists the instance after its deregistration", m.run.Member)
 				}
 			}
 		})

@@ -27,7 +27,7 @@ const (
 
 // supersede notes a committed request of a connection in the provisional registrations that others
 // have made of the same instance before. requested is its time on the log's clock. The caller holds mu.
-func (r *Replica) supersede(others map[registry.RegistrationKey]*pending, request laterRequest, requested int64) {
+func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*pending, request laterRequest, requested int64) {
 	for key, p := range others {
 		if p.repeats || r.lateness(requested) <= time.Since(p.asked) {
 			p.superseded = request
@@ -39,7 +39,7 @@ func (r *Replica) supersede(others map[registry.RegistrationKey]*pending, reques
 // applyDetach applies a committed [registry.DetachClient]. It is the last command that a member
 // proposes when a client leaves, so no registration of that connection is on its way any more. The caller
 // holds mu.
-func (r *Replica) applyDetach(c *registry.DetachClient) {
+func (r *ReplicaState) applyDetach(c *registry.DetachClient) {
 	var registered map[registry.ServiceKey][]registry.InstanceKey
 	if len(r.pending) > 0 && r.open[c.Client].moved {
 		registered = r.store.ClientInstances(c.Client)
@@ -60,7 +60,7 @@ func (r *Replica) applyDetach(c *registry.DetachClient) {
 // supersedeLocally ends the provisional registrations that a client has left behind at this member,
 // when it has returned and registered again. Otherwise they would fill the memory while clients go
 // from member to member. The caller holds mu.
-func (r *Replica) supersedeLocally(by registry.RegistrationKey) {
+func (r *ReplicaState) supersedeLocally(by registry.RegistrationKey) {
 	for key, p := range r.otherProvisional(by) {
 		if !r.hasClient(key.Client) && isUnknownToLog(key, p) {
 			r.endMoved(key)
@@ -70,7 +70,7 @@ func (r *Replica) supersedeLocally(by registry.RegistrationKey) {
 
 // otherProvisional returns the provisional registrations that other connections have of the instance
 // of a connection's registration. The caller holds mu.
-func (r *Replica) otherProvisional(of registry.RegistrationKey) (found map[registry.RegistrationKey]*pending) {
+func (r *ReplicaState) otherProvisional(of registry.RegistrationKey) (found map[registry.RegistrationKey]*pending) {
 	if len(r.pending) == 0 || of.Kind != registry.OwnerConnection {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (r *Replica) otherProvisional(of registry.RegistrationKey) (found map[regis
 // If the client has registered elsewhere and the log may get this registration, only the log ends it.
 // Its commit takes the instance over if the client has moved on again, so a deregistration would
 // remove a running instance. The caller holds mu.
-func (r *Replica) endIfSuperseded(key registry.RegistrationKey, p *pending) {
+func (r *ReplicaState) endIfSuperseded(key registry.RegistrationKey, p *pending) {
 	if r.hasClient(key.Client) {
 		return
 	}
@@ -113,7 +113,7 @@ func (r *Replica) endIfSuperseded(key registry.RegistrationKey, p *pending) {
 
 // endMoved deregisters what a client has left behind: on this member at once, and through the log
 // if that may know the registration. The caller holds mu.
-func (r *Replica) endMoved(key registry.RegistrationKey) {
+func (r *ReplicaState) endMoved(key registry.RegistrationKey) {
 	meta := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
 		phrase.New("client-moved", "its client has registered it with a new connection"))}
 	end := &registry.Deregister{Meta: meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key)}
@@ -123,14 +123,14 @@ func (r *Replica) endMoved(key registry.RegistrationKey) {
 
 // isUncommitted reports whether this member shows a registration that the log does not have. The
 // caller holds mu.
-func (r *Replica) isUncommitted(key registry.RegistrationKey) bool {
+func (r *ReplicaState) isUncommitted(key registry.RegistrationKey) bool {
 	p := r.pending[key]
 	return p != nil && p.committed == nil
 }
 
 // countRegistrations returns how many of the registrations of a connection are in the log, and how
 // many only this member has. The caller holds mu.
-func (r *Replica) countRegistrations(id registry.ClientID) (committed, uncommitted int) {
+func (r *ReplicaState) countRegistrations(id registry.ClientID) (committed, uncommitted int) {
 	for service, instances := range r.store.ClientInstances(id) {
 		for _, instance := range instances {
 			if r.isUncommitted(registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: id}) {
@@ -145,9 +145,9 @@ func (r *Replica) countRegistrations(id registry.ClientID) (committed, uncommitt
 
 // loseConnection applies the leader's decision about a lost member to one of its connections. The
 // leader knew nothing of uncommitted registrations, so these stay. The caller holds mu.
-func (r *Replica) loseConnection(lost *registry.MemberLost, id registry.ClientID) {
+func (r *ReplicaState) loseConnection(lost *registry.MemberLost, id registry.ClientID) {
 	var committed, uncommitted int
-	if lost.Run == r.self {
+	if lost.Run == r.self() {
 		committed, uncommitted = r.countRegistrations(id)
 	}
 	switch {
@@ -155,7 +155,7 @@ func (r *Replica) loseConnection(lost *registry.MemberLost, id registry.ClientID
 	case uncommitted > 0 || lost.State == registry.RunAway:
 		r.store.Detach(&registry.DetachClient{Meta: lost.Meta, Client: id}, r.isUncommitted)
 	default:
-		if lost.Run == r.self && lost.State == registry.RunLost {
+		if lost.Run == r.self() && lost.State == registry.RunLost {
 			r.dropPending(&registry.CloseClient{Meta: lost.Meta, Client: id})
 		}
 		lost.ApplyTo(r.store, id)

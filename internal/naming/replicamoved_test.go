@@ -38,14 +38,14 @@ func (s *moving) pass(m *testMember, id registry.ClientID) {
 }
 
 func (s *moving) declare(m *testMember, state registry.RunState) {
-	s.first.ProposeAll(s.t.Context(), []registry.Command{&registry.MemberLost{Meta: s.first.meta(testCause), Run: m.replica.self, State: state}})
+	s.first.ProposeAll(s.t.Context(), []registry.Command{&registry.MemberLost{Meta: s.first.meta(testCause), Run: m.run, State: state}})
 }
 
 // expectListed checks that a member lists the instance as healthy.
 func (s *moving) expectListed(m *testMember, when string) {
 	s.t.Helper()
 	if got := m.generation(s.instance.Key()); got != 1 {
-		s.t.Fatalf("%s: %s lists generation %d, want 1", when, m.replica.self.Member, got)
+		s.t.Fatalf("%s: %s lists generation %d, want 1", when, m.run.Member, got)
 	}
 }
 

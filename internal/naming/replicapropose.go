@@ -12,15 +12,17 @@ import (
 )
 
 // notify wakes Run.
-func (r *Replica) notify() {
+func (r *ReplicaState) notify() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
 	}
 }
 
-// Run proposes provisional changes until they are committed. It returns when ctx ends.
-func (r *Replica) Run(ctx context.Context) error {
+// Run proposes provisional changes until they are committed. It returns when ctx ends. probe
+// confirms the connections of this member; with nil they need no confirmation.
+func (r *Replica) Run(ctx context.Context, probe Prober) error {
+	r.probe = probe
 	ticker := time.NewTicker(repeatEvery)
 	defer ticker.Stop()
 	var last attempt

@@ -44,10 +44,10 @@ func runWithSlowLog(t *testing.T, m *testMember, delay time.Duration) *slowLog {
 	m.connectWith(t, "client", registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance)
 	m.linked = true
 	log := &slowLog{testMember: m, delay: delay}
-	m.replica.Join(log, m.replica.self, nil)
-	m.replica.probe = func(_ registry.ClientID, answered func()) { answered() }
+	m.replica.log = log
+	probe := func(_ registry.ClientID, answered func()) { answered() }
 	var running sync.WaitGroup
-	running.Go(func() { _ = m.replica.Run(t.Context()) })
+	running.Go(func() { _ = m.replica.Run(t.Context(), probe) })
 	t.Cleanup(running.Wait)
 	return log
 }

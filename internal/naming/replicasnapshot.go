@@ -9,7 +9,7 @@ import (
 
 // Snapshot returns a function that writes the committed state, without provisional
 // changes.
-func (r *Replica) Snapshot() func(io.Writer) error {
+func (r *ReplicaState) Snapshot() func(io.Writer) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	committed := make(map[registry.RegistrationKey]*registry.Registration, len(r.pending))
@@ -25,14 +25,14 @@ func (r *Replica) Snapshot() func(io.Writer) error {
 
 // Backup returns a function that writes the durable state. It leaves out ephemeral instances,
 // because their clients register them again.
-func (r *Replica) Backup() func(io.Writer) error { return r.store.Durable() }
+func (r *ReplicaState) Backup() func(io.Writer) error { return r.store.Durable() }
 
 // Comparable returns a function that writes what must be the same on all members.
-func (r *Replica) Comparable() func(io.Writer) error { return r.store.Comparable() }
+func (r *ReplicaState) Comparable() func(io.Writer) error { return r.store.Comparable() }
 
 // Restore decodes a snapshot and returns a function that installs it. Provisional
 // changes of this member are kept.
-func (r *Replica) Restore(in io.Reader) (install func(), err error) {
+func (r *ReplicaState) Restore(in io.Reader) (install func(), err error) {
 	snap, err := ReadSnapshot(in)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (r *Replica) Restore(in io.Reader) (install func(), err error) {
 	return func() { r.install(snap) }, nil
 }
 
-func (r *Replica) install(snap *registry.Snapshot) {
+func (r *ReplicaState) install(snap *registry.Snapshot) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.clock.Now()
@@ -60,7 +60,7 @@ func (r *Replica) install(snap *registry.Snapshot) {
 
 // keepLive keeps registrations that have expired in a snapshot, if their clients are
 // connected to this member or send heartbeats to it. The caller holds mu and has replaced ended.
-func (r *Replica) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
+func (r *ReplicaState) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
 	for _, key := range r.ephemeralKeys() {
 		have := r.shown(key)
 		next := inSnapshot[key]
@@ -80,7 +80,7 @@ func (r *Replica) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Reg
 // isLatest reports whether the log knows no later registration of an HTTP client than have.
 // Heartbeats do not show that: the client may have registered another one at another member.
 // next is the state in the log; nil if the registration has ended.
-func (r *Replica) isLatest(key registry.RegistrationKey, have, next *registry.Registration) bool {
+func (r *ReplicaState) isLatest(key registry.RegistrationKey, have, next *registry.Registration) bool {
 	if next != nil {
 		return next.Changed == have.Changed
 	}
@@ -101,7 +101,7 @@ func (r *Replica) Adopt(restore func() error) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.store.AssignRun(registry.MemberRun{Member: r.self.Member})
+	r.store.AssignRun(registry.MemberRun{Member: r.self().Member})
 	m := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
 	for _, key := range r.ephemeralKeys() {
 		if have := r.shown(key); have != nil && !before[key] {
@@ -135,7 +135,7 @@ func (r *Replica) durableHealth() map[registry.RegistrationKey]bool {
 }
 
 // ephemeralKeys returns the keys of all ephemeral registrations in the store.
-func (r *Replica) ephemeralKeys() (list []registry.RegistrationKey) {
+func (r *ReplicaState) ephemeralKeys() (list []registry.RegistrationKey) {
 	r.store.EachOwnership(func(h registry.Ownership) {
 		if h.Owner.Kind != registry.OwnerDurable {
 			list = append(list, registry.RegistrationKey{

@@ -27,7 +27,7 @@ func TestMayReconnect(t *testing.T) {
 			clock := bubbleClock{time.Now()}
 			log := slog.New(slog.DiscardHandler)
 			store := registry.NewStore(registry.DefaultConfig(), &history{})
-			replica := naming.NewReplica(store, clock, log)
+			replica := naming.NewReplica(naming.NewReplicaState(store, clock), nil)
 			lost, err := registry.EncodeCommand(&registry.MemberLost{
 				Meta: registry.Meta{At: clock.Now()}, Run: registry.MemberRun{Member: "other", Epoch: 1}, State: registry.RunAway,
 			})
