@@ -78,6 +78,9 @@ type cluster struct {
 	twins    twinWatch
 	// founders holds the IDs of the servers that this one has met while neither had a cluster.
 	founders sync.Map
+	// survivors holds the addresses of the members of a leaderless cluster that this server has met as a
+	// founder, by ID.
+	survivors sync.Map
 	// sentTo is the leader that has last taken a batch of this member. Only the proposer uses it.
 	sentTo leadership
 	// placed is set when a leader has accepted a report of this run.

@@ -32,6 +32,12 @@ type meeting struct {
 	Objection string `json:"objection,omitempty"`
 	// Empty is set if the sender has not copied the data of a cluster. Earlier versions never set it.
 	Empty bool `json:"empty,omitempty"`
+	// Address is where the others reach the sender.
+	Address string `json:"address,omitempty"`
+	// Stranded is set if the sender's cluster cannot take in the server that asks, because it may have no leader.
+	Stranded bool `json:"stranded,omitempty"`
+	// Survivors are the addresses of the stranded members that the sender has met.
+	Survivors []string `json:"survivors,omitempty"`
 }
 
 // ownMeeting returns the message of this server. While it seeds a cluster, it does not name that
@@ -39,10 +45,13 @@ type meeting struct {
 func (c *cluster) ownMeeting() meeting {
 	own := c.cfg.Cluster
 	if own.Seed && c.isFirst() {
-		return meeting{ID: c.cfg.ID, Expect: own.Expect, Seed: true, Seeding: true}
+		return meeting{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: true, Seeding: true}
 	}
-	m := meeting{ID: c.cfg.ID, Expect: own.Expect, Seed: own.Seed, Cluster: c.identity().Cluster, Empty: !c.hasJoined()}
+	m := meeting{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: own.Seed, Cluster: c.identity().Cluster, Empty: !c.hasJoined()}
 	m.Loads, m.Objection = c.verdict()
+	for _, address := range c.survivors.Range {
+		m.Survivors = append(m.Survivors, address.(string))
+	}
 	return m
 }
 
@@ -73,8 +82,42 @@ func seederOf(founders []meeting) string {
 	return founders[i].ID
 }
 
-func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, error) {
-	return json.Marshal(c.ownMeeting())
+func (c *cluster) handleMeet(_ context.Context, asker peer.Identity, _ []byte) ([]byte, error) {
+	m := c.ownMeeting()
+	m.Stranded = m.Cluster != "" && !c.mayTakeIn(asker)
+	return json.Marshal(m)
+}
+
+// leaderDoubt is how long a member may still name a leader that has lost its majority.
+const leaderDoubt = 3 * heartbeat
+
+// mayTakeIn reports whether the cluster of this member can give its data to a server. One at the address of a
+// member shows that this member was lost, and the majority may have been lost with it.
+func (c *cluster) mayTakeIn(other peer.Identity) bool {
+	servers, _ := c.configuration() // none after an error
+	if _, isMember := serverOf(servers, other.ID); isMember {
+		return true
+	}
+	if c.hasMemberAt(other.Address) && time.Since(c.twins.since(other)) < leaderDoubt {
+		return false
+	}
+	return c.leadership().id != ""
+}
+
+func (c *cluster) hasMemberAt(address string) bool {
+	return slices.ContainsFunc(c.fsm.members.list(), func(m Member) bool { return !m.Removed && m.Address == address })
+}
+
+// survivorsOf returns the addresses of the members with data that any founder has met, unless a founder
+// has that address now. Such a member may only be stopped for `rollcall members recover`.
+func survivorsOf(founders []meeting) (addresses []string) {
+	for _, f := range founders {
+		addresses = append(addresses, f.Survivors...)
+	}
+	slices.Sort(addresses)
+	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool {
+		return slices.ContainsFunc(founders, func(f meeting) bool { return f.Address == address })
+	})
 }
 
 // found starts a new cluster from this server, which has no data: alone, or together
@@ -86,35 +129,22 @@ func (c *cluster) handleMeet(context.Context, peer.Identity, []byte) ([]byte, er
 // others join it when it has loaded the data. An objection of a founder keeps all of them waiting; see
 // [FirstData].
 //
-// The first server of a cluster has no join list. If it has lost its data, the other members
-// still connect to its address, and it joins them instead of starting a second cluster.
+// A founder does not select a cluster without a leader. It waits until that cluster has one, or until the
+// members that it has met have lost their data too. So the order in which disks are lost does not matter.
 func (c *cluster) found(ctx context.Context) error {
 	r := c.raft.Load()
 	own := c.cfg.Cluster
 	defer c.objects(nil)
-	for len(own.Join) == 0 && own.Expect <= 1 {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case cluster := <-c.invited:
-			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
-			return c.belong(cluster)
-		case <-time.After(invitationTime):
-			if c.objects([]meeting{c.ownMeeting()}) {
-				continue
-			}
-			if err := c.changeIdentity(func(id *identity) { id.FoundedEmpty = true }); err != nil {
-				return err
-			}
-			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
-		}
+	if len(own.Join) == 0 && own.Expect <= 1 {
+		return c.foundAlone(ctx)
 	}
 	started := time.Now()
 	warnAt := explainAfter
 	awaited := "" // the seeder that the log has named
 	for told := false; ; told = true {
 		founders, cluster, faults := c.meet(ctx)
-		allPresent := own.Expect > 1 && len(founders) >= own.Expect
+		survivors := survivorsOf(append([]meeting{c.ownMeeting()}, founders...))
+		allPresent := own.Expect > 1 && len(founders) >= own.Expect && len(survivors) == 0
 		seeder := seederOf(founders)
 		switch {
 		case cluster != "":
@@ -131,18 +161,50 @@ func (c *cluster) found(ctx context.Context) error {
 			}
 		case !told:
 			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
-		case time.Since(started) < warnAt:
-		case faults == nil:
+		case time.Since(started) >= warnAt:
 			warnAt = time.Since(started) + explainEvery
-			c.log.Warn("still waiting: the join list leads to no cluster and to too few servers with the same bootstrap-expect",
-				"join", own.Join, "expected", own.Expect, "present", len(founders))
-		default:
-			warnAt = time.Since(started) + explainEvery
-			c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", len(founders), "err", faults)
+			c.explainWait(len(founders), survivors, faults)
 		}
 		if !sleep.For(ctx, joinEvery) {
 			return ctx.Err()
 		}
+	}
+}
+
+// explainWait logs why the founders that are present do not start a cluster.
+func (c *cluster) explainWait(present int, survivors []string, faults error) {
+	own := c.cfg.Cluster
+	switch {
+	case len(survivors) > 0:
+		c.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
+			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
+	case faults == nil:
+		c.log.Warn("still waiting: the join list leads to no cluster and to too few servers with the same bootstrap-expect",
+			"join", own.Join, "expected", own.Expect, "present", present)
+	default:
+		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", present, "err", faults)
+	}
+}
+
+// foundAlone is found for the first server of a cluster, which has no join list. If it has lost its data,
+// the other members still connect to its address, and it joins them instead of starting a second cluster.
+func (c *cluster) foundAlone(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case cluster := <-c.invited:
+			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
+			return c.belong(cluster)
+		case <-time.After(invitationTime):
+		}
+		if c.objects([]meeting{c.ownMeeting()}) {
+			continue
+		}
+		if err := c.changeIdentity(func(id *identity) { id.FoundedEmpty = true }); err != nil {
+			return err
+		}
+		return c.bootstrap(c.raft.Load(), []meeting{{ID: c.cfg.ID}})
 	}
 }
 
@@ -177,6 +239,8 @@ func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string,
 			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))
 		case m.ID == c.cfg.ID:
 			isFounder = true
+		case m.Stranded && own.Expect > 1:
+			c.survivors.Store(m.ID, m.Address)
 		case m.Cluster != "":
 			return nil, m.Cluster, nil
 		case m.Expect == own.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
@@ -213,7 +277,7 @@ func (c *cluster) checkJoinList(ctx context.Context) {
 
 // adviseOn says what to do about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
-	if slices.ContainsFunc(c.fsm.members.list(), func(m Member) bool { return !m.Removed && m.Address == address }) {
+	if c.hasMemberAt(address) {
 		return "a member of this cluster had that address, so that server has probably lost its data; keep the data directory of this server, " +
 			"move the data directory of that one away and start it with join"
 	}
