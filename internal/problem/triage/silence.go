@@ -14,7 +14,7 @@ import (
 
 // recoveryGrace is how long after its end a silence still covers a problem that is recovering. It exceeds
 // the time after which such a problem ends.
-const recoveryGrace = 3 * time.Minute
+const recoveryGrace = problem.LongestRecovery + time.Minute
 
 // silence is immutable once it is stored.
 type silence struct {
