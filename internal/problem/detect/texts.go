@@ -204,9 +204,17 @@ func pauseNote(pause *judge.Pause) problem.Problem {
 	p.Application = pause.App.Name
 	p.Incident = pause.App.String()
 	p.Since = time.UnixMilli(pause.Last.At)
-	p.Summary = summaryOf(asService(name), nil, &pause.Entry)
-	p.AppSummary = summaryOf(asApplication(pause.App), nil, &pause.Entry)
-	p.Cause = problem.Join(causeOf(&pause.Entry), problem.Textf("This may be a restart. It becomes a warning after a minute.", "这可能是一次重启，一分钟后将升级为警告。"))
+	summary := func(subject problem.Text) problem.Text { return summaryOf(subject, nil, &pause.Entry) }
+	guess := problem.Textf("This may be a restart. It becomes a warning after a minute.", "这可能是一次重启，一分钟后将升级为警告。")
+	if pause.IsTeardown {
+		summary = func(subject problem.Text) problem.Text {
+			return problem.Textf("%s has lost its only instance, and its callers have gone too.", "%s 失去了唯一的实例，其调用方也已退出。", subject)
+		}
+		guess = problem.Textf("None of them had run for 10 minutes, so this may be the end of a test.", "它们都没有运行满 10 分钟，这可能是一次测试的结束。")
+	}
+	p.Summary = summary(asService(name))
+	p.AppSummary = summary(asApplication(pause.App))
+	p.Cause = problem.Join(causeOf(&pause.Entry), guess)
 	return p
 }
 

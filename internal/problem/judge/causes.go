@@ -230,7 +230,7 @@ func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 		suspects[trial] = &alarm.Suspect
 	}
 	for _, a := range j.apps {
-		if a.Incident != nil && a.Incident.Bad >= problem.SendAfter.Milliseconds() {
+		if a.Incident.isDue() {
 			for _, s := range a.Incident.Suspects {
 				suspects[s.Version.Trial] = s
 			}

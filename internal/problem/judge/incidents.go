@@ -2,6 +2,7 @@ package judge
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -13,7 +14,7 @@ const (
 	recoverTime = 2 * minute
 	// relapseTime is how soon after a recovery a new incident is a relapse. It is also how long a service must then
 	// be well.
-	relapseTime = 10 * minute
+	relapseTime = int64(problem.LongestRecovery / time.Millisecond)
 	// endMemory is how long the reason of an end is kept, and maxEnds how many are.
 	endMemory = hour
 	maxEnds   = 20_000
@@ -36,6 +37,8 @@ type Incident struct {
 	// Lost of Size instances were lost and not replaced when the state was last bad.
 	Lost int `json:"lost,omitempty"`
 	Size int `json:"size,omitempty"`
+	// Stayed is the longest time for which one of those had been available.
+	Stayed int64 `json:"stayed,omitempty"`
 	// Hosts has the sorted IP addresses of the first instances that have left.
 	Hosts []string `json:"hosts,omitempty"`
 
@@ -154,6 +157,7 @@ func (j *Judge) noteBad(a *app, found []Entry, short *shortage, elapsed int64) {
 	in.Last = worst.Last
 	in.Lost = short.lost
 	in.Size = short.size
+	in.Stayed = short.stayed
 	for _, inst := range a.Instances {
 		if worst.State != Degraded {
 			inst.Tries = 0 // a loop of all instances is an outage that repeats, not a shortage
@@ -165,11 +169,17 @@ func (j *Judge) noteBad(a *app, found []Entry, short *shortage, elapsed int64) {
 	}
 }
 
+// isDue reports whether the incident, which may be nil, has been bad for long enough to be sent.
+func (in *Incident) isDue() bool { return in != nil && in.Bad >= problem.SendAfter.Milliseconds() }
+
 // wellTime returns how long the services of the open incident must be well before it ends. Without the longer
-// time, an application that crashes every few minutes would send two messages for each crash.
+// times, an application that crashes every few minutes would send two messages for each crash.
 func (a *app) wellTime() int64 {
-	if a.RecoveredAt != 0 && a.Incident.Since-a.RecoveredAt < relapseTime {
+	switch in := a.Incident; {
+	case a.RecoveredAt != 0 && in.Since-a.RecoveredAt < relapseTime:
 		return relapseTime
+	case in.State != Degraded && in.Stayed+stayTime <= relapseTime:
+		return max(in.Stayed+stayTime, recoverTime) // the new instances must outlast the lost ones
 	}
 	return recoverTime
 }
@@ -219,7 +229,7 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 	for _, s := range in.Suspects {
 		j.addEnd(End{End: last, Version: &s.Version})
 	}
-	if last.Reason == problem.Recovered && in.Bad >= problem.SendAfter.Milliseconds() {
+	if last.Reason == problem.Recovered && in.isDue() {
 		a.RecoveredAt = j.now
 	}
 	a.Incident = nil

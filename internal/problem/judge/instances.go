@@ -21,6 +21,8 @@ const (
 	quitMemory = 10 * minute
 	// failingQuits is the number of those from which they are losses.
 	failingQuits = 3
+	// failedStartTime is the stay below which nobody stops an instance by hand.
+	failedStartTime = 5 * second
 	// loopingTries is the number of young predecessors that were lost, from which a young instance counts as
 	// part of a crash loop.
 	loopingTries = 2
@@ -263,7 +265,8 @@ func (a *app) noteStay(inst *instance, now int64) {
 
 // noteQuit counts the deregistration of an instance, and reports whether it is a loss. Spring also
 // deregisters when it fails at its start, so that is the case the third time that a young instance does so.
-// Instances that ran at the same time count once.
+// Instances that ran at the same time count once. An only instance counts only if it quits at once, because
+// people also stop one again and again while they try a change.
 func (a *app) noteQuit(inst *instance) (isFailing bool) {
 	at := inst.Left.At
 	if inst.stay(at) >= stayTime {
@@ -271,6 +274,9 @@ func (a *app) noteQuit(inst *instance) (isFailing bool) {
 	}
 	a.Quits = slices.DeleteFunc(a.Quits, func(quit int64) bool { return at-quit > quitMemory })
 	if n := len(a.Quits); n == 0 || inst.Started >= a.Quits[n-1] {
+		if a.up == 0 && inst.stay(at) >= failedStartTime {
+			return false
+		}
 		a.Quits = append(a.Quits[max(n+1-failingQuits, 0):], at)
 	}
 	return len(a.Quits) == failingQuits

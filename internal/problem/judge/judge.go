@@ -84,7 +84,7 @@ type Result struct {
 	Alarms    []*Alarm
 	// Shortages has the applications that have lost half of their instances without an incident.
 	Shortages []Shortage
-	// Pauses has the wanted lists that are empty after stops, but not yet for long enough to be a problem.
+	// Pauses has the wanted lists that are empty without being a problem.
 	Pauses []Pause
 	// Unknown has services with subscribers that have had no instance.
 	Unknown []registry.ServiceKey
@@ -122,7 +122,7 @@ func (j *Judge) Round(m Moment) Result {
 		} else if short.isHalf() && (short.counts || a.up > 0) {
 			r.Shortages = append(r.Shortages, a.shortageNote(short))
 		} else {
-			r.Pauses = j.appendPauses(r.Pauses, a)
+			r.Pauses = j.appendPauses(r.Pauses, a, &short)
 		}
 	}
 	for _, alarm := range j.alarms {

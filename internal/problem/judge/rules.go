@@ -19,6 +19,8 @@ const (
 	establishedTime = 10 * minute
 	// jobTime is the stay below which all instances of an application are short jobs.
 	jobTime = 30 * second
+	// outliveTime is how long after a provider its caller may end, and still have gone with it.
+	outliveTime = 5 * second
 )
 
 // State says what is wrong with a service. Later states are worse.
@@ -51,11 +53,14 @@ func (s State) isOfList() bool { return s != Degraded && s != Gone }
 
 // judgeLists returns the worst state of the lists of a service that the application has provided last. open
 // is the entry that the service already has, or nil.
-func (j *Judge) judgeLists(p *provision, open *Entry) (worst Entry) {
+func (j *Judge) judgeLists(p *provision, open *Entry, short *shortage) (worst Entry) {
 	for i := range p.service.Demands {
 		d := &p.service.Demands[i]
 		l := p.service.list(d.Clusters)
-		if l.last == nil || l.app != p.app.Key.Name || open == nil && j.unsettled && l.last.mayReturn() {
+		if l.last == nil || l.app != p.app.Key.Name {
+			continue
+		}
+		if open == nil && j.unsettled && l.last.mayReturn() || j.isTeardown(p.app, short, l.last, d) {
 			continue
 		}
 		hasProblem := open != nil && open.Clusters == d.Clusters
@@ -92,12 +97,24 @@ func (j *Judge) judgeList(a *app, last *Departure, d *demand, wasDown, isLooping
 	return 0
 }
 
+// isTeardown reports whether a loss looks like the end of a test: the application had one instance and has never
+// run for long, and its caller was as new and has gone with it. A problem that was sent is not taken back.
+func (j *Judge) isTeardown(a *app, short *shortage, last *Departure, d *demand) bool {
+	if !last.IsLoss() || short.size > 1 || a.Longest >= establishedTime || a.Incident.isDue() {
+		return false
+	}
+	isNewCaller := d.Caller.Since == 0 || last.At-d.Caller.Since < establishedTime
+	return isNewCaller && d.At <= last.At+outliveTime && d.hasEnded(j.now)
+}
+
 // shortage counts the instances of an application that are lost and not replaced.
 type shortage struct {
 	// lost includes the instances that are up but part of a crash loop. size includes the lost ones.
 	lost, size int
 	// first and last are the oldest and the newest loss.
 	first, last *Departure
+	// stayed is the longest stay of an instance that has left.
+	stayed int64
 	// timedOut is true if an instance did more than disconnect.
 	timedOut bool
 	// counts is false if the instances were short jobs.
@@ -143,6 +160,7 @@ func (j *Judge) shortage(a *app, isHarmed bool) shortage {
 			}
 			s.lost++
 			s.size++
+			s.stayed = max(s.stayed, inst.stay(j.now))
 			s.timedOut = s.timedOut || d.How != Disconnected
 			if s.first == nil || d.At < s.first.At {
 				s.first = d
@@ -196,7 +214,7 @@ func (j *Judge) judgeApp(a *app, elapsed int64, isHarmed, isBraked bool) shortag
 	for _, p := range a.Provides {
 		if slices.ContainsFunc(p.service.Clusters, func(cl *cluster) bool { return cl.Last != nil }) {
 			hasEmptyCluster = true
-			if e := j.judgeLists(p, open[p.Service]); e.State != 0 {
+			if e := j.judgeLists(p, open[p.Service], &short); e.State != 0 {
 				found = append(found, e)
 			}
 		}
@@ -239,19 +257,27 @@ func (a *app) shortageNote(s shortage) Shortage {
 	return Shortage{App: a.Key, Services: a.servicesSince(s.first), Lost: s.lost, Size: s.size, Since: s.first.At, IsUsual: a.isUsual(&s)}
 }
 
-// Pause says that a service with callers has just been stopped, as for a restart.
+// Pause says that a wanted list is empty, and that this is probably intended: the service has just been stopped, as
+// for a restart.
 type Pause struct {
 	App application.Key
 	Entry
+	// IsTeardown is true if the service was lost instead, as at the end of a test; see [Judge.isTeardown].
+	IsTeardown bool
 }
 
-func (j *Judge) appendPauses(pauses []Pause, a *app) []Pause {
+func (j *Judge) appendPauses(pauses []Pause, a *app, short *shortage) []Pause {
 	for _, p := range a.Provides {
 		for _, d := range p.service.Demands {
 			l := p.service.list(d.Clusters)
-			if l.last != nil && l.app == a.Key.Name && !l.last.IsLoss() && j.now-l.last.At <= waitTime+2*second && d.At >= l.last.At {
+			if l.last == nil || l.app != a.Key.Name {
+				continue
+			}
+			isRestart := !l.last.IsLoss() && j.now-l.last.At <= waitTime+2*second && d.At >= l.last.At
+			isTeardown := j.isTeardown(a, short, l.last, &d) && j.now-l.last.At > outliveTime && d.At >= l.last.At-wantedTime
+			if isRestart || isTeardown {
 				e := Entry{Service: p.Service, State: Halted, Clusters: d.Clusters, IsPartial: p.service.list("").served, Last: l.last}
-				pauses = append(pauses, Pause{a.Key, e})
+				pauses = append(pauses, Pause{App: a.Key, Entry: e, IsTeardown: isTeardown})
 				break
 			}
 		}

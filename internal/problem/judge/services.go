@@ -18,6 +18,10 @@ const (
 	registerTime = 5 * second
 	// restoreTime is how long after a restore a subscriber is taken to have had instances before.
 	restoreTime = 10 * minute
+	// The demand of a connected caller of an empty list is renewed every 2 s, and takes a second to reach the
+	// other members. SDKs without a connection ask again every 10 s.
+	connectionSilence = 5 * second
+	renewalSilence    = 12 * second
 )
 
 // service is a service that has or had instances.
@@ -149,6 +153,19 @@ type demand struct {
 	Clusters string `json:"clusters,omitempty"`
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
+}
+
+// hasEnded reports whether the caller of an empty list is known to be gone. A look-up over HTTP or DNS does not
+// show that.
+func (d *demand) hasEnded(now int64) bool {
+	switch {
+	case d.Caller.Connection != 0:
+		// A new subscriber is not heard while it may be a provider.
+		return now-d.At > connectionSilence && now-d.Caller.Since > registerTime+2*second
+	case d.Caller.Since != 0:
+		return now-d.At > renewalSilence
+	}
+	return false
 }
 
 // IsOwn reports whether the caller is a provider of the service. Dubbo's providers and older Spring
