@@ -132,12 +132,8 @@ func decode(pieces ...[]byte) (Command, error) {
 		left += len(piece)
 	}
 	name := command.Name(line)
-	c := logCommands().New(name)
-	if c == nil {
-		return nil, fmt.Errorf("unknown command %.64q", name)
-	}
-	h := header[any]{Body: c}
-	if err := json.Unmarshal(line, &h); err != nil {
+	c, sizes, err := decodeHeader(name, line)
+	if err != nil {
 		return nil, err
 	}
 	var contents []*string
@@ -154,10 +150,10 @@ func decode(pieces ...[]byte) (Command, error) {
 		c.Data = slices.Concat(r...)
 		return c, nil
 	}
-	if len(contents) != len(h.Sizes) {
-		return nil, fmt.Errorf("%d sizes for %d contents", len(h.Sizes), len(contents))
+	if len(contents) != len(sizes) {
+		return nil, fmt.Errorf("%d sizes for %d contents", len(sizes), len(contents))
 	}
-	for i, size := range h.Sizes {
+	for i, size := range sizes {
 		left -= size
 		if size < 0 || left < 0 {
 			return nil, errors.New("a content is cut short")
@@ -165,6 +161,21 @@ func decode(pieces ...[]byte) (Command, error) {
 		*contents[i] = r.text(size)
 	}
 	return c, nil
+}
+
+// decodeHeader reads the first line of the command with a name. It returns the command without its
+// contents, and their sizes.
+func decodeHeader(name string, line []byte) (Command, []int, error) {
+	if w, sizes, ok := decodeUsualWrite(line); ok {
+		return w, sizes, nil
+	}
+	c := logCommands().New(name)
+	if c == nil {
+		return nil, nil, fmt.Errorf("unknown command %.64q", name)
+	}
+	h := header[any]{Body: c}
+	err := json.Unmarshal(line, &h)
+	return c, h.Sizes, err
 }
 
 // pieceReader has the bytes that are not read yet.

@@ -5,6 +5,7 @@ package audit
 import (
 	"fmt"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -97,7 +98,8 @@ func configVersion(key catalog.Key, number int64, gray string) history.ConfigVer
 
 // describe returns the detail of a note about a version.
 func describe(v history.ConfigVersion) string {
-	text := fmt.Sprintf("version %d of %s", v.Version, catalog.Key{Namespace: v.Namespace, Group: v.Group, DataID: v.DataID})
+	key := catalog.Key{Namespace: v.Namespace, Group: v.Group, DataID: v.DataID}
+	text := "version " + strconv.FormatInt(v.Version, 10) + " of " + key.String()
 	if v.Change != "" {
 		text = v.Change + ": " + text
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
 )
@@ -48,6 +49,11 @@ var errBatch = errors.New("a batch of commands cannot be read")
 
 // appendBatch encodes a batch: the head, then each command with its length.
 func appendBatch(b []byte, h batchHead, commands [][]byte) []byte {
+	size := len(h.member) + 3*binary.MaxVarintLen64
+	for _, c := range commands {
+		size += binary.MaxVarintLen32 + len(c)
+	}
+	b = slices.Grow(b, size)
 	b = binary.AppendUvarint(b, uint64(len(h.member)))
 	b = append(b, h.member...)
 	b = binary.AppendUvarint(b, h.epoch)
