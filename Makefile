@@ -12,6 +12,8 @@ COUNT     ?= 6
 BASELINE  ?= test/bench/baseline.txt
 # The drivers that `make compat` runs.
 SDK      ?= all
+# The last release. A clone without its history cannot compare with it.
+RELEASED ?= $(shell cat test/released/commit)
 
 # With -trimpath, what one checkout has compiled serves all others on the machine.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
@@ -19,7 +21,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-e2e bench-fleet bench-sites test-memory test-faults test-kubernetes compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-calls bench-e2e bench-fleet bench-sites test-memory test-faults test-kubernetes compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -132,6 +134,19 @@ bench: ## run the benchmarks (BENCH, COUNT) and compare them with BASELINE
 bench-baseline: bench ## run the benchmarks and make their allocations the BASELINE
 	sed -E 's/[ \t]+[0-9.e+-]+ (ns\/op|MB\/s)//g' bin/bench.txt | grep -E '^(goos|goarch|pkg|Benchmark.* (B|allocs)\/)' > $(BASELINE)
 
+# The release is built by its own Makefile, which has its flags for the compiler.
+RELEASED_BIN := bin/rollcall-$(RELEASED)
+$(RELEASED_BIN):
+	@git cat-file -e $(RELEASED) || { echo "the clone lacks the last release; run: git fetch --unshallow"; exit 1; }
+	set -e; old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; \
+	git archive $(RELEASED) | tar -x -C "$$old"; \
+	$(MAKE) -C "$$old" build BIN=$(abspath $@)
+
+ROUNDS ?= 9
+bench-calls: build $(RELEASED_BIN) ## compare single calls and memory with the last release (LOGIN=1, RNACOS, ROUNDS, ARGS; Linux); takes 2 minutes
+	cd bench && $(GO) run ./e2e -only calls -server $(abspath $(BIN)) -beside release=$(abspath $(RELEASED_BIN)) -rounds $(ROUNDS) \
+	  $(if $(LOGIN),-login) $(if $(RNACOS),-rnacos $(abspath $(RNACOS))) $(ARGS)
+
 bench-e2e: build ## measure bin/rollcall from outside (takes over half an hour); docs/performance.md has the figures
 	cd bench && $(GO) run ./e2e -server ../$(BIN) | tee ../bin/bench-e2e.txt
 
@@ -235,8 +250,6 @@ generate-check:
 	before=$$(sum); $(MAKE) --no-print-directory generate; \
 	[ "$$before" = "$$(sum)" ] || { git status --short; echo "generated files were out of date: commit what 'make generate' wrote"; exit 1; }
 
-# The last release. A clone without its history cannot compare with it.
-RELEASED ?= $(shell cat test/released/commit)
 # Each package takes some seconds, so CI compares the main ones. test/released has the names of all.
 API ?= ./server ./client ./api/opsv1
 

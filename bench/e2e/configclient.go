@@ -77,10 +77,17 @@ func (c *configConn) ask(request []byte) ([]byte, error) {
 	return p.Body, nil
 }
 
-func payload(messageType, body string) []byte {
-	head := grpcv2.Head{Type: messageType, ClientIP: "127.0.0.1"}
+func payload(messageType, body string) []byte { return payloadAs("", messageType, body) }
+
+// payloadAs returns a message with the token of a login, unless that is empty. So do the other
+// functions that end in As.
+func payloadAs(token, messageType, body string) []byte {
+	head := grpcv2.Head{Type: messageType, ClientIP: "127.0.0.1", Headers: map[string]string{}}
 	if messageType == grpcv2.ConfigQuery {
-		head.Headers = map[string]string{"notify": "true"}
+		head.Headers["notify"] = "true"
+	}
+	if token != "" {
+		head.Headers["accessToken"] = token
 	}
 	return grpcv2.AppendPayload(nil, &head, []byte(body))
 }
@@ -89,21 +96,31 @@ func keyMembers(dataID string) string {
 	return fmt.Sprintf(`"dataId":%q,"group":%q,"tenant":""`, dataID, group)
 }
 
-func queryRequest(dataID string) []byte {
-	return payload(grpcv2.ConfigQuery, "{"+keyMembers(dataID)+"}")
+func queryRequest(dataID string) []byte { return queryAs("", dataID) }
+
+func queryAs(token, dataID string) []byte {
+	return payloadAs(token, grpcv2.ConfigQuery, "{"+keyMembers(dataID)+"}")
 }
 
-func publishRequest(dataID, content string) []byte {
+func publishRequest(dataID, content string) []byte { return publishAs("", dataID, content) }
+
+func publishAs(token, dataID, content string) []byte {
 	text, _ := json.Marshal(content) // of a string
-	return payload(grpcv2.ConfigPublish, "{"+keyMembers(dataID)+`,"content":`+string(text)+`,"additionMap":{}}`)
+	return payloadAs(token, grpcv2.ConfigPublish, "{"+keyMembers(dataID)+`,"content":`+string(text)+`,"additionMap":{}}`)
 }
 
 func listenRequest(dataID, md5 string) []byte {
 	return payload(grpcv2.ConfigListen, `{"listen":true,"configListenContexts":[{`+keyMembers(dataID)+`,"md5":"`+md5+`"}]}`)
 }
 
-func getRequest(dataID string) []byte {
-	return []byte("GET /nacos/v1/cs/configs?group=" + group + "&dataId=" + dataID + " HTTP/1.1\r\nHost: bench\r\n\r\n")
+func getRequest(dataID string) []byte { return getAs("", dataID) }
+
+func getAs(token, dataID string) []byte {
+	query := "group=" + group + "&dataId=" + dataID
+	if token != "" {
+		query += "&accessToken=" + url.QueryEscape(token)
+	}
+	return []byte("GET /nacos/v1/cs/configs?" + query + " HTTP/1.1\r\nHost: bench\r\n\r\n")
 }
 
 func pollRequest(dataID, md5 string) []byte {

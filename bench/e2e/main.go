@@ -9,6 +9,10 @@
 // HTTP stack and on fasthttp. All are measured alternately, so that other programs affect them
 // equally. The results are medians over the rounds, and medians of the ratios within a round.
 //
+// The part calls compares single calls with other builds of Rollcall and with r-nacos instead:
+//
+//	go run ./e2e -only calls -beside release=../bin/rollcall-released -rnacos rnacos
+//
 // It prints a table for each part. It needs Linux, and taskset to select cores.
 package main
 
@@ -43,11 +47,13 @@ type options struct {
 	role, stack, body string
 	copies            int
 
-	server             string
+	server, host       string
 	serverCPU, loadCPU string
 	only, request      string
 	against            []*target.Target
-	rounds             int
+	contenders         []contender
+	login              bool
+	rounds, calls      int
 	length             time.Duration
 	conns              int
 	instances          int
@@ -63,15 +69,29 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&o.body, "body", "", "file with the answer of the role nothing")
 	flags.IntVar(&o.copies, "copies", 1, "copies of that answer, given in turn")
 	flags.StringVar(&o.server, "server", "../bin/rollcall", "the binary to measure")
+	flags.StringVar(&o.host, "host", "127.0.0.1", "loopback address of single servers")
 	flags.StringVar(&o.serverCPU, "server-cpu", "0", "core of the servers; empty pins nothing")
 	flags.StringVar(&o.loadCPU, "load-cpu", "1", "core of the load; empty pins nothing")
-	flags.StringVar(&o.only, "only", usualParts(), "parts to run; soak runs only when it is named")
-	flags.StringVar(&o.request, "request", "", "the only call that the part requests measures: beat, query, register or deregister")
+	flags.StringVar(&o.only, "only", usualParts(), "parts to run; calls and soak run only when they are named")
+	flags.StringVar(&o.request, "request", "", "the only call that the part requests measures: beat, query, register or deregister;\n"+
+		"for the part calls, a list of beat, query, read, register, publish and memory")
 	flags.Func("against", "a running server of another kind, `NAME=host:port`, to measure beside ours in the parts requests and configs; may be repeated", func(text string) error {
 		t, err := otherServer(text)
 		o.against = append(o.against, t)
 		return err
 	})
+	flags.Func("beside", "another build of Rollcall, `NAME=FILE`, to start in the part calls; may be repeated", func(text string) error {
+		c, err := otherBuild(text)
+		o.contenders = append(o.contenders, c)
+		return err
+	})
+	flags.Func("rnacos", "the `program` of r-nacos, to start in the part calls", func(binary string) error {
+		o.contenders = append(o.contenders, contender{"r-nacos", binary, (*suite).startRNacos})
+		_, err := exec.LookPath(binary)
+		return err
+	})
+	flags.BoolVar(&o.login, "login", false, "let the servers of the part calls require a login")
+	flags.IntVar(&o.calls, "calls", 10_000, "calls in a round of the part calls")
 	flags.IntVar(&o.rounds, "rounds", 6, "rounds of each server")
 	flags.DurationVar(&o.length, "length", time.Second, "length of a round")
 	// long enough for the expiry check of each instance, and for the snapshot that is written every
@@ -83,6 +103,9 @@ func run(ctx context.Context, args []string) error {
 	flags.BoolVar(&o.profiles, "profiles", false, "let the members of a cluster serve profiles, and print the addresses")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	if o.rounds < 1 || o.conns < 1 {
+		return fmt.Errorf("-rounds %d and -conns %d: both must be at least 1", o.rounds, o.conns)
 	}
 	switch o.role {
 	case "nothing":
@@ -99,14 +122,15 @@ func run(ctx context.Context, args []string) error {
 
 // part is one part of the suite.
 type part struct {
-	name string
-	run  func(context.Context, *suite) ([]table, error)
-	long bool // runs only if -only names it
+	name  string
+	run   func(context.Context, *suite) ([]table, error)
+	extra bool // runs only if -only names it
 }
 
 func parts() []part {
 	return []part{
 		{name: "requests", run: measureRequests},
+		{name: "calls", run: measureCalls, extra: true},
 		{name: "memory", run: measureMemory},
 		{name: "durable", run: measureDurable},
 		{name: "start", run: measureStart},
@@ -116,7 +140,7 @@ func parts() []part {
 		{name: "configs-cluster", run: measureConfigCluster},
 		{name: "cluster", run: measureCluster},
 		{name: "members", run: measureMembers},
-		{name: "soak", run: measureSoak, long: true},
+		{name: "soak", run: measureSoak, extra: true},
 	}
 }
 
@@ -124,7 +148,7 @@ func parts() []part {
 func usualParts() string {
 	var names []string
 	for _, p := range parts() {
-		if !p.long {
+		if !p.extra {
 			names = append(names, p.name)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,7 @@ type process struct {
 	cmd     *exec.Cmd
 	address string // HTTP address
 	target  *target.Target
+	token   string        // of a login; empty if the server needs none
 	log     chan struct{} // closed when the child's standard error has ended
 }
 
@@ -31,9 +33,12 @@ const startTimeout = 5 * time.Minute
 
 // startServer starts the measured binary with a data directory.
 func (b *suite) startServer(ctx context.Context, dataDir string, args ...string) (*process, error) {
-	return b.start(ctx, "rollcall", b.serverCPU, b.server, append([]string{
-		"serve", "--listen", "127.0.0.1:0", "--udp-host", "127.0.0.1", "--data-dir", dataDir, "--log-level", "error",
-	}, args...)...)
+	return b.start(ctx, "rollcall", b.serverCPU, b.server, append(b.serveArgs(dataDir), args...)...)
+}
+
+// serveArgs returns the arguments with which every Rollcall server starts.
+func (b *suite) serveArgs(dataDir string) []string {
+	return []string{"serve", "--listen", net.JoinHostPort(b.host, "0"), "--udp-host", b.host, "--data-dir", dataDir, "--log-level", "error"}
 }
 
 // newServer starts the measured binary with a new data directory.
@@ -63,9 +68,9 @@ func (b *suite) startNothing(ctx context.Context, stack string, body []byte, cop
 	return p, err
 }
 
-// start starts a program and returns when it is ready. It runs on the core cpu, or on all if cpu is
-// empty. It is killed when ctx ends.
-func (b *suite) start(ctx context.Context, name, cpu, program string, args ...string) (*process, error) {
+// command returns a command that runs on the core cpu, or on all if cpu is empty. It is killed when
+// ctx ends.
+func command(ctx context.Context, cpu, program string, args ...string) *exec.Cmd {
 	if _, err := exec.LookPath("taskset"); cpu != "" && err == nil {
 		args = append([]string{"-c", cpu, program}, args...)
 		program = "taskset"
@@ -74,7 +79,12 @@ func (b *suite) start(ctx context.Context, name, cpu, program string, args ...st
 		args = append([]string{"-c", "0-1023", program}, args...)
 		program = "taskset"
 	}
-	cmd := exec.CommandContext(ctx, program, args...)
+	return exec.CommandContext(ctx, program, args...)
+}
+
+// start starts a [command] and returns when it is ready.
+func (b *suite) start(ctx context.Context, name, cpu, program string, args ...string) (*process, error) {
+	cmd := command(ctx, cpu, program, args...)
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		return nil, err
