@@ -64,7 +64,7 @@ func (r *reader) stringMap() []byte {
 		if _, ok := r.member(); !ok {
 			break
 		}
-		r.text()
+		r.skipScalar()
 	}
 	return r.data[from:r.at]
 }

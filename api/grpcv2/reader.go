@@ -231,7 +231,34 @@ func (r *reader) skip() {
 			}
 		}
 	default:
+		r.skipScalar()
+	}
+}
+
+// skipScalar checks what [reader.text] would read, but does not allocate for escapes.
+func (r *reader) skipScalar() {
+	if r.peek() != '"' {
 		r.text()
+		return
+	}
+	from := r.at + 1
+	var room [utf8.UTFMax]byte
+	for r.at = from; r.err == nil; {
+		r.at += plainPrefix(r.data[r.at:])
+		if r.at == len(r.data) || r.data[r.at] < ' ' {
+			r.fail(errSyntax)
+			return
+		}
+		r.at++
+		switch r.data[r.at-1] {
+		case '\\':
+			r.escape(room[:0])
+		case '"':
+			if !utf8.Valid(r.data[from:r.at]) {
+				r.fail(errNotUTF8)
+			}
+			return
+		}
 	}
 }
 

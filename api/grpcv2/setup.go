@@ -30,7 +30,10 @@ func DecodeSetup(body []byte) (s Setup, err error) {
 		case "tenant":
 			s.Tenant, _ = r.text()
 		case "labels":
-			s.Labels = r.labels()
+			s.Labels = map[string]string{}
+			if !r.labels(&s.Labels) {
+				s.Labels = nil
+			}
 		case "abilityTable":
 			s.HasAbilities = r.members(func(name string) bool { return s.ability(r, name) })
 		default:
@@ -50,17 +53,18 @@ func (s *Setup) ability(r *reader, name string) bool {
 	return true
 }
 
-func (r *reader) labels() map[string]string {
-	labels := map[string]string{}
-	given := r.members(func(name string) bool {
+// labels adds the members of an object to a map, which it creates for the first one if necessary.
+// It returns false for null.
+func (r *reader) labels(into *map[string]string) bool {
+	return r.members(func(name string) bool {
 		value, given := r.text()
-		if given && len(labels) < maxLabels {
-			labels[name] = value
+		if !given || len(*into) >= maxLabels {
+			return true
 		}
+		if *into == nil {
+			*into = map[string]string{}
+		}
+		(*into)[name] = value
 		return true
 	})
-	if !given {
-		return nil
-	}
-	return labels
 }

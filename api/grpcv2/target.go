@@ -26,7 +26,8 @@ func DecodeTarget(body []byte) (t Target, err error) {
 		case "dataId":
 			t.DataID, _ = r.text()
 		case "headers":
-			t.Headers = r.labels()
+			t.Headers = nil
+			r.labels(&t.Headers)
 		default:
 			return t.member(r, name)
 		}

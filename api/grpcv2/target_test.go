@@ -5,6 +5,14 @@ import (
 	"testing"
 )
 
+// The target of every call is decoded while login is on.
+func TestDecodeTargetAllocatesNothing(t *testing.T) {
+	body := []byte(`{"headers":{},"serviceName":"s","instance":{"metadata":{"dubbo.endpoints":"[{\"port\":20880}]"}}}`)
+	if n := testing.AllocsPerRun(10, func() { _, _ = DecodeTarget(body) }); n > 0 {
+		t.Errorf("got %v allocations", n)
+	}
+}
+
 func TestDecodeTarget(t *testing.T) {
 	got, err := DecodeTarget([]byte(`{"headers":{"accessToken":"t"},"namespace":"n","serviceName":"s","groupName":"g","instance":{"serviceName":"other"},"groupKeyPattern":"n>>g>>*"}`))
 	if err != nil || got.Namespace != "n" || got.Name.Value != "s" || got.Group.Value != "g" || got.Pattern != "n>>g>>*" || got.Headers["accessToken"] != "t" {

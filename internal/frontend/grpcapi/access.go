@@ -37,16 +37,12 @@ func (x *call) authorize() (allowed bool, err error) {
 		x.caller = auth.Unrestricted("")
 		return true, nil
 	}
-	t, err := grpcv2.DecodeTarget(x.Body)
-	if err != nil {
-		return false, decoded(err)
-	}
-	target, err := x.route.target(&t)
+	credentials, need, err := x.access()
 	if err != nil {
 		return false, err
 	}
 	var refusal *auth.Error
-	x.caller, refusal = a.authorizer.Authorize(x.credentials(&t, target.Name), auth.Access{Action: x.route.action, Resource: target})
+	x.caller, refusal = a.authorizer.Authorize(credentials, need)
 	x.client.noteCaller(x.caller)
 	if refusal != nil {
 		x.deny(refusal)
@@ -54,9 +50,30 @@ func (x *call) authorize() (allowed bool, err error) {
 	return refusal == nil, nil
 }
 
+// access returns the credentials of a call and the permission that its route needs. It decodes the
+// body only if one of them depends on it.
+func (x *call) access() (auth.Credentials, auth.Access, error) {
+	c := auth.Credentials{Certificate: x.client.conn.Certificate(), Address: x.client.peer.Addr()}
+	need := auth.Access{Action: x.route.action}
+	c.Token, _ = x.Header(tokenHeader)
+	if c.Token != "" && need.Action == 0 {
+		return c, need, nil
+	}
+	t, err := grpcv2.DecodeTarget(x.Body)
+	if err != nil {
+		return c, need, decoded(err)
+	}
+	need.Resource, err = x.route.target(t)
+	c.Service = need.Resource.Name
+	if c.Token == "" { // with a token, the other headers have no effect
+		x.readCredentials(&c, &t)
+	}
+	return c, need, err
+}
+
 // loggedIn is the target of a request that needs only valid credentials. Its route has no
 // action.
-func loggedIn(*grpcv2.Target) (auth.Resource, error) { return auth.Resource{}, nil }
+func loggedIn(grpcv2.Target) (auth.Resource, error) { return auth.Resource{}, nil }
 
 // require reports whether the caller has a further permission. If not, it answers and records
 // the refusal as for the permission of a route.
@@ -68,25 +85,26 @@ func (x *call) require(action auth.Action, r auth.Resource) bool {
 	return refusal == nil
 }
 
-// credentials reads the headers of a call. SDKs send a token, a signature, or user and password.
+const tokenHeader = "accessToken"
+
+// readCredentials reads the headers of a call. SDKs send a token, a signature, or user and password.
 // Names are case sensitive. Headers of the message come before those that SDKs repeat in its body.
-func (x *call) credentials(t *grpcv2.Target, service string) auth.Credentials {
+func (x *call) readCredentials(c *auth.Credentials, t *grpcv2.Target) {
 	header := func(name string) string {
 		if value, ok := x.Header(name); ok {
 			return value
 		}
 		return t.Headers[name]
 	}
-	c := auth.Credentials{Token: header("accessToken"), Certificate: x.client.conn.Certificate(), Service: service, Address: x.client.peer.Addr()}
+	c.Token = header(tokenHeader)
 	if c.Token != "" {
-		return c // the other headers have no effect then, and each costs a search
+		return
 	}
 	if scheme, token, _ := strings.Cut(header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		c.Token = token
 	}
 	c.Signature = cmp.Or(auth.NamingSignature(header), auth.ConfigSignature(header, t.Tenant, t.ConfigGroup))
 	c.User, c.Password = header("username"), header("password")
-	return c
 }
 
 // deny records a refusal, and answers it with the text that SDKs of 2.x or 3.x recognize. They

@@ -18,7 +18,7 @@ type route struct {
 	// target returns what a request accesses, by the rules that serve uses. It is nil if the
 	// request needs no credentials. Without an action, valid credentials are enough, and serve
 	// checks permissions itself, with call.caller or call.require.
-	target func(*grpcv2.Target) (auth.Resource, error)
+	target func(grpcv2.Target) (auth.Resource, error)
 	action auth.Action
 
 	// blocks reports whether serve may wait for the disk or for other members; nil means
@@ -120,7 +120,7 @@ func instanceBlocks(a *API, request *grpcv2.Payload) bool {
 }
 
 // serviceTarget is the target of a request that names one service.
-func serviceTarget(t *grpcv2.Target) (auth.Resource, error) {
+func serviceTarget(t grpcv2.Target) (auth.Resource, error) {
 	if err := checkService(&t.Service); err != nil {
 		return auth.Resource{}, err
 	}
@@ -128,14 +128,14 @@ func serviceTarget(t *grpcv2.Target) (auth.Resource, error) {
 }
 
 // groupTarget is the target of a request about all services of a group.
-func groupTarget(t *grpcv2.Target) (auth.Resource, error) {
+func groupTarget(t grpcv2.Target) (auth.Resource, error) {
 	target, err := serviceTarget(t)
 	target.Name = ""
 	return target, err
 }
 
 // patternTarget is the target of a request that has a pattern for services.
-func patternTarget(t *grpcv2.Target) (auth.Resource, error) {
+func patternTarget(t grpcv2.Target) (auth.Resource, error) {
 	p := parsePattern(t.Pattern)
 	return p.resource(), nil
 }

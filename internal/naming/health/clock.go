@@ -98,6 +98,9 @@ func (c *Clock) SetWall(wall int64) {
 
 // Offset returns how far the wall time is ahead of the machine's clock.
 func (c *Clock) Offset() time.Duration {
+	if c.origin.Load() == 0 { // spares a standalone server the reading, for each request with a token
+		return 0
+	}
 	machine, mono := c.read()
 	return time.Duration(c.wallAt(machine, mono)-machine) * time.Millisecond
 }
