@@ -256,7 +256,7 @@ func (r *compactReader) metadata() Metadata {
 	if m, ok := parsePlainMetadata(text); ok && string(m) == text {
 		return Metadata(text)
 	}
-	var m Metadata // it has escapes
+	var m Metadata // it has rare escapes, or many entries
 	if json.Unmarshal([]byte(text), &m) != nil {
 		r.fail()
 	}

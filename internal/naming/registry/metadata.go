@@ -158,9 +158,9 @@ func (m Metadata) Map() map[string]string { return maps.Collect(m.All()) }
 // Get returns the value of key. It does not allocate unless the entry has
 // escapes.
 func (m Metadata) Get(key string) (string, bool) {
-	for k, v := range m.All() {
+	for k, quoted := range m.quotedValues() {
 		if k == key {
-			return v, true
+			return unquote(quoted), true
 		}
 	}
 	return "", false
@@ -179,12 +179,24 @@ func (m Metadata) getRare(key string) string {
 // All yields the entries in the order of their keys.
 func (m Metadata) All() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
+		for key, quoted := range m.quotedValues() {
+			if !yield(key, unquote(quoted)) {
+				return
+			}
+		}
+	}
+}
+
+// quotedValues is like All, but leaves the values as JSON strings. Those of Dubbo contain JSON
+// themselves, and decoding their escapes is slow.
+func (m Metadata) quotedValues() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
 		rest := strings.TrimPrefix(string(m), "{")
 		for strings.HasPrefix(rest, `"`) {
 			var k, v string
-			k, rest = scanJSONString(rest)
-			v, rest = scanJSONString(strings.TrimPrefix(rest, ":"))
-			if !yield(k, v) {
+			k, rest = cutQuoted(rest)
+			v, rest = cutQuoted(strings.TrimPrefix(rest, ":"))
+			if !yield(unquote(k), v) {
 				return
 			}
 			rest = strings.TrimPrefix(rest, ",")
@@ -247,33 +259,27 @@ func (m *Metadata) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// scanJSONString reads one string as [AppendJSONString] writes it and returns
-// it with what follows.
-func scanJSONString(s string) (text, rest string) {
-	for i := 1; i < len(s); i++ {
-		switch s[i] {
-		case '"':
-			return s[1:i], s[i+1:]
-		case '\\':
-			return scanEscapedString(s)
-		}
-	}
-	return "", ""
-}
-
-func scanEscapedString(s string) (text, rest string) {
+// cutQuoted returns the JSON string with which s begins, and what follows it.
+func cutQuoted(s string) (quoted, rest string) {
 	for i := 1; i < len(s); i++ {
 		switch s[i] {
 		case '\\':
 			i++
 		case '"':
-			if err := json.Unmarshal([]byte(s[:i+1]), &text); err != nil {
-				return "", ""
-			}
-			return text, s[i+1:]
+			return s[:i+1], s[i+1:]
 		}
 	}
-	return "", ""
+	return `""`, ""
+}
+
+// unquote decodes a string that [AppendJSONString] has written.
+func unquote(quoted string) string {
+	if strings.IndexByte(quoted, '\\') < 0 {
+		return quoted[1 : len(quoted)-1]
+	}
+	var text string
+	_ = json.Unmarshal([]byte(quoted), &text) // cannot fail for such a string
+	return text
 }
 
 // AppendJSONString appends s as a JSON string: quotes, backslashes and control

@@ -8,11 +8,12 @@ import (
 // maxPlain is the largest number of entries that [parsePlainMetadata] reads.
 const maxPlain = 32
 
+// plainEntry is an entry without its quotes. The value has its escapes.
 type plainEntry struct{ key, value string }
 
-// parsePlainMetadata reads a JSON object with few strings, no escapes and no duplicate
-// keys, as nearly all clients send it. It makes one allocation, the general decoder two
-// dozen. ok is false for all other texts, valid or not.
+// parsePlainMetadata reads a JSON object with few strings and no duplicate keys, as nearly all
+// clients send it. Only its values may have escapes, and only those of [cutPlainValue]. It makes one
+// allocation, the general decoder two dozen. ok is false for all other texts, valid or not.
 func parsePlainMetadata(text string) (m Metadata, ok bool) {
 	rest, ok := cutPlain(text, '{')
 	if !ok || !utf8.ValidString(text) {
@@ -63,10 +64,31 @@ func cutPlainEntry(s string) (e plainEntry, rest string, ok bool) {
 	if rest, ok = cutPlain(rest, ':'); !ok {
 		return e, s, false
 	}
-	e.value, rest, ok = cutPlainString(rest)
+	e.value, rest, ok = cutPlainValue(rest)
 	return e, rest, ok
 }
 
+// cutPlainValue is like cutPlainString, but accepts escaped quotes and backslashes, which it leaves
+// as they are: [NewMetadata] writes them in the same way. Dubbo puts JSON into values.
+func cutPlainValue(s string) (text, rest string, ok bool) {
+	s, ok = cutPlain(s, '"')
+	if !ok {
+		return "", s, false
+	}
+	for i := 0; i < len(s); i++ {
+		switch c := s[i]; {
+		case c == '"':
+			return s[:i], s[i+1:], true
+		case c == '\\' && i+1 < len(s) && (s[i+1] == '"' || s[i+1] == '\\'):
+			i++
+		case c == '\\' || c < ' ':
+			return "", s, false
+		}
+	}
+	return "", s, false
+}
+
+// cutPlainString reads a string without escapes.
 func cutPlainString(s string) (text, rest string, ok bool) {
 	s, ok = cutPlain(s, '"')
 	if !ok {
@@ -99,7 +121,7 @@ func insertPlain(entries []plainEntry, e plainEntry) ([]plainEntry, bool) {
 	return entries, true
 }
 
-// encodePlain writes entries that need no escapes in the form of [NewMetadata].
+// encodePlain writes entries in the form of [NewMetadata].
 func encodePlain(entries []plainEntry, size int) Metadata {
 	var b strings.Builder
 	b.Grow(size)

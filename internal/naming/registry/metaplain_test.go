@@ -2,12 +2,16 @@ package registry
 
 import "testing"
 
+const dubboMetadata = `{"dubbo.metadata.storage-type":"local","dubbo.endpoints":"[{\"port\":20880,\"protocol\":\"dubbo\"}]"}`
+
 var plainTexts = []string{
 	`{}`, ` { } `, `{"a":"1"}`, `{"b":"2","a":"1"}`, ` { "b" : "2" , "a" : "1" } ` + "\n", `{"":""}`,
 	`{"a":"ü中😀"}`, `{"b":"1","a":"2","c":"3","ab":"4"}`,
+	dubboMetadata, `{"b":"\\","a":"\\\""}`, `{"a":"\"}"}`,
 	// Not plain: the general decoder handles or rejects these.
 	`{"a":"1","a":"2"}`, `{"a":"x\n"}`, `{"a":1}`, `{"a":null}`, `{"a":{}}`, `{"a":"1"`, `{"a":"1"}x`, `{"a":"1",}`,
 	`{"a" "1"}`, `{,}`, `[]`, `null`, ``, "{\"a\":\"\x00\"}", "{\"a\":\"\xff\"}", `a=1,b=2`, `{"a":"1"}{}`,
+	`{"a":"\/"}`, `{"a":"\u0022"}`, `{"a":"\"}`, `{"a":"\`, `{"a\"":"1","a#":"2"}`,
 }
 
 func TestPlainMetadata(t *testing.T) {
@@ -16,6 +20,22 @@ func TestPlainMetadata(t *testing.T) {
 	}
 	if m, ok := parsePlainMetadata(` {"b":"2", "a":"1"} `); !ok || m != `{"a":"1","b":"2"}` {
 		t.Errorf("got %q %v, want the sorted object", m, ok)
+	}
+}
+
+// JSON within a value costs no more than other metadata, unless that value is read.
+func TestMetadataWithJSONInside(t *testing.T) {
+	var m Metadata
+	var storage string
+	allocations := testing.AllocsPerRun(10, func() {
+		m, _ = ParseMetadata(dubboMetadata)
+		storage, _ = m.Get("dubbo.metadata.storage-type")
+	})
+	if allocations > 1 || storage != "local" {
+		t.Errorf("got %q with %v allocations, want local with 1", storage, allocations)
+	}
+	if got, _ := m.Get("dubbo.endpoints"); got != `[{"port":20880,"protocol":"dubbo"}]` {
+		t.Errorf("got the endpoints %q", got)
 	}
 }
 
