@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 )
 
@@ -117,13 +118,30 @@ func (h *head) field(b []byte, line span) *requestFault {
 	for value.from < value.to && blankByte(b[value.to-1]) {
 		value.to--
 	}
-	for _, c := range b[value.from:value.to] {
-		if c < ' ' && c != '\t' || c == 0x7f {
-			return refused(400, "a header has control characters")
-		}
+	if hasControl(b[value.from:value.to]) {
+		return refused(400, "a header has control characters")
 	}
 	h.fields = append(h.fields, headField{name, value})
 	return h.applyHeader(b[name.from:name.to], b[value.from:value.to])
+}
+
+// hasControl reports whether b has a control character other than a tab. It skips eight bytes at a
+// time while there is none.
+func hasControl(b []byte) bool {
+	const ones, high = 0x0101010101010101, 0x8080808080808080
+	for ; len(b) >= 8; b = b[8:] {
+		w := binary.LittleEndian.Uint64(b)
+		// These set the high bit of a byte below a space, of 0x7f, and of most bytes beyond ASCII.
+		if ((w-ones*' ')|(w+ones))&high != 0 {
+			break
+		}
+	}
+	for _, c := range b {
+		if c < ' ' && c != '\t' || c == 0x7f {
+			return true
+		}
+	}
+	return false
 }
 
 // applyHeader evaluates the headers that determine the length of the body and whether

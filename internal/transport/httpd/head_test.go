@@ -158,3 +158,18 @@ func FuzzHead(f *testing.F) {
 		}
 	})
 }
+
+// TestHasControl puts each byte at each position, between neighbours that may carry or borrow.
+func TestHasControl(t *testing.T) {
+	for _, other := range []byte{' ', '\t', '~', 0x80, 0xff} {
+		for c := range 256 {
+			for at := range 19 {
+				value := bytes.Repeat([]byte{other}, 19)
+				value[at] = byte(c)
+				if got, want := hasControl(value), c < ' ' && c != '\t' || c == 0x7f; got != want {
+					t.Errorf("hasControl(%q) = %v, want %v", value, got, want)
+				}
+			}
+		}
+	}
+}
