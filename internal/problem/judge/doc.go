@@ -1,6 +1,6 @@
 // Package judge decides which applications have a problem, and which version of a configuration may be
 // the cause. It is pure: events and the time go in, and incidents come out. Package detect feeds it from
-// the domains and words its results. docs/problems.md has the rules for users.
+// the domains and words its results. docs/problems-reference.md has the rules for users.
 //
 // The judge remembers three things:
 //
