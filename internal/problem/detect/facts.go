@@ -119,61 +119,6 @@ func isDue(last *int64, now, period int64) bool {
 	return true
 }
 
-func (m *Monitor) collectDemands(now int64) {
-	var keys []registry.ServiceKey
-	for key := range m.queue.takeSubscribed() {
-		keys = append(keys, key)
-	}
-	if all := isDue(&m.demandsRead, now, demandEvery); all || isDue(&m.urgentRead, now, second/2) {
-		m.judge.EachService(func(key registry.ServiceKey, isUrgent bool) {
-			if all || isUrgent {
-				keys = append(keys, key)
-			}
-		})
-	}
-	var found []judge.Demand
-	lease := m.cfg.Registry.Now().Lease
-	for _, key := range keys {
-		found = found[:0]
-		subscribers := m.cfg.Registry.Audience(key)
-		for _, sub := range subscribers {
-			d := judge.Demand{Service: key, Clusters: sub.Clusters, At: now, Caller: judge.Caller{Connection: sub.Client.Hash(), Since: sub.Since.Wall}}
-			if sub.Client == "" {
-				d.At -= (lease - sub.LastSeen()).Milliseconds()
-				d.Caller.IP = sub.Addr.Addr().Unmap().String()
-			}
-			found = m.keepBest(found, &d)
-		}
-		m.cfg.Registry.LastLookups(key, func(clusters string, at int64, connection uint64) {
-			// Dubbo looks a service up before it subscribes. The subscription then speaks for the caller.
-			isCaller := func(sub *registry.Subscriber) bool { return sub.Client.Hash() == connection }
-			if connection == 0 || !slices.ContainsFunc(subscribers, isCaller) {
-				found = m.keepBest(found, &judge.Demand{Service: key, Clusters: clusters, At: at, Caller: judge.Caller{Connection: connection}})
-			}
-		})
-		for _, d := range found {
-			m.observe(fact{Demand: &d}, now)
-		}
-	}
-}
-
-// maxListsRead limits the lists of one service that are looked at in one round.
-const maxListsRead = 64
-
-// keepBest keeps one demand for each list: the latest, and of those the one whose caller has been there longest.
-func (m *Monitor) keepBest(best []judge.Demand, d *judge.Demand) []judge.Demand {
-	i := slices.IndexFunc(best, func(other judge.Demand) bool { return other.Clusters == d.Clusters })
-	isBetter := i < 0 || d.At > best[i].At || d.At == best[i].At && d.Caller.Since < best[i].Caller.Since
-	switch {
-	case !isBetter || m.judge.IsOwn(d):
-	case i >= 0:
-		best[i] = *d
-	case len(best) < maxListsRead:
-		best = append(best, *d)
-	}
-	return best
-}
-
 // collectUses tells the judge which configurations the applications listen to.
 func (m *Monitor) collectUses(now int64) {
 	m.cfg.Configs.EachListener(func(address, name string, keys []catalog.Key) {

@@ -1,0 +1,97 @@
+package detect
+
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem/judge"
+)
+
+// maxListsRead limits the lists of one service that are looked at in one round.
+const maxListsRead = 64
+
+// collectDemands tells the judge who asks for the services that are due.
+func (m *Monitor) collectDemands(now int64) {
+	c := &callers{judge: m.judge, now: command.Instant{Wall: now, Lease: m.cfg.Registry.Now().Lease}}
+	addLookup := c.addLookup // one function for all services, because it is allocated
+	collect := func(key registry.ServiceKey) {
+		c.readSubscribers(key, m.cfg.Registry.Audience(key))
+		m.cfg.Registry.LastLookups(key, addLookup)
+		for _, d := range c.best {
+			m.observe(fact{Demand: &d}, now)
+		}
+	}
+	for key := range m.queue.takeSubscribed() {
+		collect(key)
+	}
+	if all := isDue(&m.demandsRead, now, demandEvery); all || isDue(&m.urgentRead, now, second/2) {
+		m.judge.EachService(func(key registry.ServiceKey, isUrgent bool) {
+			if all || isUrgent {
+				collect(key)
+			}
+		})
+	}
+}
+
+// callers finds the best demand for each list of a service: the latest, and of those the one whose caller has
+// been there longest.
+type callers struct {
+	judge *judge.Judge
+	now   command.Instant
+
+	service     registry.ServiceKey
+	subscribers []*registry.Subscriber
+	best        []judge.Demand
+}
+
+// readSubscribers begins the next service.
+func (c *callers) readSubscribers(service registry.ServiceKey, subscribers []*registry.Subscriber) {
+	c.service = service
+	c.subscribers = subscribers
+	c.best = c.best[:0]
+	for _, sub := range subscribers {
+		d := judge.Demand{Service: service, Clusters: sub.Clusters, At: c.now.Wall, Caller: judge.Caller{Since: sub.Since.Wall}}
+		if sub.Client == "" {
+			d.At -= (c.now.Lease - sub.LastSeen()).Milliseconds()
+		}
+		if !c.isBetter(&d) {
+			continue // most are not, and identifying a caller takes time
+		}
+		d.Caller.Connection = sub.Client.Hash()
+		if sub.Client == "" {
+			d.Caller.IP = sub.Addr.Addr().Unmap().String()
+		}
+		c.keep(&d)
+	}
+}
+
+func (c *callers) addLookup(clusters string, at int64, connection uint64) {
+	d := judge.Demand{Service: c.service, Clusters: clusters, At: at, Caller: judge.Caller{Connection: connection}}
+	// Dubbo looks a service up before it subscribes. The subscription then speaks for the caller.
+	isCaller := func(sub *registry.Subscriber) bool { return sub.Client.Hash() == connection }
+	if c.isBetter(&d) && (connection == 0 || !slices.ContainsFunc(c.subscribers, isCaller)) {
+		c.keep(&d)
+	}
+}
+
+func (c *callers) indexOf(clusters string) int {
+	return slices.IndexFunc(c.best, func(d judge.Demand) bool { return d.Clusters == clusters })
+}
+
+func (c *callers) isBetter(d *judge.Demand) bool {
+	i := c.indexOf(d.Clusters)
+	return i < 0 || d.At > c.best[i].At || d.At == c.best[i].At && d.Caller.Since < c.best[i].Caller.Since
+}
+
+// keep makes a demand the best for its list, unless its caller provides the service.
+func (c *callers) keep(d *judge.Demand) {
+	i := c.indexOf(d.Clusters)
+	switch {
+	case c.judge.IsOwn(d):
+	case i >= 0:
+		c.best[i] = *d
+	case len(c.best) < maxListsRead:
+		c.best = append(c.best, *d)
+	}
+}
