@@ -266,6 +266,9 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 	}
 	i.App = sh.interner.intern(i.App)
 	id := i.OwnID()
+	if i.Metadata != old.Metadata && len(svc.records) > 0 {
+		old = *svc.records[0].inst // most instances of a service have the same metadata
+	}
 	if i.Metadata == old.Metadata && id == old.OwnID() {
 		i.Metadata = old.Metadata
 		i.Rare = old.Rare
