@@ -4,4 +4,6 @@
 // With -full it uses the default limits and the memory limit of the Helm chart:
 //
 //	make test-memory
+//
+// It also has budgets for the heap of an empty server, and of each instance, subscription and listener.
 package memory

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -26,6 +27,8 @@ const mib = 1 << 20
 // scale has the limits of the server, and the sizes of the inputs.
 type scale struct {
 	flags, env []string
+	// binary is the program, if it is built already.
+	binary string
 	// peak limits the resident memory of the server, in bytes.
 	peak int64
 	// content, body and write are the sizes of the largest content, body and write, in bytes.
@@ -63,7 +66,7 @@ func start(t *testing.T, sc scale, flags ...string) *server {
 	// The gRPC clients of these tests answer no probes.
 	flags = append(flags, "--grpc-probe-after=10m", "--listen=127.0.0.1:0", "--grpc-listen=off", "--data-dir="+t.TempDir())
 	s.Process = processtest.New(t, append(flags, sc.flags...)...)
-	s.Binary = *binary
+	s.Binary = cmp.Or(sc.binary, *binary)
 	s.Env = sc.env
 	if s.Binary == "" {
 		s.Binary = processtest.Build(t)
