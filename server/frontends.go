@@ -102,10 +102,6 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 
 // newHTTP creates the HTTP server with the routes of all front-ends.
 func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
-	pages, err := console.New()
-	if err != nil {
-		return nil, err
-	}
 	operators := s.newOperatorAPI(c)
 	prometheus := integration.New(integration.Deps{Core: c.core, Servers: c.members.Addresses})
 	hasNamespace := func(id string) bool {
@@ -131,7 +127,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
 		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
-		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.log).Routes(), pages.Routes(),
+		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.log).Routes(), console.New().Routes(),
 		manual.New(docs.Pages(), s.log).Routes(), loginRoutes)
 	if err != nil {
 		return nil, err

@@ -160,6 +160,8 @@ var directly = []struct {
 	{"internal/naming/registry", "os", "the core does no I/O"},
 	{"internal/naming/registry", "math/rand", "the same commands must give the same state everywhere"},
 	{"internal/naming/registry", "math/rand/v2", "the same commands must give the same state everywhere"},
+	{"internal", "text/template", "it makes the linker keep all unused methods; docs/decisions/0011-memory.md names the replacement"},
+	{"internal", "html/template", "it makes the linker keep all unused methods; docs/decisions/0011-memory.md names the replacement"},
 	{"internal", "testing", "code for tests belongs in tests, or in a package whose name ends in test"},
 	{"server", "testing", "code for tests belongs in tests, or in a package whose name ends in test"},
 	{"server", "flag", "a library does not read flags"},

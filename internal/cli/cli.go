@@ -106,7 +106,7 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
   rollcall register --beat orders 10.0.0.7:8080
   rollcall instances orders
   rollcall why orders 10.0.0.7:8080`,
-		Version:       versionText(),
+		Version:       strings.TrimPrefix(versionText(), "rollcall "),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
@@ -118,8 +118,7 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 		},
 	}
 	root.SetUsageFunc(program.Usage)
-	root.SetVersionTemplate("{{.Version}}\n")
-	root.SetArgs(append([]string{}, a.process.Args...)) // cobra takes those of the process for nil
+	root.SetArgs(a.args())
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w; see `%s --help`", err, cmd.CommandPath())
 	})
@@ -142,6 +141,16 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 	refuseUnknownTopics(root)
 	slips.Prepare(root)
 	return root, nil
+}
+
+// args returns the arguments for the library. It never returns nil, which stands for those of the process.
+func (a *app) args() []string {
+	// The library words the version differently. A template would change that, but would make the linker keep
+	// all unused methods of the program.
+	if args := a.process.Args; len(args) == 1 && (args[0] == "--version" || args[0] == "-v") {
+		return []string{"version"}
+	}
+	return append([]string{}, a.process.Args...)
 }
 
 // refuseUnknownTopics makes the help and completion commands of the library return an error

@@ -24,11 +24,14 @@ type commandGroup struct {
 // programGroup also has the commands help and completion.
 const programGroup = "This program"
 
-// commandGroups returns all commands.
+// commandGroups returns all commands. A server gets only its own, because it would keep the others in memory.
 func commandGroups(p *Process) ([]commandGroup, error) {
 	server, err := serve.Command(p)
 	if err != nil {
 		return nil, err
+	}
+	if len(p.Args) > 0 && p.Args[0] == server.Name() {
+		return []commandGroup{{programGroup, []*cobra.Command{server}}}, nil
 	}
 	return []commandGroup{
 		{"Run and check servers", []*cobra.Command{

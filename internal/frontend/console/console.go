@@ -5,27 +5,18 @@ package console
 
 import (
 	"strings"
+	"sync"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // Console serves the web console. Create it with [New].
 type Console struct {
-	files   map[string]file // by their path below web
-	version string          // of all files together
-	page    []byte
+	bundle func() (*bundle, error)
 }
 
-// New reads the embedded files.
-func New() (*Console, error) {
-	files, version, err := readFiles()
-	if err != nil {
-		return nil, err
-	}
-	c := &Console{files: files, version: version}
-	c.page, err = c.renderPage()
-	return c, err
-}
+// New returns a console. It reads the embedded files when a browser first asks for one.
+func New() *Console { return &Console{bundle: sync.OnceValues(readBundle)} }
 
 // Routes returns the routes of the page and of its files.
 func (c *Console) Routes() []httpd.Route {
@@ -64,10 +55,15 @@ func (c *Console) home(x *httpd.Exchange) {
 		x.Answer(200, typeHTML, helpPage)
 		return
 	}
+	b, err := c.bundle()
+	if err != nil {
+		fail(x, err)
+		return
+	}
 	x.SetHeader("Content-Security-Policy", policy)
 	x.SetHeader("Referrer-Policy", "no-referrer")
 	x.SetHeader("Cross-Origin-Opener-Policy", "same-origin")
-	x.Answer(200, typeHTML, c.page)
+	x.Answer(200, typeHTML, b.page)
 }
 
 // file answers a file of the console. Its path contains the version, so browsers can cache it
@@ -79,11 +75,18 @@ func (c *Console) file(x *httpd.Exchange) {
 			name += "/" + value
 		}
 	}
-	f, ok := c.files[name]
-	if !ok || x.PathValue("version") != c.version {
+	b, err := c.bundle()
+	if err != nil {
+		fail(x, err)
+		return
+	}
+	f, ok := b.files[name]
+	if !ok || x.PathValue("version") != b.version {
 		httpd.NotFound(x)
 		return
 	}
 	x.SetHeader("Cache-Control", "public, max-age=31536000, immutable")
 	x.Answer(200, f.contentType, f.body)
 }
+
+func fail(x *httpd.Exchange, err error) { x.Page(500, "The console cannot be shown: "+err.Error()) }

@@ -6,11 +6,12 @@ import (
 	"embed"
 	"encoding/hex"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"path"
 	"slices"
 	"strings"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
 )
 
 //go:embed web
@@ -28,6 +29,23 @@ const typeHTML = "text/html;charset=UTF-8"
 type file struct {
 	contentType string
 	body        []byte
+}
+
+// bundle has everything that browsers load.
+type bundle struct {
+	files   map[string]file // by their path below web
+	version string          // of all files together
+	page    []byte
+}
+
+func readBundle() (*bundle, error) {
+	files, version, err := readFiles()
+	if err != nil {
+		return nil, err
+	}
+	b := &bundle{files: files, version: version}
+	b.page, err = b.renderPage()
+	return b, err
 }
 
 // readFiles returns the files that browsers load, by their path below web, and a version: a hash
@@ -60,19 +78,19 @@ func loadedLater(name string) bool {
 
 // renderPage returns the page with links to the files. It lists all modules, so that the browser
 // loads them in parallel.
-func (c *Console) renderPage() ([]byte, error) {
+func (b *bundle) renderPage() ([]byte, error) {
 	t, err := template.New("page").Parse(pageTemplate)
 	if err != nil {
 		return nil, err
 	}
 	var modules []string
-	for name := range c.files {
+	for name := range b.files {
 		if strings.HasSuffix(name, ".js") && !loadedLater(name) {
 			modules = append(modules, name)
 		}
 	}
 	slices.Sort(modules)
 	var page bytes.Buffer
-	err = t.Execute(&page, map[string]any{"Files": strings.TrimPrefix(filesPath, "/") + c.version, "Modules": modules})
+	err = t.Execute(&page, map[string]any{"Files": strings.TrimPrefix(filesPath, "/") + b.version, "Modules": modules})
 	return page.Bytes(), err
 }

@@ -3,13 +3,13 @@ package manual
 import (
 	"bytes"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"net/url"
 	"path"
 	"strings"
 	"unicode"
 
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
 	"github.com/yuin/goldmark"
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"

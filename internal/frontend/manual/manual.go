@@ -5,12 +5,13 @@ package manual
 import (
 	"bytes"
 	_ "embed"
-	"html/template"
 	"io/fs"
 	"log/slog"
 	"path"
 	"strings"
 	"sync"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )

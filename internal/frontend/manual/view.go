@@ -1,9 +1,10 @@
 package manual
 
 import (
-	"html/template"
 	"path"
 	"strings"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
 )
 
 // view is the data of page.html.

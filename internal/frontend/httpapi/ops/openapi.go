@@ -8,6 +8,5 @@ import (
 // openAPIRoute serves the description of the operator API. It is the same on every server of a
 // version, so it needs no login.
 func openAPIRoute() httpd.Route {
-	description := []byte(opsv1.OpenAPI())
-	return httpd.Get(base+"/openapi.json", httpd.Open, func(x *httpd.Exchange) { x.JSON(200, description) })
+	return httpd.Get(base+"/openapi.json", httpd.Open, func(x *httpd.Exchange) { x.AnswerString(200, "application/json", opsv1.OpenAPI()) })
 }

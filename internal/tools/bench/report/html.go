@@ -3,10 +3,11 @@ package report
 import (
 	_ "embed"
 	"fmt"
-	"html/template"
 	"io"
 	"slices"
 	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
 )
 
 //go:embed report.html
@@ -20,6 +21,11 @@ func (r *Run) HTML(w io.Writer) error {
 		"count":  func(n int) string { return thousands(float64(n)) },
 		"length": func(seconds float64) string { return (time.Duration(seconds) * time.Second).String() },
 		"time":   func(t time.Time) string { return t.Format("2006-01-02 15:04:05") },
+		// Templates cannot call methods.
+		"anchor": (*view).Anchor, "rows": (*view).Rows, "timed": (*section).Timed,
+		"cells": (*Result).Cells, "why": (*Result).Why, "remarks": (*Result).Remarks, "units": (*Result).Units,
+		"hundredth": (*Times).Hundredth, "thousandth": (*Times).Thousandth,
+		"labels": (*Chart).Labels, "below": (*Chart).Below, "odd": (*Chart).Odd,
 	}).Parse(page)
 	if err != nil {
 		return err
