@@ -102,12 +102,12 @@ type ApplicationConfig struct {
 	Time    int64  `json:"time,omitempty"`
 	User    string `json:"user,omitempty"`
 	// Uncertain is true if the listeners send no name and several applications have their address.
-	Uncertain bool           `json:"uncertain,omitempty"`
-	Holders   []ConfigHolder `json:"holders"`
+	Uncertain bool                  `json:"uncertain,omitempty"`
+	Listeners []ApplicationListener `json:"listeners"`
 }
 
-// ConfigHolder says which version of a configuration the client at an address has.
-type ConfigHolder struct {
+// ApplicationListener says which version of a configuration the client at an address has.
+type ApplicationListener struct {
 	IP string `json:"ip"`
 	// Version is 0 if the client has no content, or one that the server does not know.
 	Version int64 `json:"version"`

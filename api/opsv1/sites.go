@@ -139,8 +139,8 @@ type SiteRevocation struct {
 	// Names identify it: role and user for a role, role, action and resource for a permission, and
 	// otherwise one name.
 	Names []string `json:"names"`
-	// Holds is true if it stays revoked at this site. A copy brings roles and permissions back.
-	Holds bool `json:"holds"`
+	// Lasts is true if it stays revoked at this site. A copy brings roles and permissions back.
+	Lasts bool `json:"lasts"`
 }
 
 // SiteOwn describes the configurations that a follower has for itself.

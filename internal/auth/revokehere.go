@@ -161,8 +161,8 @@ type Revocation struct {
 	Kind string
 	// Names identify it: role and user for a role, and role, action and resource for a permission.
 	Names []string
-	// Holds is false for roles and permissions, which a copy brings back.
-	Holds bool
+	// Lasts is false for roles and permissions, which a copy brings back.
+	Lasts bool
 }
 
 // Revocations returns what this site has revoked and the accounts s of the primary still have, sorted.
@@ -171,7 +171,7 @@ func (d *Directory) Revocations(s *Shared, admin string) (list []Revocation) {
 	revoked := doc.revokedOnlyHere(s)
 	add := func(isRevoked bool, kind string, names ...string) {
 		if isRevoked {
-			list = append(list, Revocation{Kind: kind, Names: names, Holds: kind != EntryRole && kind != EntryPermission})
+			list = append(list, Revocation{Kind: kind, Names: names, Lasts: kind != EntryRole && kind != EntryPermission})
 		}
 	}
 	deleted := map[string]bool{} // deleting a user also removes the user's roles, keys and certificates

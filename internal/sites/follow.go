@@ -98,7 +98,7 @@ func (p *puller) choose(r *record) (chosen selection, trial bool) {
 	switch {
 	case r.Settings == "", known && stored.String() == wanted.String():
 		p.unconfirmed = setback{}
-		p.site.setLink(func(l *link) { l.Held = "" })
+		p.site.setLink(func(l *link) { l.Unconfirmed = "" })
 		return wanted, false
 	case known && p.unconfirmed.concerns(wanted.String()):
 		return stored, false
@@ -130,7 +130,7 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 	}
 	stamp := s.record().Stamp
 	s.setLink(func(l *link) {
-		*l = link{Site: l.Site, URL: l.URL, State: opsv1.LinkCurrent, Held: l.Held, Stamp: stamp, Contact: s.deps.Now(), Current: answered}
+		*l = link{Site: l.Site, URL: l.URL, State: opsv1.LinkCurrent, Unconfirmed: l.Unconfirmed, Stamp: stamp, Contact: s.deps.Now(), Current: answered}
 	})
 	return nil
 }
@@ -181,7 +181,7 @@ func (p *puller) setAside(ctx context.Context, answer *reply, c *comparison, tri
 	switch {
 	case waits && trial && hasPrevious:
 		p.unconfirmed = newSetback(c.selected.String(), err)
-		s.setLink(func(l *link) { l.Held = err.Error() })
+		s.setLink(func(l *link) { l.Unconfirmed = err.Error() })
 		return nil
 	case waits || hasCode(err, command.LimitExceeded):
 		p.blocked = newSetback(c.subject(), err)

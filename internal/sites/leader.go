@@ -29,8 +29,8 @@ type link struct {
 	DetailCode phrase.Code `json:"detailCode,omitempty"`
 	// NoPrimary is true if the sites that answer are followers.
 	NoPrimary bool `json:"noPrimary,omitempty"`
-	// Held says why the settings that select what is copied are not in force. It is empty if they are.
-	Held string `json:"held,omitempty"`
+	// Unconfirmed says why the settings that select what is copied are not in force. It is empty if they are.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 	// Stopped is like [record.Stopped].
 	Stopped string `json:"stopped,omitempty"`
 	// WaitsWith and Stamp are the epoch and the stamp that the follower had when its state was set. A
@@ -163,8 +163,8 @@ func (s *Site) setLink(edit func(*link)) {
 	case !works(now) && now.State != before.State && now.Detail != "":
 		s.log.Warn("this site does not copy the changes of another", "state", now.State, "why", now.Detail)
 	}
-	if now.Held != "" && now.Held != before.Held {
-		s.log.Warn("a changed setting waits for `rollcall sites follow`", "why", now.Held)
+	if now.Unconfirmed != "" && now.Unconfirmed != before.Unconfirmed {
+		s.log.Warn("a changed setting waits for `rollcall sites follow`", "why", now.Unconfirmed)
 	}
 }
 

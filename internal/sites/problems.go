@@ -34,8 +34,8 @@ func (s *Site) Problems() (list []problem.Problem) {
 		case l.State != opsv1.LinkCurrent && l.State != opsv1.LinkBehind && isSilent(*l):
 			list = append(list, s.silentPrimaryProblem(l, r))
 		}
-		if own.Held != "" {
-			list = append(list, s.heldProblem(own.Held))
+		if own.Unconfirmed != "" {
+			list = append(list, s.unconfirmedProblem(own.Unconfirmed))
 		}
 		return list
 	}
@@ -127,7 +127,7 @@ func (s *Site) waitingProblem(l *opsv1.SiteLink) problem.Problem {
 	}
 }
 
-func (s *Site) heldProblem(why string) problem.Problem {
+func (s *Site) unconfirmedProblem(why string) problem.Problem {
 	return problem.Problem{
 		Kind: opsv1.ProblemSiteWaiting, Subject: "settings of " + s.Name(), Severity: problem.Warning,
 		Summary: problem.Textf("Site %s copies with its earlier settings, because the new ones would destroy its own data.", "站点 %s 仍按原有设置复制，因为新设置会破坏它自己的数据。", s.Name()),

@@ -48,7 +48,7 @@ func (s *Site) status(known report) opsv1.Sites {
 	if !s.deps.State.isPrimary(r) {
 		status.Role = opsv1.SiteFollower
 		status.Primary = new(s.primaryLink(r, known))
-		status.Warning = l.Held
+		status.Warning = l.Unconfirmed
 		return status
 	}
 	warning := cmp.Or(s.rivalry(r, known), l.detail())

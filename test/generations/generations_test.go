@@ -13,29 +13,29 @@ import (
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
-// site is a server with clients of all generations.
-type site struct {
+// rig is a server with clients of all generations.
+type rig struct {
 	url    string
 	grpc   *grpctest.Client
 	client *http.Client
 }
 
-func open(t *testing.T, options ...servertest.Option) *site {
+func open(t *testing.T, options ...servertest.Option) *rig {
 	t.Helper()
 	return connect(t, servertest.New(t, options...))
 }
 
-// connect returns a site for a running server.
-func connect(t *testing.T, running *servertest.Server) *site {
+// connect returns a rig for a running server.
+func connect(t *testing.T, running *servertest.Server) *rig {
 	t.Helper()
-	at := &site{running.URL() + "/nacos", grpctest.Dial(t, running.Addr()), &http.Client{Timeout: grpctest.Patience}}
+	at := &rig{running.URL() + "/nacos", grpctest.Dial(t, running.Addr()), &http.Client{Timeout: grpctest.Patience}}
 	setUp(t, at.grpc)
 	return at
 }
 
 // http sends a request with its parameters in the query and returns the answer. The test fails if
 // the status is not 200.
-func (s *site) http(t *testing.T, method, path string, params url.Values) string {
+func (s *rig) http(t *testing.T, method, path string, params url.Values) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path+"?"+params.Encode(), http.NoBody)
 	if err != nil {
@@ -72,7 +72,7 @@ type instance struct {
 
 // readers returns the answers of all requests that show the instances of a service, by the name of
 // the request.
-func (s *site) readers(t *testing.T, service string) map[string]string {
+func (s *rig) readers(t *testing.T, service string) map[string]string {
 	t.Helper()
 	one := []string{"serviceName=" + service, "groupName=g", "ip=10.0.0.1", "port=80"}
 	grouped := []string{"serviceName=g@@" + service, "pageNo=1", "pageSize=10"}
@@ -128,7 +128,7 @@ func found(t *testing.T, answer string) []instance {
 }
 
 // shows checks that each reader returns exactly this instance. after says what was done before.
-func (s *site) shows(t *testing.T, service, after string, want *instance) {
+func (s *rig) shows(t *testing.T, service, after string, want *instance) {
 	t.Helper()
 	for reader, answer := range s.readers(t, service) {
 		list := found(t, answer)
@@ -142,7 +142,7 @@ func (s *site) shows(t *testing.T, service, after string, want *instance) {
 }
 
 // gone checks that the lists of a service are empty.
-func (s *site) gone(t *testing.T, service, after string) {
+func (s *rig) gone(t *testing.T, service, after string) {
 	t.Helper()
 	list := query("serviceName="+service, "groupName=g")
 	for _, path := range []string{"/v1/ns/instance/list", "/v2/ns/instance/list", "/v3/client/ns/instance/list"} {

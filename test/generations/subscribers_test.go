@@ -120,7 +120,7 @@ func setUp(t *testing.T, c *grpctest.Client) *grpctest.Stream {
 }
 
 // subscribeUDP subscribes a socket on loopback like a Java client of 1.x.
-func (s *site) subscribeUDP(t *testing.T, service string) *listener {
+func (s *rig) subscribeUDP(t *testing.T, service string) *listener {
 	t.Helper()
 	l := newListener("the UDP subscriber")
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -18,7 +18,7 @@ import (
 // that register an instance.
 
 // try sends a request with its parameters in a form, and returns the status and the body.
-func (s *site) try(t *testing.T, method, path string, params url.Values) (int, string) {
+func (s *rig) try(t *testing.T, method, path string, params url.Values) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader(params.Encode()))
 	if err != nil {
@@ -70,7 +70,7 @@ func jsonOf(t *testing.T, v any) string {
 
 // writers returns the requests that register an instance, by name. Each returns the error message
 // of the server, or an empty text.
-func (s *site) writers() map[string]func(*testing.T, write) string {
+func (s *rig) writers() map[string]func(*testing.T, write) string {
 	form := func(method, path string) func(*testing.T, write) string {
 		return func(t *testing.T, w write) string {
 			params := query("serviceName="+w.service, "groupName="+w.group, "namespaceId="+w.namespace)
@@ -236,7 +236,7 @@ func TestGroupsSurviveARestart(t *testing.T) {
 }
 
 // names returns the names of the services of a group.
-func (s *site) names(t *testing.T, group string) []string {
+func (s *rig) names(t *testing.T, group string) []string {
 	t.Helper()
 	var list struct{ Doms []string }
 	answer := s.http(t, "GET", "/v1/ns/service/list", query("groupName="+group, "pageNo=1", "pageSize=100"))

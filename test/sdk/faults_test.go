@@ -14,22 +14,22 @@ import (
 	"github.com/rollcall-registry/rollcall/test/faulttest"
 )
 
-// site is a server behind proxies, one for each protocol.
-type site struct {
+// proxied is a server behind proxies, one for each protocol.
+type proxied struct {
 	server     *servertest.Server
 	http, grpc *faulttest.Proxy
 }
 
-func newSite(t *testing.T, options ...servertest.Option) *site {
+func newProxied(t *testing.T, options ...servertest.Option) *proxied {
 	t.Helper()
-	s := &site{server: servertest.New(t, options...)}
+	s := &proxied{server: servertest.New(t, options...)}
 	s.http = faulttest.NewProxy(t, s.server.Addr())
 	s.grpc = faulttest.NewProxy(t, s.server.Addr()) // the server has both protocols on one port
 	return s
 }
 
-// options returns the options for a client of the site.
-func (s *site) options(t *testing.T, p rollcall.Protocol, more ...rollcall.Option) []rollcall.Option {
+// options returns the options for a client of the server.
+func (s *proxied) options(t *testing.T, p rollcall.Protocol, more ...rollcall.Option) []rollcall.Option {
 	t.Helper()
 	_, port, err := net.SplitHostPort(s.grpc.Addr())
 	if err != nil {
@@ -48,7 +48,7 @@ func (s *site) options(t *testing.T, p rollcall.Protocol, more ...rollcall.Optio
 
 // restart replaces the server by a new one, which has no data unless the options set a data
 // directory.
-func (s *site) restart(t *testing.T, away time.Duration, options ...servertest.Option) {
+func (s *proxied) restart(t *testing.T, away time.Duration, options ...servertest.Option) {
 	t.Helper()
 	s.server.Stop(t) // first, since the server removes the instances of broken connections
 	s.set(faulttest.Refused)
@@ -61,7 +61,7 @@ func (s *site) restart(t *testing.T, away time.Duration, options ...servertest.O
 	s.set(faulttest.Healthy)
 }
 
-func (s *site) set(f faulttest.Fault) {
+func (s *proxied) set(f faulttest.Fault) {
 	s.http.Set(f)
 	s.grpc.Set(f)
 }
@@ -135,7 +135,7 @@ func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 	} else {
 		options = append(options, rollcall.WithEmptyProtection(30*time.Second))
 	}
-	s := newSite(t, keep...)
+	s := newProxied(t, keep...)
 	provider := dial(t, s.options(t, p, options...)...)
 	consumer := dial(t, s.options(t, p, options...)...)
 	for port := range uint16(5) {
@@ -163,7 +163,7 @@ func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 func TestBlackHole(t *testing.T) {
 	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
-		s := newSite(t)
+		s := newProxied(t)
 		c := dial(t, s.options(t, p, rollcall.WithTimeout(3*time.Second))...)
 		r, err := c.Register(within(t), orders, rollcall.NewInstance("10.0.0.7", 8080))
 		if err != nil {
@@ -190,7 +190,7 @@ func TestBlackHole(t *testing.T) {
 // If only the gRPC port cannot be reached, the client uses HTTP and reports the reason.
 func TestGRPCPortIsClosed(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newProxied(t)
 	s.grpc.Set(faulttest.Refused)
 	c := dial(t, s.options(t, rollcall.Auto)...)
 	if err := c.Ready(within(t)); err != nil {
@@ -214,7 +214,7 @@ func TestFleetThroughARestart(t *testing.T) {
 		t.Skip("make check runs it: it takes half a minute")
 	}
 	t.Parallel()
-	s := newSite(t)
+	s := newProxied(t)
 	const clients, each = 10, 60
 	var all []*rollcall.Client
 	for n := range clients {

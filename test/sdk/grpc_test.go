@@ -269,7 +269,7 @@ func TestGRPCRefusals(t *testing.T) {
 // reconnects and its instance is registered once.
 func TestGRPCHalfOpen(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newProxied(t)
 	c := dial(t, s.options(t, rollcall.GRPC, rollcall.WithTimeout(3*time.Second))...)
 	r := register(t, c, 1)
 	s.set(faulttest.HalfOpen)

@@ -10,7 +10,7 @@ import (
 // Over gRPC the client gets large lists compressed, in the answer to its subscription and in pushes.
 func TestLargeListsAreCompressed(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newProxied(t)
 	provider := dial(t, overGRPC(s.server.Addr())...)
 	methods := strings.Repeat("listOrders,", 5000)
 	add := func(port uint16) {

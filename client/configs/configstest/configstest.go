@@ -61,7 +61,7 @@ func (s *Server) notify() {
 	}
 }
 
-// serve calls f with the lock held, unless the server is down.
+// serve calls f with the lock known, unless the server is down.
 func (s *Server) serve(f func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,10 +101,10 @@ func (t transport) Delete(_ context.Context, key configwire.Key) error {
 	})
 }
 
-func (t transport) Listen(ctx context.Context, held map[configwire.Key]string) (changed []configwire.Key, err error) {
+func (t transport) Listen(ctx context.Context, known map[configwire.Key]string) (changed []configwire.Key, err error) {
 	var next chan struct{}
 	err = t.serve(func() error {
-		for key, md5 := range held {
+		for key, md5 := range known {
 			if t.contents[key].MD5 != md5 {
 				changed = append(changed, key)
 			}

@@ -62,9 +62,9 @@ type Transport interface {
 	Get(ctx context.Context, key Key) (Content, error)
 	Publish(ctx context.Context, key Key, p Publication) error
 	Delete(ctx context.Context, key Key) error
-	// Listen returns the keys whose checksums differ from those in held. If there are none, it
+	// Listen returns the keys whose checksums differ from those in known. If there are none, it
 	// waits for a change. It may return no keys after some time.
-	Listen(ctx context.Context, held map[Key]string) (changed []Key, err error)
+	Listen(ctx context.Context, known map[Key]string) (changed []Key, err error)
 	// Close closes the connections. No other call may run.
 	Close()
 }

@@ -51,7 +51,7 @@ type request struct {
 	bare         bool       // send no credentials
 	// header is nil in requests about services. Others also send their signatures in headers.
 	header http.Header
-	hold   time.Duration // how long the server may wait before it answers
+	wait   time.Duration // how long the server may wait before it answers
 	// doubt is set for a request that is not idempotent. It is told of each attempt that failed but
 	// may have had an effect.
 	doubt func(error)
@@ -239,7 +239,7 @@ func (c *caller) authorized(ctx context.Context, server servers.Server, r *reque
 
 // once sends a request to one server.
 func (c *caller) once(ctx context.Context, server servers.Server, r *request, fields []auth.Field) (answer, *wire.Error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout+r.hold, fmt.Errorf("no answer within %v", c.timeout+r.hold))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout+r.wait, fmt.Errorf("no answer within %v", c.timeout+r.wait))
 	defer cancel()
 	var from netip.Addr
 	connected := false

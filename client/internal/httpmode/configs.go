@@ -92,14 +92,14 @@ func (t *Configs) change(ctx context.Context, r *request) error {
 }
 
 // Listen implements [configwire.Transport].
-func (t *Configs) Listen(ctx context.Context, held map[configwire.Key]string) ([]configwire.Key, error) {
-	if len(held) == 0 {
+func (t *Configs) Listen(ctx context.Context, known map[configwire.Key]string) ([]configwire.Key, error) {
+	if len(known) == 0 {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)
 	}
 	var probe strings.Builder
 	query := url.Values{}
-	for key, md5 := range held {
+	for key, md5 := range known {
 		probe.WriteString(key.DataID + fieldEnd + key.Group + fieldEnd + md5)
 		if key.Tenant != "" {
 			probe.WriteString(fieldEnd + key.Tenant)
@@ -110,7 +110,7 @@ func (t *Configs) Listen(ctx context.Context, held map[configwire.Key]string) ([
 	began := time.Now()
 	a, err := t.caller.do(ctx, &request{
 		method: http.MethodPost, path: configsPath + "/listener", query: query, body: url.Values{"Listening-Configs": {probe.String()}},
-		header: http.Header{"Long-Pulling-Timeout": {strconv.FormatInt(pollTime.Milliseconds(), 10)}}, hold: pollTime,
+		header: http.Header{"Long-Pulling-Timeout": {strconv.FormatInt(pollTime.Milliseconds(), 10)}}, wait: pollTime,
 	})
 	if err != nil {
 		return nil, err

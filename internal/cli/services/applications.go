@@ -239,14 +239,14 @@ func configRows(w io.Writer, list []opsv1.ApplicationConfig) {
 		if c.Version > 0 {
 			version = strconv.FormatInt(c.Version, 10)
 		}
-		table.Row(w, c.DataID, c.Group, version, describeHolders(c))
+		table.Row(w, c.DataID, c.Group, version, describeListeners(c))
 	}
 }
 
-// describeHolders counts the listeners that have the version in force, and names the others.
-func describeHolders(c *opsv1.ApplicationConfig) string {
+// describeListeners counts the listeners that have the version in force, and names the others.
+func describeListeners(c *opsv1.ApplicationConfig) string {
 	var others []string
-	for _, h := range c.Holders {
+	for _, h := range c.Listeners {
 		switch {
 		case !h.Current && h.Version == 0:
 			others = append(others, h.IP+" has other content")
@@ -256,9 +256,9 @@ func describeHolders(c *opsv1.ApplicationConfig) string {
 			others = append(others, fmt.Sprintf("%s has %d (gray)", h.IP, h.Version))
 		}
 	}
-	text := strings.Join(append([]string{fmt.Sprintf("%d of %d have it", len(c.Holders)-len(others), len(c.Holders))}, others...), ", ")
+	text := strings.Join(append([]string{fmt.Sprintf("%d of %d have it", len(c.Listeners)-len(others), len(c.Listeners))}, others...), ", ")
 	switch {
-	case len(c.Holders) == 0:
+	case len(c.Listeners) == 0:
 		return "none now"
 	case c.Uncertain:
 		return text + " (of some application at these addresses)"

@@ -129,7 +129,7 @@ func writeRevoked(w io.Writer, plan *opsv1.SitePlan) {
 	table.Row(w, "KIND", "NAME", "AT "+strings.ToUpper(plan.Site), "TO REVOKE IT AT "+strings.ToUpper(plan.Primary))
 	for _, r := range plan.Revoked {
 		here := "stays revoked"
-		if !r.Holds {
+		if !r.Lasts {
 			here = "comes back"
 		}
 		table.Row(w, r.Kind, strings.Join(r.Names, " "), here, program.CommandLine(commands[r.Kind], []string{"--server", plan.URL}, r.Names...))

@@ -206,8 +206,8 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 	}
 	hosts := in.hostsOf(s, a)
 	report := in.cfg.Configs.Report(ctx, configs.ListenQuery{Of: &configs.Clients{App: a.key.Name, Addresses: slices.Sorted(maps.Keys(hosts))}})
-	certain := map[catalog.Key][]opsv1.ConfigHolder{}
-	uncertain := map[catalog.Key][]opsv1.ConfigHolder{}
+	certain := map[catalog.Key][]opsv1.ApplicationListener{}
+	uncertain := map[catalog.Key][]opsv1.ApplicationListener{}
 	if a.remembered != nil {
 		for _, key := range a.remembered.Configs {
 			certain[key] = nil
@@ -215,20 +215,20 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 	}
 	for _, l := range report.ListenStatuses {
 		ip := registry.CanonicalIP(l.Address)
-		holder := opsv1.ConfigHolder{IP: cmp.Or(hosts[ip], l.Address), Version: l.Version, Current: l.Current, Gray: l.Gray}
+		listener := opsv1.ApplicationListener{IP: cmp.Or(hosts[ip], l.Address), Version: l.Version, Current: l.Current, Gray: l.Gray}
 		client := s.describe("", ip, l.App)
 		// Other namespaces have applications of the same name.
 		isElsewhere := hosts[ip] == "" && (l.Key.Namespace != a.key.Namespace || len(client.AtAddress) > 0)
 		switch {
 		case isElsewhere, l.App == problem.ToolApp:
 		case l.App == a.key.Name, application.ProvidedBy(client) == a.key.Name:
-			certain[l.Key] = append(certain[l.Key], holder)
+			certain[l.Key] = append(certain[l.Key], listener)
 		case hosts[ip] != "" && !application.IsName(l.App):
-			uncertain[l.Key] = append(uncertain[l.Key], holder)
+			uncertain[l.Key] = append(uncertain[l.Key], listener)
 		}
 	}
-	maps.DeleteFunc(uncertain, func(key catalog.Key, _ []opsv1.ConfigHolder) bool { return len(certain[key]) > 0 })
-	maps.DeleteFunc(certain, func(key catalog.Key, _ []opsv1.ConfigHolder) bool { return len(uncertain[key]) > 0 })
+	maps.DeleteFunc(uncertain, func(key catalog.Key, _ []opsv1.ApplicationListener) bool { return len(certain[key]) > 0 })
+	maps.DeleteFunc(certain, func(key catalog.Key, _ []opsv1.ApplicationListener) bool { return len(uncertain[key]) > 0 })
 	var unanswered []opsv1.Unanswered
 	for _, member := range report.Missing {
 		unanswered = append(unanswered, opsv1.Unanswered{ID: member.ID, Server: member.Server, Problem: member.Err.Error()})
@@ -236,13 +236,13 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 	return append(in.wireConfigs(certain, false), in.wireConfigs(uncertain, true)...), unanswered
 }
 
-func (in *Inspector) wireConfigs(holders map[catalog.Key][]opsv1.ConfigHolder, isUncertain bool) []opsv1.ApplicationConfig {
+func (in *Inspector) wireConfigs(listeners map[catalog.Key][]opsv1.ApplicationListener, isUncertain bool) []opsv1.ApplicationConfig {
 	list := []opsv1.ApplicationConfig{}
-	for _, key := range slices.SortedFunc(maps.Keys(holders), catalog.Key.Compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(listeners), catalog.Key.Compare) {
 		if key.WrittenByFramework() || !in.mayReadConfig(key) {
 			continue
 		}
-		out := opsv1.ApplicationConfig{ConfigKey: opsv1.ConfigKey(key), Uncertain: isUncertain, Holders: emptyIfNil(holders[key])}
+		out := opsv1.ApplicationConfig{ConfigKey: opsv1.ConfigKey(key), Uncertain: isUncertain, Listeners: emptyIfNil(listeners[key])}
 		if c := in.cfg.Configs.Peek(key); c != nil && c.Current != nil {
 			out.Version = c.Current.Number
 			out.Time = c.Current.At

@@ -16,8 +16,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// site returns a function that requests a path from a server with a manual of these files.
-func site(tb testing.TB, files fs.FS) func(target string) httpapitest.WireAnswer {
+// serve returns a function that requests a path from a server with a manual of these files.
+func serve(tb testing.TB, files fs.FS) func(target string) httpapitest.WireAnswer {
 	tb.Helper()
 	discard := slog.New(slog.DiscardHandler)
 	groups := []httpd.Group{{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported}}
@@ -46,7 +46,7 @@ func sample() fstest.MapFS {
 }
 
 func TestPages(t *testing.T) {
-	get := site(t, sample())
+	get := serve(t, sample())
 	for _, tt := range []struct {
 		target string
 		status int
@@ -102,13 +102,13 @@ func (u unopened) Open(name string) (fs.File, error) {
 	return nil, fs.ErrNotExist
 }
 
-func TestNothingIsReadAtTheStart(t *testing.T) { site(t, unopened{t}) }
+func TestNothingIsReadAtTheStart(t *testing.T) { serve(t, unopened{t}) }
 
 var reference = regexp.MustCompile(`(?:href|action)="([^"]*)"`)
 
 // TestLinks follows all links of the real manual, and checks that they reach each page.
 func TestLinks(t *testing.T) {
-	get := site(t, docs.Pages())
+	get := serve(t, docs.Pages())
 	bodies := map[string]string{}
 	var visit func(from string, target *url.URL)
 	visit = func(from string, target *url.URL) {
@@ -150,7 +150,7 @@ func TestLinks(t *testing.T) {
 
 // TestSectionsOfProblems checks the sections to which the console links its problems.
 func TestSectionsOfProblems(t *testing.T) {
-	get := site(t, docs.Pages())
+	get := serve(t, docs.Pages())
 	for _, target := range []string{"/docs/problems.md", "/docs/zh-CN/problems.md"} {
 		body := get(target).Body
 		for _, anchor := range []string{"a-service-is-down", "a-version-is-harmful", "kinds"} {

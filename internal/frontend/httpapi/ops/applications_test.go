@@ -233,7 +233,7 @@ func TestListenerAtAnotherAddress(t *testing.T) {
 		t.Errorf("listeners: %+v", got)
 	}
 	got := ask[opsv1.Application](r, "application", "application=orders").Configs
-	if len(got) != 1 || got[0].Uncertain || !slices.Equal(got[0].Holders, []opsv1.ConfigHolder{{IP: "10.0.0.1", Version: 1, Current: true}}) {
+	if len(got) != 1 || got[0].Uncertain || !slices.Equal(got[0].Listeners, []opsv1.ApplicationListener{{IP: "10.0.0.1", Version: 1, Current: true}}) {
 		t.Errorf("configurations: %+v", got)
 	}
 }

@@ -86,20 +86,20 @@ func (a *API) Groups() []httpd.Group {
 }
 
 // Routes returns the routes of the API. Changes, backups and exports refuse requests from pages of
-// other sites: a browser sends such requests even if the page cannot read the answer.
+// other origins: a browser sends such requests even if the page cannot read the answer.
 func (a *API) Routes() []httpd.Route {
 	routes := a.routes()
 	for i := range routes {
 		if r := &routes[i]; r.Action == httpd.Write || r.Resource == httpd.Secrets || r.Resource == resourceExport {
-			r.Handler = sameSite(r.Handler)
+			r.Handler = sameOrigin(r.Handler)
 		}
 	}
 	return slices.Concat(routes, a.applicationRoutes(), a.triageRoutes(), a.StatusRoutes())
 }
 
-// sameSite returns a handler that refuses requests from web pages of other sites, and calls h for
+// sameOrigin returns a handler that refuses requests from web pages of other origins, and calls h for
 // all others.
-func sameSite(h httpd.Handler) httpd.Handler {
+func sameOrigin(h httpd.Handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		if err := x.CheckOrigin(); err != nil {
 			opswire.NewRefusal(403, err).Send(x)
@@ -138,7 +138,7 @@ func (a *API) routes() []httpd.Route {
 		httpd.Change("POST", base+"/settings/apply", resourceMembers, opswire.Serve(a.log, a.applySettings)),
 		listOf(historyTarget, "/history", a.history),
 		listOf(historyTarget, "/past", a.past),
-		listOf(historyTarget, "/events", sameSite(a.events)),
+		listOf(historyTarget, "/events", sameOrigin(a.events)),
 		listOf(historyTarget, "/pushes", a.pushes),
 		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.explain)),
 		httpd.Get(base+"/namespaces", resourceNamespaces, a.namespaces),

@@ -1,7 +1,7 @@
 // One application: its problems, instances, neighbours, configurations, changes and services.
 
 /** @import { Route, Update } from '../types.js' */
-/** @import { App, AppConfig, AppDetails, Change, Holder, Process } from './types.js' */
+/** @import { App, AppConfig, AppDetails, Change, Listener, Process } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { get } from '../api.js'
@@ -96,7 +96,7 @@ function instances(a, showAll, done) {
     <thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('configs.noun')}</th><td></td></tr></thead>
     <tbody>${shown.map((i) => html`<tr>
       <td class="address fit">${plain(endpoint(i))}</td><td>${processState(i)}</td><td>${name(i.version ?? '')}</td>
-      <td>${i.state === 'missing' ? nothing : used.flatMap((c) => c.holders.filter((h) => h.ip === i.ip).slice(0, 1).map((h) => held(c, h)))}</td>
+      <td>${i.state === 'missing' ? nothing : used.flatMap((c) => c.listeners.filter((h) => h.ip === i.ip).slice(0, 1).map((h) => versionAt(c, h)))}</td>
       <td class="number">${mayChange && i.services ? html`${button(i, i.drained ? 'undrain' : 'drain')} ${button(i, i.disabled ? 'enable' : 'disable')}` : nothing}</td></tr>`)}</tbody></table>
     ${rest > 0 ? html`<p class="more">${showAll ? html`<button @click=${showAll}>${t('app.instances.all', { n: a.summary.instances })}</button>` : t('and.more', { n: rest })}</p>` : nothing}`
 }
@@ -112,10 +112,10 @@ function processState(i) {
 /**
  * Draws the version of a configuration that an instance has.
  * @param {AppConfig} c
- * @param {Holder} h
+ * @param {Listener} h
  */
-function held(c, h) {
-  return html`<span class="held ${h.current ? '' : 'late'}">${name(c.dataId)} <b>${h.version ? `v${h.version}` : '?'}</b>${
+function versionAt(c, h) {
+  return html`<span class="fetched ${h.current ? '' : 'late'}">${name(c.dataId)} <b>${h.version ? `v${h.version}` : '?'}</b>${
     h.current ? h.gray ? ` · ${t('gray')}` : nothing : ` · ${t('delivery.late')}`}</span>`
 }
 
@@ -151,8 +151,8 @@ function configs(list) {
 /** @param {AppConfig} c */
 function configLine(c) {
   if (!c.version) return html`<li class="muted"><span>${name(c.dataId)} ${place(c)}</span><span>${t('app.configs.absent')}</span></li>`
-  const current = c.holders.filter((h) => h.current).length
-  const delivery = c.holders.length ? mark(current < c.holders.length ? 'warn' : 'ok', t('app.configs.current', { n: current, all: c.holders.length })) : mark('off', t('app.configs.unheard'))
+  const current = c.listeners.filter((h) => h.current).length
+  const delivery = c.listeners.length ? mark(current < c.listeners.length ? 'warn' : 'ok', t('app.configs.current', { n: current, all: c.listeners.length })) : mark('off', t('app.configs.unheard'))
   return html`<li><span><a href=${configLink(c, { tab: 'versions' })}>${name(c.dataId)}</a> ${place(c)}
     <small>v${c.version} · ${short(c.time ?? 0)}${c.user ? html` · ${name(c.user)}` : nothing}</small></span><span>${delivery}</span></li>`
 }

@@ -8,8 +8,8 @@ export type App = AppName & Size & { services: number, callers: number, callees:
 export type Apps = { applications: App[], total: number, size: Size }
 export type Cause = { text: string, kind: string, op?: string, actor?: string }
 export type Process = { ip: string, port: number, state: string, services: number, available: number, drained?: number, disabled?: number, version?: string, lost?: number, cause?: Cause }
-export type Holder = { ip: string, version: number, current: boolean, gray?: string }
-export type AppConfig = ConfigKey & { version: number, time?: number, user?: string, uncertain?: boolean, holders: Holder[] }
+export type Listener = { ip: string, version: number, current: boolean, gray?: string }
+export type AppConfig = ConfigKey & { version: number, time?: number, user?: string, uncertain?: boolean, listeners: Listener[] }
 export type AppDetails = {
   time: number, summary: App, problems: Incident[], instances: Process[], services: ServiceSummary[],
   callers: App[], callees: App[], affected: number, hiddenCallers?: number, configs: AppConfig[],
