@@ -61,7 +61,7 @@ func (s *Server) notify() {
 	}
 }
 
-// serve calls f with the lock known, unless the server is down.
+// serve calls f with the lock held, unless the server is down.
 func (s *Server) serve(f func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
