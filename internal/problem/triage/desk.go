@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
@@ -63,13 +64,14 @@ type Request struct {
 	Reason      string
 }
 
-func invalid(param, format string, args ...any) error {
-	return command.Refuse(command.InvalidArgument, param, "", param+": "+format, args...)
+func invalid(param string, why phrase.Phrase) error {
+	why.Text = param + ": " + why.Text
+	return command.Refusal(command.InvalidArgument, param, "", why)
 }
 
 func checkText(name, text string) error {
 	if len(text) > maxText || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return invalid(name, "it must be one line of up to %d bytes", maxText)
+		return invalid(name, phrase.New("not-one-line", "it must be one line of up to %{limit}d bytes", maxText))
 	}
 	return nil
 }
@@ -84,17 +86,17 @@ func (r *Request) check() error {
 	_, portErr := netip.ParseAddrPort(r.Host)
 	switch {
 	case r.SilenceScope == opsv1.SilenceScope{}:
-		return invalid("application", "name an application, a namespace, a host or a kind; the kind * silences everything")
+		return invalid("application", phrase.New("silence-without-scope", "name an application, a namespace, a host or a kind; the kind * silences everything"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
-		return invalid("kind", "%q is no kind; write for example service-down, harmful-version or member-*", r.Kind)
+		return invalid("kind", phrase.New("kind-unknown", "%{value}q is no kind; write for example service-down, harmful-version or member-*", r.Kind))
 	case portErr == nil || strings.ContainsAny(r.Host, "/ ,"):
-		return invalid("host", "%q is not one address without a port, or a pattern such as 10.0.3.*", r.Host)
+		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not one address without a port, or a pattern such as 10.0.3.*", r.Host))
 	case strings.TrimSpace(r.Reason) == "":
-		return invalid("reason", "say why the problems are not to be sent")
+		return invalid("reason", phrase.New("silence-without-reason", "say why the problems are not to be sent"))
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":
-		return invalid("for", "give a duration of up to a year, such as 2h, or a daily time")
+		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time"))
 	case r.Daily == "" && r.Zone != "":
-		return invalid("zone", "it belongs to a daily time")
+		return invalid("zone", phrase.New("zone-without-daily", "it belongs to a daily time"))
 	}
 	return nil
 }
@@ -114,15 +116,16 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 	}
 	open := d.Open()
 	if !maySilence(user.Rights, &s.SilenceScope, filter(open, s.covers)) {
-		return opsv1.Silence{}, auth.Refusal(auth.Forbidden, "a silence needs the permission to write all services and configurations that it covers, "+
-			"and only administrators may silence the server; name a namespace, an application or a kind to cover less")
+		return opsv1.Silence{}, auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
+			"a silence needs the permission to write all services and configurations that it covers, "+
+				"and only administrators may silence the server; name a namespace, an application or a kind to cover less"))
 	}
 	if !allowsWhole(user.Rights, auth.Write, &s.SilenceScope) {
 		s.Grants = writeGrants(user.Rights, s.Namespace)
 	}
 	if len(s.Grants) > maxGrants {
-		return opsv1.Silence{}, command.Refuse(command.LimitExceeded, "", "", "a silence can keep %d permissions of its author; "+
-			"ask a user who may write the whole group", maxGrants)
+		return opsv1.Silence{}, command.Refusal(command.LimitExceeded, "", "", phrase.New("silence-too-many-grants",
+			"a silence can keep %{limit}d permissions of its author; ask a user who may write the whole group", maxGrants))
 	}
 	if err := s.prepare(); err != nil {
 		return opsv1.Silence{}, err
@@ -173,7 +176,7 @@ func (d *Desk) EndSilence(ctx context.Context, user User, id int64) error {
 	case i < 0:
 		return ErrNoSilence
 	case !visible[i].MayEnd:
-		return auth.Refusal(auth.Forbidden, "ending a silence needs the permission to write all that it covers")
+		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "ending a silence needs the permission to write all that it covers"))
 	}
 	_, err := d.propose(ctx, user, entry{Name: commandEndSilence, ID: id})
 	return err
@@ -230,25 +233,28 @@ func (d *Desk) Resolve(ctx context.Context, user User, target Target, reason str
 // entriesOf returns all entries that a resolution would end, if the user may resolve them.
 func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	if target.Name == "" {
-		return nil, invalid("problem", "name an application, a configuration or the ID of a problem")
+		return nil, invalid("problem", phrase.New("problem-unnamed", "name an application, a configuration or the ID of a problem"))
 	}
 	open := d.Open()
 	named := filter(open, func(p *problem.Problem) bool { return target.names(p) && mayRead(user.Rights, p) })
 	if len(named) == 0 {
-		return nil, auth.Refusal(auth.NotFound, "%.128q has no open problem in the namespace %s; `rollcall problems` lists them", target.Name, target.Namespace)
+		return nil, auth.Refuse(auth.NotFound, phrase.New("problem-not-found",
+			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists them", target.Name, target.Namespace))
 	}
 	incidents := problem.Incidents(slices.DeleteFunc(named, func(p *problem.Problem) bool { return !isResolvable(p) }))
 	if len(incidents) == 0 {
-		return nil, invalid("problem", "this problem ends only with its cause; silence it instead")
+		return nil, invalid("problem", phrase.New("problem-not-resolvable", "this problem ends only with its cause; silence it instead"))
 	}
 	if len(incidents) > 1 {
-		return nil, invalid("problem", "%.128q has %d problems; name the group, or one of their IDs, such as %s", target.Name, len(incidents), incidents[0].Lead().ID())
+		return nil, invalid("problem", phrase.New("problem-ambiguous",
+			"%{name}.128q has %{n}d problems; name the group, or one of their IDs, such as %{id}s", target.Name, len(incidents), incidents[0].Lead().ID()))
 	}
 	entries := filter(open, func(p *problem.Problem) bool {
 		return p.Incident == incidents[0].Lead().Incident && isResolvable(p)
 	})
 	if slices.ContainsFunc(entries, func(p *problem.Problem) bool { return !mayWrite(user.Rights, p) }) {
-		return nil, auth.Refusal(auth.Forbidden, "resolving a problem needs the permission to write all its services, and the configuration of a suspected version")
+		return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-forbidden",
+			"resolving a problem needs the permission to write all its services, and the configuration of a suspected version"))
 	}
 	return entries, nil
 }

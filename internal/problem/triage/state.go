@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
@@ -166,8 +167,8 @@ func (c *contents) addSilence(s *silence, now int64) ([]Decision, error) {
 		}
 	}
 	if len(c.Silences) >= maxSilences || s.By != "" && own >= maxSilencesPerUser {
-		return nil, command.Refuse(command.LimitExceeded, "", "", "there may be %d silences, and %d of one user; end some, or use a pattern with *",
-			maxSilences, maxSilencesPerUser)
+		return nil, command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-silences",
+			"there may be %{limit}d silences, and %{own}d of one user; end some, or use a pattern with *", maxSilences, maxSilencesPerUser))
 	}
 	c.LastID++
 	s.ID = c.LastID
@@ -176,7 +177,7 @@ func (c *contents) addSilence(s *silence, now int64) ([]Decision, error) {
 }
 
 // ErrNoSilence means that a silence does not exist, has ended, or may not be seen.
-var ErrNoSilence = errors.New("there is no such silence; it may have ended")
+var ErrNoSilence = phrase.Errorf("silence-not-found", "there is no such silence; it may have ended")
 
 func (c *contents) endSilence(id, now int64) ([]Decision, error) {
 	i := slices.IndexFunc(c.Silences, func(s *silence) bool { return s.ID == id && !s.hasEnded(now) })

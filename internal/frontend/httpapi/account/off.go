@@ -34,7 +34,7 @@ func (a *API) OpenRoutes(nacos []httpd.Route) []httpd.Route {
 		default:
 			r.Resource = httpd.Open
 			r.Handler = func(x *httpd.Exchange) {
-				opswire.Answer(x, 409, opsv1.Error{Error: "authentication is off: start the server with --auth=on to manage users, permissions, tokens and keys"})
+				opswire.Refuse(x, 409, "authentication is off: start the server with --auth=on to manage users, permissions, tokens and keys")
 			}
 		}
 	}

@@ -139,7 +139,7 @@ func TestOneRestoreAtATime(t *testing.T) {
 	if _, err := io.ReadFull(first, begun); err != nil || string(begun) != "HTTP/1.1 100" {
 		t.Fatalf("got %q, %v, want 100", begun, err)
 	}
-	want := `{"error":"nothing was restored: another restore is running"}`
+	want := `{"error":"nothing was restored: another restore is running","errorCode":{"code":"general-conflict"}}`
 	if status, body := r.do("POST", "/rollcall/v1/restore", strings.NewReader("x")); status != http.StatusConflict || body != want {
 		t.Errorf("the second: %d %s, want 409 %s", status, body, want)
 	}

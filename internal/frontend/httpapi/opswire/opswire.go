@@ -8,7 +8,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -57,7 +56,7 @@ func Answer(x *httpd.Exchange, status int, v any) {
 	x.JSON(status, body)
 }
 
-// Refuse answers with an error that has only a text.
+// Refuse answers with a text and the general code of a status.
 func Refuse(x *httpd.Exchange, status int, text string) {
-	Answer(x, status, opsv1.Error{Error: text})
+	Refusef(status, "%s", text).Send(x)
 }

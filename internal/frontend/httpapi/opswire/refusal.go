@@ -1,6 +1,7 @@
 package opswire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,15 +33,40 @@ func (r *Refusal) Error() string { return r.Body.Error }
 // Phrase returns the text of the answer with its code.
 func (r *Refusal) Phrase() phrase.Phrase { return phrase.Phrase{Text: r.Body.Error, Code: r.code} }
 
-// NewRefusal returns a refusal with the text and the code of an error.
+// NewRefusal returns a refusal with the text and the code of an error. An error without a code gets the general
+// one of the status.
 func NewRefusal(status int, err error) *Refusal {
 	why := phrase.Of(err)
-	return &Refusal{Status: status, Body: opsv1.Error{Error: why.Text, ErrorCode: phrase.Decode[opsv1.Phrase](why.Code)}, code: why.Code}
+	code := cmp.Or(phrase.Decode[opsv1.Phrase](why.Code), &opsv1.Phrase{Code: generalCode(status)})
+	return &Refusal{Status: status, Body: opsv1.Error{Error: why.Text, ErrorCode: code}, code: why.Code}
 }
 
-// Refusef returns a refusal whose text has no code. Use [NewRefusal] if users of the console can meet it.
+// Refusef returns a refusal with the general code of its status. Use [NewRefusal] if users of the console can
+// meet it.
 func Refusef(status int, format string, args ...any) *Refusal {
-	return &Refusal{Status: status, Body: opsv1.Error{Error: fmt.Sprintf(format, args...)}}
+	return NewRefusal(status, fmt.Errorf(format, args...))
+}
+
+// generalCode returns the code of the errors with a status that have none of their own.
+func generalCode(status int) string {
+	switch status {
+	case 401:
+		return "general-unauthenticated"
+	case 403:
+		return "general-forbidden"
+	case 404:
+		return "general-not-found"
+	case 409:
+		return "general-conflict"
+	case 413:
+		return "general-too-large"
+	case 408, 429, 503:
+		return "general-try-again"
+	}
+	if status >= 500 {
+		return "general-failure"
+	}
+	return "general-invalid"
 }
 
 // Send answers with the refusal.

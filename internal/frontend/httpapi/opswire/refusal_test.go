@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -42,6 +43,27 @@ func TestRefusalOf(t *testing.T) {
 		r := RefusalOf(tt.err)
 		if r == nil || r.Status != tt.status || r.Error() != tt.text {
 			t.Errorf("%s: RefusalOf = %+v, want %d %q", tt.name, r, tt.status, tt.text)
+		}
+	}
+}
+
+func TestEveryRefusalHasACode(t *testing.T) {
+	for _, tt := range []struct {
+		err  error
+		want string
+	}{
+		{command.Refusal(command.Unavailable, "", "", phrase.New("no-leader", "the reason")), "no-leader"},
+		{command.Refuse(command.Unavailable, "", "", "the reason"), "general-try-again"},
+		{command.Refuse(command.InvalidSyntax, "", "", "the reason"), "general-invalid"},
+		{command.Refuse(command.ServiceNotFound, "", "", "the reason"), "general-not-found"},
+		{command.Refuse(command.ServiceExists, "", "", "the reason"), "general-conflict"},
+		{command.Refuse(command.ContentTooLarge, "", "", "the reason"), "general-too-large"},
+		{auth.Refusal(auth.NoCredentials, "the reason"), "general-unauthenticated"},
+		{auth.Refusal(auth.Forbidden, "the reason"), "general-forbidden"},
+		{Refusef(500, "the reason"), "general-failure"},
+	} {
+		if got := RefusalOf(tt.err).Body.ErrorCode; got == nil || got.Code != tt.want {
+			t.Errorf("%#v has the code %+v, want %s", tt.err, got, tt.want)
 		}
 	}
 }
