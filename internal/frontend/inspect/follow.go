@@ -102,30 +102,14 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 	}
 	others, stop := in.followOthers(ctx, &f)
 	defer stop()
-	position := Position{Time: in.now()}
-	if f.Position != nil {
-		position = *f.Position
-	}
-	send := func(u Update) error {
-		if in.cfg.Others != nil {
-			u.Position = position.with(in.self().ID, u.Seq, u.Events)
-		}
-		u.Events = in.visibleEvents(u.Events)
-		return deliver(u)
-	}
-	if err := send(Update{Seq: at, Ready: true, Missed: missed}); err != nil {
+	r := in.newFeedReader(&f, at, deliver)
+	defer r.idle.Stop()
+	if err := r.send(Update{Seq: at, Ready: true, Missed: missed}); err != nil {
 		return err
 	}
-	filter := f.Filter
-	filter.OldestFirst = true
-	filter.Limit = followPage
-	filter.MaxBytes = followBytes
-	filter.Before = 0
-	idle := time.NewTimer(f.Idle)
 	pause := time.NewTimer(0)
-	defer idle.Stop()
 	defer pause.Stop()
-	for live := f.After == 0 && f.Position == nil; ; {
+	for {
 		select { // not again at once
 		case <-pause.C:
 		case <-f.Stop:
@@ -133,50 +117,91 @@ func (in *Inspector) Follow(ctx context.Context, f Follow, deliver func(Update) 
 		}
 		pause.Reset(followPause)
 		changed := in.cfg.Feed.next() // before the history is read, so that no change is overlooked
-		update := Update{Seq: at}
-		if live {
-			if update.Seq, update.Missed, err = in.skip(ctx, at); err != nil {
-				return err
-			}
-		}
-		filter.After = update.Seq
-		filter.Visible = in.entryFilter()
-		page, err := in.cfg.Changes.Query(ctx, filter)
+		hasMore, err := r.sendPage(ctx)
 		if err != nil {
 			return err
 		}
-		update.Seq = max(update.Seq, page.Cursor)
-		at = update.Seq
-		update.Events = wireEvents(page.Records)
-		if len(update.Events) > 0 || update.Missed {
-			if err := send(update); err != nil {
-				return err
-			}
-			idle.Reset(f.Idle)
-		}
-		if page.Truncated {
+		if hasMore {
 			continue
 		}
-		live = true
-		update = Update{Seq: at}
 		select {
 		case <-changed:
-			continue
 		case found := <-others:
-			position.Seqs = found.seqs
-			update.Events = found.events
-			update.Unanswered = found.unanswered
-		case <-idle.C:
+			r.position.Seqs = found.seqs
+			err = r.send(Update{Seq: r.at, Events: found.events, Unanswered: found.unanswered})
+		case <-r.idle.C:
+			err = r.send(Update{Seq: r.at})
 		case <-f.Stop:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := send(update); err != nil {
+		if err != nil {
 			return err
 		}
-		idle.Reset(f.Idle)
 	}
+}
+
+// feedReader is the state of one call of [Inspector.Follow].
+type feedReader struct {
+	in      *Inspector
+	filter  history.Filter
+	deliver func(Update) error
+	// at is the position in the history of this server, and position that in the histories of all members.
+	at       uint64
+	position Position
+	// live is true once the reader has caught up. From then on it skips changes if it is too far behind.
+	live bool
+	// idle fires idleTime after the last update.
+	idle     *time.Timer
+	idleTime time.Duration
+}
+
+func (in *Inspector) newFeedReader(f *Follow, at uint64, deliver func(Update) error) *feedReader {
+	r := &feedReader{
+		in: in, filter: f.Filter, deliver: deliver, at: at, position: Position{Time: in.now()},
+		live: f.After == 0 && f.Position == nil, idle: time.NewTimer(f.Idle), idleTime: f.Idle,
+	}
+	if f.Position != nil {
+		r.position = *f.Position
+	}
+	r.filter.OldestFirst = true
+	r.filter.Limit = followPage
+	r.filter.MaxBytes = followBytes
+	r.filter.Before = 0
+	return r
+}
+
+func (r *feedReader) send(u Update) error {
+	if r.in.cfg.Others != nil {
+		u.Position = r.position.with(r.in.self().ID, u.Seq, u.Events)
+	}
+	u.Events = r.in.visibleEvents(u.Events)
+	err := r.deliver(u)
+	r.idle.Reset(r.idleTime)
+	return err
+}
+
+// sendPage sends the next changes in the history of this server, if there are any.
+func (r *feedReader) sendPage(ctx context.Context) (hasMore bool, err error) {
+	missed := false
+	if r.live {
+		if r.at, missed, err = r.in.skip(ctx, r.at); err != nil {
+			return false, err
+		}
+	}
+	r.filter.After = r.at
+	r.filter.Visible = r.in.entryFilter()
+	page, err := r.in.cfg.Changes.Query(ctx, r.filter)
+	if err != nil {
+		return false, err
+	}
+	r.at = max(r.at, page.Cursor)
+	r.live = r.live || !page.Truncated
+	if events := wireEvents(page.Records); len(events) > 0 || missed {
+		err = r.send(Update{Seq: r.at, Missed: missed, Events: events})
+	}
+	return page.Truncated, err
 }
 
 // begin returns the position in the history of this server at which a follower begins, and
