@@ -161,72 +161,94 @@ A dump that shows that it has broken off is refused.`,
   rollcall config import -n staging --overwrite ./prod`,
 		Args: program.Args(1, 1),
 	}
-	f := addChangeFlags(cmd).addForce(cmd)
-	overwrite := cmd.Flags().Bool("overwrite", false, "Update configurations that exist.")
-	skip := cmd.Flags().Bool("skip-existing", false, "Keep configurations that exist.")
-	prefer := cmd.Flags().String("prefer", "", "If a dump has two contents for a name, take the row with this `tenant_id`: empty or public.")
+	f := &importFlags{changeFlags: addChangeFlags(cmd).addForce(cmd)}
+	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "Update configurations that exist.")
+	cmd.Flags().BoolVar(&f.skipExisting, "skip-existing", false, "Keep configurations that exist.")
+	cmd.Flags().StringVar(&f.prefer, "prefer", "", "If a dump has two contents for a name, take the row with this `tenant_id`: empty or public.")
 	cmd.Flags().Lookup("force").Usage = "Store content that has syntax errors, and accept a dump that shows that it is incomplete."
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
-		if *overwrite && *skip {
+		if f.overwrite && f.skipExisting {
 			return program.Usagef("overwrite: it cannot be combined with --skip-existing; leave one of them out")
 		}
-		side := sqldump.Side(*prefer)
-		if side != "" && side != sqldump.EmptySide && side != sqldump.PublicSide {
-			return program.Usagef("prefer: %q is neither empty nor public", side)
-		}
-		var b *batch
-		var err error
-		if isDir(args[0]) {
-			b, err = s.readFolder(ctx, args[0])
-		} else {
-			b, err = s.readImport(ctx, args[0], sqldump.Options{Namespace: s.Namespace, Group: s.group, Prefer: side, AcceptIncomplete: f.force})
-		}
+		b, err := s.readSource(ctx, args[0], f)
 		if err != nil {
 			return err
 		}
-		// The user of a dump may have no rights in the default namespace.
-		if used := b.usedNamespaces(); !slices.Contains(used, s.NamespaceID()) {
-			s.Namespace = used[0]
-		}
-		current, err := s.currentFor(ctx, b)
-		if err != nil {
-			return err
-		}
-		var conflicts []*opsv1.Config
-		for _, d := range b.drafts {
-			c := current.of(d.ConfigKey)
-			d.KeepExisting = *skip
-			if *skip || *overwrite {
-				continue
-			}
-			d.ifUnchanged = true
-			if !s.nacos {
-				d.IfVersion = &c.Version
-			}
-			if c.MD5 != "" && c.Content != d.Content {
-				conflicts = append(conflicts, c)
-			}
-		}
-		if len(conflicts) > 0 {
-			return fmt.Errorf("nothing was imported, because the server has other content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
-		}
-		if err := b.check(current, f.force); err != nil {
-			return err
-		}
-		var done opsv1.ConfigOutcomes
-		if s.nacos {
-			done.Outcomes, err = s.nacosPublishAll(ctx, f, b.drafts, current)
-		} else {
-			done, err = s.write(ctx, f.request(), b.drafts...)
-		}
-		if err != nil {
-			return err
-		}
-		if !f.dryRun {
-			s.createNamespaces(ctx, b.namespaces)
-		}
-		return s.finishAll(ctx, f, done.Outcomes, b.leftOut)
+		return s.importBatch(ctx, b, f)
 	})
+}
+
+type importFlags struct {
+	*changeFlags
+	overwrite, skipExisting bool
+	prefer                  string
+}
+
+// readSource reads the folder, ZIP file or dump to import.
+func (s *session) readSource(ctx context.Context, path string, f *importFlags) (*batch, error) {
+	side := sqldump.Side(f.prefer)
+	if side != "" && side != sqldump.EmptySide && side != sqldump.PublicSide {
+		return nil, program.Usagef("prefer: %q is neither empty nor public", side)
+	}
+	if isDir(path) {
+		return s.readFolder(ctx, path)
+	}
+	return s.readImport(ctx, path, sqldump.Options{Namespace: s.Namespace, Group: s.group, Prefer: side, AcceptIncomplete: f.force})
+}
+
+// protectExisting makes the drafts fail if their configurations change meanwhile, and returns an error if one
+// has other content already.
+func (s *session) protectExisting(drafts []*draft, current snapshot) error {
+	var conflicts []*opsv1.Config
+	for _, d := range drafts {
+		c := current.of(d.ConfigKey)
+		d.ifUnchanged = true
+		if !s.nacos {
+			d.IfVersion = &c.Version
+		}
+		if c.MD5 != "" && c.Content != d.Content {
+			conflicts = append(conflicts, c)
+		}
+	}
+	if len(conflicts) > 0 {
+		return fmt.Errorf("nothing was imported, because the server has other content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
+	}
+	return nil
+}
+
+func (s *session) importBatch(ctx context.Context, b *batch, f *importFlags) error {
+	// The user of a dump may have no rights in the default namespace.
+	if used := b.usedNamespaces(); !slices.Contains(used, s.NamespaceID()) {
+		s.Namespace = used[0]
+	}
+	current, err := s.currentFor(ctx, b)
+	if err != nil {
+		return err
+	}
+	for _, d := range b.drafts {
+		d.KeepExisting = f.skipExisting
+	}
+	if !f.skipExisting && !f.overwrite {
+		if err := s.protectExisting(b.drafts, current); err != nil {
+			return err
+		}
+	}
+	if err := b.check(current, f.force); err != nil {
+		return err
+	}
+	var done opsv1.ConfigOutcomes
+	if s.nacos {
+		done.Outcomes, err = s.nacosPublishAll(ctx, f.changeFlags, b.drafts, current)
+	} else {
+		done, err = s.write(ctx, f.request(), b.drafts...)
+	}
+	if err != nil {
+		return err
+	}
+	if !f.dryRun {
+		s.createNamespaces(ctx, b.namespaces)
+	}
+	return s.finishAll(ctx, f.changeFlags, done.Outcomes, b.leftOut)
 }
 
 // archiveBatch returns the configurations of a ZIP file.

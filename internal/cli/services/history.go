@@ -171,17 +171,6 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	if err != nil {
 		return err
 	}
-	answer := struct {
-		Events []*opsv1.Event `json:"events"`
-		Pushes []*opsv1.Push  `json:"pushes,omitempty"`
-	}{Events: []*opsv1.Event{}}
-	for _, e := range entries {
-		if e.event != nil {
-			answer.Events = append(answer.Events, e.event)
-		} else {
-			answer.Pushes = append(answer.Pushes, e.push)
-		}
-	}
 	if f.showsAllChanges() {
 		linkStates(entries)
 	}
@@ -190,18 +179,12 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
 	}
-	err = c.Show(answer, func(w io.Writer) {
+	err = c.Show(historyAnswerOf(entries), func(w io.Writer) {
 		if len(entries) == 0 {
 			fmt.Fprintf(w, "no events match%s\n", hint)
 			return
 		}
-		shown := entryColumns{namespace: f.showsNamespace(c)}
-		for i := range entries {
-			shown.member = shown.member || entries[i].member() != ""
-			if e := entries[i].event; e != nil && (e.Namespace != "" && e.Namespace != c.NamespaceID() || e.Config != nil && e.Config.Namespace != c.NamespaceID()) {
-				shown.namespace = true
-			}
-		}
+		shown := historyColumns(c, f, entries)
 		entryHeading(w, shown)
 		for i := range entries {
 			entries[i].row(w, shown)
@@ -216,4 +199,35 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 		return err
 	}
 	return checkExists(ctx, c, s)
+}
+
+// historyAnswer is the output as JSON.
+type historyAnswer struct {
+	Events []*opsv1.Event `json:"events"`
+	Pushes []*opsv1.Push  `json:"pushes,omitempty"`
+}
+
+func historyAnswerOf(entries []entry) historyAnswer {
+	answer := historyAnswer{Events: []*opsv1.Event{}}
+	for _, e := range entries {
+		if e.event != nil {
+			answer.Events = append(answer.Events, e.event)
+		} else {
+			answer.Pushes = append(answer.Pushes, e.push)
+		}
+	}
+	return answer
+}
+
+// historyColumns returns the optional columns that the entries need.
+func historyColumns(c *remote.Client, f *historyFlags, entries []entry) entryColumns {
+	shown := entryColumns{namespace: f.showsNamespace(c)}
+	own := c.NamespaceID()
+	for i := range entries {
+		e := entries[i].event
+		isElsewhere := e != nil && (e.Namespace != "" && e.Namespace != own || e.Config != nil && e.Config.Namespace != own)
+		shown.namespace = shown.namespace || isElsewhere
+		shown.member = shown.member || entries[i].member() != ""
+	}
+	return shown
 }
