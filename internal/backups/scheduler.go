@@ -216,8 +216,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 		}
 		s.isCurrent = true
 	}
-	number := l.lastNumbers[s.state.ClusterID()]
-	if err := s.noteNumber(ctx, p, number); err != nil {
+	if err := s.noteNumber(ctx, p, l.lastNumbers[s.state.ClusterID()]); err != nil {
 		return err
 	}
 	last, origin, err := s.findLast(ctx, p, l, digest)
@@ -235,6 +234,12 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 		s.succeed(p)
 		return nil
 	}
+	return s.addBackup(ctx, p, l, origin, began)
+}
+
+// addBackup writes the backup that follows those of a listing, and removes old ones. began is when the location
+// was listed.
+func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin Origin, began time.Time) error {
 	if err := s.state.Sync(ctx); err != nil {
 		return err
 	}
@@ -244,7 +249,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 	if err := p.checkEncryption(l, s.state.ClusterID(), origin); err != nil {
 		return err
 	}
-	number = s.nextNumber(p, number)
+	number := s.nextNumber(p, l.lastNumbers[s.state.ClusterID()])
 	if err := s.noteNumber(ctx, p, number); err != nil {
 		return err
 	}

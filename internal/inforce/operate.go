@@ -85,12 +85,14 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 	}
 	next := before.with(values)
 	applied.Settings = append(applied.Settings, k.deps.State.changes(before, next)...)
-	if confirmed {
+	isRisky := func(d opsv1.Setting) bool { return needsConfirmation(d.Name, before.Values, values) }
+	switch {
+	case confirmed:
 		next.Ended = nil
 		next.AllowPlain = len(next.Values[Recipients]) == 0
-	} else if slices.ContainsFunc(applied.Settings, func(d opsv1.Setting) bool { return needsConfirmation(d.Name, before.Values, values) }) {
+	case slices.ContainsFunc(applied.Settings, isRisky):
 		return applied, unconfirmed(applied.Settings)
-	} else if len(applied.Settings) == 0 && len(before.Ended) > 0 {
+	case len(applied.Settings) == 0 && len(before.Ended) > 0:
 		return applied, fmt.Errorf("%w: %s is no longer set", ErrUnconfirmed, strings.Join(slices.Sorted(maps.Keys(before.Ended)), " and "))
 	}
 	err = k.propose(ctx, next, cause)

@@ -140,21 +140,12 @@ func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
 			return context.Cause(ctx)
 		}
 		name := e.Name()
-		entry := path.Join(dir, e.Name())
+		entry := path.Join(dir, name)
 		if r.skip(entry) {
 			continue
 		}
 		info, err := r.root.Stat(entry)
-		isDir := err == nil && info.IsDir()
-		switch atTop := !inGroup || dir == "."; {
-		case atTop && !isDir && isProse(name):
-			r.leaveOut(entry, "it is documentation", true)
-			continue
-		case !inGroup && !isDir && err == nil:
-			r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP; -g GROUP takes the files of a folder that has none for GROUP", false)
-			continue
-		case inGroup && atTop && isDir:
-			r.leaveOut(entry, "it is the folder of another group", false)
+		if r.isMisplaced(entry, info, inGroup) {
 			continue
 		}
 		if other := spellings[fold(name)]; other != "" {
@@ -162,25 +153,51 @@ func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
 				other, other, escape(other, true))
 		}
 		spellings[fold(name)] = name
-		switch more := strings.HasSuffix(name, continued); {
+		switch {
 		case err != nil && e.Type()&fs.ModeSymlink != 0:
 			r.refuse(entry, "a symbolic link must be relative and lead to a file within the folder (%v)", cause(err))
 		case err != nil:
 			r.refuse(entry, "%v", cause(err))
-		case info.Mode().IsRegular():
-			r.readFile(entry)
-		case !info.IsDir():
-			r.refuse(entry, "it is not a regular file")
-		case inGroup && !more || strings.Count(entry, "/") > maxDepth:
-			r.refuse(entry, "a group cannot have folders; name the folder of one namespace, whose files are GROUP/DATAID")
 		default:
-			if err := r.walk(ctx, entry, inGroup || !more); err != nil {
+			if err := r.readEntry(ctx, entry, info, inGroup); err != nil {
 				return err
 			}
 		}
 	}
 	if r.room < 0 {
 		return r.tooLarge()
+	}
+	return nil
+}
+
+// isMisplaced reports whether an entry is at a place that has no configurations, and notes that it is left out.
+// info is nil if the entry cannot be read.
+func (r *reader) isMisplaced(entry string, info fs.FileInfo, inGroup bool) bool {
+	isDir := info != nil && info.IsDir()
+	switch atTop := !inGroup || path.Dir(entry) == "."; {
+	case atTop && !isDir && isProse(path.Base(entry)):
+		r.leaveOut(entry, "it is documentation", true)
+	case !inGroup && !isDir && info != nil:
+		r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP; -g GROUP takes the files of a folder that has none for GROUP", false)
+	case inGroup && atTop && isDir:
+		r.leaveOut(entry, "it is the folder of another group", false)
+	default:
+		return false
+	}
+	return true
+}
+
+// readEntry reads a file, or the entries of a folder.
+func (r *reader) readEntry(ctx context.Context, entry string, info fs.FileInfo, inGroup bool) error {
+	switch more := strings.HasSuffix(entry, continued); {
+	case info.Mode().IsRegular():
+		r.readFile(entry)
+	case !info.IsDir():
+		r.refuse(entry, "it is not a regular file")
+	case inGroup && !more || strings.Count(entry, "/") > maxDepth:
+		r.refuse(entry, "a group cannot have folders; name the folder of one namespace, whose files are GROUP/DATAID")
+	default:
+		return r.walk(ctx, entry, inGroup || !more)
 	}
 	return nil
 }

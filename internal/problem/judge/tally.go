@@ -121,6 +121,10 @@ type counter struct {
 }
 
 // count returns the tally of a live version of c. If run is not empty, it counts only the listeners of that run.
+//
+// Say that four clients fetch the version, so Fetched is 4. Two then lose their instances: Failed is 2, which is
+// half, so their group is failing. The member of the third is lost. If a listener with the same address and name
+// joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment, run string) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
 	n := counter{Judge: j, tally: t, window: trialTime, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
@@ -128,19 +132,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment
 		n.window = rolloutTrialTime
 	}
 	began := t.Version.Published - clockSlack
-	var listens []*Listen
-	for _, l := range w.listens {
-		gone := j.goneAt(l)
-		if (run == "" || l.Run == run) && (gone == 0 || gone >= began) {
-			listens = append(listens, l)
-		}
-	}
-	slices.SortFunc(listens, func(a, b *Listen) int {
-		if a.IP != b.IP {
-			return strings.Compare(a.IP, b.IP)
-		}
-		return cmp.Or(strings.Compare(a.App, b.App), cmp.Compare(a.Since, b.Since), strings.Compare(a.Run, b.Run), cmp.Compare(a.ID, b.ID))
-	})
+	listens := j.listensSince(w, began, run)
 	var s seat
 	for i, l := range listens {
 		switch {
@@ -164,6 +156,24 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment
 	}
 	n.conclude(m.resolution(c, v) != nil)
 	return t
+}
+
+// listensSince returns the listens of a run that had not gone before a time, seat by seat. An empty run stands
+// for all.
+func (j *Judge) listensSince(w *watch, since int64, run string) (listens []*Listen) {
+	for _, l := range w.listens {
+		gone := j.goneAt(l)
+		if (run == "" || l.Run == run) && (gone == 0 || gone >= since) {
+			listens = append(listens, l)
+		}
+	}
+	slices.SortFunc(listens, func(a, b *Listen) int {
+		if a.IP != b.IP {
+			return strings.Compare(a.IP, b.IP)
+		}
+		return cmp.Or(strings.Compare(a.App, b.App), cmp.Compare(a.Since, b.Since), strings.Compare(a.Run, b.Run), cmp.Compare(a.ID, b.ID))
+	})
+	return listens
 }
 
 func (n *counter) group(name string) *Group {
