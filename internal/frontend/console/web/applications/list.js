@@ -46,6 +46,11 @@ export default function applications(to, update) {
     list.now()
   }
   const isFiltered = () => query.search || query.problems
+  /** @param {Apps} answer */
+  const results = (answer) => {
+    if (answer.total) return table(answer.applications)
+    return isFiltered() ? html`<p class="empty">${t('applications.none')}</p>` : welcome()
+  }
   return {
     title: () => t('applications'),
     refresh: () => list.request(),
@@ -73,7 +78,7 @@ export default function applications(to, update) {
           <output>${answer ? `${t('applications.count', { n: answer.total })} · ${t('app.available', { n: answer.size.available, all: answer.size.instances })}` : ''}</output>
         </form>
         ${fault(list.error)}
-        ${isEmpty ? isFiltered() ? html`<p class="empty">${t('applications.none')}</p>` : welcome() : answer ? table(answer.applications) : nothing}
+        ${answer ? results(answer) : nothing}
         ${answer && answer.total > answer.applications.length ? html`<p class="more"><button @click=${showMore}>${t('applications.more')}</button></p>` : nothing}`
     },
   }

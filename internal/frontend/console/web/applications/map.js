@@ -90,9 +90,8 @@ export default function map(to, update) {
         ${fault(reader.error)}
         ${m?.total === 0 ? welcome() : nothing}
         ${m?.total ? html`<form class="filters" role="search" @submit=${selectFirst}>${search(text, t('applications.search'), find)}
-            <output>${t(m.applications.length < m.total ? chosen ? 'map.near' : 'map.part' : 'applications.count', { n: m.applications.length, all: m.total })}</output></form>
-          ${found ? html`<p id="map-found" class="choices" role="status">${found.total ? found.applications.map((a) => chip(a, select(a))) : t('applications.none')}
-            ${found.total > few ? html`<span class="muted">${t('and.more', { n: found.total - few })}</span>` : nothing}</p>` : nothing}
+            <output>${extent(m, chosen)}</output></form>
+          ${found ? matches(found, select) : nothing}
           <section class="card map-card">
             <div id="impact" aria-live="polite">${impact(m, chosen, select, unselected())}</div>
             ${incidentList(incidents, problems.answer?.time ?? 0, () => reader.now())}
@@ -101,6 +100,30 @@ export default function map(to, update) {
     },
   }
 }
+
+/**
+ * Says how many of the applications the map shows.
+ * @param {AppMap} m
+ * @param {App | undefined} chosen
+ */
+function extent(m, chosen) {
+  const counts = { n: m.applications.length, all: m.total }
+  if (counts.n >= counts.all) return t('applications.count', counts)
+  return t(chosen ? 'map.near' : 'map.part', counts)
+}
+
+/**
+ * Draws the results of a search.
+ * @param {Apps} found
+ * @param {(a: App) => string} select
+ */
+function matches(found, select) {
+  return html`<p id="map-found" class="choices" role="status">${found.total ? found.applications.map((a) => chip(a, select(a))) : t('applications.none')}
+    ${more(found.total - few)}</p>`
+}
+
+/** @param {number} n how many are left out */
+const more = (n) => n > 0 ? html`<span class="muted">${t('and.more', { n })}</span>` : nothing
 
 /**
  * @param {Incident} p
@@ -129,11 +152,12 @@ function chip(a, href, isHarmed) {
 function impact(m, chosen, select, unselected) {
   if (!chosen) return html`<p class=${m.affected ? '' : 'muted'}>${m.affected ? mark('bad', t('map.outage', { n: m.affected })) : nothing} ${t('map.choose')}</p>`
   const sentence = !m.affected ? 'map.impact.none' : chosen.down ? 'map.impact.now' : 'map.impact'
+  const nearest = m.applications.filter((a) => a.distance).sort((a, b) => (a.distance ?? 0) - (b.distance ?? 0)).slice(0, 2 * few)
   return html`<div class="head"><h2>${name(chosen.application)}</h2><p class="marks">${appSize(chosen)}${appHealth(chosen)}</p>
       <div class="actions"><a class="button" href=${appLink(chosen)}>${t(chosen.group ? 'map.open' : 'clients')}</a><a class="button" href=${unselected}>${t('map.clear')}</a></div></div>
     <p>${t(sentence, { n: m.affected, direct: chosen.callers })}</p>
-    ${m.affected ? html`<p class="choices">${m.applications.filter((a) => a.distance).sort((a, b) => (a.distance ?? 0) - (b.distance ?? 0)).slice(0, 2 * few).map((a) => chip(a, select(a), chosen.down))}
-      ${m.affected > 2 * few ? html`<span class="muted">${t('and.more', { n: m.affected - 2 * few })}</span>` : nothing}</p>` : nothing}`
+    ${m.affected ? html`<p class="choices">${nearest.map((a) => chip(a, select(a), chosen.down))}
+      ${more(m.affected - 2 * few)}</p>` : nothing}`
 }
 
 /**
