@@ -39,7 +39,7 @@ type section struct {
 func readBook(files fs.FS) (*book, error) {
 	// The style of tables would need a weaker Content-Security-Policy.
 	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
-	markdown := goldmark.New(goldmark.WithExtensions(tables, extension.CJK))
+	markdown := goldmark.New(goldmark.WithExtensions(tables))
 	b := &book{pages: map[string]*page{}}
 	// The English pages come first, because their translations need their anchors.
 	for _, pattern := range []string{"*.md", "*/*.md"} {

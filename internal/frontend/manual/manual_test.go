@@ -36,7 +36,7 @@ func serve(tb testing.TB, files fs.FS) func(target string) httpapitest.WireAnswe
 
 func sample() fstest.MapFS {
 	return fstest.MapFS{
-		"README.md": {Data: []byte("# Manual\n\nSee [backups](backups.md#restore) and [the `examples`](../examples/README.md).\n\n![A picture](images/a.png)\n")},
+		"README.md": {Data: []byte("# Manual\n\nSee\n[backups](backups.md#restore) and [the `examples`](../examples/README.md).\n\n![A picture](images/a.png)\n")},
 		"backups.md": {Data: []byte("# Backups\n\nA token is no backup. <script>alert(1)</script>\n\n## Restore\n\nStop the\nserver.\n\n" +
 			"## Restore\n\n```sh\nrollcall serve --restore <FILE>\n```\n")},
 		"tokens.md":        {Data: []byte("# Tokens\n\n## Add a token\n\nOnly for a server with logins.\n")},
@@ -58,6 +58,7 @@ func TestPages(t *testing.T) {
 		{"/docs/README.md", 200, `<a href="backups.md#restore">backups</a>`, "<img"},
 		{"/docs/README.md", 200, "the <code>examples</code> (in the source: examples/README.md)", `href="../examples`},
 		{"/docs/README.md", 200, "<h1", "<p></p>"},
+		{"/docs/README.md", 200, "See\n<a ", ""},
 		{"/docs/backups.md", 200, `<h2 id="restore-1">`, "<script"},
 		{"/docs/backups.md", 200, `href="zh-CN/backups.md">简体中文`, ""},
 		{"/docs/tokens.md", 200, `href="zh-CN/README.md">简体中文`, ""},
