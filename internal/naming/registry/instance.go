@@ -75,7 +75,7 @@ func (i *Instance) IsCopy() bool {
 	if text := string(i.Metadata); !strings.Contains(text, mirroredFrom) && !strings.Contains(text, SiteKey) {
 		return false // much faster than decoding the keys
 	}
-	for key := range i.Metadata.All() {
+	for key := range i.Metadata.quotedValues() {
 		if key == mirroredFrom || key == SiteKey {
 			return true
 		}
@@ -207,24 +207,18 @@ const maxBeatTime = 365 * 24 * time.Hour
 
 // beatTimesOf reads the timeouts from metadata. As in Nacos, a value that is not all
 // digits, or 0, means the default.
-func beatTimesOf(m Metadata) (t BeatTimes) {
-	if !strings.Contains(string(m), `"preserved.`) {
-		return t
+func beatTimesOf(m Metadata) BeatTimes {
+	return BeatTimes{
+		Interval: preservedMillis(m.getRare(KeyBeatInterval)),
+		Timeout:  preservedMillis(m.getRare(KeyBeatTimeout)),
+		Delete:   preservedMillis(m.getRare(KeyDeleteTimeout)),
 	}
-	for key, value := range m.All() {
-		switch key {
-		case KeyBeatInterval:
-			t.Interval = preservedMillis(value)
-		case KeyBeatTimeout:
-			t.Timeout = preservedMillis(value)
-		case KeyDeleteTimeout:
-			t.Delete = preservedMillis(value)
-		}
-	}
-	return t
 }
 
 func preservedMillis(text string) time.Duration {
+	if text == "" { // the error of ParseUint would allocate
+		return 0
+	}
 	ms, err := strconv.ParseUint(text, 10, 64)
 	if err != nil && !errors.Is(err, strconv.ErrRange) {
 		return 0

@@ -75,7 +75,7 @@ func CheckServiceV2(key ServiceKey) error {
 // CheckBeatTimes refuses metadata that would make an instance unhealthy, or remove it,
 // before its next beat is due.
 func CheckBeatTimes(m Metadata) error {
-	i := Instance{Rare: rareOf("", m)}
+	i := Instance{Rare: &Rare{Beat: beatTimesOf(m)}}
 	if interval := i.BeatInterval(); i.BeatTimeout() < interval || i.DeleteTimeout() < interval {
 		return command.Refuse(command.InvalidBeatTimes, "metadata", "",
 			"Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.")
