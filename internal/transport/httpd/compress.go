@@ -39,32 +39,52 @@ func (x *Exchange) JSONAround(offset int, shared []byte, compressed func() gzipp
 	x.SetHeader("Vary", "Accept-Encoding")
 }
 
+// ShareCompressed lets equal answers share their compressed form. If the answer is to be compressed,
+// it calls cache, which returns the result of an earlier call of compress or else calls it. An empty
+// result must not be kept. ShareCompressed must be the handler's last call.
+func (x *Exchange) ShareCompressed(cache func(compress func() []byte) []byte) {
+	if !x.wantsGzip() {
+		return
+	}
+	if small := cache(x.compressed); len(small) > 0 {
+		x.SetHeader("Vary", "Accept-Encoding")
+		x.answer.setCompressed(small)
+	}
+}
+
 // compress replaces a large body by its gzip form if the client accepts gzip and the
 // result is smaller.
 func (x *Exchange) compress() {
-	a := &x.answer
 	if !x.wantsGzip() {
 		return
 	}
 	x.SetHeader("Vary", "Accept-Encoding")
-	work := 2*int64(a.size()) + compressorBytes // a growing buffer may have twice the capacity that it needs
-	x.conn.server.budget.IfFree(work, x.compressNow)
+	small := x.compressed()
+	if small == nil || len(small) >= x.answer.size() {
+		return
+	}
+	if memory := x.conn.answerMemory; memory != nil {
+		memory.CountAnyway(small)
+	}
+	x.answer.setCompressed(small)
 }
 
-func (x *Exchange) compressNow() {
-	a := &x.answer
+// compressed returns the gzip form of the body, or nil if the server lacks the memory for it.
+func (x *Exchange) compressed() (small []byte) {
 	s := x.conn.server
-	z := s.compressors.Get().(*compressor)
-	defer s.compressors.Put(z)
-	parts := a.parts()
-	if small := z.compress(parts[:]); small != nil && len(small) < a.size() {
-		if memory := x.conn.answerMemory; memory != nil {
-			memory.CountAnyway(small)
-		}
-		a.body = small
-		a.more = [2][]byte{}
-		a.encoding = "gzip"
-	}
+	work := 2*int64(x.answer.size()) + compressorBytes // a growing buffer may have twice the capacity that it needs
+	s.budget.IfFree(work, func() {
+		z := s.compressors.Get().(*compressor)
+		defer s.compressors.Put(z)
+		parts := x.answer.parts()
+		small = z.compress(parts[:])
+	})
+	return small
+}
+
+func (a *answer) setCompressed(body []byte) {
+	a.set(a.status, a.contentType, body)
+	a.encoding = "gzip"
 }
 
 // compressorBytes is the memory of a gzip writer.

@@ -82,12 +82,22 @@ func (c call) read() error {
 	}
 	if c.version == 1 {
 		x.AnswerString(200, typeText, v.Content)
+		c.shareCompressed(v, "text", "")
 	} else {
 		x.Scratch = append(modern.BeginAnswer(x.Scratch[:0]), '}')
 		last := len(x.Scratch) - 1
 		x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
+		c.shareCompressed(v, "json", "")
 	}
 	return nil
+}
+
+// shareCompressed compresses the answer once for all readers of a version, because after a change they
+// all come at once. form names the layout of the answer, and contentType is the type in it, if any.
+func (c call) shareCompressed(v *catalog.Version, form, contentType string) {
+	c.x.ShareCompressed(func(compress func() []byte) []byte {
+		return v.Encoded("gzip "+form+" "+contentType, compress)
+	})
 }
 
 func isBeta(v *catalog.Version) bool { return v.Gray != nil && v.Gray.Addresses != "" }
@@ -123,6 +133,7 @@ func (c call) sendV3(found configs.Answer, encoded []byte) error {
 	rest[0] = ',' // the object begins with the shared content
 	c.x.Scratch = append(modern.BeginAnswer(c.x.Scratch[:0]), `{"content":`...)
 	c.x.JSONParts(200, c.x.Scratch, encoded, append(rest, '}'))
+	c.shareCompressed(v, "client", found.Type)
 	return nil
 }
 
