@@ -89,6 +89,9 @@ func Encode(c Command) ([]byte, error) {
 		if c.Legacy {
 			h.Name = legacyWrite
 		}
+		if data, ok := encodeUsualWrite(h.Name, c); ok {
+			return data, nil
+		}
 	case *Prune:
 		if c.Legacy {
 			h.Name = legacyPrune

@@ -72,3 +72,63 @@ func compareWithJSON(t *testing.T, line []byte) {
 		t.Fatalf("%q: got %+v and %v, want %+v (%v)", line, w, sizes, want, err)
 	}
 }
+
+// Each field gets each value in turn, so a new field that encodeUsualWrite leaves out fails this test.
+func TestUsualWritesAreEncodedLikeJSON(t *testing.T) {
+	full := usualWrites()[2]
+	full.Changes = full.Changes[:1]
+	for _, w := range []*Write{{Changes: []Change{{}}}, full} {
+		if _, ok := encodeUsualWrite(RevisedWrite, w); !ok {
+			t.Errorf("%s is not a usual write", headerOf(t, w))
+		}
+		varyFields(t, reflect.ValueOf(w).Elem(), func() {
+			got, ok := encodeUsualWrite(RevisedWrite, w)
+			if !ok {
+				return
+			}
+			content := w.Changes[0].Content
+			want, err := json.Marshal(header[*Write]{Name: RevisedWrite, Body: w, Sizes: []int{len(content)}})
+			if err != nil || string(got) != string(want)+"\n"+content {
+				t.Errorf("got  %s\nwant %s (%v)", got, want, err)
+			}
+		})
+	}
+}
+
+// varyFields calls check with several values in each field below v, and restores the field.
+func varyFields(t *testing.T, v reflect.Value, check func()) {
+	var values []any
+	switch kind := v.Kind(); {
+	case v.Type() == reflect.TypeFor[netip.Addr]():
+		values = []any{netip.MustParseAddr("::ffff:10.0.0.1"), netip.MustParseAddr(`fe80::1%"`)}
+	case kind == reflect.Struct:
+		for _, field := range v.Fields() {
+			varyFields(t, field, check)
+		}
+		return
+	case kind == reflect.String:
+		values = []any{"a{", "订单\x7f", `"`, `\`, "<", ">", "&", "\n", "\u2028", "\u2029", "\xff", "\ufffd"}
+	case kind == reflect.Bool:
+		values = []any{true}
+	case v.CanInt():
+		values = []any{7, -1}
+	case kind == reflect.Pointer && v.IsNil():
+		values = []any{reflect.New(v.Type().Elem()).Interface()}
+	case kind == reflect.Pointer:
+		varyFields(t, v.Elem(), check)
+	case kind == reflect.Slice:
+		for i := range v.Len() {
+			varyFields(t, v.Index(i), check)
+		}
+		values = []any{reflect.MakeSlice(v.Type(), v.Len()+1, v.Len()+1).Interface()}
+	default:
+		t.Fatalf("no values for a field of type %s", v.Type())
+	}
+	defer v.Set(reflect.ValueOf(v.Interface()))
+	v.SetZero()
+	check()
+	for _, value := range values {
+		v.Set(reflect.ValueOf(value).Convert(v.Type()))
+		check()
+	}
+}
