@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// callHasLeader is the path of the call that asks another member whether it has a leader and
-	// is not behind.
+	// callHasLeader is the path of the call that asks another member whether it has a leader, and
+	// is neither behind nor drained.
 	callHasLeader = "led"
 	// hasLeaderTimeout limits that call.
 	hasLeaderTimeout = time.Second
@@ -23,7 +23,7 @@ const (
 // answerHasLeader handles [callHasLeader].
 func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
 	n.called.Store(new(time.Now()))
-	return json.Marshal(n.IsCurrent())
+	return json.Marshal(n.drainedAt.Load() == nil && n.IsCurrent())
 }
 
 // lastContact returns when this member last had a leader or was asked for its state by another member.

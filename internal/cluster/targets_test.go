@@ -51,3 +51,13 @@ func TestTargets(t *testing.T) {
 		})
 	}
 }
+
+// TestStoppingMemberTakesNoClients: members that stop together ask each other before the log says that
+// they are drained.
+func TestStoppingMemberTakesNoClients(t *testing.T) {
+	n := &Node{Membership: &Membership{}}
+	n.drainedAt.Store(new(time.Now()))
+	if answer, err := n.answerHasLeader(t.Context(), nil); err != nil || string(answer) != "false" {
+		t.Errorf("the answer is %s, %v; want false", answer, err)
+	}
+}
