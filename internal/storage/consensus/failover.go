@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +22,8 @@ const (
 	// candidateGap separates the elections of different members. It exceeds the time
 	// between two heartbeats, by which members differ in when they last heard the leader.
 	candidateGap = 150 * time.Millisecond
+	// refusalTime is how long a stopping leader waits for other voters to refuse a connection.
+	refusalTime = 100 * time.Millisecond
 )
 
 // replaceCrashedLeader starts an election about a second after the leader's process has
@@ -82,6 +86,33 @@ func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool
 	}
 	_, replaced := errors.AsType[*peer.WrongMemberError](err)
 	return (replaced || errors.Is(err, syscall.ECONNREFUSED)) && c.silentLeader(r) == leader
+}
+
+// leavesMajority reports whether the other voters may be a majority. If not, a stopping leader has no
+// successor, and the library would wait an election timeout for one that has stopped.
+func (c *cluster) leavesMajority() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), refusalTime)
+	defer cancel()
+	servers, _ := c.configuration() // none after an error
+	electorate := voters(servers)
+	var running atomic.Int32
+	var dialing sync.WaitGroup
+	for _, voter := range electorate {
+		if string(voter.ID) == c.cfg.ID {
+			continue
+		}
+		dialing.Go(func() {
+			conn, err := c.dial(ctx, string(voter.ID))
+			if err == nil {
+				_ = conn.Close() // unused
+			}
+			if !errors.Is(err, syscall.ECONNREFUSED) {
+				running.Add(1)
+			}
+		})
+	}
+	dialing.Wait()
+	return int(running.Load()) > len(electorate)/2
 }
 
 // awaitClose keeps an unused connection until the other side closes it, wanted returns false or ctx

@@ -68,3 +68,39 @@ func TestSlowLeaderCausesNoHandshakes(t *testing.T) {
 		}
 	})
 }
+
+// TestLastMemberStopsAtOnce: a leader must not wait for a stopped member to take over.
+func TestLastMemberStopsAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.formEqual("a", "b", "c")
+		leader := c.leader()
+		for _, m := range c.members {
+			if m != leader {
+				_ = m.stop()
+			}
+		}
+		leader.cluster.raft.Load().Barrier(0) // an entry that the others lack
+		time.Sleep(10 * time.Millisecond)
+		begun := time.Now()
+		_ = leader.stop()
+		if took := time.Since(begun); took > heartbeat/4 {
+			t.Errorf("the stop took %v, want at most %v", took, heartbeat/4)
+		}
+	})
+}
+
+// TestStoppingLeaderHandsOver: the other members need not wait for an election timeout.
+func TestStoppingLeaderHandsOver(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.formEqual("a", "b", "c")
+		time.Sleep(5 * time.Second)
+		leader := c.leader()
+		begun := time.Now()
+		_ = leader.stop()
+		delete(c.members, leader.cfg.ID)
+		c.leader().propose(t, "x")
+		if took := time.Since(begun); took > heartbeat/2 {
+			t.Errorf("the first change was stored after %v, want at most %v", took, heartbeat/2)
+		}
+	})
+}

@@ -130,7 +130,9 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	}
 	l.close()
 	l.drain()
-	c.handOver()
+	if c.leads() && c.leavesMajority() {
+		c.handOver()
+	}
 	return nil
 }
 
@@ -214,15 +216,22 @@ func (c *cluster) watchLeader(ctx context.Context) {
 	r.RegisterObserver(observer)
 	defer r.DeregisterObserver(observer)
 	latest := ""
+	note := func(leader raft.ServerID) {
+		if leader != "" && string(leader) != latest {
+			latest = string(leader)
+			c.log.Info("the cluster has a new leader", "member", latest)
+			c.reportSoon()
+		}
+	}
+	_, first := r.LeaderWithID() // elected while this member replayed its log
+	note(first)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case o := <-changes:
-			if leader, ok := o.Data.(raft.LeaderObservation); ok && leader.LeaderID != "" && string(leader.LeaderID) != latest {
-				latest = string(leader.LeaderID)
-				c.log.Info("the cluster has a new leader", "member", string(leader.LeaderID))
-				c.reportSoon()
+			if leader, ok := o.Data.(raft.LeaderObservation); ok {
+				note(leader.LeaderID)
 			}
 			c.own.leaderChanged()
 		}
