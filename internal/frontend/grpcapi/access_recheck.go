@@ -99,10 +99,10 @@ func (s *serviceWatches) findAllowedBy() []callerRights {
 		if w.sub == nil {
 			continue
 		}
-		i := slices.IndexFunc(list, func(r callerRights) bool { return r.caller == w.caller })
+		i := slices.IndexFunc(list, func(r callerRights) bool { return r.caller == *w.caller })
 		if i < 0 {
 			i = len(list)
-			list = append(list, callerRights{w.caller, w.caller.Rights()})
+			list = append(list, callerRights{*w.caller, w.caller.Rights()})
 		}
 		if i == maxCallers || w.suspended || !list[i].rights.Allow(auth.Read, serviceResource(key)) {
 			return nil
@@ -117,7 +117,7 @@ func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key, w := range c.services.watches {
-		if w.sub == nil || c.mayRead(w.caller, serviceResource(key)) != w.suspended {
+		if w.sub == nil || c.mayRead(*w.caller, serviceResource(key)) != w.suspended {
 			continue
 		}
 		w.suspended = !w.suspended
@@ -141,7 +141,7 @@ func (c *client) reportSuspended() {
 	for key, w := range c.services.watches {
 		// The choice is always the same, so that the history gets one entry a minute.
 		if r := serviceResource(key); w.suspended && (service.Name == "" || r.String() < service.String()) {
-			caller = w.caller
+			caller = *w.caller
 			service = r
 		}
 	}

@@ -26,6 +26,16 @@ type serviceWatches struct {
 	// allowedBy has the callers of all subscriptions, with the rights that allowed them at the last
 	// recheck. It is nil if that found no such rights, or a subscription was made since.
 	allowedBy []callerRights
+	// lastCaller has made or renewed the latest subscription.
+	lastCaller *auth.Caller
+}
+
+// share returns a copy of caller. Subscriptions that are made with the same credentials get the same one.
+func (s *serviceWatches) share(caller auth.Caller) *auth.Caller {
+	if s.lastCaller == nil || *s.lastCaller != caller {
+		s.lastCaller = new(caller)
+	}
+	return s.lastCaller
 }
 
 // clear drops all watches and their pushes.
@@ -60,7 +70,7 @@ type watch struct {
 	failures int
 	// caller has made or renewed the subscription. While it may not read the service, the
 	// subscription is suspended and gets no pushes.
-	caller    auth.Caller
+	caller    *auth.Caller
 	suspended bool
 }
 
@@ -239,7 +249,7 @@ func (c *client) setSubscription(w *watch, sub *registry.Subscriber, caller auth
 		return false
 	}
 	w.sub = sub
-	w.caller = caller
+	w.caller = c.services.share(caller)
 	w.suspended = false
 	c.services.allowedBy = nil
 	sub.SenderState.Store(w)

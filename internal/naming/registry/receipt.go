@@ -20,11 +20,30 @@ type Receipt struct {
 	ProblemCode phrase.Code
 }
 
+// acknowledgement and pushFailure are the two halves of a [Receipt].
+type (
+	acknowledgement struct {
+		revision, at int64
+		took         time.Duration
+	}
+	pushFailure struct {
+		revision int64
+		problem  string
+		code     phrase.Code
+	}
+)
+
 // Receipt returns the progress of the pushes to s.
 func (s *Subscriber) Receipt() Receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.receipt
+	r := Receipt{Revision: s.acknowledged.revision, At: s.acknowledged.at, Took: s.acknowledged.took}
+	if f := s.failure; f != nil {
+		r.Failed = f.revision
+		r.Problem = f.problem
+		r.ProblemCode = f.code
+	}
+	return r
 }
 
 // Acknowledge records that s acknowledged a revision. It returns false when s had
@@ -32,13 +51,10 @@ func (s *Subscriber) Receipt() Receipt {
 func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &s.receipt
-	if revision <= r.Revision {
+	if revision <= s.acknowledged.revision {
 		return false
 	}
-	r.Revision = revision
-	r.At = at
-	r.Took = took
+	s.acknowledged = acknowledgement{revision, at, took}
 	return true
 }
 
@@ -48,12 +64,9 @@ func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 func (s *Subscriber) PushFailed(revision int64, problem phrase.Phrase) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &s.receipt
-	if revision <= max(r.Revision, r.Failed) {
+	if revision <= s.acknowledged.revision || s.failure != nil && revision <= s.failure.revision {
 		return false
 	}
-	r.Failed = revision
-	r.Problem = problem.Text
-	r.ProblemCode = problem.Code
+	s.failure = &pushFailure{revision, problem.Text, problem.Code}
 	return true
 }

@@ -108,6 +108,8 @@ type shard struct {
 
 	mostServices, mostSubs int // see remove
 	udpSubs                int // the number of UDP subscribers in subs
+	// audiences counts the calls of [Store.Audience]. It needs no lock.
+	audiences atomic.Uint32
 }
 
 // service is one service with its instances. Its shard's lock guards it, except used and view.

@@ -1,11 +1,9 @@
 package registry
 
 import (
-	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,8 +51,9 @@ type Subscriber struct {
 	lastSeen atomic.Int64
 	permit   atomic.Pointer[Permit]
 
-	mu      sync.Mutex // guards receipt; no other lock is taken while it is held
-	receipt Receipt
+	mu           sync.Mutex // guards the remaining fields; no other lock is taken while it is held
+	acknowledged acknowledgement
+	failure      *pushFailure // nil for almost all
 }
 
 // LastSeen returns when the subscription was last renewed, on the lease clock.
@@ -86,9 +85,6 @@ func (s *Subscriber) Revoked() bool {
 	return p != nil && !p.Allows(s.Service)
 }
 
-// subscriptions are the subscribers of one service.
-type subscriptions map[SubscriberKey]*Subscriber
-
 // Subscribe is a local command: it adds or renews a subscription.
 type Subscribe struct {
 	Meta
@@ -99,7 +95,7 @@ func (c *Subscribe) apply(s *Store) (Result, error) {
 	sub := c.Subscriber
 	sh := s.shard(sub.Service)
 	sh.mu.RLock()
-	known := sh.subs[sub.Service][sub.SubscriberKey]
+	known := sh.subs[sub.Service].find(&sub.SubscriberKey)
 	if known != nil {
 		known.Renew(c.At)
 	}
@@ -123,7 +119,7 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	kept.App = sh.interner.intern(c.Subscriber.App)
 	kept.Renew(c.At)
 	subs := sh.subs[kept.Service]
-	old := subs[kept.SubscriberKey]
+	old := subs.find(&kept.SubscriberKey)
 	if kept.Client != "" && !s.clients.watch(kept, old) {
 		return clientClosed(kept.Client)
 	}
@@ -135,11 +131,7 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 	if kept.Protocol == ProtocolUDP {
 		sh.udpSubs++
 	}
-	if subs == nil {
-		subs = subscriptions{}
-		sh.subs[kept.Service] = subs
-	}
-	subs[kept.SubscriberKey] = kept
+	sh.subs[kept.Service] = subs.with(kept)
 	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: kept.describe()})
 	return nil
 }
@@ -147,8 +139,8 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 // keyForSubscriber returns a copy of key that may be kept. The subscribers of a service share its
 // memory. The caller holds sh.mu.
 func (sh *shard) keyForSubscriber(key ServiceKey) ServiceKey {
-	for _, other := range sh.subs[key] {
-		return other.Service
+	if others := sh.subs[key]; len(others) > 0 {
+		return others[0].Service
 	}
 	kept, _ := key.clone(sh.interner.intern(key.Namespace))
 	return kept
@@ -165,18 +157,26 @@ func (c *Unsubscribe) apply(s *Store) (Result, error) {
 	sh := s.shard(c.Service)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if sub := sh.subs[c.Service][c.Subscriber]; sub != nil {
-		s.unsubscribe(sh, sub, c.Meta)
+	subs := sh.subs[c.Service]
+	if i, ok := subs.index(&c.Subscriber); ok {
+		sub := subs[i]
+		sh.keepSubscribers(sub.Service, slices.Delete(subs, i, i+1))
+		s.unsubscribed(sh, sub, c.Meta)
 	}
 	return Result{}, nil
 }
 
-func (s *Store) unsubscribe(sh *shard, sub *Subscriber, m Meta) {
-	subs := sh.subs[sub.Service]
-	delete(subs, sub.SubscriberKey)
+// keepSubscribers stores the subscribers that a service has left.
+func (sh *shard) keepSubscribers(key ServiceKey, subs subscriptions) {
 	if len(subs) == 0 {
-		sh.subs = remove(sh.subs, sub.Service, &sh.mostSubs)
+		sh.subs = remove(sh.subs, key, &sh.mostSubs)
+	} else {
+		sh.subs[key] = subs
 	}
+}
+
+// unsubscribed completes the removal of a subscriber from its service.
+func (s *Store) unsubscribed(sh *shard, sub *Subscriber, m Meta) {
 	s.counts.subscribers.Add(-1)
 	if sub.Protocol == ProtocolUDP {
 		sh.udpSubs--
@@ -198,23 +198,6 @@ func (s *Store) unsubscribeClient(c *client, m Meta) {
 	}
 }
 
-func (s *Store) unsubscribeAll(sh *shard, m Meta, list []*Subscriber) {
-	SortSubscribers(list)
-	for _, sub := range list {
-		s.unsubscribe(sh, sub, m)
-	}
-}
-
-func (subs subscriptions) matching(match func(*Subscriber) bool) []*Subscriber {
-	var list []*Subscriber
-	for _, sub := range subs {
-		if match(sub) {
-			list = append(list, sub)
-		}
-	}
-	return list
-}
-
 // ExpireSubscribers ends the UDP subscriptions that were not renewed for ttl. It scans
 // all subscribers of the shards that have such subscriptions; call it every few seconds.
 func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
@@ -226,32 +209,47 @@ func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		for _, subs := range sh.subs {
+		for key := range sh.subs {
 			if sh.udpSubs == 0 {
 				break
 			}
-			s.unsubscribeAll(sh, m, subs.matching(expired))
+			s.unsubscribeAll(sh, key, m, expired)
 		}
 		sh.mu.Unlock()
 	}
 }
 
-// Subscribers returns the subscribers of a service, in a stable order.
-func (s *Store) Subscribers(key ServiceKey) []*Subscriber {
-	list := s.Audience(key)
-	SortSubscribers(list)
-	return list
+// unsubscribeAll ends the subscriptions of a service that match, in one pass.
+func (s *Store) unsubscribeAll(sh *shard, key ServiceKey, m Meta, match func(*Subscriber) bool) {
+	var ended []*Subscriber
+	left := slices.DeleteFunc(sh.subs[key], func(sub *Subscriber) bool {
+		ends := match(sub)
+		if ends {
+			ended = append(ended, sub)
+		}
+		return ends
+	})
+	sh.keepSubscribers(key, left)
+	for _, sub := range ended {
+		s.unsubscribed(sh, sub, m)
+	}
 }
 
-// Audience returns the subscribers of a service in random order, so that no subscriber is
-// always the last to be pushed to. Without sorting it is 30 times as fast as
-// [Store.Subscribers].
+// Subscribers returns the subscribers of a service, in a stable order.
+func (s *Store) Subscribers(key ServiceKey) []*Subscriber {
+	sh := s.shard(key)
+	sh.mu.RLock()
+	defer sh.mu.RUnlock()
+	return sh.subs[key].rotated(0)
+}
+
+// Audience returns the subscribers of a service in a changing order, so that no subscriber is
+// always the last to be pushed to.
 func (s *Store) Audience(key ServiceKey) []*Subscriber {
 	sh := s.shard(key)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	subs := sh.subs[key]
-	return slices.AppendSeq(make([]*Subscriber, 0, len(subs)), maps.Values(subs))
+	return sh.subs[key].rotated(sh.audiences.Add(1))
 }
 
 // CountSubscribers returns how many subscribers a service has.
@@ -279,7 +277,7 @@ func (s *Store) FindSubscribers(match func(ServiceKey) bool) []*Subscriber {
 		sh.mu.RLock()
 		for key, subs := range sh.subs {
 			if match(key) {
-				list = slices.AppendSeq(list, maps.Values(subs))
+				list = append(list, subs...)
 			}
 		}
 		sh.mu.RUnlock()
@@ -293,23 +291,16 @@ func (s *Store) Subscriber(service ServiceKey, key SubscriberKey) *Subscriber {
 	sh := s.shard(service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	return sh.subs[service][key]
+	return sh.subs[service].find(&key)
 }
 
-// SortSubscribers sorts subscribers by service, address and the rest of their key. It does
-// not use cmp.Or for the first comparisons, because subscribers nearly always differ there.
+// SortSubscribers sorts subscribers by service, address and the rest of their key.
 func SortSubscribers(list []*Subscriber) {
 	slices.SortFunc(list, func(a, b *Subscriber) int {
 		if a.Service != b.Service {
 			return a.Service.compare(b.Service)
 		}
-		if c := a.Addr.Compare(b.Addr); c != 0 {
-			return c
-		}
-		return cmp.Or(
-			strings.Compare(string(a.Client), string(b.Client)),
-			strings.Compare(a.Agent, b.Agent), strings.Compare(a.Clusters, b.Clusters),
-		)
+		return a.compare(&b.SubscriberKey)
 	})
 }
 
