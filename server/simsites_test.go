@@ -72,7 +72,7 @@ func siteFaults() []siteFault {
 			s.west.promote(false)
 			s.pass(s.duration())
 			heal()
-			s.west.awaitProblems(opsv1.ProblemTwoPrimaries)
+			s.west.awaitProblems(opsv1.KindTwoPrimaries)
 			if s.random.IntN(2) == 0 {
 				s.west.confirm()
 				return

@@ -87,9 +87,9 @@ func TestSiteFollows(t *testing.T) {
 			cfg.Sites.FollowExcept = []string{"a"}
 		})
 		wantRefusal(t, "publish after a restart", west.tryWrite(publishing("later", "4")), primary)
-		west.awaitProblems(opsv1.ProblemSiteSilent)
+		west.awaitProblems(opsv1.KindSiteSilent)
 		east.start()
-		west.awaitProblems(opsv1.ProblemSiteWaiting)
+		west.awaitProblems(opsv1.KindSiteWaiting)
 		wantList(t, "differences of the new pattern", west.confirm(), "replace own (only here)")
 		west.awaitContents("a=2 gone=west later=east own=east")
 		west.write(publishing("a", "west"))
@@ -137,7 +137,7 @@ func TestFirstCopyWaitsForClashes(t *testing.T) {
 		if why := west.awaitLink(opsv1.LinkWaiting); !strings.Contains(why, "prod/DEFAULT_GROUP/clash") {
 			t.Errorf("the reason does not name the key: %s", why)
 		}
-		west.awaitProblems(opsv1.ProblemSiteWaiting)
+		west.awaitProblems(opsv1.KindSiteWaiting)
 		wantList(t, "differences", west.confirm(), "replace clash (only here)", "add sites")
 		west.awaitContents("clash=east local=west same=1")
 		wantRefusal(t, "a key that was equal", west.tryWrite(publishing("same", "2")), "read-only")
@@ -168,7 +168,7 @@ func TestPromotionAndReturn(t *testing.T) {
 		wantList(t, "differences of the third site", third.confirm(), "replace b", "remove c")
 
 		east.start()
-		west.awaitProblems(opsv1.ProblemTwoPrimaries)
+		west.awaitProblems(opsv1.KindTwoPrimaries)
 		east.restart(west.followed)
 		east.awaitLink(opsv1.LinkWaiting)
 		wantRefusal(t, "publish at the old primary", east.tryWrite(publishing("new", "2")), "primary site west")
@@ -218,7 +218,7 @@ func TestFollowerWithSmallerLimits(t *testing.T) {
 		west.kill()
 		east.restart(east.configure)
 		wantList(t, "sites after a restart", configSites(east, "a"), "west unknown")
-		east.awaitProblems(opsv1.ProblemSiteSilent)
+		east.awaitProblems(opsv1.KindSiteSilent)
 		east.must(east.any().site.Forget(context.Background(), "west"))
 		east.awaitProblems()
 	})
@@ -294,7 +294,7 @@ func TestCycleOfSitesIsRefused(t *testing.T) {
 		east := co.startPrimary("east", 1)
 		west := co.startFollower("west", 1, east)
 		east.restart(west.followed)
-		east.awaitProblems(opsv1.ProblemSiteFailing)
+		east.awaitProblems(opsv1.KindSiteFailing)
 		_, err := east.any().site.PlanFollowing(context.Background())
 		wantRefusal(t, "confirmation", err, "it follows east")
 		east.write(publishing("a", "1"))
@@ -366,6 +366,6 @@ func TestFollowerThatStopsAskingIsSilent(t *testing.T) {
 			t.Errorf("a follower that has not asked for 15 s is %s, want silent", got)
 		}
 		wantList(t, "problems before 30 s", east.problems())
-		east.awaitProblems(opsv1.ProblemSiteSilent)
+		east.awaitProblems(opsv1.KindSiteSilent)
 	})
 }

@@ -34,14 +34,6 @@ const (
 	BackupsUnknown = "unknown" // there is no leader, or the first backup is still being written
 )
 
-// The kinds of problems with backups.
-const (
-	ProblemBackupFailing     = "backup-failing"
-	ProblemBackupOld         = "backup-old"
-	ProblemBackupUnreachable = "backup-unreachable" // a follower cannot see the leader's backups
-	ProblemBackupRetention   = "backup-retention"   // old backups cannot be removed
-)
-
 // StoredBackups lists the backups in a folder or bucket.
 type StoredBackups struct {
 	// Location is empty if the server makes no scheduled backups.

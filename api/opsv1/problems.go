@@ -89,27 +89,6 @@ type ProblemConfig struct {
 	RollbackTo int64 `json:"rollbackTo,omitempty"`
 }
 
-// Kinds of problems. A problem of a member has the kind [KindMemberPrefix], followed by the kind of
-// the [MemberProblem].
-const (
-	KindServiceDown     = "service-down"     // callers get no instance
-	KindServiceDegraded = "service-degraded" // half of the instances have failed
-	KindServiceShrunk   = "service-shrunk"   // a note: half of the instances have disconnected
-	KindServiceUnknown  = "service-unknown"  // a note: a subscribed service never had an instance
-	KindExpiryDelayed   = "expiry-delayed"   // the brake delays the removal of silent instances
-	KindHarmfulVersion  = "harmful-version"  // clients went away after fetching a version
-	KindConfigLimit     = "config-limit"     // configurations use 80 % of a limit
-	KindConfigLoop      = "config-loop"      // clients fetch the same version again and again
-	KindStorageFailing  = "storage-failing"  // persistent data cannot be changed
-	KindDiskSpace       = "disk-space"       // the disk of the data directory is nearly full
-	KindCertificate     = "certificate"      // the certificate expires soon or has expired
-	KindLogin           = "login"            // clients are refused, or a foreign signing key is accepted
-	KindNotifyFailing   = "notify-failing"   // a target of notifications takes no messages
-	KindMemberPrefix    = "member-"
-
-	KindServicesUnlisted = "services-unlisted" // more services have a problem than the list names
-)
-
 // The values of [Problem.Severity].
 const (
 	SeverityCritical = "critical"

@@ -16,11 +16,3 @@ type Setting struct {
 	Own     string `json:"own"`
 	Differs bool   `json:"differs,omitempty"`
 }
-
-// The kinds of problems with settings.
-const (
-	KindSettingsPending = "settings-pending"      // the end of encryption waits for a confirmation
-	KindSettingsEnded   = "settings-ended"        // backups or notifications have ended
-	KindTargetMissing   = "notify-target-missing" // the leader lacks a target that is in force
-	KindRestoreSetting  = "restore-setting"       // the next restore would go back to an old backup
-)

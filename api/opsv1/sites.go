@@ -25,18 +25,6 @@ const (
 // SiteExcluded is the state of a [ConfigSite] whose setting follow-except leaves the configuration out.
 const SiteExcluded = "excluded"
 
-// The kinds of problems of sites.
-const (
-	// ProblemSiteSilent: there is no contact with the primary, a follower, or a fallback site.
-	ProblemSiteSilent = "site-silent"
-	// ProblemSiteWaiting: a follower waits for a confirmation.
-	ProblemSiteWaiting = "site-waiting"
-	// ProblemSiteFailing: a follower cannot copy the changes of the primary.
-	ProblemSiteFailing = "site-failing"
-	// ProblemTwoPrimaries: a site was promoted, and the site that it followed is a primary too.
-	ProblemTwoPrimaries = "site-two-primaries"
-)
-
 // Sites describes a site and its links to other sites.
 type Sites struct {
 	// Site is the name of this site.

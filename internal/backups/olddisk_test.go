@@ -48,7 +48,7 @@ func TestClusterOnOldDisksWritesNoBackup(t *testing.T) {
 		m = newMember(t, dir, "a")
 		m.log = oldCopy
 		m.faults["list"] = errors.New("down")
-		m.start(t).expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		m.start(t).expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 		set(m, &m.faults, nil)
 		pass(3 * interval)
 		expectBackups(t, dir, 2, "friday")
@@ -81,7 +81,7 @@ func TestOldCopyOfDiskWritesNoBackup(t *testing.T) {
 
 		m := standalone(t, dir, oldCopy, "monday").start(t)
 		pass(interval)
-		m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 		expectBackups(t, dir, 2, "friday")
 		if err := m.scheduler.CheckDataDir(t.Context()); !errors.Is(err, ErrOldData) {
 			t.Errorf("got %v", err)

@@ -38,9 +38,9 @@ func TestVanishedFolderIsNotCreatedAgain(t *testing.T) {
 			t.Errorf("before the next visit, the status is %+v", got)
 		}
 		pass(interval)
-		m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 		m = m.restart(t)
-		m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 		must(t, os.Mkdir(dir, 0o700))
 		pass(lastRetry)
 		m.expect(t, opsv1.BackupsOK)
@@ -57,7 +57,7 @@ func TestUncoveredMountPointGetsNoBackups(t *testing.T) {
 		m := newMember(t, dir, "a")
 		used, _ := json.Marshal(usedFolder{Path: dir, Mount: dir})
 		writeFile(t, filepath.Join(m.dataDir, usedFolderFile), string(used))
-		m.start(t).expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		m.start(t).expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 		if got := m.scheduler.Status().Error; !strings.Contains(got, "no longer mounted") || len(stored(t, dir)) > 0 {
 			t.Errorf("got %q and the backups %v", got, stored(t, dir))
 		}
@@ -119,7 +119,7 @@ func TestPlainBackupNeedsConfirmation(t *testing.T) {
 				newMember(t, dir, "a", newIdentity(t).Recipient().String()).start(t).stop()
 				pass(time.Second)
 				m := newMember(t, dir, cluster).start(t)
-				m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+				m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 				if list := stored(t, dir); len(list) != 1 {
 					t.Errorf("the backups are %+v", list)
 				}

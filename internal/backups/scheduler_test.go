@@ -249,9 +249,9 @@ func TestFailuresBecomeProblems(t *testing.T) {
 				fault(m)
 				set(m, &m.data, "second")
 				pass(interval)
-				m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+				m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 				pass(interval + maxCheckPause)
-				m.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing, opsv1.ProblemBackupOld)
+				m.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing, opsv1.KindBackupOld)
 				expectBackups(t, dir, 1, "first")
 				if files, _ := os.ReadDir(dir); len(files) > 3 {
 					t.Errorf("failed attempts have left %d files", len(files)-2)
@@ -307,11 +307,11 @@ func TestNewLeaderContinues(t *testing.T) {
 		set(old, &old.data, "second")
 		set(next, &next.data, "second")
 		pass(2*interval + 2*maxCheckPause)
-		old.expect(t, opsv1.BackupsOld, opsv1.ProblemBackupOld)
+		old.expect(t, opsv1.BackupsOld, opsv1.KindBackupOld)
 		old.stop()
 		set(next, &next.leader, next)
 		pass(maxCheckPause)
-		next.expect(t, opsv1.BackupsOld, opsv1.ProblemBackupOld)
+		next.expect(t, opsv1.BackupsOld, opsv1.KindBackupOld)
 		expectBackups(t, dir, 1, "first")
 	})
 }
@@ -365,16 +365,16 @@ func TestFollowerReportsOtherSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		follower := newMember(t, t.TempDir(), "a")
 		follower.leader = newMember(t, t.TempDir(), "a").start(t)
-		follower.start(t).expect(t, opsv1.BackupsOK, opsv1.ProblemBackupUnreachable)
+		follower.start(t).expect(t, opsv1.BackupsOK, opsv1.KindBackupUnreachable)
 
 		set(follower, &follower.leader, nil)
-		follower.expect(t, opsv1.BackupsUnknown, opsv1.ProblemBackupUnreachable)
+		follower.expect(t, opsv1.BackupsUnknown, opsv1.KindBackupUnreachable)
 
 		withoutLocation := newMember(t, "", "a")
 
 		set(follower, &follower.leader, withoutLocation)
 		pass(maxCheckPause)
-		follower.expect(t, opsv1.BackupsFailing, opsv1.ProblemBackupFailing)
+		follower.expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
 	})
 }
 
@@ -397,7 +397,7 @@ func TestRetentionRemovesOnlyOwnBackups(t *testing.T) {
 			set(m, &m.data, fmt.Sprint(i))
 			pass(interval)
 		}
-		m.expect(t, opsv1.BackupsOK, opsv1.ProblemBackupRetention)
+		m.expect(t, opsv1.BackupsOK, opsv1.KindBackupRetention)
 		set(m, &m.faults, nil)
 		set(m, &m.data, "last")
 		pass(interval)

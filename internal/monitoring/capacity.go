@@ -37,7 +37,7 @@ func (c Capacity) Register(m *metrics.Metrics) {
 func (c Capacity) Problems() (found []problem.Problem) {
 	if c.Budget.CheckGrowth() != nil {
 		found = append(found, problem.Problem{
-			Kind: opsv1.ProblemMemoryFull, Subject: "memory", Local: true, Severity: problem.Critical,
+			Kind: opsv1.KindMemoryFull, Subject: "memory", Local: true, Severity: problem.Critical,
 			Summary: problem.Textf("The memory is full: new instances, subscriptions and configurations are refused.", "内存已满：新的实例、订阅和配置会被拒绝。"),
 			Cause:   problem.Textf("The stored data takes %d MiB, more than 70 %% of the memory limit.", "已存数据占用 %d MiB，超过内存上限的 70%%。", c.Budget.Stored()>>20),
 			Advice:  problem.Textf("Remove data, or give the server more memory.", "请删除数据，或为服务端分配更多内存。"),
@@ -45,7 +45,7 @@ func (c Capacity) Problems() (found []problem.Problem) {
 	}
 	if noRoom := c.Log.RefusedGrowth(refusalMemory); noRoom != nil {
 		found = append(found, problem.Problem{
-			Kind: opsv1.ProblemStorageFull, Subject: "disk", Local: true, Severity: problem.Warning,
+			Kind: opsv1.KindStorageFull, Subject: "disk", Local: true, Severity: problem.Warning,
 			Summary: problem.Textf("A new or large configuration was refused, because the disk is too small.", "磁盘空间不足，新的或较大的配置已被拒绝。"),
 			Cause: problem.Textf("The disk has %d MiB left, and needs %d MiB for the next snapshots.", "磁盘剩余 %d MiB，而后续快照需要 %d MiB。",
 				noRoom.Available>>20, noRoom.Needed>>20),
@@ -64,7 +64,7 @@ func (c Capacity) Problems() (found []problem.Problem) {
 // overload returns the problem of a kind of memory that was used up.
 func overload(usage *budget.Usage) problem.Problem {
 	p := problem.Problem{
-		Kind: opsv1.ProblemOverloaded, Subject: usage.Kind.String(), Local: true, Severity: problem.Warning,
+		Kind: opsv1.KindOverloaded, Subject: usage.Kind.String(), Local: true, Severity: problem.Warning,
 		Summary: problem.Textf("Large requests were refused for lack of memory (%s).", "内存不足，较大的请求已被拒绝（%s）。", usage.Kind),
 		Advice: problem.Textf("Send fewer large requests at once, or give the server more memory and raise %s.",
 			"请减少同时发送的大请求，或为服务端分配更多内存并调高 %s。", usage.Kind.Setting()),

@@ -12,11 +12,11 @@ import (
 func TestProblemSeriesHaveTheSeveritiesOfTheirKinds(t *testing.T) {
 	got := map[string]float64{}
 	for _, s := range countProblems([]problem.Problem{
-		{Kind: opsv1.ProblemBackupOld, Severity: problem.Critical},
+		{Kind: opsv1.KindBackupOld, Severity: problem.Critical},
 		{Kind: opsv1.KindLogin, Severity: problem.Warning, Silence: &problem.Silence{}},
-		{Kind: opsv1.ProblemBackupRetention, Severity: problem.Note},
+		{Kind: opsv1.KindBackupRetention, Severity: problem.Note},
 	}) {
-		if strings.HasPrefix(s.Labels[0], "backup-old") || s.Labels[0] == opsv1.ProblemBackupRetention || s.Labels[0] == opsv1.KindLogin {
+		if strings.HasPrefix(s.Labels[0], "backup-old") || s.Labels[0] == opsv1.KindBackupRetention || s.Labels[0] == opsv1.KindLogin {
 			got[strings.Join(s.Labels, " ")] = s.Value
 		}
 	}

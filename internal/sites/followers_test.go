@@ -15,7 +15,7 @@ func TestFollowersWithOneName(t *testing.T) {
 		east := n.start("east")
 		first := n.start("first", following("east"), named("west"))
 		second := n.start("second", following("east"), named("west"))
-		east.wantProblems(opsv1.ProblemSiteFailing)
+		east.wantProblems(opsv1.KindSiteFailing)
 		state := func() string {
 			return east.site.ConfigSites(context.Background(), east.store.Peek(keyOf("a")))[0].State
 		}

@@ -92,7 +92,7 @@ func lastContactText(at int64) problem.Text {
 
 func (s *Site) silentPrimaryProblem(l *opsv1.SiteLink, r *record) problem.Problem {
 	p := problem.Problem{
-		Kind: opsv1.ProblemSiteSilent, Subject: "primary of " + s.Name(), Severity: s.severity(),
+		Kind: opsv1.KindSiteSilent, Subject: "primary of " + s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s has no contact with its primary site %s.", "站点 %s 与主站点 %s 失去联系。", s.Name(), cmp.Or(l.Site, l.URL)),
 		Cause:   SilenceText(l.LastContact, l.Detail),
 		Advice: problem.Textf("This site serves what it has copied. Mend the link, or promote this site if the primary is lost.",
@@ -108,7 +108,7 @@ func (s *Site) silentPrimaryProblem(l *opsv1.SiteLink, r *record) problem.Proble
 
 func silentFollowerProblem(l opsv1.SiteLink) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.ProblemSiteSilent, Subject: l.Site, Severity: problem.Warning,
+		Kind: opsv1.KindSiteSilent, Subject: l.Site, Severity: problem.Warning,
 		Summary: problem.Textf("The follower site %s does not ask for changes.", "跟随站点 %s 没有请求变更。", l.Site),
 		Cause:   lastContactText(l.LastContact),
 		Advice: problem.Textf("Run `rollcall sites` at that site. If it no longer exists, remove it here with `rollcall sites forget %s`.",
@@ -119,7 +119,7 @@ func silentFollowerProblem(l opsv1.SiteLink) problem.Problem {
 
 func (s *Site) waitingProblem(l *opsv1.SiteLink) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.ProblemSiteWaiting, Subject: s.Name(), Severity: s.severity(),
+		Kind: opsv1.KindSiteWaiting, Subject: s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s copies nothing from site %s until an administrator confirms it.", "在管理员确认之前，站点 %s 不会从站点 %s 复制任何数据。", s.Name(), l.Site),
 		Cause:   quote(l.Detail),
 		Advice:  problem.Textf("Look at what would change, and confirm it.", "请查看将要发生的变更并确认。"),
@@ -129,7 +129,7 @@ func (s *Site) waitingProblem(l *opsv1.SiteLink) problem.Problem {
 
 func (s *Site) unconfirmedProblem(why string) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.ProblemSiteWaiting, Subject: "settings of " + s.Name(), Severity: problem.Warning,
+		Kind: opsv1.KindSiteWaiting, Subject: "settings of " + s.Name(), Severity: problem.Warning,
 		Summary: problem.Textf("Site %s copies with its earlier settings, because the new ones would destroy its own data.", "站点 %s 仍按原有设置复制，因为新设置会破坏它自己的数据。", s.Name()),
 		Cause:   quote(why),
 		Advice:  problem.Textf("Start the site with the earlier value, or look at what would change and confirm it.", "请用原来的值启动本站点，或查看将要发生的变更并确认。"),
@@ -139,7 +139,7 @@ func (s *Site) unconfirmedProblem(why string) problem.Problem {
 
 func (s *Site) failingProblem(l *link) problem.Problem {
 	p := problem.Problem{
-		Kind: opsv1.ProblemSiteFailing, Subject: s.Name(), Severity: s.severity(),
+		Kind: opsv1.KindSiteFailing, Subject: s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s cannot copy the changes of a primary site.", "站点 %s 无法复制主站点的变更。", s.Name()),
 		Cause:   quote(l.Detail),
 		Advice:  problem.Textf("The site serves what it has, and tries again by itself.", "该站点继续提供现有数据，并会自动重试。"),
@@ -154,7 +154,7 @@ func (s *Site) failingProblem(l *link) problem.Problem {
 
 func namesakesProblem(name string, count int) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.ProblemSiteFailing, Subject: "name " + name, Severity: problem.Warning,
+		Kind: opsv1.KindSiteFailing, Subject: "name " + name, Severity: problem.Warning,
 		Summary: problem.Textf("%d follower sites have the name %s.", "有 %d 个跟随站点使用名称 %s。", count, name),
 		Advice: problem.Textf("Give each site its own name with --site. If one of them no longer exists, run `rollcall sites forget %s`.",
 			"请用 --site 给每个站点起不同的名称。如果其中一个已不存在，请运行 `rollcall sites forget %s`。", name),
@@ -164,7 +164,7 @@ func namesakesProblem(name string, count int) problem.Problem {
 
 func (s *Site) twoPrimariesProblem(why string) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.ProblemTwoPrimaries, Subject: s.Name(), Severity: problem.Critical,
+		Kind: opsv1.KindTwoPrimaries, Subject: s.Name(), Severity: problem.Critical,
 		Summary: problem.Textf("Site %s is not the only primary site.", "站点 %s 不是唯一的主站点。", s.Name()),
 		Cause:   quote(why),
 		Advice: problem.Textf("Choose one primary. Start the other site with --follow, and run `rollcall sites follow` there.",

@@ -61,7 +61,7 @@ func TestLostPrimaryAmongSeveralAddresses(t *testing.T) {
 		east.kill()
 		time.Sleep(time.Minute)
 		west.wantLink(opsv1.LinkSilent)
-		west.wantProblems(opsv1.ProblemSiteSilent)
+		west.wantProblems(opsv1.KindSiteSilent)
 		plan := west.promote(false)
 		west.wantIn("cause", plan.Unknown, "http://east does not answer")
 		west.want("promotion", plan.Done, "true")

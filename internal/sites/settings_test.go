@@ -43,7 +43,7 @@ func TestForgottenSettingDestroysNothing(t *testing.T) {
 					settle()
 					west.wantConfigs("a=2 db=west")
 					west.wantAccounts("billing nacos")
-					west.wantProblems(opsv1.ProblemSiteWaiting)
+					west.wantProblems(opsv1.KindSiteWaiting)
 					west.must(west.addToken("own"))
 					west.must(west.accounts.DeleteToken(context.Background(), command.Cause{}, "own"))
 
@@ -97,7 +97,7 @@ func TestForgottenSettingAtUpgrade(t *testing.T) {
 		west.restart(following("east"), except("db*"))
 		west.wantConfigs("a=2 db=west")
 		west.wantAccounts("billing nacos")
-		west.wantProblems(opsv1.ProblemSiteWaiting)
+		west.wantProblems(opsv1.KindSiteWaiting)
 	})
 }
 

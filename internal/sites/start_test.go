@@ -82,13 +82,13 @@ func TestFormerPrimaryWithFollow(t *testing.T) {
 			east.want("the wait for a copy", east.store.AwaitsCopy(), "false")
 			settle()
 		}
-		east.wantProblems(opsv1.ProblemSiteSilent)
+		east.wantProblems(opsv1.KindSiteSilent)
 		east.want("promotion without force", east.promote(false).Done, "false")
 
 		// The other site turns out to be its follower.
 		n.setCut("west", false)
 		settle()
-		east.wantProblems(opsv1.ProblemSiteFailing)
+		east.wantProblems(opsv1.KindSiteFailing)
 		east.write("a=2")
 		settle()
 		west.wantConfigs("a=2")
@@ -131,8 +131,8 @@ func TestBothPrimariesReportEachOther(t *testing.T) {
 		west.promote(false)
 		east.restart()
 		settle()
-		east.wantProblems(opsv1.ProblemTwoPrimaries)
-		west.wantProblems(opsv1.ProblemTwoPrimaries)
+		east.wantProblems(opsv1.KindTwoPrimaries)
+		west.wantProblems(opsv1.KindTwoPrimaries)
 		west.confirm()
 		east.wantProblems()
 	})

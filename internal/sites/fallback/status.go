@@ -57,7 +57,7 @@ func (c *Copier) Problems() (list []problem.Problem) {
 		name := cmp.Or(s.Site, s.URL)
 		silentFor := time.Since(time.UnixMilli(max(s.LastContact, c.started.UnixMilli())))
 		p := problem.Problem{
-			Kind: opsv1.ProblemSiteFailing, Subject: "fallback " + s.URL, Severity: problem.Warning, Command: "rollcall sites",
+			Kind: opsv1.KindSiteFailing, Subject: "fallback " + s.URL, Severity: problem.Warning, Command: "rollcall sites",
 			Summary: problem.Textf("Site %s cannot use the instances of its fallback site %s.", "站点 %s 无法使用后备站点 %s 的实例。", c.site, name),
 			Cause:   sites.SilenceText(s.LastContact, s.Detail),
 			Advice:  problem.Textf("Local instances are not affected.", "本地实例不受影响。"),
@@ -66,7 +66,7 @@ func (c *Copier) Problems() (list []problem.Problem) {
 		case s.State == opsv1.LinkFailing:
 			list = append(list, p)
 		case s.State == opsv1.LinkSilent && silentFor > lease && !isReachable(status, s.Site):
-			p.Kind = opsv1.ProblemSiteSilent
+			p.Kind = opsv1.KindSiteSilent
 			list = append(list, p)
 		}
 	}
@@ -74,7 +74,7 @@ func (c *Copier) Problems() (list []problem.Problem) {
 	defer c.mu.Unlock()
 	if !c.crowded.IsZero() {
 		list = append(list, problem.Problem{
-			Kind: opsv1.ProblemSiteFailing, Subject: "fallback-services", Local: true, Severity: problem.Warning,
+			Kind: opsv1.KindSiteFailing, Subject: "fallback-services", Local: true, Severity: problem.Warning,
 			Summary: problem.Textf("Clients ask for more than %d services without an instance, so further ones get no fallback.",
 				"客户端请求了超过 %d 个没有实例的服务，其余服务不会得到后备实例。", MaxServices),
 			Advice: problem.Textf("Name fewer services in fallback-services.", "请缩小 fallback-services 的范围。"),

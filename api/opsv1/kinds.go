@@ -1,0 +1,62 @@
+package opsv1
+
+// The values of [Problem.Kind] for services and configurations.
+const (
+	KindServiceDown      = "service-down"      // callers get no instance
+	KindServiceDegraded  = "service-degraded"  // half of the instances have failed
+	KindServiceShrunk    = "service-shrunk"    // a note: instances have left, which may be intended
+	KindServiceUnknown   = "service-unknown"   // a note: a subscribed service never had an instance
+	KindServicesUnlisted = "services-unlisted" // more services have a problem than the list names
+	KindExpiryDelayed    = "expiry-delayed"    // the brake delays the removal of silent instances
+	KindHarmfulVersion   = "harmful-version"   // clients went away after fetching a version
+	KindConfigLimit      = "config-limit"      // configurations use 80 % of a limit
+	KindConfigLoop       = "config-loop"       // clients fetch the same version again and again
+)
+
+// The values of [Problem.Kind] for a server and its settings.
+const (
+	KindStorageFailing  = "storage-failing"       // persistent data cannot be changed
+	KindDiskSpace       = "disk-space"            // the disk of the data directory is nearly full
+	KindStorageFull     = "storage-full"          // the disk leaves no room for more configurations
+	KindMemoryFull      = "memory-full"           // the data leaves no memory for more
+	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory
+	KindCertificate     = "certificate"           // the certificate expires soon or has expired
+	KindLogin           = "login"                 // clients are refused, or a foreign signing key is accepted
+	KindNotifyFailing   = "notify-failing"        // a target of notifications takes no messages
+	KindTargetMissing   = "notify-target-missing" // the leader lacks a target that is in force
+	KindSettingsPending = "settings-pending"      // the end of encryption or of the site's name waits for a confirmation
+	KindSettingsEnded   = "settings-ended"        // backups or notifications have ended
+	KindRestoreSetting  = "restore-setting"       // the next restore would go back to an old backup
+)
+
+// The values of [Problem.Kind] for backups and sites.
+const (
+	KindBackupFailing     = "backup-failing"     // scheduled backups fail
+	KindBackupOld         = "backup-old"         // changes have waited too long for a backup
+	KindBackupUnreachable = "backup-unreachable" // a member cannot see the leader's backups
+	KindBackupRetention   = "backup-retention"   // a note: old backups cannot be removed
+	KindSiteSilent        = "site-silent"        // there is no contact with the primary, a follower, or a fallback site
+	KindSiteWaiting       = "site-waiting"       // a follower waits for a confirmation
+	KindSiteFailing       = "site-failing"       // a follower cannot copy the changes of the primary
+	KindTwoPrimaries      = "site-two-primaries" // a site was promoted, and the site that it followed is a primary too
+)
+
+// KindMemberPrefix begins the kind of a member's problem. The kind of the [MemberProblem] follows it.
+const KindMemberPrefix = "member-"
+
+// Earlier names of some kinds.
+//
+// Deprecated: Use the names that begin with Kind.
+const (
+	ProblemStorageFull       = KindStorageFull
+	ProblemMemoryFull        = KindMemoryFull
+	ProblemOverloaded        = KindOverloaded
+	ProblemBackupFailing     = KindBackupFailing
+	ProblemBackupOld         = KindBackupOld
+	ProblemBackupUnreachable = KindBackupUnreachable
+	ProblemBackupRetention   = KindBackupRetention
+	ProblemSiteSilent        = KindSiteSilent
+	ProblemSiteWaiting       = KindSiteWaiting
+	ProblemSiteFailing       = KindSiteFailing
+	ProblemTwoPrimaries      = KindTwoPrimaries
+)
