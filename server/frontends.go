@@ -109,11 +109,10 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		return ok
 	}
 	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.log})
-	configOps := configops.New(c.configs, s.log)
-	configOps.Verdicts = c.problems.Verdicts
-	configOps.ApplicationOf = c.clientNames().ApplicationOf
-	configOps.Sites = c.site.ConfigSites
-	configOps.Reach = func() configops.Reach { return c.site.Reach() }
+	configOps := configops.New(configops.Deps{
+		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
+		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.log,
+	})
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)

@@ -26,20 +26,23 @@ const (
 	maxContents = 16 << 20
 )
 
-// API serves /rollcall/v1/config and /rollcall/v1/configs.
-type API struct {
-	// Verdicts says what became of the clients of the current versions of a key. It may be nil, and must
-	// be set before the first request.
+// Deps connect an [API] to the rest of the server. All are required.
+type Deps struct {
+	Store *configs.Store
+	// Verdicts says what became of the clients of the current versions of a key.
 	Verdicts func(context.Context, catalog.Key) []opsv1.VersionVerdict
-
-	// ApplicationOf returns the application of a client. It may be nil.
+	// ApplicationOf returns the application of a client.
 	ApplicationOf func(connection registry.ClientID, ip, named string) (string, application.Basis)
-
-	// Sites returns which follower sites have the newest version of a configuration. It may be nil.
+	// Sites returns which follower sites have the newest version of a configuration.
 	Sites func(context.Context, *catalog.Config) []opsv1.ConfigSite
 	// Reach returns which sites get configurations. It does no I/O.
 	Reach func() Reach
+	Log   *slog.Logger
+}
 
+// API serves /rollcall/v1/config and /rollcall/v1/configs.
+type API struct {
+	deps  Deps
 	store *configs.Store
 	log   *slog.Logger
 
@@ -54,15 +57,9 @@ type Reach interface {
 	NotAt(catalog.Key) []string
 }
 
-// alone is the reach of a server without other sites.
-type alone struct{}
-
-func (alone) OnlyHere(catalog.Key) bool  { return false }
-func (alone) NotAt(catalog.Key) []string { return nil }
-
 // New returns the API.
-func New(store *configs.Store, logger *slog.Logger) *API {
-	return &API{Reach: func() Reach { return alone{} }, store: store, log: logger.With("component", "ops")}
+func New(deps Deps) *API {
+	return &API{deps: deps, store: deps.Store, log: deps.Log.With("component", "ops")}
 }
 
 // Routes returns the routes. They belong to the group of package ops.

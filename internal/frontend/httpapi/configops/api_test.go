@@ -2,6 +2,7 @@ package configops
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -11,12 +12,14 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -45,7 +48,12 @@ func newRig(t *testing.T) rig {
 		}
 		return nil
 	}})
-	routes := New(r.store, slog.New(slog.DiscardHandler)).Routes()
+	routes := New(Deps{
+		Store: r.store, Log: slog.New(slog.DiscardHandler), Reach: func() Reach { return alone{} },
+		Verdicts:      func(context.Context, catalog.Key) []opsv1.VersionVerdict { return nil },
+		ApplicationOf: func(registry.ClientID, string, string) (name string, basis application.Basis) { return name, basis },
+		Sites:         func(context.Context, *catalog.Config) []opsv1.ConfigSite { return nil },
+	}).Routes()
 	hooks := httpd.Hooks{Authorize: account.Authorize(r.accounts.Authorizer)}
 	r.url = "http://" + httpapitest.Start(t, httpapitest.Server(t, httpd.DefaultConfig(), hooks, routes...)) + base
 	return r.as("ann", "rw *:*:*")
@@ -417,3 +425,9 @@ func TestGrayAddressesMustBeAbleToMatch(t *testing.T) {
 	r.send(400, "POST /configs/apply", `{"changes":[{"dataId":"a","content":"1","gray":{"addresses":"10.0.0.0/24"}}]}`)
 	r.send(200, "PUT /config/gray?dataId=a&addresses=10.0.0.1,+fd00::7,orders-0.prod,", "1")
 }
+
+// alone is the reach of a server without other sites.
+type alone struct{}
+
+func (alone) OnlyHere(catalog.Key) bool  { return false }
+func (alone) NotAt(catalog.Key) []string { return nil }

@@ -45,7 +45,7 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 	if err != nil {
 		return answer, a.explain(x, err)
 	}
-	reach := a.Reach()
+	reach := a.deps.Reach()
 	var diffs int64 // their length in the answer
 	for i := range outcomes {
 		done := &outcomes[i]

@@ -74,7 +74,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	if err := reserveAnswer(x, size); err != nil {
 		return nil, err
 	}
-	reach := a.Reach()
+	reach := a.deps.Reach()
 	err = budget.Compute(x.Context(), cost, func() error {
 		for _, c := range listed {
 			row := withLongTexts(x, wireConfig(c, c.Latest(), rights, reach, content))

@@ -87,7 +87,7 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 		if err := reserveAnswer(x, configSize(c, v, true)); err != nil {
 			return nil, err
 		}
-		return withLongTexts(x, wireConfig(c, v, x.Caller().Rights(), a.Reach(), true)), nil
+		return withLongTexts(x, wireConfig(c, v, x.Caller().Rights(), a.deps.Reach(), true)), nil
 	}
 	x.SetHeader("X-Content-Type-Options", "nosniff")
 	x.AnswerString(200, "text/plain; charset=utf-8", v.Content)

@@ -24,14 +24,10 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	}
 	answer := a.wireReport(a.store.Report(x.Context(), q))
 	if c := a.store.Peek(q.Key); c != nil {
-		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), a.Reach(), false))
-		if a.Sites != nil {
-			answer.Sites = a.Sites(x.Context(), c)
-		}
+		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), a.deps.Reach(), false))
+		answer.Sites = a.deps.Sites(x.Context(), c)
 	}
-	if a.Verdicts != nil {
-		answer.Verdicts = a.Verdicts(x.Context(), q.Key)
-	}
+	answer.Verdicts = a.deps.Verdicts(x.Context(), q.Key)
 	return answer, nil
 }
 
@@ -47,9 +43,7 @@ func (a *API) listeners(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	answer := a.wireReport(a.store.Report(x.Context(), q))
-	if a.Verdicts != nil {
-		answer.Verdicts = a.Verdicts(x.Context(), q.Key)
-	}
+	answer.Verdicts = a.deps.Verdicts(x.Context(), q.Key)
 	return answer, nil
 }
 
@@ -90,9 +84,7 @@ func (a *API) wireReport(r configs.Report) opsv1.ConfigStatus {
 			ConfigKey: opsv1.ConfigKey(h.Key), Address: h.Address, App: h.App, Agent: h.Program, Protocol: "http", Client: h.ClientID, Member: h.Member,
 			MD5: h.MD5, Version: h.Version, Since: h.Since, Wanted: h.Wanted, Gray: h.Gray, Current: h.Current, Looping: h.Looping,
 		}
-		if a.ApplicationOf != nil {
-			l.Application, _ = a.ApplicationOf("", h.Address, h.App)
-		}
+		l.Application, _ = a.deps.ApplicationOf("", h.Address, h.App)
 		if h.GRPC {
 			l.Protocol = "grpc"
 		}
