@@ -105,7 +105,7 @@ func (c *Core) PlanAddress(r AddressRequest) AddressPlan {
 			plan.Unchanged++
 		default:
 			step.change = change
-			step.IsLast = (r.Action == Drain || r.Action == Disable) && isAvailable(step.Instance) && !c.isServedBesides(step.Service, isThere)
+			step.IsLast = (r.Action == Drain || r.Action == Disable) && step.Instance.IsAvailable() && !c.isServedBesides(step.Service, isThere)
 			plan.Steps = append(plan.Steps, step)
 		}
 	}
@@ -115,12 +115,10 @@ func (c *Core) PlanAddress(r AddressRequest) AddressPlan {
 	return plan
 }
 
-func isAvailable(i *registry.Instance) bool { return i.Healthy && i.Enabled && i.Weight > 0 }
-
 // isServedBesides reports whether a service has an available instance that isThere does not select.
 func (c *Core) isServedBesides(key registry.ServiceKey, isThere func(*registry.Instance) bool) bool {
 	view := c.store.View(key)
-	return view != nil && slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool { return isAvailable(i) && !isThere(i) })
+	return view != nil && slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool { return i.IsAvailable() && !isThere(i) })
 }
 
 func (c *Core) changeFor(action AddressAction, key registry.ServiceKey, i *registry.Instance) (change Change, isNeeded bool) {

@@ -156,7 +156,7 @@ func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, probl
 }
 
 // hasProblem reports whether an instance gets no traffic.
-func hasProblem(i *registry.Instance) bool { return !i.Enabled || i.Weight == 0 || !i.Healthy }
+func hasProblem(i *registry.Instance) bool { return !i.IsAvailable() }
 
 func countHealthy(instances []*registry.Instance) int {
 	n := 0

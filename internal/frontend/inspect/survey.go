@@ -70,7 +70,7 @@ type process struct {
 
 func (p *process) add(i *registry.Instance) {
 	p.registered++
-	p.available += btoi(!hasProblem(i))
+	p.available += btoi(i.IsAvailable())
 	p.healthy += btoi(i.Healthy)
 	p.disabled += btoi(!i.Enabled)
 	p.drained += btoi(i.Weight == 0)

@@ -69,6 +69,9 @@ const mirroredFrom = "rollcall.mirrored-from"
 // SiteKey is the metadata entry of copies from another site. Its value is the name of that site.
 const SiteKey = "rollcall.site"
 
+// IsAvailable reports whether clients send calls to the instance.
+func (i *Instance) IsAvailable() bool { return i.Healthy && i.Enabled && i.Weight > 0 }
+
 // IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
 // fallback. A copy never hides the registration of a client, nor answers for its heartbeats.
 func (i *Instance) IsCopy() bool {

@@ -115,6 +115,3 @@ func howOf(c *Change) How {
 		return Vanished
 	}
 }
-
-// isAvailable reports whether an instance gets calls.
-func isAvailable(i *registry.Instance) bool { return i.Healthy && i.Enabled && i.Weight > 0 }

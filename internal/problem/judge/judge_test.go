@@ -94,7 +94,7 @@ func (w *world) checkCounts(t *testing.T) {
 	t.Helper()
 	available := map[string]int{}
 	for _, c := range w.registered {
-		if isAvailable(c.Instance) {
+		if c.Instance.IsAvailable() {
 			available[c.Service.Name+"/"+c.Instance.Cluster]++
 		}
 	}

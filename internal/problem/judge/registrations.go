@@ -81,7 +81,7 @@ func (j *Judge) apply(c *Change) registration {
 		old = nil
 		wasAvailable = false
 	}
-	available := isAvailable(c.Instance)
+	available := c.Instance.IsAvailable()
 	if old == nil {
 		svc.joined = c.At
 		r.instance = j.addRegistration(cl, at, provider, c)
@@ -107,7 +107,7 @@ func (j *Judge) apply(c *Change) registration {
 
 // addRegistration adds a registration, and returns its instance. The provider is nil for a copy from another site.
 func (j *Judge) addRegistration(cl *cluster, at address, provider *app, c *Change) (inst *instance) {
-	available := isAvailable(c.Instance)
+	available := c.Instance.IsAvailable()
 	if provider == nil {
 		inst = &instance{IP: at.ip, Port: at.port}
 	} else {

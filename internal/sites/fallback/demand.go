@@ -33,7 +33,7 @@ func (d demand) has(cluster string) bool {
 // of a copy. It is quicker than a look at the owners.
 func (d demand) isShownIn(view *registry.View) bool {
 	return view != nil && slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool {
-		if !isAvailable(i) || !d.has(i.Cluster) {
+		if !i.IsAvailable() || !d.has(i.Cluster) {
 			return false
 		}
 		_, copied := i.Metadata.Get(registry.SiteKey)

@@ -170,7 +170,7 @@ func (s *testSite) list(clusters string) string {
 	}
 	var list []string
 	for _, i := range view.Instances {
-		if isAvailable(i) && demand(clusters).has(i.Cluster) {
+		if i.IsAvailable() && demand(clusters).has(i.Cluster) {
 			list = append(list, strings.TrimSuffix(i.IP+"@"+i.Site(), "@"))
 		}
 	}

@@ -52,15 +52,12 @@ func digestOf(instances []registry.Instance) string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-// isAvailable reports whether clients choose an instance.
-func isAvailable(i *registry.Instance) bool { return i.Healthy && i.Enabled && i.Weight > 0 }
-
 // localState reports whether an instance has a local owner, and whether that makes it available.
 func localState(s *registry.InstanceStatus) (local, available bool) {
 	for _, owner := range s.Owners {
 		if !naming.IsCopier(owner.Owner) {
 			local = true
-			available = available || owner.Healthy && isAvailable(s.Instance)
+			available = available || owner.Healthy && s.Instance.IsAvailable()
 		}
 	}
 	return local, available
