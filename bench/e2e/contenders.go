@@ -128,7 +128,7 @@ func (p *process) logIn(ctx context.Context, user, password string) error {
 // r-nacos sometimes starts without being able to store configurations. It gets rnacosStarts tries
 // of rnacosPatience each.
 const (
-	rnacosStarts   = 4
+	rnacosStarts   = 8
 	rnacosPatience = 10 * time.Second
 )
 
