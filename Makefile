@@ -74,7 +74,8 @@ check-background:
 # keep their names. `make build LDFLAGS=` keeps the tables, for delve and perf.
 LDFLAGS ?= -s -w
 
-# Without the pages of gRPC's own traces, which nothing here serves: 0.1 MB of the file.
+# Without the pages of gRPC's own traces, which nothing here serves. Their templates would make the
+# linker keep 5 MB of unused methods.
 build: ## build bin/rollcall
 	CGO_ENABLED=0 $(GO) build -trimpath -tags grpcnotrace -ldflags "$(LDFLAGS)" -o $(BIN) ./cmd/rollcall
 

@@ -25,8 +25,8 @@ const (
 	emptyBudget        = 3_200_000
 	httpBudget         = 470
 	grpcBudget         = 500
-	subscriptionBudget = 1120
-	listenBudget       = 125
+	subscriptionBudget = 870
+	listenBudget       = 490 // for four configurations, because one would be within the noise
 )
 
 const (
@@ -60,7 +60,7 @@ func TestHeapBudgets(t *testing.T) {
 		{"HTTP instance", httpBudget, "naming", (*caller).registerOverHTTP},
 		{"gRPC instance", grpcBudget, "naming", (*caller).registerOverGRPC},
 		{"subscription", subscriptionBudget, "naming", (*caller).subscribe},
-		{"listened configuration", listenBudget, "config", (*caller).listen},
+		{"listener", listenBudget, "config", (*caller).listen},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := startProfiled(t, program)
@@ -221,7 +221,8 @@ func (c *caller) subscribe(n int) error {
 }
 
 func (c *caller) listen(n int) error {
-	return c.call(grpcv2.ConfigListen, `{"listen":true,"configListenContexts":[{"tenant":"","group":"DEFAULT_GROUP","dataId":%q,"md5":""}]}`, serviceOf(n))
+	contexts := numbered(4, `{"tenant":"","group":"DEFAULT_GROUP","dataId":"`+serviceOf(n)+`-%d.yaml","md5":""}`, ",")
+	return c.call(grpcv2.ConfigListen, `{"listen":true,"configListenContexts":[%s]}`, contexts)
 }
 
 func (c *caller) call(requestType, format string, values ...any) error {

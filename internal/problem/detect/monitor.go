@@ -251,8 +251,10 @@ func (m *Monitor) ends(ends []judge.End) map[string]problem.End {
 
 // delayedExpiries returns the problems of the services that the brake holds. Each belongs to the incident of its
 // application, which usually follows.
-func (m *Monitor) delayedExpiries() (list []problem.Problem) {
-	for _, key := range m.cfg.Registry.HeldServices() {
+func (m *Monitor) delayedExpiries() []problem.Problem {
+	held := m.cfg.Registry.HeldServices()
+	list := make([]problem.Problem, 0, len(held))
+	for _, key := range held {
 		p := expiryDelayedProblem(key)
 		app := m.judge.ProviderOf(key)
 		p.Application = app.Name
@@ -278,14 +280,15 @@ func (m *Monitor) sourceProblems() []problem.Problem {
 	return list
 }
 
-// newList keeps the first problem with each ID, and the times of those that were open before.
+// newList keeps the first problem with each ID, and the times of those that were open before. It reuses
+// the memory of all, because a lost network can open a problem for every service.
 func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	before := make(map[string]*problem.Problem, len(m.list.Problems))
 	for i := range m.list.Problems {
 		before[m.list.Problems[i].ID()] = &m.list.Problems[i]
 	}
 	list := &List{
-		Unanswered: m.unanswered(), Settled: now-m.started >= m.cfg.ReconnectTime.Milliseconds(),
+		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.started >= m.cfg.ReconnectTime.Milliseconds(),
 		byService: map[registry.ServiceKey]*problem.Problem{},
 	}
 	seen := make(map[string]bool, len(all))
