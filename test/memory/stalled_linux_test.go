@@ -225,21 +225,29 @@ func (c crowd) udpSubscribers(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = socket.Close() })
 	c.enlarge(t)
-	// The last subscriber has a short list, which fits into a packet. It is sent when all lists are built.
-	for n := range c.size + 1 {
-		clusters := fmt.Sprint("DEFAULT,z", n)
-		if n == c.size {
-			clusters = "z0"
-		}
+	subscribe := func(clusters string) {
 		const lookup = "/nacos/v1/ns/instance/list?serviceName=large&clusters=%s&udpPort=%d&clientIP=127.0.0.1"
 		nc := c.dial(t)
 		_, _ = fmt.Fprintf(nc, "GET "+lookup+"&accessToken=%s HTTP/1.0\r\nUser-Agent: Nacos-Java-Client:v1.4.1\r\n\r\n", clusters, socket.LocalAddr().(*net.UDPAddr).Port, c.token)
 		_, _ = io.Copy(io.Discard, nc)
 	}
+	for n := range c.size {
+		subscribe(fmt.Sprint("DEFAULT,z", n))
+	}
+	// The last subscriber has a short list, which fits into a packet. It is sent when all lists are built. That
+	// can take longer than a subscription lasts, so this subscriber polls like a real one.
+	subscribe("z0")
 	c.register(t, "large", "DEFAULT", 999, "")
-	_ = socket.SetReadDeadline(time.Now().Add(5 * time.Minute))
-	if _, err := socket.Read(make([]byte, 1)); err != nil {
-		t.Errorf("no push: %v", err)
+	for limit := time.Now().Add(5 * time.Minute); ; {
+		_ = socket.SetReadDeadline(time.Now().Add(3 * time.Second))
+		_, err := socket.Read(make([]byte, 1))
+		if err == nil {
+			return
+		}
+		if time.Now().After(limit) {
+			t.Fatalf("no push: %v", err)
+		}
+		subscribe("z0")
 	}
 }
 
