@@ -29,11 +29,13 @@ func measureCalls(ctx context.Context, b *suite) ([]table, error) {
 		t.head = append(t.head, c.name, "ratio")
 	}
 	stages := slices.DeleteFunc(b.stages(), func(s stage) bool { return !b.wants(s.key) })
-	if len(stages) > 0 {
-		var err error
-		if t.rows, err = b.compareStages(ctx, stages); err != nil {
+	for len(stages) > 0 {
+		rows, left, err := b.compareStages(ctx, stages)
+		if err != nil {
 			return nil, err
 		}
+		t.rows = append(t.rows, rows...)
+		stages = left
 	}
 	if b.wants("memory") {
 		row, err := b.compareMemory(ctx)
@@ -53,20 +55,24 @@ func (b *suite) wants(key string) bool {
 	return b.request == "" || slices.Contains(strings.Split(b.request, ","), key)
 }
 
-func (b *suite) compareStages(ctx context.Context, stages []stage) (rows [][]string, err error) {
+// compareStages runs stages on new servers, up to the first one that leaves work. It returns the others.
+func (b *suite) compareStages(ctx context.Context, stages []stage) (rows [][]string, left []stage, err error) {
 	servers, end, err := b.startContenders(ctx)
 	defer end()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	for _, s := range stages {
+	for n, s := range stages {
 		more, err := b.compareStage(ctx, s, servers)
 		if err != nil {
-			return nil, fmt.Errorf("%s via %s: %w", s.key, s.protocol, err)
+			return nil, nil, fmt.Errorf("%s via %s: %w", s.key, s.protocol, err)
 		}
 		rows = append(rows, more...)
+		if s.leavesWork {
+			return rows, stages[n+1:], nil
+		}
 	}
-	return rows, nil
+	return rows, nil, nil
 }
 
 func (b *suite) compareStage(ctx context.Context, s stage, servers []*process) (rows [][]string, err error) {

@@ -21,19 +21,21 @@ type stage struct {
 	share float64
 	// withRate adds a row with the calls a second.
 	withRate bool
+	// leavesWork means that servers are busy with the stage's data for long, so the next one gets new servers.
+	leavesWork bool
 	// prepare connects to a server. each is how often every connection will take each step. The
 	// connections close when ctx ends.
 	prepare func(ctx context.Context, server *process, p target.Protocol, each int) ([]step, error)
 }
 
-// stages returns all single calls. Those that leave data behind come last.
+// stages returns all single calls.
 func (b *suite) stages() []stage {
 	var list []stage
 	for _, s := range []stage{
 		{key: "beat", calls: []string{"heartbeat"}, prepare: b.prepareBeats},
 		{key: "query", calls: []string{"look-up of 10 instances"}, prepare: b.prepareLookups},
 		{key: "read", calls: []string{"read of 1 KiB"}, prepare: b.prepareReads},
-		{key: "register", calls: []string{"registration", "deregistration"}, prepare: b.prepareRegistrations},
+		{key: "register", calls: []string{"registration", "deregistration"}, leavesWork: true, prepare: b.prepareRegistrations},
 	} {
 		for _, p := range protocols() {
 			s.protocol = p
