@@ -4,7 +4,6 @@ import (
 	"hash/maphash"
 	"slices"
 	"sort"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -24,49 +23,69 @@ const (
 	maxUses = 64
 )
 
-// hosts finds instances by their canonical IP address. It is a hash table. Each bucket is sorted by IP address, and
-// has the instances of one address oldest first.
+// hosts finds instances by their canonical IP address. It is a hash table.
 type hosts struct {
 	seed    maphash.Seed
-	buckets [hostBuckets][]*instance
+	buckets [hostBuckets]hostBucket
+}
+
+// hostBucket is sorted by marks. The instances of one address are neighbours, oldest first.
+type hostBucket struct {
+	instances []*instance
+	// marks has further bits of the hash of each instance. Searching them is much faster than
+	// comparing addresses, which lie all over the memory.
+	marks []uint16
 }
 
 func newHosts() *hosts { return &hosts{seed: maphash.MakeSeed()} }
 
-// search returns the bucket of an address, and the range of its instances in the bucket.
-func (h *hosts) search(ip string) (bucket *[]*instance, start, end int) {
-	bucket = &h.buckets[maphash.String(h.seed, ip)%hostBuckets]
-	all := *bucket
-	start, found := slices.BinarySearchFunc(all, ip, func(inst *instance, ip string) int { return strings.Compare(inst.IP, ip) })
-	if !found {
-		return bucket, start, start
+// bucketOf returns the bucket and the mark of an address.
+func (h *hosts) bucketOf(ip string) (*hostBucket, uint16) {
+	hash := maphash.String(h.seed, ip)
+	return &h.buckets[hash%hostBuckets], uint16(hash >> 48)
+}
+
+// search returns the range of the instances at an address. If it is empty, start is their place.
+func (b *hostBucket) search(ip string, mark uint16) (start, end int) {
+	start, _ = slices.BinarySearch(b.marks, mark)
+	for start < len(b.marks) && b.marks[start] == mark && b.instances[start].IP != ip {
+		start++
 	}
-	return bucket, start, start + sort.Search(len(all)-start, func(i int) bool { return all[start+i].IP != ip })
+	isOther := func(i int) bool { return b.marks[start+i] != mark || b.instances[start+i].IP != ip }
+	return start, start + sort.Search(len(b.marks)-start, isOther)
+}
+
+func (b *hostBucket) delete(i int) {
+	b.instances = shrink(slices.Delete(b.instances, i, i+1))
+	b.marks = shrink(slices.Delete(b.marks, i, i+1))
 }
 
 // at returns the instances at an address. The result is valid until the next change.
 func (h *hosts) at(ip string) []*instance {
-	bucket, start, end := h.search(ip)
-	return (*bucket)[start:end]
+	b, mark := h.bucketOf(ip)
+	start, end := b.search(ip, mark)
+	return b.instances[start:end]
 }
 
 func (h *hosts) add(inst *instance) {
-	bucket, start, end := h.search(inst.IP)
+	b, mark := h.bucketOf(inst.IP)
+	start, end := b.search(inst.IP, mark)
 	if end-start == maxAtHost {
-		oldest := slices.IndexFunc((*bucket)[start:end], func(other *instance) bool { return other.registrations == 0 })
+		oldest := slices.IndexFunc(b.instances[start:end], func(other *instance) bool { return other.registrations == 0 })
 		if oldest < 0 {
 			return
 		}
-		*bucket = slices.Delete(*bucket, start+oldest, start+oldest+1)
+		b.delete(start + oldest)
 		end--
 	}
-	*bucket = insert(*bucket, end, inst)
+	b.instances = insert(b.instances, end, inst)
+	b.marks = insert(b.marks, end, mark)
 }
 
 func (h *hosts) remove(inst *instance) {
-	bucket, start, end := h.search(inst.IP)
-	if i := slices.Index((*bucket)[start:end], inst); i >= 0 {
-		*bucket = shrink(slices.Delete(*bucket, start+i, start+i+1))
+	b, _ := h.bucketOf(inst.IP)
+	if i := slices.Index(b.instances, inst); i >= 0 {
+		b.delete(i)
 	}
 }
 

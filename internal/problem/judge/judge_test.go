@@ -131,7 +131,11 @@ func (w *world) checkCounts(t *testing.T) {
 
 func (w *world) checkEmpty(t *testing.T) {
 	t.Helper()
-	sizes := []int{len(w.apps), len(w.services), len(slices.Concat(w.hosts.buckets[:]...)), len(w.clients), len(w.lastDeparted), w.departed, len(w.ends)}
+	atHosts := 0
+	for _, b := range &w.hosts.buckets {
+		atHosts += max(len(b.instances), len(b.marks))
+	}
+	sizes := []int{len(w.apps), len(w.services), atHosts, len(w.clients), len(w.lastDeparted), w.departed, len(w.ends)}
 	if slices.Max(sizes) != 0 {
 		t.Errorf("the judge remembers %v", sizes)
 	}

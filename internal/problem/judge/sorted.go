@@ -51,17 +51,17 @@ func (s *byAddress) remove(at address) {
 }
 
 // insert is like [slices.Insert], but a full slice grows by a quarter instead of doubling.
-func insert(s []*instance, i int, inst *instance) []*instance {
+func insert[E any](s []E, i int, e E) []E {
 	if len(s) == cap(s) {
-		s = append(slices.Grow([]*instance(nil), len(s)+len(s)/4+2), s...)
+		s = append(slices.Grow([]E(nil), len(s)+len(s)/4+2), s...)
 	}
-	return slices.Insert(s, i, inst)
+	return slices.Insert(s, i, e)
 }
 
-// shrink releases the memory of a slice that has lost most of its instances.
-func shrink(s []*instance) []*instance {
+// shrink releases the memory of a slice that has lost most of its elements.
+func shrink[E any](s []E) []E {
 	if len(s) > cap(s)/4 {
 		return s
 	}
-	return append([]*instance(nil), s...)
+	return append([]E(nil), s...)
 }
