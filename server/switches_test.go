@@ -1,4 +1,4 @@
-package admin_test
+package server_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 )
 
 func TestDefaultSwitchesAreThoseOfANewServer(t *testing.T) {
+	t.Parallel()
 	base := servertest.New(t).URL()
 	s := admin.New("new", func(_ context.Context, r admin.Request) ([]byte, error) {
 		resp, err := http.Get(base + r.Path)

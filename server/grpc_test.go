@@ -1,4 +1,4 @@
-package grpcapi_test
+package server_test
 
 import (
 	"context"
@@ -21,20 +21,20 @@ import (
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
-const setup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"naming"},"abilityTable":{}}`
+const namingSetup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"naming"},"abilityTable":{}}`
 
-// join connects and registers a client.
-func join(t testing.TB, address string) (*grpctest.Client, *grpctest.Stream) {
+// joinNaming connects and registers a client.
+func joinNaming(t testing.TB, address string) (*grpctest.Client, *grpctest.Stream) {
 	t.Helper()
 	c := grpctest.Dial(t, address)
 	s := c.Open(t)
-	s.Say(t, grpcv2.ConnectionSetup, setup)
+	s.Say(t, grpcv2.ConnectionSetup, namingSetup)
 	s.Expect(t, grpcv2.SetupAck)
 	return c, s
 }
 
-// ask makes a call for the service orders that must succeed.
-func ask(t testing.TB, c *grpctest.Client, kind, members string) map[string]any {
+// askOfOrders makes a call for the service orders that must succeed.
+func askOfOrders(t testing.TB, c *grpctest.Client, kind, members string) map[string]any {
 	t.Helper()
 	answer := c.Call(t, kind, `{"namespace":"public","serviceName":"orders","groupName":"DEFAULT_GROUP"`+members+`}`)
 	m := answer.Members(t)
@@ -44,13 +44,13 @@ func ask(t testing.TB, c *grpctest.Client, kind, members string) map[string]any 
 	return m
 }
 
-func register(t testing.TB, c *grpctest.Client, op string, port int) {
+func changeOrders(t testing.TB, c *grpctest.Client, op string, port int) {
 	t.Helper()
-	ask(t, c, grpcv2.InstanceType, fmt.Sprintf(`,"type":%q,"instance":{"ip":"10.0.0.1","port":%d}`, op, port))
+	askOfOrders(t, c, grpcv2.InstanceType, fmt.Sprintf(`,"type":%q,"instance":{"ip":"10.0.0.1","port":%d}`, op, port))
 }
 
-// ports returns the ports of the instances of orders, read over HTTP.
-func ports(t testing.TB, server *servertest.Server) string {
+// portsOfOrders returns the ports of the instances of orders, read over HTTP.
+func portsOfOrders(t testing.TB, server *servertest.Server) string {
 	t.Helper()
 	answer, err := http.Get(server.URL() + "/nacos/v1/ns/instance/list?serviceName=orders")
 	if err != nil {
@@ -70,21 +70,25 @@ func ports(t testing.TB, server *servertest.Server) string {
 	return strings.Join(words, " ")
 }
 
-func wait(t testing.TB, what string, ok func() bool) {
+// awaitPortsOfOrders waits until portsOfOrders returns want.
+func awaitPortsOfOrders(t testing.TB, server *servertest.Server, want string) {
 	t.Helper()
-	for deadline := time.Now().Add(grpctest.Patience); !ok(); time.Sleep(5 * time.Millisecond) {
+	deadline := time.Now().Add(grpctest.Patience)
+	for got := portsOfOrders(t, server); got != want; got = portsOfOrders(t, server) {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, grpctest.Patience)
+			t.Fatalf("after %v, the ports are %q, want %q", grpctest.Patience, got, want)
 		}
+		<-time.After(5 * time.Millisecond)
 	}
 }
 
 // On one port, gRPC subscribers see the instances of HTTP clients, and HTTP clients those of
 // gRPC clients.
 func TestGenerationsSeeEachOther(t *testing.T) {
+	t.Parallel()
 	server := servertest.New(t)
-	c, s := join(t, server.Addr())
-	ask(t, c, grpcv2.SubscribeService, `,"subscribe":true,"clusters":""`)
+	c, s := joinNaming(t, server.Addr())
+	askOfOrders(t, c, grpcv2.SubscribeService, `,"subscribe":true,"clusters":""`)
 	answer, err := http.Post(server.URL()+"/nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80", "", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -101,45 +105,47 @@ func TestGenerationsSeeEachOther(t *testing.T) {
 			break
 		}
 	}
-	register(t, c, grpcv2.Register, 81)
-	if got := ports(t, server); got != "81 80" && got != "80 81" {
+	changeOrders(t, c, grpcv2.Register, 81)
+	if got := portsOfOrders(t, server); got != "81 80" && got != "80 81" {
 		t.Errorf("listed over HTTP: %q", got)
 	}
 	c.Close()
-	wait(t, "the instance of the closed connection goes", func() bool { return ports(t, server) == "80" })
+	awaitPortsOfOrders(t, server, "80")
 }
 
 // The instances of gRPC clients stay during a restart. A client that reconnects can
 // deregister its instance.
-func TestRestart(t *testing.T) {
+func TestGRPCInstancesOutliveARestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	server := servertest.New(t, servertest.WithDataDir(dir))
-	kept, keptStream := join(t, server.Addr())
-	register(t, kept, grpcv2.Register, 1)
-	gone, _ := join(t, server.Addr())
-	register(t, gone, grpcv2.Register, 2)
+	kept, keptStream := joinNaming(t, server.Addr())
+	changeOrders(t, kept, grpcv2.Register, 1)
+	gone, _ := joinNaming(t, server.Addr())
+	changeOrders(t, gone, grpcv2.Register, 2)
 	gone.Close()
-	wait(t, "the instance of the closed connection goes", func() bool { return ports(t, server) == "1" })
+	awaitPortsOfOrders(t, server, "1")
 	server.Stop(t)
 	if f := keptStream.Next(t); grpctest.StatusOf(f.Err) != "Unavailable" {
 		t.Errorf("the stream ended with %+v", f)
 	}
 
 	server = servertest.New(t, servertest.WithDataDir(dir))
-	if got := ports(t, server); got != "1" {
+	if got := portsOfOrders(t, server); got != "1" {
 		t.Errorf("after the restart: %q", got)
 	}
-	back, _ := join(t, server.Addr())
-	register(t, back, grpcv2.Register, 1)
-	register(t, back, grpcv2.Deregister, 1)
-	if got := ports(t, server); got != "" {
+	back, _ := joinNaming(t, server.Addr())
+	changeOrders(t, back, grpcv2.Register, 1)
+	changeOrders(t, back, grpcv2.Deregister, 1)
+	if got := portsOfOrders(t, server); got != "" {
 		t.Errorf("after the client deregistered it: %q", got)
 	}
 }
 
 // A client that registers an instance without waiting for the acknowledgement of its setup
 // gets an error, or the instance is listed (nacos#11895).
-func TestRegisterAtOnce(t *testing.T) {
+func TestGRPCRegisterAtOnce(t *testing.T) {
+	t.Parallel()
 	server := servertest.New(t)
 	const clients = 100
 	var all sync.WaitGroup
@@ -148,7 +154,7 @@ func TestRegisterAtOnce(t *testing.T) {
 		all.Go(func() {
 			c := grpctest.Dial(t, server.Addr())
 			s := c.Open(t)
-			s.Say(t, grpcv2.ConnectionSetup, setup)
+			s.Say(t, grpcv2.ConnectionSetup, namingSetup)
 			answer := c.Call(t, grpcv2.InstanceType, fmt.Sprintf(`{"namespace":"public","serviceName":"orders","groupName":"DEFAULT_GROUP","type":"registerInstance","instance":{"ip":"10.0.0.1","port":%d}}`, port))
 			switch code := answer.Members(t)["errorCode"]; code {
 			case 0.0:
@@ -162,7 +168,7 @@ func TestRegisterAtOnce(t *testing.T) {
 	all.Wait()
 	close(registered)
 	listed := map[string]bool{}
-	for port := range strings.FieldsSeq(ports(t, server)) {
+	for port := range strings.FieldsSeq(portsOfOrders(t, server)) {
 		listed[port] = true
 	}
 	n := 0
@@ -178,10 +184,11 @@ func TestRegisterAtOnce(t *testing.T) {
 }
 
 // A message of 20 MB is refused, and the connection stays usable.
-func TestTooLarge(t *testing.T) {
+func TestGRPCMessageTooLarge(t *testing.T) {
+	t.Parallel()
 	server := servertest.New(t)
-	c, s := join(t, server.Addr())
-	register(t, c, grpcv2.Register, 1)
+	c, s := joinNaming(t, server.Addr())
+	changeOrders(t, c, grpcv2.Register, 1)
 	_, err := c.Try(grpctest.Message{Head: grpcv2.Head{Type: grpcv2.InstanceType}, Body: strings.Repeat("x", 20<<20)})
 	if got := grpctest.StatusOf(err); got != "ResourceExhausted" {
 		t.Errorf("got %s", got)
@@ -192,12 +199,13 @@ func TestTooLarge(t *testing.T) {
 		t.Errorf("the stream got %+v", f)
 	default:
 	}
-	if got := ports(t, server); got != "1" {
+	if got := portsOfOrders(t, server); got != "1" {
 		t.Errorf("listed %q", got)
 	}
 }
 
-func TestHealthService(t *testing.T) {
+func TestGRPCHealthService(t *testing.T) {
+	t.Parallel()
 	server := servertest.New(t)
 	conn, err := grpc.NewClient(server.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
