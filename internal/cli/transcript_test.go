@@ -250,13 +250,12 @@ func writeFile(t *testing.T, path string, content []byte) {
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(patience)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
+	// The pauses grow, because a condition that runs a command takes milliseconds of processor time.
+	for pause := 5 * time.Millisecond; !condition(); pause = min(2*pause, 200*time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("it never happened that %s", what)
 		}
-		<-tick.C
+		<-time.After(pause)
 	}
 }
 

@@ -22,6 +22,9 @@ const onDisk = -1
 // it again with its data. Watchers must always see all instances that were on disk before the kill,
 // in whatever order clients reconnect.
 func TestKilledServerKeepsItsLists(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it takes half a minute")
+	}
 	t.Parallel()
 	signals := map[string]syscall.Signal{"killed": syscall.SIGKILL, "stopped": syscall.SIGTERM}
 	for name, signal := range signals {

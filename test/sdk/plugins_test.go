@@ -116,6 +116,9 @@ func rollingRestart(t *testing.T, server *servertest.Server, options []rollcall.
 }
 
 func TestRollingRestartOfGRPC(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: its backends drain for 20 s")
+	}
 	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		server := servertest.New(t)
@@ -141,6 +144,9 @@ func TestRollingRestartOfGRPC(t *testing.T) {
 }
 
 func TestRollingRestartOfHTTP(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: its backends drain for 20 s")
+	}
 	t.Parallel()
 	protocols(t, func(t *testing.T, p rollcall.Protocol) {
 		server := servertest.New(t)
