@@ -42,11 +42,15 @@ packages = $(SLOW) $$($(GO) list ./... | grep -vE $(foreach tree,$(1),-e '/$(tre
 # Recorded conversations last as long as they did; the others wait for disks and timers.
 SLOW := ./server ./internal/cli ./test/sdk ./test/golden/... ./internal/storage/consensus
 
-# These packages need real processes, outside programs or a browser.
-OUTSIDE := deploy examples internal/frontend/console test/cluster test/compat test/memory test/released test/sites test/upgrade
+# These packages need real processes, outside programs or a browser, or they put a server under load.
+OUTSIDE := deploy examples internal/frontend/console internal/tools/bench test/cluster test/compat test/memory test/released test/sites test/upgrade
 
 # Tests also wait, so more packages run than there are processors.
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+
+# Compiling is most of the time of the tests. It takes a quarter less without the tables of debuggers and
+# with one thread for each package. A profile (PGO) would have all packages compiled once more.
+test check test-race test-models test-processes golden arch: export GOFLAGS += -pgo=off '-gcflags=all=-dwarf=false -c=1'
 
 # The tag makes password hashes cheap, and GOGC spares the compiler a sixth of its time.
 QUICK := -vet=off -tags cheaphash
@@ -95,7 +99,7 @@ test-race: bin/gotest
 	@$(GOTEST) run -race -vet=off -timeout 30m -p 2 -parallel 8 ./internal/frontend/console $(call packages,internal/arch test/cluster test/memory test/upgrade)
 
 test-models: bin/gotest
-	@$(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
+	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
 	@cd release && $(GOTEST) run -vet=off -timeout 30m -short ./...
 
 # These tests run last and alone, because starved servers miss
