@@ -37,6 +37,8 @@ type trio struct {
 	members []*trioMember
 	leader  int
 	logged  bytes.Buffer
+	// dropping makes the log refuse all proposals.
+	dropping bool
 }
 
 // trioMember implements [Peers].
@@ -47,6 +49,8 @@ type trioMember struct {
 	tasks  *LeaderTasks
 	state  condition
 	seen   time.Time
+	// observer is true if the member does not vote.
+	observer bool
 }
 
 func ordersKey() registry.ServiceKey {
@@ -84,7 +88,9 @@ func (m *trioMember) LeaderTerm() uint64 {
 
 func (m *trioMember) Members() (list []Member) {
 	for _, other := range m.members {
-		list = append(list, Member{Run: other.memberRun(), Self: other == m, Seen: other.seen, Impaired: other.state == impaired})
+		list = append(list, Member{
+			Run: other.memberRun(), Self: other == m, Seen: other.seen, Observer: other.observer, Impaired: other.state == impaired,
+		})
 	}
 	return list
 }
@@ -120,7 +126,12 @@ func (m *trioMember) Call(ctx context.Context, id, path string, body []byte) ([]
 	return to.tasks.answerHeard(ctx, body)
 }
 
+var errDropped = errors.New("the log has dropped the proposal")
+
 func (c *trio) Propose(_ context.Context, _ uint64, commands []registry.Command) error {
+	if c.dropping {
+		return errDropped
+	}
 	for _, m := range c.members {
 		for _, cmd := range commands {
 			if _, err := m.store.Apply(cmd); err != nil {
@@ -159,7 +170,7 @@ func (c *trio) run(d time.Duration, each func(elapsed time.Duration)) (healthy, 
 		for _, m := range c.members {
 			if m.runs() {
 				ctx, cancel := context.WithTimeout(c.t.Context(), ExpireTimeout)
-				if err := m.tasks.Expire(ctx); err != nil {
+				if err := m.tasks.Expire(ctx); err != nil && !errors.Is(err, errDropped) {
 					c.t.Fatal(err)
 				}
 				cancel()
@@ -375,5 +386,47 @@ func TestClientsStayWithoutWorkingMajority(t *testing.T) {
 		if _, listed := c.run(2*time.Minute, nil); listed < 40*time.Second || listed > 50*time.Second {
 			t.Errorf("with a majority, the instance was listed for %v, want the time to reconnect", listed)
 		}
+	})
+}
+
+func TestObserversDoNotCountForTheMajority(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		voters          int
+		observer        condition
+		healthy, listed int
+	}{
+		{"a working one does not replace a voter", 2, working, 120, 120},
+		{"the only voter does not need them", 1, killed, 30, 45},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTrio(t)
+				for _, m := range c.members[tt.voters:] {
+					m.observer = true
+					m.state = tt.observer
+				}
+				c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[1].memberRun()})
+				c.members[1].state = impaired
+				healthy, listed := c.run(2*time.Minute, nil)
+				expectSeconds(t, "healthy", healthy, tt.healthy)
+				expectSeconds(t, "listed", listed, tt.listed)
+			})
+		})
+	}
+}
+
+// TestDroppedProposalIsRepeated lets the log drop proposals while the instance of a killed member is
+// due to become unhealthy.
+func TestDroppedProposalIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[2].memberRun()})
+		c.members[2].state = killed
+		healthy, listed := c.run(time.Minute, func(elapsed time.Duration) {
+			c.dropping = elapsed > 10*time.Second && elapsed < 20*time.Second
+		})
+		expectSeconds(t, "healthy", healthy, 20)
+		expectSeconds(t, "listed", listed, 45)
 	})
 }

@@ -147,6 +147,21 @@ func TestPersistentInstances(t *testing.T) {
 	})
 }
 
+func TestWeightsAreFittedIntoTheirRange(t *testing.T) {
+	for _, kind := range []string{grpcv2.InstanceType, grpcv2.PersistentInstance} {
+		bubble(t, func(t *testing.T, r *rig) {
+			c, _ := r.join()
+			got := c.call(kind, inOrders(`,"type":"registerInstance","instance":{"ip":"10.1.1.1","port":1,"weight":20000}`))
+			if got.code() != 0 {
+				t.Fatalf("%s: %v", kind, got)
+			}
+			if weight := r.store.View(orders).Instances[0].Weight; weight != 10000 {
+				t.Errorf("%s: the weight is %v, want 10000", kind, weight)
+			}
+		})
+	}
+}
+
 // The type of the request determines the kind of the instance. The member "ephemeral" is
 // ignored (recorded: batch-bad).
 func TestRequestDecidesTheKind(t *testing.T) {

@@ -233,3 +233,18 @@ func TestExpireOutOfOrder(t *testing.T) {
 	w.Expire(command.Instant{Wall: wall0, Lease: 31 * time.Second})
 	w.events("removed orders 10.0.0.1:8080/DEFAULT")
 }
+
+// In a cluster, the log can deliver a registration after a later heartbeat has arrived.
+func TestLateRegistrationDoesNotShortenLease(t *testing.T) {
+	w := newWorld(t)
+	w.register(httpOwner, first)
+	late := &Register{Meta: w.meta(), Service: orders(), Owner: httpOwner, Instance: instanceAt(first)}
+	w.pass(10 * time.Second)
+	w.beat(first)
+	w.must(late)
+	w.rec.take()
+	w.pass(15 * time.Second)
+	w.events()
+	w.pass(time.Millisecond)
+	w.events("unhealthy orders 10.0.0.1:8080/DEFAULT")
+}

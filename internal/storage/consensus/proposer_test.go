@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // fakeCommit is how long the leader of startProposer takes to commit a batch.
@@ -72,6 +74,36 @@ func TestSteadyArrivalsShareBatches(t *testing.T) {
 		running.Wait()
 		if n := batches.Load(); n > 220 {
 			t.Errorf("%d batches, want about 200", n)
+		}
+	})
+}
+
+// TestOnlyOwnBatchAnswersCallers applies batches of other senders that have the number of an open batch.
+// A member that has restarted finds those of its earlier run in the log.
+func TestOnlyOwnBatchAnswersCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProposer("a", 2, func() leadership { return leadership{"b", 1} }, func(context.Context, leadership, *openBatch) error { return nil })
+		go p.run(t.Context())
+		waiting := p.enqueue([]byte("x"))[0]
+		time.Sleep(batchSpacing)
+		synctest.Wait()
+
+		m := &raftFSM{fsm: newCounts(), own: p}
+		for i, tt := range []struct {
+			head    batchHead
+			answers int
+		}{
+			{batchHead{member: "a", epoch: 1, seq: 1}, 0},
+			{batchHead{member: "b", epoch: 2, seq: 1}, 0},
+			{batchHead{member: "a", epoch: 2, seq: 1}, 1},
+		} {
+			entry := &raft.Log{Index: uint64(i + 1), Data: appendBatch(nil, tt.head, [][]byte{[]byte("x")})}
+			if _, err := m.applyBatch(entry, 0); err != nil {
+				t.Fatal(err)
+			}
+			if got := len(waiting.done); got != tt.answers {
+				t.Fatalf("after the batch %+v, the caller has %d answers, want %d", tt.head, got, tt.answers)
+			}
 		}
 	})
 }
