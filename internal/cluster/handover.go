@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
@@ -28,6 +29,8 @@ const (
 	maxRedirectPause   = 10 * time.Minute
 	// leaveTime limits how long a stopping member waits until its clients have moved.
 	leaveTime = 3 * time.Second
+	// stayingCheck is how often it checks meanwhile whether another member stays.
+	stayingCheck = 200 * time.Millisecond
 )
 
 // whileOutdated calls f every second until ctx ends. If this member has not been current for
@@ -168,10 +171,30 @@ func (n *Node) Leave() {
 		return
 	}
 	servers := n.otherMembers(ctx).best()
-	if len(servers) > 0 {
+	if len(servers) == 0 {
+		return
+	}
+	whileOthersStay(ctx, n.otherMembers, func(ctx context.Context) {
 		n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: 2*clients/int(leaveTime/time.Second) + 1})
 		n.awaitLeaving(ctx)
-	}
+	})
+}
+
+// whileOthersStay calls move with a context that ends when all other members stop, too. Clients
+// then have nowhere to go, and waiting for them would only delay the restart of the cluster.
+func whileOthersStay(ctx context.Context, ask func(context.Context) others, move func(context.Context)) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for sleep.For(ctx, stayingCheck) {
+			if ask(ctx).staying == 0 {
+				cancel()
+			}
+		}
+	})
+	move(ctx)
+	cancel()
+	watching.Wait()
 }
 
 // awaitLeaving waits until no client is connected or ctx ends.

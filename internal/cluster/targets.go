@@ -45,6 +45,8 @@ type others struct {
 	// unknown has the members that did not answer, because clients may still reach them. It is empty
 	// if this member reaches a majority.
 	unknown []string
+	// staying is the number of members that neither stop nor have stopped, current or not.
+	staying int
 }
 
 // best returns the current members, or else the unknown ones.
@@ -58,8 +60,8 @@ func (o others) best() []string {
 // otherMembers asks the other members whether they are current.
 func (n *Node) otherMembers(ctx context.Context) others {
 	var current, unknown []string
-	var voters, silent int
-	var mu sync.Mutex // guards current, unknown and silent
+	var voters, silent, staying int
+	var mu sync.Mutex // guards current, unknown, silent and staying
 	var asking sync.WaitGroup
 	for _, m := range n.log.Members() {
 		if m.Role != consensus.RoleObserver {
@@ -77,6 +79,9 @@ func (n *Node) otherMembers(ctx context.Context) others {
 			if err != nil && m.Role != consensus.RoleObserver {
 				silent++
 			}
+			if !isDrained(&m) && !isStopped(err) {
+				staying++
+			}
 			switch address, ok := clientAddress(&m); {
 			case !ok || isDrained(&m):
 			case err == nil && string(text) == "true":
@@ -90,7 +95,7 @@ func (n *Node) otherMembers(ctx context.Context) others {
 	if voters-silent > voters/2 {
 		unknown = nil
 	}
-	return others{current: current, unknown: unknown}
+	return others{current: current, unknown: unknown, staying: staying}
 }
 
 // outage has the times since which states have lasted on a member that is not current.
