@@ -10,6 +10,9 @@ import (
 // A setting whose field is a slice of structs is a list of records, such as notify.targets. The tags
 // of the struct declare the keys of a record. Such a list has no flag and no environment variable,
 // and its values are never printed, because they may be secrets.
+//
+// The Validate method of the configuration must check the words of an enum in a record. It reports a
+// missing word anyway, so a wrong one that the loader left out would be reported twice.
 
 // isRecordList reports whether a field is a list of records.
 func isRecordList(t reflect.Type) bool {
@@ -63,7 +66,7 @@ func (n *Setting) setRecords(root reflect.Value, v given, getenv func(string) st
 			case len(e.Texts) == 0 && !e.list:
 				fault(e.Line, "%s is empty; give a value or remove the line", e.Key)
 			default:
-				if err := n.Fields[at].set(list.Index(i), given{texts: e.Texts, list: e.list, dir: v.dir}, getenv); err != nil {
+				if err := n.Fields[at].setInRecord(list.Index(i), given{texts: e.Texts, list: e.list, dir: v.dir}, getenv); err != nil {
 					fault(e.Line, "%s %v", e.Key, err)
 				}
 			}
@@ -71,6 +74,18 @@ func (n *Setting) setRecords(root reflect.Value, v given, getenv func(string) st
 	}
 	field.Set(list)
 	return faults
+}
+
+// setInRecord is like set, but stores an unknown word as it is, for Validate to report.
+func (n *Setting) setInRecord(record reflect.Value, v given, getenv func(string) string) error {
+	err := n.set(record, v, getenv)
+	field := record.FieldByIndex(n.index)
+	isEnum := len(n.Words) > 0 && field.Kind() == reflect.String
+	if err != nil && isEnum && !v.list {
+		field.SetString(v.texts[0])
+		return nil
+	}
+	return err
 }
 
 func (n *Setting) fieldKeys() string {

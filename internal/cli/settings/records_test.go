@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -57,5 +58,36 @@ func TestRecords(t *testing.T) {
 				t.Errorf("the effective value %q shows a record", shown)
 			}
 		})
+	}
+}
+
+type withFormats struct {
+	Hooks []struct {
+		Format string `config:"format" enum:"slack,wecom" help:"Format."`
+	} `config:"hooks" value:"hook" help:"Hooks."`
+}
+
+func (c withFormats) Validate() error {
+	var faults []error
+	for _, h := range c.Hooks {
+		if h.Format != "slack" && h.Format != "wecom" {
+			faults = append(faults, errors.New("hooks: wrong format "+h.Format))
+		}
+	}
+	return errors.Join(faults...)
+}
+
+func TestAWrongWordInARecordIsOneFault(t *testing.T) {
+	schema, err := New(withFormats{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "settings.yaml")
+	if err := os.WriteFile(path, []byte("hooks:\n- format: Slack\n- format: teams\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const want = "hooks: wrong format teams"
+	if _, err := schema.Load(Sources{File: path}); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
