@@ -164,7 +164,7 @@ func New(cfg Config, fsm FSM, logger *slog.Logger) (*Log, error) {
 		ready: make(chan struct{}),
 		slots: make(chan struct{}, maxInFlight),
 	}
-	l.groups = groupCommit{commit: l.commitGroup, goroutine: &l.inFlight}
+	l.groups = groupCommit{commit: l.commitGroup, goroutine: &l.inFlight, stopped: make(chan struct{})}
 	return l, nil
 }
 
@@ -208,6 +208,7 @@ func (l *Log) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer close(l.groups.stopped)
 	if err = l.serve(ctx, n); ctx.Err() != nil {
 		err = nil // a shutdown during the start is not an error
 	}

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -23,6 +24,9 @@ type groupCommit struct {
 	commit func(group []*proposal) []proposed
 	// goroutine counts the goroutine that commits groups. It ends when no proposal waits.
 	goroutine *sync.WaitGroup
+	// stopped is closed when the library has shut down. It does not answer the entries in its queue
+	// then, so commit may never return.
+	stopped chan struct{}
 
 	mu       sync.Mutex
 	waiting  []*proposal   // not in a group yet, oldest first
@@ -31,8 +35,8 @@ type groupCommit struct {
 	complete chan struct{} // nil if the goroutine does not wait for proposals
 }
 
-// propose returns the outcome of a command. If ctx ends first, the error is [ErrUncertain] only if
-// the command has left the queue.
+// propose returns the outcome of a command. If ctx ends or the library stops first, the error is
+// [ErrUncertain] only if the command has left the queue.
 func (g *groupCommit) propose(ctx context.Context, command []byte) (any, error) {
 	p := &proposal{command: command, done: make(chan proposed, 1)}
 	g.add(p)
@@ -40,11 +44,21 @@ func (g *groupCommit) propose(ctx context.Context, command []byte) (any, error) 
 	case end := <-p.done:
 		return end.result, end.err
 	case <-ctx.Done():
-		if g.withdraw(p) {
-			return nil, ctx.Err()
-		}
-		return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
+		return nil, g.abandon(p, ctx.Err())
+	case <-g.stopped:
+		return nil, g.abandon(p, ErrClosed)
 	}
+}
+
+// abandon returns the error for a caller that stops waiting for a proposal.
+func (g *groupCommit) abandon(p *proposal, reason error) error {
+	if g.withdraw(p) {
+		return reason
+	}
+	if errors.Is(reason, ErrClosed) { // wrapping it would say that the command has no effect
+		return fmt.Errorf("%w: the log was closed during the write", ErrUncertain)
+	}
+	return fmt.Errorf("%w: %w", ErrUncertain, reason)
 }
 
 func (g *groupCommit) add(p *proposal) {

@@ -20,6 +20,7 @@ type slowDisk struct {
 func newSlowDisk(t *testing.T, write time.Duration) *slowDisk {
 	d := &slowDisk{}
 	d.goroutine = new(sync.WaitGroup)
+	d.stopped = make(chan struct{})
 	t.Cleanup(d.goroutine.Wait)
 	d.commit = func(group []*proposal) []proposed {
 		d.sizes = append(d.sizes, len(group))
@@ -113,5 +114,23 @@ func TestOnlyCommandsInAGroupAreUncertain(t *testing.T) {
 		if !slices.Equal(d.sizes, []int{1}) {
 			t.Errorf("the groups have the sizes %v, want only the first command", d.sizes)
 		}
+	})
+}
+
+func TestCallersWithoutADeadlineReturnWhenTheLibraryStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newSlowDisk(t, time.Hour)
+		var callers sync.WaitGroup
+		for _, want := range []error{ErrUncertain, ErrClosed} { // in a group, and in the queue
+			callers.Go(func() {
+				_, err := d.propose(t.Context(), nil)
+				if !errors.Is(err, want) || errors.Is(err, ErrUncertain) == errors.Is(err, ErrClosed) {
+					t.Errorf("got %v, want only %v", err, want)
+				}
+			})
+			synctest.Wait()
+		}
+		close(d.stopped)
+		callers.Wait()
 	})
 }

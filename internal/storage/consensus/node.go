@@ -306,7 +306,7 @@ func awaitBarrier(result <-chan error) {
 	}
 }
 
-// campaign makes the only voter start its election at once instead of after the
+// campaign makes a voter without a leader start its election at once instead of after the
 // heartbeat timeout. The library has no call for this, but it checks its timer
 // immediately when the timeout is reduced.
 func (n *node) campaign() error {
