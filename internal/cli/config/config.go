@@ -74,7 +74,7 @@ type session struct {
 // command completes cmd with the flags that all commands for configurations have.
 func command(p *program.Process, cmd *cobra.Command, run func(ctx context.Context, s *session, args []string) error) *cobra.Command {
 	group := cmd.Flags().StringP("group", "g", "", "The `group`. A NAME without one is in DEFAULT_GROUP; lists have all groups.")
-	_ = cmd.RegisterFlagCompletionFunc("group", completeGroups(p)) // fails only for an unknown flag
+	p.CompleteFlag(cmd, "group", completeGroups(p))
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		colour := p.OnTerminal() && p.Getenv("NO_COLOR") == "" && p.Getenv("TERM") != "dumb"
 		s := &session{Client: c, process: p, group: *group, colour: colour}

@@ -49,7 +49,7 @@ Except between versions, the exit code is 3 if something differs. It is 1 if a f
 	flags.StringVar(&other.passwordFile, "from-password-file", "", "The `file` with that password.")
 	flags.StringVar(&other.tokenFile, "from-token-file", "", "The `file` with a token for that server.")
 	folderFlags := addFolderFlags(cmd)
-	_ = cmd.RegisterFlagCompletionFunc("from-namespace", program.Completer(p, remote.CompleteNamespaces)) // fails only for an unknown flag
+	p.CompleteFlag(cmd, "from-namespace", program.Completer(p, remote.CompleteNamespaces))
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		switch {
 		case other != otherSide{}:

@@ -38,7 +38,7 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 	flags.String("tags", "", "Up to five `tags` for searches, separated by commas.")
 	ifVersion := flags.Int64("if-version", 0, "Fail unless this `version` is the current one; 0 means that there must be none.")
 	gray := flags.String("gray", "", "Publish only for the clients of a `rule`: 10%, addresses=IP,IP, tag=TAG or label=KEY=VALUE.")
-	_ = cmd.RegisterFlagCompletionFunc("type", // fails only for an unknown flag
+	p.CompleteFlag(cmd, "type",
 		cobra.FixedCompletions([]cobra.Completion{"text", "json", "xml", "yaml", "html", "properties", "toml"}, cobra.ShellCompDirectiveNoFileComp))
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) error {
 		rule, err := parseRule(*gray)

@@ -37,12 +37,11 @@ func Complete(p *program.Process, cmd *cobra.Command, typed string, ask func(con
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeSettings registers completions for the settings. RegisterFlagCompletionFunc fails
-// only for unknown flags.
+// completeSettings registers completions for the settings.
 func completeSettings(p *program.Process, cmd *cobra.Command) {
-	_ = cmd.RegisterFlagCompletionFunc(FlagNamespace, program.Completer(p, CompleteNamespaces))
+	p.CompleteFlag(cmd, FlagNamespace, program.Completer(p, CompleteNamespaces))
 	for _, flag := range []string{FlagServer, FlagUser, FlagServerName, "timeout"} {
-		_ = cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
+		p.CompleteFlag(cmd, flag, cobra.NoFileCompletions)
 	}
 }
 

@@ -35,7 +35,7 @@ func (s *Settings) via() (rollcall.Protocol, error) {
 func SDKCommand(p *program.Process, cmd *cobra.Command, via string, run func(ctx context.Context, c *Client, args []string) error) *cobra.Command {
 	cmd.Flags().String(FlagVia, via, DescribeSetting(FlagVia, "The `protocol`: auto, grpc or http."))
 	Command(p, cmd, run)
-	_ = cmd.RegisterFlagCompletionFunc(FlagVia, // the flag is there, so there is no error
+	p.CompleteFlag(cmd, FlagVia,
 		cobra.FixedCompletions([]cobra.Completion{"auto", "grpc", "http"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }

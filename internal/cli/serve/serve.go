@@ -77,9 +77,7 @@ func (s *serve) completions(cmd *cobra.Command) error {
 		if len(n.Words) == 0 {
 			continue
 		}
-		if err := cmd.RegisterFlagCompletionFunc(n.Flag, cobra.FixedCompletions(n.Words, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-			return err
-		}
+		s.process.CompleteFlag(cmd, n.Flag, cobra.FixedCompletions(n.Words, cobra.ShellCompDirectiveNoFileComp))
 	}
 	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
 		return err

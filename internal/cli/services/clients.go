@@ -115,15 +115,14 @@ func isClientID(text string) bool {
 	return strings.Contains(text, "#") || err == nil && strings.Count(text, "_") >= 2
 }
 
-// completeClients registers shell completions for flags. RegisterFlagCompletionFunc fails
-// only for unknown flags.
+// completeClients registers shell completions for flags.
 func completeClients(p *program.Process, cmd *cobra.Command) {
 	fixed := func(flag string, values ...cobra.Completion) {
-		_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+		p.CompleteFlag(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 	}
 	fixed("protocol", "grpc", "http", "udp")
 	fixed("sdk", "java", "go", "rollcall-go", "python", "node", "rust", "csharp", "c", "cpp", "other")
-	_ = cmd.RegisterFlagCompletionFunc("service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	p.CompleteFlag(cmd, "service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return completeServiceNames(p, cmd, typed)
 	})
 }

@@ -80,13 +80,12 @@ its address has fetched a version is shown with that version.
 	return cmd
 }
 
-// completeHistory registers completions for flags. RegisterFlagCompletionFunc fails only
-// for unknown flags.
+// completeHistory registers completions for flags.
 func completeHistory(p *program.Process, cmd *cobra.Command) {
-	_ = cmd.RegisterFlagCompletionFunc("service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	p.CompleteFlag(cmd, "service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return completeServiceNames(p, cmd, typed)
 	})
-	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions([]cobra.Completion{
+	p.CompleteFlag(cmd, "kind", cobra.FixedCompletions([]cobra.Completion{
 		"registered", "updated", "removed", "healthy", "unhealthy", "service-created", "service-updated", "service-removed",
 		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
 		"config-changed", "config-fetched", "owner-added", "owner-removed", "override-set", "override-dropped", "cluster-updated",

@@ -56,7 +56,7 @@ failed. The exit code is 1 if the service or the given instance does not exist.`
 		}
 		return explain(ctx, c, s, q)
 	})
-	_ = cmd.RegisterFlagCompletionFunc("api", // the flag is there, so there is no error
+	p.CompleteFlag(cmd, "api",
 		cobra.FixedCompletions([]cobra.Completion{"v1", "v2", "v3", "grpc"}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
