@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,15 +55,20 @@ func TestBenchMisuse(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "x.yaml")
 	writeFile(t, file, []byte("workloads:\n  - {workload: query, instanses: 10}\n"))
+	// A check that has stopped working must not put load on anybody. So the default server is one of this test,
+	// and the cases with another machine also name an unknown profile, which is refused next.
+	own := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(own.Close)
+	bench := []string{"bench", "-s", own.URL, "--grpc", own.URL}
 	for _, tt := range []struct {
 		name   string
 		args   []string
 		code   int
 		stderr string
 	}{
-		{"another machine", []string{"-s", "10.0.0.7:8848"}, exitUsage, "10.0.0.7:8848 is not on this machine; pass --allow-remote"},
-		{"gRPC of another machine", []string{"--grpc", "10.0.0.7:9848"}, exitUsage, "10.0.0.7:9848 is not on this machine"},
-		{"against another machine", []string{"--against", "x=10.0.0.7:8848"}, exitUsage, "--allow-remote"},
+		{"another machine", []string{"-s", "192.0.2.7:8848", "--profile", "huge"}, exitUsage, "192.0.2.7:8848 is not on this machine; pass --allow-remote"},
+		{"gRPC of another machine", []string{"--grpc", "192.0.2.7:9848", "--profile", "huge"}, exitUsage, "192.0.2.7:9848 is not on this machine"},
+		{"against another machine", []string{"--against", "x=192.0.2.7:8848", "--profile", "huge"}, exitUsage, "--allow-remote"},
 		{"against nothing", []string{"--against", "x"}, exitUsage, "write NAME=host:port"},
 		{"against itself", []string{"--against", "rollcall=127.0.0.1:1"}, exitUsage, "the name is taken"},
 		{"against with what is none", []string{"--against", "x=127.0.0.1:1,color=blue"}, exitUsage, `"color" is not one of grpc, pid, insecure, user`},
@@ -88,7 +96,11 @@ func TestBenchMisuse(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			got := run(t, Process{}, append([]string{"bench"}, tt.args...)...)
+			args := slices.Concat(bench, tt.args)
+			if !strings.HasPrefix(tt.args[0], "-") { // subcommands have no server
+				args = slices.Concat(bench[:1], tt.args)
+			}
+			got := run(t, Process{}, args...)
 			if got.code != tt.code || !strings.Contains(got.stderr, tt.stderr) {
 				t.Errorf("got %+v, want code %d and %q", got, tt.code, tt.stderr)
 			}
