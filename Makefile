@@ -49,8 +49,8 @@ OUTSIDE := deploy examples internal/frontend/console internal/tools/bench test/c
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
 # Compiling is most of the time of the tests. It takes a quarter less without the tables of debuggers and
-# with one thread for each package. A profile (PGO) would have all packages compiled once more.
-test check test-race test-models test-processes golden arch: export GOFLAGS += -pgo=off '-gcflags=all=-dwarf=false -c=1'
+# with one thread for each package.
+test check test-race test-models test-processes golden arch: export GOFLAGS += '-gcflags=all=-dwarf=false -c=1'
 
 # The tag makes password hashes cheap, and GOGC spares the compiler a sixth of its time.
 QUICK := -vet=off -tags cheaphash
