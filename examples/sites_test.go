@@ -61,8 +61,10 @@ func testSites(t *testing.T, binary string) {
 		t.Errorf("a wait for a follower that has stopped: %v", err)
 	}
 	run(t, east.admin, append(publish, "--skip-sites")...)
-	primary.Stop(syscall.SIGKILL)
 	follower.Signal(syscall.SIGCONT)
+	// A follower that loses the primary in the middle of a copy is promoted only with --force.
+	eventually(t, "the follower has caught up", func() bool { return strings.Contains(east.rollcall("sites"), "current") })
+	primary.Stop(syscall.SIGKILL)
 	west.rollcall("sites", "promote")
 	west.publish("orders.yaml", "timeout: 60")
 }
