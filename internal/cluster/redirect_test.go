@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+)
+
+// refusesBeats reports whether the member sends HTTP clients to other members.
+func (n *testNode) refusesBeats() bool {
+	instance := ordersInstance()
+	instance.Ephemeral = true
+	describe := func() (naming.Registration, error) {
+		return naming.Registration{Service: ordersKey(), Instance: instance}, nil
+	}
+	_, err := n.core.Beat(n.cluster.t.Context(), requestCause(), ordersKey(), instance.Key(), describe)
+	return err != nil
+}
+
+func TestOutdatedMemberRedirectsClients(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		fault func(*testCluster)
+		// The clients of the first follower stay for at least stay. Then the members have want clients.
+		stay time.Duration
+		want [3]int
+	}{
+		{"behind", func(c *testCluster) { c.first.behind.Store(true) }, RedirectAfter, [3]int{2, 0, 2}},
+		{"cut off", func(c *testCluster) { c.first.isolate() }, RedirectAfter, [3]int{2, 0, 2}},
+		{"behind and overloaded", func(c *testCluster) {
+			c.first.behind.Store(true)
+			c.first.overloaded.Store(true)
+		}, overloadPatience, [3]int{2, 0, 2}},
+		{"another one is behind, too", func(c *testCluster) {
+			c.first.behind.Store(true)
+			c.second.behind.Store(true)
+		}, RedirectAfter, [3]int{4, 0, 0}},
+		{"all are behind", func(c *testCluster) {
+			for _, n := range c.nodes {
+				n.behind.Store(true)
+			}
+		}, RedirectAfter, [3]int{0, 4, 0}},
+		{"the others have crashed", func(c *testCluster) {
+			c.leader.crash()
+			c.second.crash()
+		}, RedirectAfter, [3]int{0, 4, 0}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *testCluster) {
+				c.first.connect(4)
+				tt.fault(c)
+				time.Sleep(tt.stay - 1500*time.Millisecond) // the member checks once a second
+				c.wantClients(0, 4, 0)
+				time.Sleep(redirectSeconds * time.Second)
+				c.wantClients(tt.want[0], tt.want[1], tt.want[2])
+				if got, want := c.first.refusesBeats(), tt.want[1] == 0; got != want {
+					t.Errorf("the member refuses heartbeats: %v, want %v", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestShortOutagesDoNotAddUp(t *testing.T) {
+	withCluster(t, func(_ *testing.T, c *testCluster) {
+		c.first.connect(4)
+		for range 4 {
+			c.first.behind.Store(true)
+			time.Sleep(RedirectAfter / 2)
+			c.first.behind.Store(false)
+			time.Sleep(RedirectAfter / 2)
+		}
+		c.wantClients(0, 4, 0)
+	})
+}
+
+func TestRedirectionEndsWhenMemberIsCurrent(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.first.connect(4 * drainPace)
+		c.first.behind.Store(true)
+		c.await("the first clients have moved", 2*RedirectAfter, func() bool { return c.leader.Count() > 0 })
+		c.first.behind.Store(false)
+		time.Sleep(5 * time.Second)
+		if left := c.first.Count(); left < 2*drainPace {
+			t.Errorf("%d of %d clients are left, want most", left, 4*drainPace)
+		}
+		if c.first.refusesBeats() {
+			t.Error("the member still refuses heartbeats")
+		}
+	})
+}
+
+func TestStoppingMemberMovesClientsInTime(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.first.connect(100)
+		c.first.Leave()
+		c.wantClients(50, 0, 50)
+
+		// In a rolling restart, the next member must not send clients back to the one that stops.
+		c.second.Leave()
+		c.wantClients(100, 0, 0)
+
+		began := time.Now()
+		c.leader.Leave()
+		c.wantClients(100, 0, 0)
+		if took := time.Since(began); took >= leaveTime {
+			t.Errorf("the last member waited %v for clients that have nowhere to go", took)
+		}
+	})
+}

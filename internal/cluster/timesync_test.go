@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+func TestCorrectionNeedsAMajority(t *testing.T) {
+	const h = time.Hour
+	for _, tt := range []struct {
+		name    string
+		ahead   []time.Duration
+		members int
+		want    time.Duration
+	}{
+		{"all agree", []time.Duration{0, 0, 0}, 3, 0},
+		{"small differences", []time.Duration{machineSlack, machineSlack, machineSlack}, 3, 0},
+		{"one is fast", []time.Duration{0, 0, h}, 3, 0},
+		{"one is slow", []time.Duration{-h, 0, 0}, 3, 0},
+		{"half are fast", []time.Duration{0, 0, h, h}, 4, 0},
+		{"half are slow", []time.Duration{-h, -h, 0, 0}, 4, 0},
+		{"most are fast", []time.Duration{0, h, 2 * h}, 3, h},
+		{"most are slow", []time.Duration{-h, -h, 0}, 3, -maxSetBack},
+		{"too few answer", []time.Duration{h, h}, 5, 0},
+		{"most answers are fast, but not most members", []time.Duration{0, h, h}, 5, 0},
+	} {
+		if got := correction(tt.ahead, tt.members); got != tt.want {
+			t.Errorf("%s: the correction is %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestClusterTimeFollowsMostMachines(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		wantAhead := func(when string, want time.Duration) {
+			t.Helper()
+			time.Sleep(syncEvery + 2*syncRetry)
+			for _, n := range c.nodes {
+				wall, err := n.link.ClusterTime(t.Context())
+				if got := time.Until(time.UnixMilli(wall)); err != nil || (got-want).Abs() > machineSlack {
+					t.Errorf("%s: the time of member %s is %v ahead (error %v), want %v", when, n.id, got, err, want)
+				}
+			}
+		}
+		c.leader.skew.Store(int64(time.Hour))
+		wantAhead("the leader's machine is fast", 0)
+		c.first.skew.Store(int64(time.Hour))
+		wantAhead("two machines are fast", time.Hour)
+		c.leader.skew.Store(0)
+		c.first.skew.Store(0)
+		wantAhead("the machines were set back", time.Hour)
+	})
+}
+
+func TestNewLeaderPassesTheLatestRevision(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		// The change stands for one of an earlier leader whose time was ahead.
+		ahead := c.first.clock.Now()
+		ahead.Wall += time.Hour.Milliseconds()
+		if _, err := c.first.store.Apply(registerAt(ahead)[0]); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.leader.log.HandOverTo(c.first.id); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range c.nodes {
+			c.await("the time has passed the revision", 2*syncEvery, func() bool { return n.clock.Now().Wall >= ahead.Wall })
+		}
+	})
+}
