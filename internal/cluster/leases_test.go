@@ -28,6 +28,7 @@ const (
 	distant              // calls take 1.4 s
 	impaired             // it reports and answers, but gets no changes of the log
 	released             // it runs the first release
+	remote               // calls of the leader time out, those of other members do not
 )
 
 // trio is three members whose log commits at once. Only the test's goroutine changes it.
@@ -51,6 +52,8 @@ type trioMember struct {
 	seen   time.Time
 	// observer is true if the member does not vote.
 	observer bool
+	drained  bool
+	restarts uint64
 }
 
 func ordersKey() registry.ServiceKey {
@@ -74,7 +77,13 @@ func newTrio(t *testing.T) *trio {
 }
 
 func (m *trioMember) memberRun() registry.MemberRun {
-	return registry.MemberRun{Member: fmt.Sprint("m", m.number), Epoch: 1}
+	return registry.MemberRun{Member: fmt.Sprint("m", m.number), Epoch: 1 + m.restarts}
+}
+
+// restart begins a new run of the member, which has forgotten all heartbeats.
+func (m *trioMember) restart() {
+	m.restarts++
+	m.tasks = NewLeaderTasks(m.store, m.clock, m, 45*time.Second, awayExcept(""), slog.New(slog.DiscardHandler))
 }
 
 func (m *trioMember) runs() bool { return m.state != killed && m.state != frozen }
@@ -90,6 +99,7 @@ func (m *trioMember) Members() (list []Member) {
 	for _, other := range m.members {
 		list = append(list, Member{
 			Run: other.memberRun(), Self: other == m, Seen: other.seen, Observer: other.observer, Impaired: other.state == impaired,
+			Drained: other.drained,
 		})
 	}
 	return list
@@ -103,6 +113,11 @@ func (m *trioMember) Call(ctx context.Context, id, path string, body []byte) ([]
 	case frozen, portClosed:
 		<-ctx.Done()
 		return nil, ctx.Err()
+	case remote:
+		if m.number == m.leader {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
 	case distant:
 		select {
 		case <-ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
@@ -40,6 +41,21 @@ func TestOthersTakeOverFromACrashedMember(t *testing.T) {
 	})
 }
 
+func TestLeaderThatIsCutOffCannotDecide(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.second.publishAs("client")
+		c.second.crash()
+		if err := c.leader.Expire(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * awayAfter)
+		c.leader.isolate()
+		if err := c.leader.Expire(t.Context()); !errors.Is(err, health.ErrNoLeader) {
+			t.Errorf("Expire = %v, want ErrNoLeader", err)
+		}
+	})
+}
+
 // Without a leader, a member cannot know which others run.
 func TestMemberWithoutLeaderKeepsItsProbes(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
@@ -48,6 +64,58 @@ func TestMemberWithoutLeaderKeepsItsProbes(t *testing.T) {
 		time.Sleep(2 * memberSilent)
 		if after := c.first.probes(); after != before {
 			t.Errorf("the isolated member probes %d instances, want %d as before", after, before)
+		}
+	})
+}
+
+func TestMemberWithFullDiskIsImpaired(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.first.diskFull.Store(true)
+		c.leader.publishAs("client")
+		c.await("the others take over the probes", 10*time.Second, func() bool { return c.leader.probes()+c.second.probes() == 100 })
+		for _, m := range c.leader.link.Members() {
+			if m.Impaired != (m.Run.Member == c.first.id) {
+				t.Errorf("member %s counts as impaired: %v", m.Run.Member, m.Impaired)
+			}
+		}
+	})
+}
+
+func TestProbesGoOnWhenAllAreDrained(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		for _, n := range c.nodes {
+			n.Leave()
+		}
+		time.Sleep(2 * pollEvery)
+		if sum := c.leader.probes() + c.first.probes() + c.second.probes(); sum != 100 {
+			t.Errorf("the members probe %d of 100 instances", sum)
+		}
+	})
+}
+
+// TestObserverIsNoPartOfTheMajority has five voters and an observer. A member that reaches most voters
+// knows that the silent members are cut off, and sends them no clients.
+func TestObserverIsNoPartOfTheMajority(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		var added []*testNode
+		for i, id := range []string{"d", "e", "f"} {
+			n := c.start(id, c.leader.id+":1")
+			c.await(id+" has joined", time.Minute, func() bool { return n.hasAddresses(4+i) && len(c.leader.log.Voters()) == min(4+i, 5) })
+			added = append(added, n)
+		}
+		time.Sleep(pollEvery)
+		for _, m := range c.leader.link.Members() {
+			if m.Observer != (m.Run.Member == "f") {
+				t.Errorf("member %s counts as an observer: %v", m.Run.Member, m.Observer)
+			}
+		}
+		for _, n := range added {
+			n.isolate()
+		}
+		c.first.behind.Store(true)
+		c.second.behind.Store(true)
+		if _, err := c.leader.Drain(t.Context(), c.leader.id); err == nil {
+			t.Error("clients are sent to members that are cut off")
 		}
 	})
 }

@@ -130,6 +130,21 @@ func TestReadinessFollowsTheMember(t *testing.T) {
 	})
 }
 
+// Load balancers would have no member left.
+func TestMembersThatAreAllBehindStayReady(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		for _, n := range c.nodes {
+			n.behind.Store(true)
+		}
+		time.Sleep(2 * pollEvery)
+		for _, n := range c.nodes {
+			if ready, warning := n.Readiness(); !ready || warning == "" {
+				t.Errorf("member %s: Readiness = %v, %q, want ready with a warning", n.id, ready, warning)
+			}
+		}
+	})
+}
+
 func TestRemovedMemberLeavesTheLists(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		c.second.crash()

@@ -58,7 +58,6 @@ func TestStoppingMemberHandsOverSubscribers(t *testing.T) {
 
 func TestSubscribersGoToAMemberThatStays(t *testing.T) {
 	for name, spoil := range map[string]func(*testNode){
-		"drained": (*testNode).drainItself,
 		"crashed": (*testNode).crash,
 		"cut off": func(n *testNode) { n.isolate() },
 	} {
@@ -80,6 +79,18 @@ func TestSubscribersGoToAMemberThatStays(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestDrainedMembersGetNoSubscribers(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.first.subscribe(1, nil)
+		c.leader.drainItself()
+		c.second.drainItself()
+		c.first.Leave()
+		if taken := append(c.leader.subscribers(), c.second.subscribers()...); len(taken) > 0 {
+			t.Errorf("members that are about to stop have taken %d subscribers", len(taken))
+		}
+	})
 }
 
 func TestSubscribersOfAllMembersAreListed(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ type testNode struct {
 	stop    func()
 
 	behind, overloaded atomic.Bool
+	diskFull           atomic.Bool
 	skew               atomic.Int64 // of the machine's clock, in nanoseconds
 	reassigned         atomic.Int32 // calls of ReassignProbes
 
@@ -113,6 +115,12 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	n.clock.Skew(func() time.Duration { return time.Duration(n.skew.Load()) })
 	raft := consensus.DefaultConfig(filepath.Join(c.t.TempDir(), "raft"), id)
 	raft.Simulated = true
+	raft.DiskFault = func() error {
+		if n.diskFull.Load() {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
 	raft.Cluster = &consensus.ClusterConfig{Listen: id + ":1", Join: founders, Expect: len(founders), Network: n.host}
 	services := naming.NewReplicaState(n.store, n.clock)
 	domains := state.Table{{FSM: services, Commands: registry.CommandNames(), NameOf: registry.CommandName}}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"testing"
 	"time"
 )
@@ -67,4 +68,28 @@ func TestNewLeaderPassesTheLatestRevision(t *testing.T) {
 			c.await("the time has passed the revision", 2*syncEvery, func() bool { return n.clock.Now().Wall >= ahead.Wall })
 		}
 	})
+}
+
+func TestTimeComesThroughAnotherMember(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		clock := &stoppedClock{wall: 1_000_000}
+		starting := &TimeSync{Clock: clock, Peers: leaderOutOfReach{c.first.link}}
+		if _, err := starting.answerClusterTime(t.Context(), nil); err == nil {
+			t.Error("a member passes on the time of its own machine")
+		}
+		starting.Start(t.Context())
+		if off := time.Until(time.UnixMilli(clock.wall)); off.Abs() > machineSlack {
+			t.Errorf("the time differs from that of the cluster by %v", off)
+		}
+	})
+}
+
+// leaderOutOfReach is a link on which calls to the leader fail.
+type leaderOutOfReach struct{ *Link }
+
+func (l leaderOutOfReach) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
+	if id == l.Leader() {
+		return nil, context.DeadlineExceeded
+	}
+	return l.Link.Call(ctx, id, path, body)
 }

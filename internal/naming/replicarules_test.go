@@ -181,3 +181,60 @@ func TestAdoptProposesEphemeralInstances(t *testing.T) {
 		m.cluster.expect(k, 1)
 	})
 }
+
+// The registration was on its way to the log when its connection ended.
+func TestLateRegistrationOfClosedConnectionIsNotListed(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+		m.Open("client")
+		m.Close(testCause, "client")
+		m.ProposeAll(t.Context(), []registry.Command{&registry.Register{
+			Meta: m.meta(testCause), Service: orders, Owner: m.replica.connection("client"), Instance: registration(k, generation(1)).Instance,
+		}})
+		if m.generation(k) != 0 {
+			t.Error("the member lists an instance of a connection that it has closed")
+		}
+		m.cluster.settle()
+		m.cluster.expect(k, 0)
+	})
+}
+
+func TestExpiryOfEarlierRegistrationIsIgnored(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, leader *testMember, k registry.InstanceKey) {
+		m.registerHTTP(registration(k, generation(1)))
+		leader.catchUp()
+		time.Sleep(time.Minute)
+		expiry := leader.expiryOf(k, true)
+		m.registerHTTP(registration(k, generation(2)))
+		leader.catchUp()
+		leader.ProposeAll(t.Context(), []registry.Command{expiry})
+		m.catchUp()
+		m.cluster.expect(k, 2)
+	})
+}
+
+func TestSnapshotHasHealthThatWasSetDuringAProvisionalChange(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.registerHTTP(registration(k, generation(1)))
+		m.link(false)
+		m.registerHTTP(registration(k, generation(2)))
+		other.ProposeAll(t.Context(), []registry.Command{
+			&registry.SetHealth{Meta: other.meta(testCause), Service: orders, Instance: k, Kind: registry.OwnerHTTP},
+		})
+		m.catchUp()
+		other.installFrom(m)
+		if got := other.generation(k); got != -1 {
+			t.Errorf("the snapshot has generation %d, want -1 like the log", got)
+		}
+	})
+}
+
+func TestQueuedCommandIsProposedAgain(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+		m.registerHTTP(registration(k, generation(1)))
+		m.replica.propose(&registry.SetHealth{Meta: m.meta(testCause), Service: orders, Instance: k, Kind: registry.OwnerHTTP})
+		m.linked = false
+		m.replica.sendProposal(t.Context(), m.replica.nextProposal(0), time.Second)
+		m.cluster.settle()
+		m.cluster.expect(k, -1)
+	})
+}

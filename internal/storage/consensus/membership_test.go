@@ -119,3 +119,17 @@ func TestRecoverRefusesAMemberThatIsNotKept(t *testing.T) {
 		c.agree("x", 1)
 	})
 }
+
+// Settings that were copied from another member may advertise its address.
+func TestNewServerDoesNotReplaceARunningMember(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		cfg := c.config("d", at(leader.cfg.ID))
+		cfg.Cluster.Advertise = at(followers[0].cfg.ID)
+		c.start(cfg)
+		time.Sleep(2 * silentAfter)
+		if voters := slices.Sorted(slices.Values(leader.Voters())); !slices.Equal(voters, []string{"a", "b", "c"}) || len(leader.Members()) != 3 {
+			t.Errorf("the voters are %v and the roles %q, want a, b and c as before", voters, leader.roles())
+		}
+	})
+}

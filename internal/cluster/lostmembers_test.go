@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// noLeader is the leader of a [trio] during an election.
+const noLeader = -1
+
+// withConnection runs a test with an instance that a connection to member 2 has registered.
+func withConnection(t *testing.T, test func(t *testing.T, c *trio, m *trioMember)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		m := c.members[2]
+		c.register(m.connection("c"))
+		test(t, c, m)
+	})
+}
+
+func (m *trioMember) connection(id registry.ClientID) registry.Owner {
+	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: m.memberRun()}
+}
+
+func TestMemberThatReturnsKeepsInstances(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = frozen
+		c.run(10*time.Second, nil)
+		m.state = working
+		healthy, _ := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 60)
+	})
+}
+
+// Member 1 sees two silences of member 2, but not that it has reported in between.
+func TestSilencesDoNotAddUp(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = frozen
+		c.run(10*time.Second, nil)
+		c.members[1].state = frozen
+		m.state = working
+		c.run(time.Minute, nil)
+		m.state = frozen
+		c.run(awayAfter, nil)
+		c.members[1].state = working
+		c.leader = 1
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 30)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
+// The client may have registered at a member that has not found the new leader yet.
+func TestNewLeaderWaitsForProvisionalChanges(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.leader = noLeader
+		c.run(time.Minute, nil)
+		c.leader = 1
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 5)
+		expectSeconds(t, "listed", listed, 5)
+	})
+}
+
+func TestOutageOfAllMembersIsNoSilence(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, _ *trioMember) {
+		for _, m := range c.members {
+			m.state = killed
+		}
+		c.run(time.Minute, nil)
+		c.members[0].state = working
+		c.members[1].state = working
+		c.leader = 1
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
+func TestLateRegistrationOfLostMemberIsRemoved(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		committed := false
+		_, listed := c.run(2*time.Minute, func(time.Duration) {
+			if !committed && len(m.store.ClientsOf(m.memberRun())) == 0 {
+				committed = true
+				c.register(m.connection("late"))
+			}
+		})
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
+func TestClientOfRestartedMemberTakesOverAtOnce(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.restart()
+		c.run(2*runsEvery, nil)
+		c.register(m.connection("new"))
+		instance := ordersInstance()
+		if owners := m.store.ConnectionsOf(ordersKey(), instance.Key()); len(owners) != 1 || owners[0].Client != "new" {
+			t.Errorf("the instance belongs to %+v, want only the new connection", owners)
+		}
+	})
+}
+
+// The machine of a member that has sent its clients away often goes with it, and refuses nothing.
+func TestDrainedMemberCountsAsStopped(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.drained = true
+		m.state = frozen
+		healthy, _ := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+
+		c.register(registry.Owner{})
+		healthy, listed := c.run(2*time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 30)
+	})
+}
+
+func TestLeaderRemovesEmptyServices(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.run(5*time.Minute, nil)
+		if services := c.members[1].store.Counts().Services; services != 0 {
+			t.Errorf("%d services are left, want none", services)
+		}
+	})
+}
