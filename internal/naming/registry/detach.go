@@ -32,7 +32,7 @@ func (s *Store) Detach(c *DetachClient, uncommitted func(RegistrationKey) bool) 
 	for batch := range slices.Chunk(records, closeBatch) {
 		s.eachRecord(batch, func(sh *shard, r *record) {
 			// The client may have registered elsewhere before it left here.
-			if r.isShared(owner, uncommitted) {
+			if r.hasSuccessor(owner, uncommitted) {
 				s.release(sh, r, c.Meta, owner)
 			}
 		})
@@ -40,14 +40,18 @@ func (s *Store) Detach(c *DetachClient, uncommitted func(RegistrationKey) bool) 
 	s.EndSubscriptions(c.Client, c.Meta)
 }
 
-// isShared reports whether both owner and another one have a registration that is not ignored.
-func (r *record) isShared(owner Owner, ignored func(RegistrationKey) bool) bool {
+// hasSuccessor reports whether both owner and another one have a registration that is not ignored.
+// An older connection is no successor: it may be that of a process that has vanished.
+func (r *record) hasSuccessor(owner Owner, ignored func(RegistrationKey) bool) bool {
 	counts := func(o Owner) bool { return !ignored(registrationKey(r.svc.key, r.key(), o)) }
 	if len(r.below()) == 0 || r.ownershipOf(owner) == nil || !counts(owner) {
 		return false
 	}
-	isOther := func(h ownership) bool { return !h.of(owner) && counts(h.owner()) }
-	return isOther(r.top) || slices.ContainsFunc(r.below(), isOther)
+	isSuccessor := func(h ownership) bool {
+		other := h.owner()
+		return !h.of(owner) && counts(other) && !other.Client.isOlderThan(owner.Client)
+	}
+	return isSuccessor(r.top) || slices.ContainsFunc(r.below(), isSuccessor)
 }
 
 // TakeOver does to the other owners of an instance what a committed registration of a connection

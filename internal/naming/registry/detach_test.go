@@ -42,6 +42,24 @@ func TestDetachClient(t *testing.T) {
 	w.events()
 }
 
+// A process that has vanished and started again has a dead connection besides its new one. That
+// connection is no successor when the client is sent away, and its end must not remove the instance.
+func TestDetachBesideOtherConnection(t *testing.T) {
+	const moving = "2000_10.0.0.1_5001"
+	for other, want := range map[ClientID]string{"999_10.0.0.1_5000": moving, "3000_10.0.0.1_5002": "gone"} {
+		w := newWorld(t)
+		for _, id := range []ClientID{other, moving} {
+			w.OpenClient(id)
+			w.register(connection(id), first)
+		}
+		w.must(&DetachClient{Meta: w.meta(), Client: moving})
+		w.must(&CloseClient{Meta: w.meta(), Client: other})
+		if got := w.owners(first); got != want {
+			t.Errorf("after the end of %s: owners %q, want %q", other, got, want)
+		}
+	}
+}
+
 // A member that has missed the return of a detached connection learns of it from a snapshot.
 // Otherwise other connections would take over its instances on this member alone.
 func TestSnapshotEndsDetachment(t *testing.T) {

@@ -1,5 +1,10 @@
 package registry
 
+import (
+	"strconv"
+	"strings"
+)
+
 // OwnerKind is the kind of an [Owner].
 type OwnerKind uint8
 
@@ -26,8 +31,21 @@ func (k OwnerKind) String() string {
 	}
 }
 
-// ClientID names a gRPC connection.
+// ClientID names a gRPC connection. It begins with the time of the connection in milliseconds, and an underscore.
 type ClientID string
+
+// isOlderThan reports whether a connection is known to have begun before another one.
+func (id ClientID) isOlderThan(other ClientID) bool {
+	begun, ok := id.begun()
+	otherBegun, otherOK := other.begun()
+	return ok && otherOK && begun < otherBegun
+}
+
+func (id ClientID) begun() (millis int64, ok bool) {
+	text, _, _ := strings.Cut(string(id), "_")
+	millis, err := strconv.ParseInt(text, 10, 64)
+	return millis, err == nil
+}
 
 // Hash returns a short form of the ID that is the same on all members. It is 0 only for the empty ID.
 func (id ClientID) Hash() uint64 {
