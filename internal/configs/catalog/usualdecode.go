@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"math"
 	"strconv"
 	"unicode/utf8"
 )
@@ -23,7 +24,7 @@ func decodeUsualWrite(line []byte) (w *Write, sizes []int, ok bool) {
 		r.object("limits", func() { r.limits(&w.Limits) })
 		r.array("changes", func() { w.Changes = append(w.Changes, r.change()) })
 	})
-	r.array("sizes", func() { sizes = append(sizes, int(r.digits(strconv.IntSize))) })
+	r.array("sizes", func() { sizes = append(sizes, r.count()) })
 	r.expect('}')
 	return w, sizes, !r.failed && r.at == len(line) && (name == RevisedWrite || name == legacyWrite)
 }
@@ -48,11 +49,11 @@ func (r *headerReader) author(a *Author) {
 
 func (r *headerReader) limits(l *Limits) {
 	if r.member("configs") {
-		l.Configs = int(r.digits(strconv.IntSize))
+		l.Configs = r.count()
 	}
 	r.number("bytes", &l.Bytes)
 	if r.member("versions") {
-		l.Versions = int(r.digits(strconv.IntSize))
+		l.Versions = r.count()
 	}
 }
 
@@ -115,7 +116,7 @@ func (r *headerReader) optional(name string) *string {
 
 func (r *headerReader) number(name string, value *int64) {
 	if r.member(name) {
-		*value = r.digits(64)
+		*value = r.digits()
 	}
 }
 
@@ -141,18 +142,27 @@ func (r *headerReader) quoted() []byte {
 	return text
 }
 
-// digits reads a number that is not negative and fits into an integer with the given bits.
-func (r *headerReader) digits(bits int) int64 {
+// digits reads a number that is not negative.
+func (r *headerReader) digits() int64 {
 	begun := r.at
 	for r.at < len(r.line) && '0' <= r.line[r.at] && r.line[r.at] <= '9' {
 		r.at++
 	}
 	text := r.line[begun:r.at]
-	n, err := strconv.ParseInt(string(text), 10, bits)
+	n, err := strconv.ParseInt(string(text), 10, 64)
 	if err != nil || len(text) > 1 && text[0] == '0' {
 		r.failed = true
 	}
 	return n
+}
+
+// count is like digits, for a number that must fit into an int.
+func (r *headerReader) count() int {
+	n := r.digits()
+	if n > math.MaxInt {
+		r.failed = true
+	}
+	return int(n)
 }
 
 // skip reads text if it comes next.

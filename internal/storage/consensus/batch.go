@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
 )
@@ -13,7 +12,7 @@ import (
 // its time on the [logClock]. Entries of a standalone server have no extensions and
 // hold one command each.
 const (
-	kindBatch  = 'b' // commands of one member, see [appendBatch]
+	kindBatch  = 'b' // commands of one member, see [encodeBatch]
 	kindMember = 'm' // a [Member] that was added or changed
 )
 
@@ -47,13 +46,13 @@ type batchHead struct {
 
 var errBatch = errors.New("a batch of commands cannot be read")
 
-// appendBatch encodes a batch: the head, then each command with its length.
-func appendBatch(b []byte, h batchHead, commands [][]byte) []byte {
+// encodeBatch encodes a batch: the head, then each command with its length.
+func encodeBatch(h batchHead, commands [][]byte) []byte {
 	size := len(h.member) + 3*binary.MaxVarintLen64
 	for _, c := range commands {
 		size += binary.MaxVarintLen32 + len(c)
 	}
-	b = slices.Grow(b, size)
+	b := make([]byte, 0, size)
 	b = binary.AppendUvarint(b, uint64(len(h.member)))
 	b = append(b, h.member...)
 	b = binary.AppendUvarint(b, h.epoch)
@@ -65,7 +64,7 @@ func appendBatch(b []byte, h batchHead, commands [][]byte) []byte {
 	return b
 }
 
-// readBatch decodes what [appendBatch] wrote. The commands share memory with data.
+// readBatch decodes what [encodeBatch] wrote. The commands share memory with data.
 func readBatch(data []byte) (h batchHead, commands [][]byte, err error) {
 	r := logfile.Fields{Rest: data}
 	h.member = string(r.Bytes())

@@ -73,7 +73,7 @@ func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, 
 	// The state machine takes the first batch of each higher epoch. The next index of the log is
 	// higher than the epochs of all earlier decisions, whoever made them.
 	r := c.raft.Load()
-	data := appendBatch(nil, batchHead{member: sender, epoch: r.LastIndex() + 1, seq: 1}, commands)
+	data := encodeBatch(batchHead{member: sender, epoch: r.LastIndex() + 1, seq: 1}, commands)
 	done := make(chan proposed, 1)
 	go func() { // ends with the commit or with the term
 		defer func() { <-c.deciding }()

@@ -362,7 +362,7 @@ func (p *proposer) dropObsolete(b *openBatch) {
 	awaited := slices.ContainsFunc(b.proposals, func(w *proposal) bool { return !w.abandoned.Load() })
 	if !awaited && time.Since(b.made) >= obsoleteAfter {
 		b.proposals = nil
-		b.data = appendBatch(nil, batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, nil)
+		b.data = encodeBatch(batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, nil)
 	}
 }
 
@@ -378,7 +378,7 @@ func (p *proposer) fill() *openBatch {
 	for i, w := range b.proposals {
 		commands[i] = w.command
 	}
-	b.data = appendBatch(nil, batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, commands)
+	b.data = encodeBatch(batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, commands)
 	return b
 }
 

@@ -97,7 +97,7 @@ func TestOnlyOwnBatchAnswersCallers(t *testing.T) {
 			{batchHead{member: "b", epoch: 2, seq: 1}, 0},
 			{batchHead{member: "a", epoch: 2, seq: 1}, 1},
 		} {
-			entry := &raft.Log{Index: uint64(i + 1), Data: appendBatch(nil, tt.head, [][]byte{[]byte("x")})}
+			entry := &raft.Log{Index: uint64(i + 1), Data: encodeBatch(tt.head, [][]byte{[]byte("x")})}
 			if _, err := m.applyBatch(entry, 0); err != nil {
 				t.Fatal(err)
 			}
