@@ -52,3 +52,47 @@ func TestCrashLoopDoesNotKeepADeadInstance(t *testing.T) {
 		}
 	})
 }
+
+// A client that was sent away needs time for a heartbeat after its member has returned.
+func TestExtensionOutlastsTheFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		c.register(registry.Owner{})
+		c.members[2].state = portClosed
+		healthy, _ := c.run(time.Minute, func(elapsed time.Duration) {
+			if elapsed >= 22*time.Second {
+				c.members[2].state = working
+			}
+		})
+		expectSeconds(t, "healthy", healthy, 32)
+	})
+}
+
+func TestMoreLeasesThanOneQuestion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = maxQuestion + 1
+		c := newTrio(t)
+		c.members = c.members[:2]
+		at := registry.Meta{At: c.clock.Now()}
+		instance := ordersInstance()
+		var registrations []registry.Command
+		for instance.Port = range int32(count) {
+			registrations = append(registrations, &registry.Register{Meta: at, Service: ordersKey(), Instance: instance})
+		}
+		if err := c.Propose(t.Context(), 1, registrations); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(17 * time.Second)
+		at.At = c.clock.Now()
+		for instance.Port = range int32(count) {
+			c.members[1].store.Beat(&registry.Beat{Meta: at, Service: ordersKey(), Instance: instance.Key(), Keep: true})
+		}
+		leader := c.members[0].tasks
+		if err := leader.Expire(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if asked, renewed := leader.Questions(); asked != count || renewed != count {
+			t.Errorf("the leader has asked for %d leases and renewed %d, want all %d", asked, renewed, count)
+		}
+	})
+}

@@ -132,3 +132,21 @@ func TestLeaderRemovesEmptyServices(t *testing.T) {
 		}
 	})
 }
+
+// Without a leader nobody reports, so a member that runs meanwhile learns nothing about the others.
+func TestTimeWithoutReportsIsNoSilence(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, _ *trioMember) {
+		c.leader = noLeader
+		for range 60 {
+			time.Sleep(time.Second)
+			if err := c.members[1].tasks.Expire(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.members[2].state = killed
+		c.leader = 1
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}

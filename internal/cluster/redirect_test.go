@@ -75,6 +75,21 @@ func TestShortOutagesDoNotAddUp(t *testing.T) {
 	})
 }
 
+func TestClientsAreAskedInEachOutage(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		for range 2 {
+			c.first.connect(4) // with the same IDs, like clients that have ignored the request
+			time.Sleep(2 * time.Second)
+			c.first.behind.Store(true)
+			c.await("the clients were asked", 2*RedirectAfter, func() bool { return c.first.Count() == 0 })
+			c.first.behind.Store(false)
+		}
+		if h := c.first.requests()[0]; !h.EvictSilent || h.Evict {
+			t.Errorf("the request is %+v, want only clients that do not answer to be disconnected", h)
+		}
+	})
+}
+
 func TestRedirectionEndsWhenMemberIsCurrent(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		c.first.connect(4 * drainPace)

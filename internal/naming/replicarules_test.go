@@ -238,3 +238,42 @@ func TestQueuedCommandIsProposedAgain(t *testing.T) {
 		m.cluster.expect(k, -1)
 	})
 }
+
+func TestLateDeregistrationSparesNewerRegistration(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.registerHTTP(registration(k, generation(1)))
+		m.link(false)
+		if err := m.Deregister(t.Context(), testCause, orders, k, true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		other.registerHTTP(registration(k, generation(2)))
+		time.Sleep(5 * time.Second)
+		m.cluster.settle()
+		m.cluster.expect(k, 2)
+	})
+}
+
+func TestNewerRegistrationInSnapshotOverrulesProvisionalOne(t *testing.T) {
+	withTwoMembers(t, func(_ *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.link(false)
+		m.registerHTTP(registration(k, generation(1)))
+		time.Sleep(5 * time.Second)
+		other.registerHTTP(registration(k, generation(2)))
+		m.installFrom(other)
+		m.cluster.settle()
+		m.cluster.expect(k, 2)
+	})
+}
+
+func TestInstallingASnapshotIsNoHeartbeat(t *testing.T) {
+	withTwoMembers(t, func(_ *testing.T, m, leader *testMember, k registry.InstanceKey) {
+		m.link(false)
+		leader.registerHTTP(registration(k, generation(1)))
+		time.Sleep(time.Minute)
+		m.installFrom(leader)
+		leader.expire(k, true)
+		m.cluster.settle()
+		m.cluster.expect(k, 0)
+	})
+}

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+	"net"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+)
+
+func TestIsStopped(t *testing.T) {
+	for name, tt := range map[string]struct {
+		err  error
+		want bool
+	}{
+		"the connection is refused":   {&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, true},
+		"the name is gone":            {&net.OpError{Op: "dial", Err: &net.DNSError{IsNotFound: true}}, true},
+		"the name server is down":     {&net.OpError{Op: "dial", Err: &net.DNSError{IsTimeout: true}}, false},
+		"there is no route":           {&net.OpError{Op: "dial", Err: syscall.EHOSTUNREACH}, false},
+		"the member does not respond": {context.DeadlineExceeded, false},
+	} {
+		if got := isStopped(tt.err); got != tt.want {
+			t.Errorf("%s: isStopped = %v", name, got)
+		}
+	}
+}
+
+// A member that continues after a pause must not serve old data because of what the others said before.
+func TestAnswersBeforeAPauseDoNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		started := time.Now()
+		var polled monitor
+		d := diagnosis{leader: "a"}
+		for _, id := range []string{"a", "b", "c"} {
+			d.members = append(d.members, consensus.MemberStatus{Member: consensus.Member{ID: id}, Role: consensus.RoleVoter, Self: id == "a"})
+			polled.record(id, status{Version: "1.0.0", HasLeader: true, Behind: true}, 0, nil)
+		}
+		d.contacts = polled.all()
+		if d.othersMayBeCurrent(started, time.Minute) {
+			t.Error("members that have just said that they are behind may be current")
+		}
+		time.Sleep(time.Minute)
+		if !d.othersMayBeCurrent(started, time.Minute) {
+			t.Error("after a pause, the others still count as behind")
+		}
+	})
+}
