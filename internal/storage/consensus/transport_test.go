@@ -67,14 +67,29 @@ func (n slowNetwork) Dial(ctx context.Context, address string) (net.Conn, error)
 	if err != nil {
 		return nil, err
 	}
-	return slowConn{conn}, nil
+	open, closed := context.WithCancel(context.Background())
+	return slowConn{Conn: conn, done: open.Done(), closed: closed}, nil
 }
 
-type slowConn struct{ net.Conn }
+// slowConn delays each write. As with a socket, Close ends a write that waits.
+type slowConn struct {
+	net.Conn
+	done   <-chan struct{}
+	closed func()
+}
+
+func (c slowConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
 
 func (c slowConn) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(len(b)) * time.Second >> 20)
-	return c.Conn.Write(b)
+	select {
+	case <-time.After(time.Duration(len(b)) * time.Second >> 20):
+		return c.Conn.Write(b)
+	case <-c.done:
+		return 0, net.ErrClosed
+	}
 }
 
 func TestLargeEntriesOnSlowLink(t *testing.T) {
