@@ -19,8 +19,8 @@ func pushCost(size int) time.Duration {
 }
 
 const (
-	// batchInterval is the average time between two batches, for each core, above which the server is
-	// not busy. The system calls for a batch and its acknowledgements take about a twentieth of it.
+	// A server is busy if it begins more than one batch in batchInterval for each core. The system calls
+	// for a batch and its acknowledgements take about a twentieth of that time.
 	batchInterval = time.Millisecond
 	// batchTick is the precision of the times of delayed batches. Those that are due at about the same
 	// time then share one wake-up of the process.
@@ -31,8 +31,9 @@ const (
 //
 // Most of the cost of a push is that of its system calls and packets, which all pushes of a batch
 // share. A pause also merges the changes of each service. pushPace is a leaky bucket: each batch
-// adds batchInterval to a backlog that time reduces on each core, and the pause equals the backlog. So
-// there is no pause on a quiet server, and on a busy one it grows until it limits the rate of batches.
+// adds batchInterval, divided by the number of cores, to a backlog that time reduces. The pause equals
+// the backlog. So there is no pause on a quiet server, and on a busy one it grows until it limits the
+// rate of batches.
 type pushPace struct {
 	maxDelay  time.Duration // see [Deps.MaxPushDelay]
 	cores     int           // that the server may use

@@ -47,7 +47,7 @@ type target struct {
 // isRemoval reports whether an event leaves an instance that subscribers must not call.
 func isRemoval(e *registry.Event) bool {
 	i := e.Instance
-	return i != nil && (e.Kind == registry.InstanceRemoved || !i.Healthy || !i.Enabled || i.Weight == 0)
+	return i != nil && (e.Kind == registry.InstanceRemoved || !i.IsAvailable())
 }
 
 // addChange records a change.

@@ -59,7 +59,7 @@ func (l lineage) isBetter(other lineage) bool {
 	return l.Started < other.Started
 }
 
-// savedMemory is the content of the file, which is compressed with gzip. The last release does not compress it.
+// savedMemory is the content of the file, which is compressed with gzip. Version 0.3.0 does not compress it.
 type savedMemory struct {
 	Origin int64           `json:"origin,omitempty"`
 	Memory json.RawMessage `json:"memory,omitempty"`
