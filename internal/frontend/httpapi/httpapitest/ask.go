@@ -16,6 +16,13 @@ import (
 // is sent unchanged after the context path of the server.
 func Ask(tb testing.TB, server *httpd.Server, r WireRequest) WireAnswer {
 	tb.Helper()
+	answer, _ := AskForHeaders(tb, server, r)
+	return answer
+}
+
+// AskForHeaders is like [Ask], but also returns the headers of the answer.
+func AskForHeaders(tb testing.TB, server *httpd.Server, r WireRequest) (WireAnswer, http.Header) {
+	tb.Helper()
 	var request strings.Builder
 	fmt.Fprintf(&request, "%s /nacos%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n", r.Method, r.Target, len(r.Body))
 	for n := 0; n+1 < len(r.Headers); n += 2 {
@@ -32,7 +39,7 @@ func Ask(tb testing.TB, server *httpd.Server, r WireRequest) WireAnswer {
 	if err != nil {
 		tb.Fatalf("%s %q %q: %v in %q", r.Method, r.Target, r.Body, err, raw)
 	}
-	return WireAnswer{resp.StatusCode, resp.Header.Get("Content-Type"), string(body)}
+	return WireAnswer{resp.StatusCode, resp.Header.Get("Content-Type"), string(body)}, resp.Header
 }
 
 // EscapeTarget escapes the characters that the server does not accept in a request
