@@ -43,22 +43,22 @@ type ReplicaClock interface {
 }
 
 const (
-	// commitTime is how long a change of an ephemeral instance waits for its commit
+	// commitLatency is how long a change of an ephemeral instance waits for its commit
 	// before it becomes provisional. A commit takes milliseconds.
-	commitTime = time.Second
-	// maxPending is the maximum number of provisional changes. It limits their memory
+	commitTimeout = time.Second
+	// maxProvisional is the maximum number of provisional changes. It limits their memory
 	// while there is no leader.
-	maxPending = 500_000
-	// repeatEvery is how often provisional changes are proposed again.
-	repeatEvery = time.Second
-	// repeatBatch is the maximum number of provisional changes in one proposal.
-	repeatBatch = 1024
-	// endedMemory is how long the last change of an HTTP registration that has ended is
+	maxProvisional = 500_000
+	// retryInterval is how often provisional changes are proposed again.
+	retryInterval = time.Second
+	// maxProposal is the maximum number of provisional changes in one proposal.
+	maxProposal = 1024
+	// tombstoneTTL is how long the last change of an HTTP registration that has ended is
 	// remembered. An older registration that arrives late within this time is ignored.
-	endedMemory = 60 * time.Second
+	tombstoneTTL = 60 * time.Second
 	// staleAfter is the age at which a provisional registration of an HTTP client may be older than
 	// a deregistration that the log has forgotten.
-	staleAfter = endedMemory - 10*time.Second
+	staleAfter = tombstoneTTL - 10*time.Second
 )
 
 // Replica applies changes of ephemeral instances on a member of a cluster: through the
@@ -82,49 +82,49 @@ type ReplicaState struct {
 	position LogPosition   // nil if the state has no replica, and only reads a log
 	wake     chan struct{} // capacity 1
 
-	mu      sync.Mutex // guards the fields below; locked before the store's locks
-	pending map[registry.RegistrationKey]*pending
-	ended   map[endedRegistration]registry.Tick  // when they last changed; see endedMemory
-	open    map[registry.ClientID]openConnection // of clients to this member
+	mu          sync.Mutex // guards the fields below; locked before the store's locks
+	provisional map[registry.RegistrationKey]*provisionalChange
+	tombstones  map[tombstoneKey]registry.Tick        // when they last changed; see tombstoneTTL
+	connections map[registry.ClientID]connectionState // of clients to this member
 	// queued holds commands that no caller waits for. They are proposed until they are
 	// committed.
 	queued []registry.Command
 	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
-	// restored is when this member last replayed an entry or installed a snapshot, on the lease clock.
+	// restoredAt is when this member last replayed an entry or installed a snapshot, on the lease clock.
 	// Heartbeat times before that are those at which the log was read.
-	restored time.Duration
-	// keepUntil is when closeForgotten may close connections again; see registerAgainTime
+	restoredAt time.Duration
+	// closeAfter is when closeOrphaned may close connections again; see registerAgainTime
 	// and rejoinTime.
-	keepUntil time.Time
-	stopping  bool
-	// memberLost is the wall time of the latest [registry.MemberLost] about another member.
-	memberLost int64
+	closeAfter time.Time
+	stopping   bool
+	// memberLostAt is the wall time of the latest [registry.MemberLost] about another member.
+	memberLostAt int64
 }
 
-// pending is a provisional change of a registration. It ends when its own proposal is
+// provisionalChange is a provisional change of a registration. It ends when its own proposal is
 // committed: the log decides whether it is newer than the other changes. Until then this
 // member shows the wanted state.
-type pending struct {
+type provisionalChange struct {
 	committed *registry.Registration // the state in the log; nil if not registered
 	wanted    *registry.Register     // the state on this member; nil if not registered
-	// repeats is true if wanted is not a new registration, but an earlier one of the log that
+	// kept is true if wanted is not a new registration, but an earlier one of the log that
 	// this member keeps. Any later registration in the log replaces it.
-	repeats bool
-	// sent is true if the log may have proposals of this registration that this member has not
+	kept bool
+	// inFlight is true if the log may have proposals of this registration that this member has not
 	// applied yet.
-	sent bool
-	// superseded is what another connection has done with the instance later, according to the log.
-	superseded laterRequest
-	// checked is true if this member has caught up with the log since the change became stale.
-	checked  bool
-	meta     registry.Meta
-	asked    time.Time // when the client requested the change
-	proposed time.Time // when the change was last proposed; zero if never
+	inFlight bool
+	// supersededBy is what another connection has done with the instance later, according to the log.
+	supersededBy laterRequest
+	// caughtUp is true if this member has caught up with the log since the change became stale.
+	caughtUp    bool
+	meta        registry.Meta
+	requestedAt time.Time // when the client requested the change
+	proposedAt  time.Time // when the change was last proposed; zero if never
 }
 
-// endedRegistration identifies an instance whose HTTP registration has ended.
-type endedRegistration struct {
+// tombstoneKey identifies an instance whose HTTP registration has ended.
+type tombstoneKey struct {
 	service  registry.ServiceKey
 	instance registry.InstanceKey
 }
@@ -133,7 +133,7 @@ type endedRegistration struct {
 func NewReplicaState(store *registry.Store, clock ReplicaClock) *ReplicaState {
 	return &ReplicaState{
 		store: store, clock: clock, wake: make(chan struct{}, 1),
-		pending: map[registry.RegistrationKey]*pending{}, ended: map[endedRegistration]registry.Tick{}, open: map[registry.ClientID]openConnection{},
+		provisional: map[registry.RegistrationKey]*provisionalChange{}, tombstones: map[tombstoneKey]registry.Tick{}, connections: map[registry.ClientID]connectionState{},
 	}
 }
 
@@ -158,7 +158,7 @@ func (r *ReplicaState) isReplaying() bool { return r.self() == registry.MemberRu
 func (r *Replica) Pending() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending) + len(r.queued) + r.proposing
+	return len(r.provisional) + len(r.queued) + r.proposing
 }
 
 // Stop prepares the shutdown of this member: instances of connections that close from
@@ -175,27 +175,27 @@ func (r *Replica) SendBeatsElsewhere(elsewhere bool) { r.beatsElsewhere.Store(el
 
 // change applies registrations and deregistrations, and returns the first refusal.
 func (r *Replica) change(ctx context.Context, commands ...registry.Command) error {
-	asked := time.Now()
-	if !r.log.HasLeader() || r.isPending(commands) {
-		return r.applyProvisionally(commands, asked, false)
+	requestedAt := time.Now()
+	if !r.log.HasLeader() || r.hasProvisionalChange(commands) {
+		return r.applyProvisionally(commands, requestedAt, false)
 	}
-	r.markProposed(commands)
-	ctx, cancel := context.WithTimeout(ctx, commitTime)
+	r.markConnectionsProposed(commands)
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	var refusal error
-	var open []registry.Command
-	for i, o := range r.log.ProposeAll(ctx, commands) {
+	var uncommitted []registry.Command
+	for i, result := range r.log.ProposeAll(ctx, commands) {
 		switch {
-		case o.Pending:
-			open = append(open, commands[i])
-		case o.Err != nil && refusal == nil:
-			refusal = o.Err
+		case result.Pending:
+			uncommitted = append(uncommitted, commands[i])
+		case result.Err != nil && refusal == nil:
+			refusal = result.Err
 		}
 	}
-	if refusal != nil || len(open) == 0 {
+	if refusal != nil || len(uncommitted) == 0 {
 		return refusal
 	}
-	return r.applyProvisionally(open, asked, true)
+	return r.applyProvisionally(uncommitted, requestedAt, true)
 }
 
 // registrationChange is a command that changes one registration.
@@ -205,34 +205,34 @@ type registrationChange interface {
 
 var _, _ registrationChange = (*registry.Register)(nil), (*registry.Deregister)(nil)
 
-// markProposed records that the log may learn of the connections whose registrations the
+// markConnectionsProposed records that the log may learn of the connections whose registrations the
 // commands change.
-func (r *Replica) markProposed(commands []registry.Command) {
+func (r *Replica) markConnectionsProposed(commands []registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range commands {
 		if p, ok := c.(registrationChange); ok {
-			r.markConnection(p.RegistrationKey().Client)
+			r.markConnectionProposed(p.RegistrationKey().Client)
 		}
 	}
 }
 
-// markConnection records that the log may learn of a connection. The caller holds mu.
-func (r *Replica) markConnection(id registry.ClientID) {
-	if c, ok := r.open[id]; ok && !c.proposed {
-		c.proposed = true
-		r.open[id] = c
+// markConnectionProposed records that the log may learn of a connection. The caller holds mu.
+func (r *Replica) markConnectionProposed(id registry.ClientID) {
+	if c, ok := r.connections[id]; ok && !c.maybeInLog {
+		c.maybeInLog = true
+		r.connections[id] = c
 	}
 }
 
-// isPending reports whether one of the commands changes a registration that has a
+// hasProvisionalChange reports whether one of the commands changes a registration that has a
 // provisional change. A second proposal could then overtake the first.
-func (r *Replica) isPending(commands []registry.Command) bool {
+func (r *Replica) hasProvisionalChange(commands []registry.Command) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending) > 0 && slices.ContainsFunc(commands, func(c registry.Command) bool {
+	return len(r.provisional) > 0 && slices.ContainsFunc(commands, func(c registry.Command) bool {
 		p, ok := c.(registrationChange)
-		return ok && r.pending[p.RegistrationKey()] != nil
+		return ok && r.provisional[p.RegistrationKey()] != nil
 	})
 }
 
@@ -242,25 +242,25 @@ func (r *Replica) registerOne(ctx context.Context, c *registry.Register) error {
 		return nil
 	}
 	if c.Owner.Kind == registry.OwnerConnection {
-		if err := r.registers(c.Owner.Client); err != nil {
+		if err := r.noteRegistration(c.Owner.Client); err != nil {
 			return err
 		}
-		c.Owner = r.connection(c.Owner.Client)
+		c.Owner = r.connectionOwner(c.Owner.Client)
 	}
 	return r.change(ctx, c)
 }
 
-// connection returns the owner of the registrations of a connection to this member.
-func (r *Replica) connection(id registry.ClientID) registry.Owner {
+// connectionOwner returns the owner of the registrations of a connection to this member.
+func (r *Replica) connectionOwner(id registry.ClientID) registry.Owner {
 	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self()}
 }
 
 // publish applies a [registry.Publish]. It returns the instances that it deregistered.
 func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []*registry.Instance, err error) {
-	if err := r.registers(c.Client); err != nil {
+	if err := r.noteRegistration(c.Client); err != nil {
 		return nil, err
 	}
-	owner := r.connection(c.Client)
+	owner := r.connectionOwner(c.Client)
 	commands := make([]registry.Command, 0, len(c.Instances))
 	listed := make(map[registry.InstanceKey]bool, len(c.Instances))
 	for _, i := range c.Instances {
@@ -274,8 +274,8 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []
 			continue
 		}
 		cmd := &registry.Deregister{Meta: c.Meta, Service: c.Service, Owner: owner, Instance: i}
-		if have := r.shown(cmd.RegistrationKey()); have != nil {
-			released = append(released, &have.Instance)
+		if local := r.localRegistration(cmd.RegistrationKey()); local != nil {
+			released = append(released, &local.Instance)
 		}
 		commands = append(commands, cmd)
 	}
@@ -287,11 +287,11 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []
 
 // applyProvisionally applies changes provisionally. asked is when the client requested them,
 // and sent is true if they were proposed with an unknown result.
-func (r *Replica) applyProvisionally(commands []registry.Command, asked time.Time, sent bool) error {
+func (r *Replica) applyProvisionally(commands []registry.Command, requestedAt time.Time, inFlight bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range commands {
-		if err := r.applyOneProvisionally(c, pending{asked: asked, sent: sent}); err != nil {
+		if err := r.applyOneProvisionally(c, provisionalChange{requestedAt: requestedAt, inFlight: inFlight}); err != nil {
 			return err
 		}
 	}
@@ -299,15 +299,15 @@ func (r *Replica) applyProvisionally(commands []registry.Command, asked time.Tim
 	return nil
 }
 
-func (r *ReplicaState) applyOneProvisionally(c registry.Command, next pending) error {
+func (r *ReplicaState) applyOneProvisionally(c registry.Command, next provisionalChange) error {
 	switch c := c.(type) {
 	case *registry.Register:
 		next.meta = c.Meta
 		key := c.RegistrationKey().Clone()
-		err := r.addPending(key, c, next, func() error {
-			shown := *c
-			shown.Provisional = true
-			return r.store.Register(&shown)
+		err := r.addProvisional(key, c, next, func() error {
+			local := *c
+			local.Provisional = true
+			return r.store.Register(&local)
 		})
 		if err == nil && r.hasClient(key.Client) {
 			r.supersedeLocally(key)
@@ -316,14 +316,14 @@ func (r *ReplicaState) applyOneProvisionally(c registry.Command, next pending) e
 	case *registry.Deregister:
 		next.meta = c.Meta
 		key := c.RegistrationKey().Clone()
-		err := r.addPending(key, nil, next, func() error {
-			shown := *c
-			shown.Provisional = true
-			_, err := r.store.Apply(&shown)
+		err := r.addProvisional(key, nil, next, func() error {
+			local := *c
+			local.Provisional = true
+			_, err := r.store.Apply(&local)
 			return err
 		})
-		if p := r.pending[key]; err == nil && isUnknownToLog(key, p) {
-			delete(r.pending, key)
+		if p := r.provisional[key]; err == nil && isUnknownToLog(key, p) {
+			delete(r.provisional, key)
 		}
 		return err
 	}
@@ -333,42 +333,42 @@ func (r *ReplicaState) applyOneProvisionally(c registry.Command, next pending) e
 // isUnknownToLog reports whether the log has no trace of a registration with a provisional
 // change, so that its removal need not be proposed. That can only be known of registrations of
 // connections: an HTTP client may have registered the same instance at another member.
-func isUnknownToLog(key registry.RegistrationKey, p *pending) bool {
-	return key.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.sent
+func isUnknownToLog(key registry.RegistrationKey, p *provisionalChange) bool {
+	return key.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.inFlight
 }
 
-// addPending records a provisional change of a registration and calls show, which makes the
+// addProvisional records a provisional change of a registration and calls show, which makes the
 // change in the store. The caller holds mu.
-func (r *ReplicaState) addPending(key registry.RegistrationKey, wanted *registry.Register, change pending, show func() error) error {
+func (r *ReplicaState) addProvisional(key registry.RegistrationKey, wanted *registry.Register, change provisionalChange, applyLocally func() error) error {
 	next := &change
-	if p := r.pending[key]; p != nil {
+	if p := r.provisional[key]; p != nil {
 		next.committed = p.committed
-		next.sent = p.sent || next.sent
+		next.inFlight = p.inFlight || next.inFlight
 	} else {
-		if len(r.pending) >= maxPending {
+		if len(r.provisional) >= maxProvisional {
 			return command.Refusal(command.Unavailable, "", "",
 				phrase.New("no-leader", "the cluster has no leader, and this member has reached the limit of provisional changes"))
 		}
-		next.committed = r.shown(key)
+		next.committed = r.localRegistration(key)
 	}
-	if err := show(); err != nil {
+	if err := applyLocally(); err != nil {
 		return err
 	}
 	if wanted != nil {
 		// Use the store's copy of the instance, to save memory.
-		next.wanted = registerOf(key, r.shown(key), next.meta)
+		next.wanted = registerCommand(key, r.localRegistration(key), next.meta)
 		next.wanted.Kind = wanted.Kind
 		next.wanted.TakeHealth = wanted.TakeHealth
 		next.wanted.Changed = wanted.Changed
 	}
-	r.pending[key] = next
+	r.provisional[key] = next
 	return nil
 }
 
-// shown returns a registration from the store, or nil if there is none.
-func (r *ReplicaState) shown(key registry.RegistrationKey) *registry.Registration {
-	if have, ok := r.store.Registration(key); ok {
-		return &have
+// localRegistration returns a registration from the store, or nil if there is none.
+func (r *ReplicaState) localRegistration(key registry.RegistrationKey) *registry.Registration {
+	if local, ok := r.store.Registration(key); ok {
+		return &local
 	}
 	return nil
 }
@@ -388,41 +388,41 @@ func (r *Replica) markHealthy(b *registry.Beat) {
 	key := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	have := r.shown(key)
-	p := r.pending[key]
-	if have == nil || have.Instance.Healthy || p == nil && len(r.pending) >= maxPending {
+	local := r.localRegistration(key)
+	p := r.provisional[key]
+	if local == nil || local.Instance.Healthy || p == nil && len(r.provisional) >= maxProvisional {
 		return // with too many provisional changes, a later heartbeat tries again
 	}
 	key = key.Clone() // a heartbeat consists of request memory
-	next := keepRegistration(key, have, b.Meta)
-	next.committed = have
+	next := newKeptChange(key, local, b.Meta)
+	next.committed = local
 	if p != nil && p.wanted != nil {
 		wanted := *p.wanted
-		next = &pending{committed: p.committed, wanted: &wanted, meta: p.meta, asked: p.asked, repeats: p.repeats}
+		next = &provisionalChange{committed: p.committed, wanted: &wanted, meta: p.meta, requestedAt: p.requestedAt, kept: p.kept}
 	}
 	next.wanted.Instance.Healthy = true
 	next.wanted.TakeHealth = true
-	r.pending[key] = next
-	r.show(next.wanted)
+	r.provisional[key] = next
+	r.registerLocally(next.wanted)
 	r.notify()
 }
 
-// show makes the registration of a provisional change in the store.
-func (r *ReplicaState) show(wanted *registry.Register) {
-	shown := *wanted
-	shown.Provisional = true
-	_ = r.store.Register(&shown) // cannot fail: the service has accepted it before
+// registerLocally makes the registration of a provisional change in the store.
+func (r *ReplicaState) registerLocally(wanted *registry.Register) {
+	local := *wanted
+	local.Provisional = true
+	_ = r.store.Register(&local) // cannot fail: the service has accepted it before
 }
 
-// keepRegistration returns a provisional change that keeps a registration as it is on this
+// newKeptChange returns a provisional change that keeps a registration as it is on this
 // member, although the log may end or change it.
-func keepRegistration(key registry.RegistrationKey, have *registry.Registration, m registry.Meta) *pending {
-	return &pending{wanted: registerOf(key, have, m), meta: m, asked: time.Now(), repeats: true}
+func newKeptChange(key registry.RegistrationKey, local *registry.Registration, m registry.Meta) *provisionalChange {
+	return &provisionalChange{wanted: registerCommand(key, local, m), meta: m, requestedAt: time.Now(), kept: true}
 }
 
-// registerOf returns the command that recreates an existing registration.
-func registerOf(key registry.RegistrationKey, have *registry.Registration, m registry.Meta) *registry.Register {
+// registerCommand returns the command that recreates an existing registration.
+func registerCommand(key registry.RegistrationKey, from *registry.Registration, m registry.Meta) *registry.Register {
 	return &registry.Register{
-		Meta: m, Service: key.Service, Owner: have.Owner, Instance: have.Instance, TakeHealth: true, Changed: have.Changed,
+		Meta: m, Service: key.Service, Owner: from.Owner, Instance: from.Instance, TakeHealth: true, Changed: from.Changed,
 	}
 }

@@ -146,7 +146,7 @@ func (m *testMember) work() {
 		return
 	}
 	m.catchUp()
-	m.replica.closeForgotten()
+	m.replica.closeOrphaned()
 	next := m.replica.nextProposal(0)
 	m.replica.sendProbes(next.unconfirmed)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
@@ -232,7 +232,7 @@ func TestForgottenConnectionsWaitForLeader(t *testing.T) {
 		m.store.OpenClientAt("forgotten", m.run)
 		m.linked = false
 		for range 3 {
-			m.replica.closeForgotten()
+			m.replica.closeOrphaned()
 		}
 		if n := m.replica.Pending(); n != 0 {
 			t.Errorf("without a leader, %d commands wait, want none", n)
@@ -404,12 +404,12 @@ func (m *testMember) expire(k registry.InstanceKey, remove bool) {
 // list the instance, or if the leader would learn that another member hears its client.
 func (m *testMember) expiryOf(k registry.InstanceKey, remove bool) registry.Command {
 	part := registry.RegistrationKey{Service: orders, Instance: k.Identity()}
-	have := m.replica.shown(part)
+	have := m.replica.localRegistration(part)
 	if have == nil {
 		return nil
 	}
 	for _, other := range m.cluster.members {
-		if other.linked && other.replica.isAlive(part, &have.Instance) {
+		if other.linked && other.replica.hasRecentBeat(part, &have.Instance) {
 			return nil
 		}
 	}

@@ -21,28 +21,28 @@ const (
 // there. It must not block. answered may be called on any goroutine.
 type Prober func(id registry.ClientID, answered func())
 
-// assertsConnection reports whether a provisional change registers an instance for a connection to
+// isConnectionRegistration reports whether a provisional change registers an instance for a connection to
 // this run of the member.
-func (r *ReplicaState) assertsConnection(key registry.RegistrationKey, p *pending) bool {
+func (r *ReplicaState) isConnectionRegistration(key registry.RegistrationKey, p *provisionalChange) bool {
 	return key.Kind == registry.OwnerConnection && p.wanted != nil && p.wanted.Owner.Run == r.self()
 }
 
-// checkConnection reports whether a provisional registration of a connection may be proposed now. It
+// mayPropose reports whether a provisional registration of a connection may be proposed now. It
 // never may once the connection has ended. The connection is added to next if it needs a probe.
 // A sign of life does not age while this member has waited for a slow commit, or none would be recent
 // enough. The caller holds mu.
-func (r *Replica) checkConnection(key registry.RegistrationKey, p *pending, waited time.Duration, next *proposal) bool {
+func (r *Replica) mayPropose(key registry.RegistrationKey, p *provisionalChange, commitLatency time.Duration, next *proposal) bool {
 	if !r.hasClient(key.Client) {
 		r.endIfSuperseded(key, p)
 		return false
 	}
-	c := r.open[key.Client]
-	if r.probe == nil || time.Since(c.confirmed) < confirmedFor+waited {
+	c := r.connections[key.Client]
+	if r.probe == nil || time.Since(c.confirmedAt) < confirmedFor+commitLatency {
 		return true
 	}
-	if c.probed.Before(c.confirmed) || time.Since(c.probed) >= probeEvery {
-		c.probed = time.Now()
-		r.open[key.Client] = c
+	if c.probedAt.Before(c.confirmedAt) || time.Since(c.probedAt) >= probeEvery {
+		c.probedAt = time.Now()
+		r.connections[key.Client] = c
 		next.unconfirmed = append(next.unconfirmed, key.Client)
 	}
 	return false
@@ -59,9 +59,9 @@ func (r *Replica) sendProbes(connections []registry.ClientID) {
 func (r *Replica) confirm(id registry.ClientID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c, ok := r.open[id]; ok {
-		c.confirmed = time.Now()
-		r.open[id] = c
+	if c, ok := r.connections[id]; ok {
+		c.confirmedAt = time.Now()
+		r.connections[id] = c
 		r.notify()
 	}
 }

@@ -18,43 +18,43 @@ const registerAgainTime = 5 * time.Second
 // may be provisional on members that find the leader later.
 const rejoinTime = 20 * time.Second
 
-// openConnection is what the replica knows of the connection of a client.
-type openConnection struct {
+// connectionState is what the replica knows of the connection of a client.
+type connectionState struct {
 	registered bool // it has registered something
-	proposed   bool // one of its registrations was proposed, so the log may know the connection
-	moved      bool // it has ended after its client was asked to move to another member
-	// confirmed is when its client last registered something or answered a probe, and probed when the
+	maybeInLog bool // one of its registrations was proposed, so the log may know the connection
+	detached   bool // it has ended after its client was asked to move to another member
+	// confirmedAt is when its client last registered something or answered a probe, and probed when the
 	// last probe was sent.
-	confirmed, probed time.Time
+	confirmedAt, probedAt time.Time
 }
 
 // connect records a new connection of a client to this member.
 func (r *Replica) connect(id registry.ClientID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.open[id] = openConnection{}
+	r.connections[id] = connectionState{}
 	r.store.OpenClientAt(id, r.self())
 }
 
 // isClosed reports whether a connection to this member has ended, and nobody waits for its client to
 // register elsewhere. The caller holds mu.
 func (r *ReplicaState) isClosed(id registry.ClientID) bool {
-	_, open := r.open[id]
+	_, open := r.connections[id]
 	return !open && !r.store.HasClient(id)
 }
 
-// registers records that a connection is about to register something. It returns an
+// noteRegistration records that a connection is about to register something. It returns an
 // error if the connection is closed.
-func (r *Replica) registers(id registry.ClientID) error {
+func (r *Replica) noteRegistration(id registry.ClientID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, ok := r.open[id]
+	c, ok := r.connections[id]
 	if !ok {
 		return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 	}
 	c.registered = true
-	c.confirmed = time.Now()
-	r.open[id] = c
+	c.confirmedAt = time.Now()
+	r.connections[id] = c
 	return nil
 }
 
@@ -65,31 +65,31 @@ func (r *Replica) registers(id registry.ClientID) error {
 func (r *Replica) disconnect(c *registry.CloseClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	closed := r.open[c.Client]
-	delete(r.open, c.Client)
+	closed := r.connections[c.Client]
+	delete(r.connections, c.Client)
 	if r.stopping {
 		return
 	}
 	paused := r.clock.Paused()
 	if paused {
-		r.keepFor(registerAgainTime)
+		r.delayClosing(registerAgainTime)
 	}
-	if closed.moved || paused {
+	if closed.detached || paused {
 		// The client has probably registered at another member, but this one has not
-		// applied that yet. closeForgotten ends the connection in the order of the log.
+		// applied that yet. closeOrphaned ends the connection in the order of the log.
 		r.store.EndSubscriptions(c.Client, c.Meta)
 		return
 	}
 	if closed.registered {
 		r.removeProvisionally(c)
 	}
-	if closed.proposed {
+	if closed.maybeInLog {
 		r.queued = append(r.queued, c)
 		r.notify()
 	}
-	shown := *c
-	shown.Provisional = !r.log.HasLeader()
-	_, _ = r.store.Apply(&shown) // cannot fail
+	local := *c
+	local.Provisional = !r.log.HasLeader()
+	_, _ = r.store.Apply(&local) // cannot fail
 }
 
 // removeProvisionally marks all registrations of a connection as provisionally removed. The
@@ -100,19 +100,19 @@ func (r *Replica) removeProvisionally(c *registry.CloseClient) {
 			key := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
 			// CloseClient covers all of them, so the first proposal of single removals
 			// is delayed.
-			next := &pending{meta: c.Meta, asked: time.Now(), proposed: time.Now()}
-			p := r.pending[key]
+			next := &provisionalChange{meta: c.Meta, requestedAt: time.Now(), proposedAt: time.Now()}
+			p := r.provisional[key]
 			if isUnknownToLog(key, p) {
-				delete(r.pending, key)
+				delete(r.provisional, key)
 				continue
 			}
 			if p != nil {
 				next.committed = p.committed
-				next.sent = p.sent
+				next.inFlight = p.inFlight
 			} else {
-				next.committed = r.shown(key)
+				next.committed = r.localRegistration(key)
 			}
-			r.pending[key] = next
+			r.provisional[key] = next
 		}
 	}
 }
@@ -123,40 +123,40 @@ func (r *Replica) detach(c *registry.DetachClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.store.EndSubscriptions(c.Client, c.Meta)
-	open, ok := r.open[c.Client]
+	conn, ok := r.connections[c.Client]
 	if !ok {
 		return
 	}
-	open.moved = true
-	r.open[c.Client] = open
-	if open.proposed {
+	conn.detached = true
+	r.connections[c.Client] = conn
+	if conn.maybeInLog {
 		r.queued = append(r.queued, c)
 		r.notify()
 	}
 }
 
-// keepFor suspends closeForgotten for at least d. The caller holds mu.
-func (r *Replica) keepFor(d time.Duration) {
-	if time.Until(r.keepUntil) < d {
-		r.keepUntil = time.Now().Add(d)
+// delayClosing suspends closeOrphaned for at least d. The caller holds mu.
+func (r *Replica) delayClosing(d time.Duration) {
+	if time.Until(r.closeAfter) < d {
+		r.closeAfter = time.Now().Add(d)
 	}
 }
 
-// closeForgotten proposes to close connections that are open according to the log but
+// closeOrphaned proposes to close connections that are open according to the log but
 // no longer exist on this member. Without a leader it does nothing, because Run calls it again
 // every second and the queue would grow.
-func (r *Replica) closeForgotten() {
+func (r *Replica) closeOrphaned() {
 	hasLeader := r.log.HasLeader()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !hasLeader {
-		r.keepFor(rejoinTime)
+		r.delayClosing(rejoinTime)
 	}
-	if r.stopping || time.Now().Before(r.keepUntil) {
+	if r.stopping || time.Now().Before(r.closeAfter) {
 		return
 	}
 	for _, id := range r.store.ClientsOf(r.self()) {
-		if _, ok := r.open[id]; !ok {
+		if _, ok := r.connections[id]; !ok {
 			r.queued = append(r.queued, &registry.CloseClient{Client: id, Meta: registry.Meta{
 				At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
 					phrase.New("client-not-back", "its client was expected to reconnect, and is not back in time")),

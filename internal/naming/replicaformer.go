@@ -13,9 +13,9 @@ import (
 // Nothing links the two connections, so a deregistration ends the registrations of all connections
 // that have lost their clients.
 
-// releaseFormer deregisters instances for the connections that own them but have lost their
+// deregisterOrphans deregisters instances for the connections that own them but have lost their
 // clients. It returns the instances for which there was such a connection.
-func (c *Core) releaseFormer(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
+func (c *Core) deregisterOrphans(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
 	// The kind lets a member that still has the connection keep the registration; see
 	// [ReplicaState.keepIfConnected].
 	cause.Kind = command.CauseDisconnect
@@ -25,15 +25,15 @@ func (c *Core) releaseFormer(ctx context.Context, cause command.Cause, service r
 	for _, instance := range instances {
 		before := len(commands)
 		for _, owner := range c.store.ConnectionsOf(service, instance) {
-			is, asked := connected[owner.Client]
+			inUse, asked := connected[owner.Client]
 			if !asked {
 				if connected == nil {
 					connected = map[registry.ClientID]bool{}
 				}
-				is = c.hasClient(ctx, owner)
-				connected[owner.Client] = is
+				inUse = c.hasClient(ctx, owner)
+				connected[owner.Client] = inUse
 			}
-			if !is {
+			if !inUse {
 				commands = append(commands, &registry.Deregister{Meta: c.meta(cause), Service: service, Owner: owner, Instance: instance})
 			}
 		}
@@ -55,7 +55,7 @@ func (c *Core) hasClient(ctx context.Context, owner registry.Owner) bool {
 	if c.replica == nil {
 		return !c.store.Recalled(owner.Client)
 	}
-	if owner.Run == c.replica.connection(owner.Client).Run {
+	if owner.Run == c.replica.connectionOwner(owner.Client).Run {
 		return c.replica.HasClient(owner.Client)
 	}
 	return c.replica.log.HasClient(ctx, owner)
@@ -69,8 +69,8 @@ func (r *Replica) HasClient(id registry.ClientID) bool {
 }
 
 func (r *ReplicaState) hasClient(id registry.ClientID) bool {
-	c, ok := r.open[id]
-	return ok && !c.moved
+	c, ok := r.connections[id]
+	return ok && !c.detached
 }
 
 // keepIfConnected keeps a registration that another member has ended because it could not reach
@@ -92,5 +92,5 @@ func (c *Core) LostMemberWithin(d time.Duration) bool {
 	}
 	c.replica.mu.Lock()
 	defer c.replica.mu.Unlock()
-	return c.replica.memberLost != 0 && c.clock.Now().Wall-c.replica.memberLost < d.Milliseconds()
+	return c.replica.memberLostAt != 0 && c.clock.Now().Wall-c.replica.memberLostAt < d.Milliseconds()
 }

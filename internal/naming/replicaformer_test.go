@@ -176,7 +176,7 @@ func testReturningMember(t *testing.T, provisional bool, connection string, bySn
 	}
 	isolated.linked = true
 	for range 3 {
-		time.Sleep(repeatEvery)
+		time.Sleep(retryInterval)
 		isolated.work()
 		other.work()
 		if connection != "answers" && other.generation(i.Key()) != 0 {

@@ -61,7 +61,7 @@ func (s *moving) drain(m *testMember) {
 		for _, other := range s.members {
 			other.catchUp()
 		}
-		time.Sleep(repeatEvery)
+		time.Sleep(retryInterval)
 		m.proposeNext()
 	}
 }

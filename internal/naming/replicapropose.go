@@ -23,7 +23,7 @@ func (r *ReplicaState) notify() {
 // confirms the connections of this member; with nil they need no confirmation.
 func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	r.probe = probe
-	ticker := time.NewTicker(repeatEvery)
+	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
 	var last attempt
 	for {
@@ -32,22 +32,22 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 			return nil
 		case <-r.wake:
 		case <-ticker.C:
-			r.closeForgotten()
+			r.closeOrphaned()
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
-			next := r.nextProposal(last.commitTime())
+			next := r.nextProposal(last.commitLatency())
 			r.sendProbes(next.unconfirmed)
 			if len(next.commands) == 0 {
 				break
 			}
-			last = r.sendProposal(ctx, next, last.patience())
+			last = r.sendProposal(ctx, next, last.nextTimeout())
 		}
 		last.committed = false // it says nothing about the time that passes now
 	}
 }
 
-// maxPatience limits how long a proposal waits for its commit.
-const maxPatience = 16 * time.Second
+// maxProposalTimeout limits how long a proposal waits for its commit.
+const maxProposalTimeout = 16 * time.Second
 
 // attempt is the outcome of a proposal.
 type attempt struct {
@@ -55,12 +55,14 @@ type attempt struct {
 	committed bool // and this member had a leader and ran all the time
 }
 
-// patience returns how long the next proposal waits. If every proposal gave up before a slow log has
+// nextTimeout returns how long the next proposal waits. If every proposal gave up before a slow log has
 // committed it, the same changes would be proposed for ever, and would keep the log slow.
-func (a attempt) patience() time.Duration { return min(max(2*a.took, repeatEvery), maxPatience) }
+func (a attempt) nextTimeout() time.Duration {
+	return min(max(2*a.took, retryInterval), maxProposalTimeout)
+}
 
-// commitTime returns how long the commit took, or 0 if there was none.
-func (a attempt) commitTime() time.Duration {
+// commitLatency returns how long the commit took, or 0 if there was none.
+func (a attempt) commitLatency() time.Duration {
 	if !a.committed {
 		return 0
 	}
@@ -69,9 +71,9 @@ func (a attempt) commitTime() time.Duration {
 
 // sendProposal proposes changes, and waits up to patience for their commit. It gives up sooner after a
 // partition or a pause, so that the log drops changes that clients may have undone at other members.
-func (r *Replica) sendProposal(ctx context.Context, next proposal, patience time.Duration) attempt {
+func (r *Replica) sendProposal(ctx context.Context, next proposal, timeout time.Duration) attempt {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var interrupted bool
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -91,8 +93,8 @@ func (r *Replica) sendProposal(ctx context.Context, next proposal, patience time
 func (r *Replica) awaitInterruption(ctx context.Context) bool {
 	for {
 		began := time.Now()
-		running := sleep.For(ctx, repeatEvery)
-		if !r.log.HasLeader() || time.Since(began) > repeatEvery+confirmedFor {
+		running := sleep.For(ctx, retryInterval)
+		if !r.log.HasLeader() || time.Since(began) > retryInterval+confirmedFor {
 			return true
 		}
 		if !running {
@@ -105,7 +107,7 @@ func (r *Replica) awaitInterruption(ctx context.Context) bool {
 func (r *Replica) propose(c registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.queued) < maxPending {
+	if len(r.queued) < maxProvisional {
 		r.queued = append(r.queued, c)
 		r.notify()
 	}
@@ -117,41 +119,41 @@ type proposal struct {
 	commands []registry.Command
 	queued   int
 	keys     []registry.RegistrationKey // of the provisional changes
-	changes  []*pending
-	checks   map[*pending]bool // the stale ones, for which the command changes nothing
+	changes  []*provisionalChange
+	barriers map[*provisionalChange]bool // the stale ones, for which the command changes nothing
 	// unconfirmed are the connections that must answer a probe before their registrations are proposed.
 	unconfirmed []registry.ClientID
 }
 
 // nextProposal returns the next proposal. waited is how long the commit of the last one has just taken.
-func (r *Replica) nextProposal(waited time.Duration) (next proposal) {
+func (r *Replica) nextProposal(commitLatency time.Duration) (next proposal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next.queued = min(len(r.queued), repeatBatch)
+	next.queued = min(len(r.queued), maxProposal)
 	next.commands = slices.Clone(r.queued[:next.queued])
 	r.queued = slices.Delete(r.queued, 0, next.queued)
 	r.proposing = next.queued
 	now := time.Now()
-	for key, p := range r.pending {
-		if len(next.commands) >= repeatBatch {
+	for key, p := range r.provisional {
+		if len(next.commands) >= maxProposal {
 			r.notify()
 			break
 		}
-		if now.Sub(p.proposed) < repeatEvery {
+		if now.Sub(p.proposedAt) < retryInterval {
 			continue
 		}
-		if r.assertsConnection(key, p) && !r.checkConnection(key, p, waited, &next) {
+		if r.isConnectionRegistration(key, p) && !r.mayPropose(key, p, commitLatency, &next) {
 			continue
 		}
-		p.proposed = now
-		p.sent = true
-		r.markConnection(key.Client)
-		c := r.commandOf(key, p, now.Sub(p.asked).Milliseconds())
+		p.proposedAt = now
+		p.inFlight = true
+		r.markConnectionProposed(key.Client)
+		c := r.commandOf(key, p, now.Sub(p.requestedAt).Milliseconds())
 		if r.isStale(key, p) {
-			if next.checks == nil {
-				next.checks = map[*pending]bool{}
+			if next.barriers == nil {
+				next.barriers = map[*provisionalChange]bool{}
 			}
-			next.checks[p] = true
+			next.barriers[p] = true
 			c = &registry.DetachClient{Meta: p.meta}
 		}
 		next.commands = append(next.commands, c)
@@ -165,8 +167,8 @@ func (r *Replica) nextProposal(waited time.Duration) (next proposal) {
 // longer sends heartbeats to this member. The client may have deregistered at another member, so
 // this member first catches up with the log, and drops the change if the log lacks the instance.
 // A client that lives has registered it there again with a heartbeat.
-func (r *Replica) isStale(key registry.RegistrationKey, p *pending) bool {
-	if key.Kind != registry.OwnerHTTP || p.wanted == nil || p.checked || time.Since(p.asked) < staleAfter {
+func (r *Replica) isStale(key registry.RegistrationKey, p *provisionalChange) bool {
+	if key.Kind != registry.OwnerHTTP || p.wanted == nil || p.caughtUp || time.Since(p.requestedAt) < staleAfter {
 		return false
 	}
 	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
@@ -174,7 +176,7 @@ func (r *Replica) isStale(key registry.RegistrationKey, p *pending) bool {
 }
 
 // commandOf returns the command that proposes a provisional change.
-func (r *Replica) commandOf(key registry.RegistrationKey, p *pending, age int64) registry.Command {
+func (r *Replica) commandOf(key registry.RegistrationKey, p *provisionalChange, age int64) registry.Command {
 	if p.wanted == nil {
 		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key), Age: age}
 	}
@@ -197,13 +199,13 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	}
 	for i, key := range done.keys {
 		switch p := done.changes[i]; {
-		case outcomes[done.queued+i].Pending || r.pending[key] != p:
-		case done.checks[p] && p.committed != nil:
-			p.checked = true
+		case outcomes[done.queued+i].Pending || r.provisional[key] != p:
+		case done.barriers[p] && p.committed != nil:
+			p.caughtUp = true
 			r.proposeNow(p)
 		default:
-			delete(r.pending, key)
-			r.revert(key, p)
+			delete(r.provisional, key)
+			r.revertToCommitted(key, p)
 		}
 	}
 }

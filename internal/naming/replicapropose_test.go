@@ -96,7 +96,7 @@ func TestProposalEndsWithoutLeader(t *testing.T) {
 			t.Fatal("nothing is being proposed")
 		}
 		log.cutOff.Store(true)
-		time.Sleep(repeatEvery)
+		time.Sleep(retryInterval)
 		if log.waiting.Load() {
 			t.Error("the member still waits for its proposal")
 		}

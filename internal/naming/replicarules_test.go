@@ -158,7 +158,7 @@ func TestManyDeregistrationsKeepTheOrder(t *testing.T) {
 
 func TestMoreProvisionalChangesThanOneProposal(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
-		const count = repeatBatch + 10
+		const count = maxProposal + 10
 		m.link(false)
 		for range count {
 			m.registerHTTP(registration(k, generation(1)))
@@ -188,7 +188,7 @@ func TestLateRegistrationOfClosedConnectionIsNotListed(t *testing.T) {
 		m.Open("client")
 		m.Close(testCause, "client")
 		m.ProposeAll(t.Context(), []registry.Command{&registry.Register{
-			Meta: m.meta(testCause), Service: orders, Owner: m.replica.connection("client"), Instance: registration(k, generation(1)).Instance,
+			Meta: m.meta(testCause), Service: orders, Owner: m.replica.connectionOwner("client"), Instance: registration(k, generation(1)).Instance,
 		}})
 		if m.generation(k) != 0 {
 			t.Error("the member lists an instance of a connection that it has closed")

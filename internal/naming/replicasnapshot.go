@@ -12,15 +12,15 @@ import (
 func (r *ReplicaState) Snapshot() func(io.Writer) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	committed := make(map[registry.RegistrationKey]*registry.Registration, len(r.pending))
-	for key, p := range r.pending {
+	committed := make(map[registry.RegistrationKey]*registry.Registration, len(r.provisional))
+	for key, p := range r.provisional {
 		committed[key] = p.committed
 	}
-	var left []registry.Left
-	for key, at := range r.ended {
-		left = append(left, registry.Left{Service: key.service, Instance: key.instance, At: at})
+	var tombstones []registry.Left
+	for key, at := range r.tombstones {
+		tombstones = append(tombstones, registry.Left{Service: key.service, Instance: key.instance, At: at})
 	}
-	return r.store.Replicated(committed, left)
+	return r.store.Replicated(committed, tombstones)
 }
 
 // Backup returns a function that writes the durable state. It leaves out ephemeral instances,
@@ -45,33 +45,33 @@ func (r *ReplicaState) install(snap *registry.Snapshot) {
 	defer r.mu.Unlock()
 	now := r.clock.Now()
 	inSnapshot := snap.Registrations()
-	for key, p := range r.pending {
+	for key, p := range r.provisional {
 		p.committed = inSnapshot[key]
 	}
-	clear(r.ended)
+	clear(r.tombstones)
 	for _, l := range snap.Left() {
-		r.ended[endedRegistration{l.Service, l.Instance}] = l.At
+		r.tombstones[tombstoneKey{l.Service, l.Instance}] = l.At
 	}
 	m := registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseRestore}, Provisional: true}
-	r.keepLive(inSnapshot, m)
-	r.store.Reconcile(snap, func(key registry.RegistrationKey) bool { return r.pending[key] != nil }, m)
-	r.restored = now.Lease
+	r.keepActive(inSnapshot, m)
+	r.store.Reconcile(snap, func(key registry.RegistrationKey) bool { return r.provisional[key] != nil }, m)
+	r.restoredAt = now.Lease
 }
 
-// keepLive keeps registrations that have expired in a snapshot, if their clients are
+// keepActive keeps registrations that have expired in a snapshot, if their clients are
 // connected to this member or send heartbeats to it. The caller holds mu and has replaced ended.
-func (r *ReplicaState) keepLive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
+func (r *ReplicaState) keepActive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
 	for _, key := range r.ephemeralKeys() {
-		have := r.shown(key)
-		next := inSnapshot[key]
-		if r.pending[key] != nil || have == nil || next != nil && (next.Instance.Healthy || !have.Instance.Healthy) {
+		local := r.localRegistration(key)
+		committed := inSnapshot[key]
+		if r.provisional[key] != nil || local == nil || committed != nil && (committed.Instance.Healthy || !local.Instance.Healthy) {
 			continue
 		}
-		connected := r.open[key.Client].registered && r.hasClient(key.Client)
-		if connected || key.Kind == registry.OwnerHTTP && r.isLatest(key, have, next) && r.isAlive(key, &have.Instance) {
-			p := keepRegistration(key, have, m)
-			p.committed = next
-			r.pending[key] = p
+		connected := r.connections[key.Client].registered && r.hasClient(key.Client)
+		if connected || key.Kind == registry.OwnerHTTP && r.isLatest(key, local, committed) && r.hasRecentBeat(key, &local.Instance) {
+			p := newKeptChange(key, local, m)
+			p.committed = committed
+			r.provisional[key] = p
 		}
 	}
 	r.notify()
@@ -80,11 +80,11 @@ func (r *ReplicaState) keepLive(inSnapshot map[registry.RegistrationKey]*registr
 // isLatest reports whether the log knows no later registration of an HTTP client than have.
 // Heartbeats do not show that: the client may have registered another one at another member.
 // next is the state in the log; nil if the registration has ended.
-func (r *ReplicaState) isLatest(key registry.RegistrationKey, have, next *registry.Registration) bool {
-	if next != nil {
-		return next.Changed == have.Changed
+func (r *ReplicaState) isLatest(key registry.RegistrationKey, local, committed *registry.Registration) bool {
+	if committed != nil {
+		return committed.Changed == local.Changed
 	}
-	return r.ended[endedRegistration{key.Service, key.Instance}] == have.Changed
+	return r.tombstones[tombstoneKey{key.Service, key.Instance}] == local.Changed
 }
 
 // Adopt converts the data of a standalone server. restore must load the ephemeral
@@ -104,8 +104,8 @@ func (r *Replica) Adopt(restore func() error) error {
 	r.store.AssignRun(registry.MemberRun{Member: r.self().Member})
 	m := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
 	for _, key := range r.ephemeralKeys() {
-		if have := r.shown(key); have != nil && !before[key] {
-			r.pending[key] = keepRegistration(key, have, m)
+		if local := r.localRegistration(key); local != nil && !before[key] {
+			r.provisional[key] = newKeptChange(key, local, m)
 		}
 	}
 	for key, healthy := range r.durableHealth() {
@@ -128,8 +128,8 @@ func (r *Replica) durableHealth() map[registry.RegistrationKey]bool {
 		}
 	})
 	for key := range health {
-		have := r.shown(key)
-		health[key] = have != nil && have.Instance.Healthy
+		local := r.localRegistration(key)
+		health[key] = local != nil && local.Instance.Healthy
 	}
 	return health
 }

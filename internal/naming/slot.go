@@ -45,7 +45,7 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	for _, i := range released {
 		keys = append(keys, i.Key())
 	}
-	_, err = c.releaseFormer(ctx, cause, s.Service, keys)
+	_, err = c.deregisterOrphans(ctx, cause, s.Service, keys)
 	return released, err
 }
 
@@ -96,7 +96,7 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 			return err
 		}
 	}
-	former, err := c.releaseFormer(ctx, cause, key, named)
+	former, err := c.deregisterOrphans(ctx, cause, key, named)
 	if err != nil {
 		return err
 	}

@@ -163,7 +163,7 @@ func TestCommitAfterMoveKeepsInstance(t *testing.T) {
 	withMovingClient(t, func(s *moving) {
 		s.first.Open("first")
 		s.first.Detach(testCause, "first")
-		late := &registry.Register{Meta: s.first.meta(testCause), Service: orders, Owner: s.first.replica.connection("first"), Instance: s.instance}
+		late := &registry.Register{Meta: s.first.meta(testCause), Service: orders, Owner: s.first.replica.connectionOwner("first"), Instance: s.instance}
 		s.second.ProposeAll(s.t.Context(), []registry.Command{late})
 		s.settle()
 		s.expect(s.instance.Key(), 1)
@@ -181,7 +181,7 @@ func TestMovedClientWaitsForOtherMembers(t *testing.T) {
 		s.first.linked = false
 		s.isolated.connectWith(s.t, "last", s.instance)
 		s.first.Close(testCause, "first")
-		s.first.replica.closeForgotten()
+		s.first.replica.closeOrphaned()
 		time.Sleep(10 * time.Second)
 		s.first.link(true)
 		s.expectListed(s.first, "10 s after the partition")

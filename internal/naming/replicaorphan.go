@@ -27,10 +27,10 @@ const (
 
 // supersede notes a committed request of a connection in the provisional registrations that others
 // have made of the same instance before. requested is its time on the log's clock. The caller holds mu.
-func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*pending, request laterRequest, requested int64) {
+func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*provisionalChange, request laterRequest, requested int64) {
 	for key, p := range others {
-		if p.repeats || r.lateness(requested) <= time.Since(p.asked) {
-			p.superseded = request
+		if p.kept || r.logAge(requested) <= time.Since(p.requestedAt) {
+			p.supersededBy = request
 		}
 		r.endIfSuperseded(key, p)
 	}
@@ -41,16 +41,16 @@ func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*pending, r
 // holds mu.
 func (r *ReplicaState) applyDetach(c *registry.DetachClient) {
 	var registered map[registry.ServiceKey][]registry.InstanceKey
-	if len(r.pending) > 0 && r.open[c.Client].moved {
+	if len(r.provisional) > 0 && r.connections[c.Client].detached {
 		registered = r.store.ClientInstances(c.Client)
 	}
 	r.store.Detach(c, r.isUncommitted)
 	for service, instances := range registered {
 		for _, instance := range instances {
 			key := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
-			p := r.pending[key]
-			if p != nil && r.assertsConnection(key, p) {
-				p.sent = false
+			p := r.provisional[key]
+			if p != nil && r.isConnectionRegistration(key, p) {
+				p.inFlight = false
 				r.endIfSuperseded(key, p)
 			}
 		}
@@ -61,28 +61,28 @@ func (r *ReplicaState) applyDetach(c *registry.DetachClient) {
 // when it has returned and registered again. Otherwise they would fill the memory while clients go
 // from member to member. The caller holds mu.
 func (r *ReplicaState) supersedeLocally(by registry.RegistrationKey) {
-	for key, p := range r.otherProvisional(by) {
+	for key, p := range r.competingChanges(by) {
 		if !r.hasClient(key.Client) && isUnknownToLog(key, p) {
-			r.endMoved(key)
+			r.endOrphan(key)
 		}
 	}
 }
 
-// otherProvisional returns the provisional registrations that other connections have of the instance
+// competingChanges returns the provisional registrations that other connections have of the instance
 // of a connection's registration. The caller holds mu.
-func (r *ReplicaState) otherProvisional(of registry.RegistrationKey) (found map[registry.RegistrationKey]*pending) {
-	if len(r.pending) == 0 || of.Kind != registry.OwnerConnection {
+func (r *ReplicaState) competingChanges(of registry.RegistrationKey) (found map[registry.RegistrationKey]*provisionalChange) {
+	if len(r.provisional) == 0 || of.Kind != registry.OwnerConnection {
 		return nil
 	}
 	for _, owner := range r.store.ConnectionsOf(of.Service, of.Instance) {
 		key := of
 		key.Client = owner.Client
-		p := r.pending[key]
-		if key == of || p == nil || !r.assertsConnection(key, p) {
+		p := r.provisional[key]
+		if key == of || p == nil || !r.isConnectionRegistration(key, p) {
 			continue
 		}
 		if found == nil {
-			found = map[registry.RegistrationKey]*pending{}
+			found = map[registry.RegistrationKey]*provisionalChange{}
 		}
 		found[key] = p
 	}
@@ -95,36 +95,36 @@ func (r *ReplicaState) otherProvisional(of registry.RegistrationKey) (found map[
 // If the client has registered elsewhere and the log may get this registration, only the log ends it.
 // Its commit takes the instance over if the client has moved on again, so a deregistration would
 // remove a running instance. The caller holds mu.
-func (r *ReplicaState) endIfSuperseded(key registry.RegistrationKey, p *pending) {
+func (r *ReplicaState) endIfSuperseded(key registry.RegistrationKey, p *provisionalChange) {
 	if r.hasClient(key.Client) {
 		return
 	}
-	released := r.shown(key) == nil // the log has given the instance to another connection
+	released := r.localRegistration(key) == nil // the log has given the instance to another connection
 	if released {
 		p.committed = nil
 	}
 	switch {
-	case p.superseded == deregisteredLater:
-		r.endMoved(key)
-	case isUnknownToLog(key, p) && (released || p.superseded == registeredLater):
-		r.endMoved(key)
+	case p.supersededBy == deregisteredLater:
+		r.endOrphan(key)
+	case isUnknownToLog(key, p) && (released || p.supersededBy == registeredLater):
+		r.endOrphan(key)
 	}
 }
 
-// endMoved deregisters what a client has left behind: on this member at once, and through the log
+// endOrphan deregisters what a client has left behind: on this member at once, and through the log
 // if that may know the registration. The caller holds mu.
-func (r *ReplicaState) endMoved(key registry.RegistrationKey) {
+func (r *ReplicaState) endOrphan(key registry.RegistrationKey) {
 	meta := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
 		phrase.New("client-moved", "its client has registered it with a new connection"))}
 	end := &registry.Deregister{Meta: meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key)}
-	_ = r.applyOneProvisionally(end, pending{asked: time.Now()}) // cannot fail: the change replaces a pending one
+	_ = r.applyOneProvisionally(end, provisionalChange{requestedAt: time.Now()}) // cannot fail: the change replaces a pending one
 	r.notify()
 }
 
 // isUncommitted reports whether this member shows a registration that the log does not have. The
 // caller holds mu.
 func (r *ReplicaState) isUncommitted(key registry.RegistrationKey) bool {
-	p := r.pending[key]
+	p := r.provisional[key]
 	return p != nil && p.committed == nil
 }
 
@@ -143,9 +143,9 @@ func (r *ReplicaState) countRegistrations(id registry.ClientID) (committed, unco
 	return committed, uncommitted
 }
 
-// loseConnection applies the leader's decision about a lost member to one of its connections. The
+// applyMemberLostTo applies the leader's decision about a lost member to one of its connections. The
 // leader knew nothing of uncommitted registrations, so these stay. The caller holds mu.
-func (r *ReplicaState) loseConnection(lost *registry.MemberLost, id registry.ClientID) {
+func (r *ReplicaState) applyMemberLostTo(lost *registry.MemberLost, id registry.ClientID) {
 	var committed, uncommitted int
 	if lost.Run == r.self() {
 		committed, uncommitted = r.countRegistrations(id)
@@ -156,7 +156,7 @@ func (r *ReplicaState) loseConnection(lost *registry.MemberLost, id registry.Cli
 		r.store.Detach(&registry.DetachClient{Meta: lost.Meta, Client: id}, r.isUncommitted)
 	default:
 		if lost.Run == r.self() && lost.State == registry.RunLost {
-			r.dropPending(&registry.CloseClient{Meta: lost.Meta, Client: id})
+			r.dropProvisional(&registry.CloseClient{Meta: lost.Meta, Client: id})
 		}
 		lost.ApplyTo(r.store, id)
 	}
