@@ -2,30 +2,29 @@ package naming
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// ClusterLog is the replicated log of a cluster.
+// ClusterLog is the replicated log of a cluster. Its methods are safe for concurrent use.
 type ClusterLog interface {
 	LogPosition
-	// ProposeAll proposes the commands, which are applied in order. It returns when
-	// they are committed and applied on this member, or when ctx ends.
+	// ProposeAll proposes the commands, which are applied in order, and returns one result for each. It
+	// blocks until they are committed and applied on this member, or until ctx ends. A result is
+	// Pending if its command may still be committed.
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
-	// HasLeader reports whether this member has contact with a leader.
+	// HasLeader reports whether this member has contact with a leader. It must not block.
 	HasLeader() bool
-	// HasClient asks another member whether a client uses one of its connections. It returns false
-	// if that member has restarted or does not answer.
+	// HasClient asks another member whether a client uses one of its connections, and blocks until the
+	// answer or the end of ctx. It returns false if that member has restarted or does not answer.
 	HasClient(ctx context.Context, connection registry.Owner) bool
 }
 
-// LogPosition is what the state of a replica asks its log. Its methods must not block.
+// LogPosition is the part of the log that a [ReplicaState] needs. Its methods must not block.
 type LogPosition interface {
 	// Self returns this run of this member; zero until the log has been replayed.
 	Self() registry.MemberRun
@@ -43,26 +42,46 @@ type ReplicaClock interface {
 }
 
 const (
-	// commitLatency is how long a change of an ephemeral instance waits for its commit
-	// before it becomes provisional. A commit takes milliseconds.
+	// commitTimeout is how long a change of an ephemeral instance waits for its commit before it
+	// becomes provisional. A commit takes milliseconds.
 	commitTimeout = time.Second
-	// maxProvisional is the maximum number of provisional changes. It limits their memory
-	// while there is no leader.
+	// maxProvisional is the maximum number of provisional changes. It limits their memory while there
+	// is no leader.
 	maxProvisional = 500_000
 	// retryInterval is how often provisional changes are proposed again.
 	retryInterval = time.Second
-	// maxProposal is the maximum number of provisional changes in one proposal.
+	// maxProposal is the maximum number of commands in one proposal.
 	maxProposal = 1024
-	// tombstoneTTL is how long the last change of an HTTP registration that has ended is
-	// remembered. An older registration that arrives late within this time is ignored.
-	tombstoneTTL = 60 * time.Second
-	// staleAfter is the age at which a provisional registration of an HTTP client may be older than
-	// a deregistration that the log has forgotten.
-	staleAfter = tombstoneTTL - 10*time.Second
 )
 
-// Replica applies changes of ephemeral instances on a member of a cluster: through the
-// log while there is a leader, and provisionally otherwise. Use it when the log has been replayed.
+// Replica applies changes of ephemeral instances on a member of a cluster: through the log while there
+// is a leader, and provisionally otherwise. Use it when the log has been replayed. It is safe for
+// concurrent use.
+//
+// # Terms
+//
+//   - The committed state of a registration is what the log says, as far as this member has applied it.
+//     The local state is what the store has, and so what clients see.
+//   - A provisional change makes the local state differ from the committed state. It lasts until its
+//     own proposal is committed. See provisionalChange.
+//   - A proposal is in flight if it was sent, and this member does not know the result.
+//   - A connection is detached if its client was asked to move to another member.
+//   - An orphan is a registration whose connection has no client: it is detached or closed.
+//   - A tombstone records when the registration of an HTTP client ended.
+//
+// # Example
+//
+// Member C is cut off from the leader, and an HTTP client registers an instance there.
+//
+//	step                                 local       committed   provisional change
+//	the client registers at C            registered  none        register
+//	C finds a leader, and proposes       registered  none        register, in flight
+//	C applies the committed command      registered  registered  register, in flight
+//	the proposal returns its result      registered  registered  none
+//
+// If the client has deregistered at another member in between, the log has a newer tombstone and
+// ignores the command. The committed state stays "none", and the last step removes the instance from C
+// as well.
 type Replica struct {
 	*ReplicaState
 	log   ClusterLog
@@ -71,11 +90,8 @@ type Replica struct {
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 }
 
-// ReplicaState is the state machine of the log of a [Replica].
-//
-// The store holds the instances that this member returns to clients. They are those of
-// the log, except for the registrations in pending. These are provisional changes,
-// which the replica proposes until they are committed.
+// ReplicaState is the state machine of the log of a [Replica]. The store has the local state. For each
+// registration with a provisional change, that change has the committed state.
 type ReplicaState struct {
 	store    *registry.Store
 	clock    ReplicaClock
@@ -84,56 +100,33 @@ type ReplicaState struct {
 
 	mu          sync.Mutex // guards the fields below; locked before the store's locks
 	provisional map[registry.RegistrationKey]*provisionalChange
-	tombstones  map[tombstoneKey]registry.Tick        // when they last changed; see tombstoneTTL
-	connections map[registry.ClientID]connectionState // of clients to this member
-	// queued holds commands that no caller waits for. They are proposed until they are
-	// committed.
+	tombstones  map[tombstoneKey]registry.Tick        // when the ended registration last changed
+	connections map[registry.ClientID]connectionState // to this member, until they are closed
+	// queued are commands that no caller waits for. They are proposed until they are committed.
 	queued []registry.Command
 	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
-	// restoredAt is when this member last replayed an entry or installed a snapshot, on the lease clock.
-	// Heartbeat times before that are those at which the log was read.
+	// restoredAt is when this member last replayed an entry or installed a snapshot, on the lease
+	// clock. Heartbeat times up to then come from reading the log, not from clients.
 	restoredAt time.Duration
-	// closeAfter is when closeOrphaned may close connections again; see registerAgainTime
-	// and rejoinTime.
+	// closeAfter is when closeOrphaned may close connections again; see registerAgainTime and
+	// rejoinTime.
 	closeAfter time.Time
-	stopping   bool
+	// stopping is set by [Replica.Stop].
+	stopping bool
 	// memberLostAt is the wall time of the latest [registry.MemberLost] about another member.
 	memberLostAt int64
-}
-
-// provisionalChange is a provisional change of a registration. It ends when its own proposal is
-// committed: the log decides whether it is newer than the other changes. Until then this
-// member shows the wanted state.
-type provisionalChange struct {
-	committed *registry.Registration // the state in the log; nil if not registered
-	wanted    *registry.Register     // the state on this member; nil if not registered
-	// kept is true if wanted is not a new registration, but an earlier one of the log that
-	// this member keeps. Any later registration in the log replaces it.
-	kept bool
-	// inFlight is true if the log may have proposals of this registration that this member has not
-	// applied yet.
-	inFlight bool
-	// supersededBy is what another connection has done with the instance later, according to the log.
-	supersededBy laterRequest
-	// caughtUp is true if this member has caught up with the log since the change became stale.
-	caughtUp    bool
-	meta        registry.Meta
-	requestedAt time.Time // when the client requested the change
-	proposedAt  time.Time // when the change was last proposed; zero if never
-}
-
-// tombstoneKey identifies an instance whose HTTP registration has ended.
-type tombstoneKey struct {
-	service  registry.ServiceKey
-	instance registry.InstanceKey
 }
 
 // NewReplicaState returns a state with the given store, which must be empty.
 func NewReplicaState(store *registry.Store, clock ReplicaClock) *ReplicaState {
 	return &ReplicaState{
-		store: store, clock: clock, wake: make(chan struct{}, 1),
-		provisional: map[registry.RegistrationKey]*provisionalChange{}, tombstones: map[tombstoneKey]registry.Tick{}, connections: map[registry.ClientID]connectionState{},
+		store:       store,
+		clock:       clock,
+		wake:        make(chan struct{}, 1),
+		provisional: map[registry.RegistrationKey]*provisionalChange{},
+		tombstones:  map[tombstoneKey]registry.Tick{},
+		connections: map[registry.ClientID]connectionState{},
 	}
 }
 
@@ -154,7 +147,7 @@ func (r *ReplicaState) self() registry.MemberRun {
 // isReplaying reports whether the log is still being replayed.
 func (r *ReplicaState) isReplaying() bool { return r.self() == registry.MemberRun{} }
 
-// Pending returns the number of provisional changes.
+// Pending returns the number of provisional changes and queued commands that are not committed yet.
 func (r *Replica) Pending() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +166,8 @@ func (r *Replica) Stop() {
 // use another member. They renew the leases on this member all the same.
 func (r *Replica) SendBeatsElsewhere(elsewhere bool) { r.beatsElsewhere.Store(elsewhere) }
 
-// change applies registrations and deregistrations, and returns the first refusal.
+// change applies registrations and deregistrations, and returns the first refusal. Commands that are
+// not committed within commitTimeout become provisional changes.
 func (r *Replica) change(ctx context.Context, commands ...registry.Command) error {
 	requestedAt := time.Now()
 	if !r.log.HasLeader() || r.hasProvisionalChange(commands) {
@@ -205,8 +199,7 @@ type registrationChange interface {
 
 var _, _ registrationChange = (*registry.Register)(nil), (*registry.Deregister)(nil)
 
-// markConnectionsProposed records that the log may learn of the connections whose registrations the
-// commands change.
+// markConnectionsProposed calls markConnectionProposed for the connection of each command.
 func (r *Replica) markConnectionsProposed(commands []registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -215,25 +208,6 @@ func (r *Replica) markConnectionsProposed(commands []registry.Command) {
 			r.markConnectionProposed(p.RegistrationKey().Client)
 		}
 	}
-}
-
-// markConnectionProposed records that the log may learn of a connection. The caller holds mu.
-func (r *Replica) markConnectionProposed(id registry.ClientID) {
-	if c, ok := r.connections[id]; ok && !c.maybeInLog {
-		c.maybeInLog = true
-		r.connections[id] = c
-	}
-}
-
-// hasProvisionalChange reports whether one of the commands changes a registration that has a
-// provisional change. A second proposal could then overtake the first.
-func (r *Replica) hasProvisionalChange(commands []registry.Command) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.provisional) > 0 && slices.ContainsFunc(commands, func(c registry.Command) bool {
-		p, ok := c.(registrationChange)
-		return ok && r.provisional[p.RegistrationKey()] != nil
-	})
 }
 
 // registerOne registers an instance for an HTTP client or a connection.
@@ -248,11 +222,6 @@ func (r *Replica) registerOne(ctx context.Context, c *registry.Register) error {
 		c.Owner = r.connectionOwner(c.Owner.Client)
 	}
 	return r.change(ctx, c)
-}
-
-// connectionOwner returns the owner of the registrations of a connection to this member.
-func (r *Replica) connectionOwner(id registry.ClientID) registry.Owner {
-	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self()}
 }
 
 // publish applies a [registry.Publish]. It returns the instances that it deregistered.
@@ -283,146 +252,4 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []
 		return nil, nil
 	}
 	return released, r.change(ctx, commands...)
-}
-
-// applyProvisionally applies changes provisionally. asked is when the client requested them,
-// and sent is true if they were proposed with an unknown result.
-func (r *Replica) applyProvisionally(commands []registry.Command, requestedAt time.Time, inFlight bool) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, c := range commands {
-		if err := r.applyOneProvisionally(c, provisionalChange{requestedAt: requestedAt, inFlight: inFlight}); err != nil {
-			return err
-		}
-	}
-	r.notify()
-	return nil
-}
-
-func (r *ReplicaState) applyOneProvisionally(c registry.Command, next provisionalChange) error {
-	switch c := c.(type) {
-	case *registry.Register:
-		next.meta = c.Meta
-		key := c.RegistrationKey().Clone()
-		err := r.addProvisional(key, c, next, func() error {
-			local := *c
-			local.Provisional = true
-			return r.store.Register(&local)
-		})
-		if err == nil && r.hasClient(key.Client) {
-			r.supersedeLocally(key)
-		}
-		return err
-	case *registry.Deregister:
-		next.meta = c.Meta
-		key := c.RegistrationKey().Clone()
-		err := r.addProvisional(key, nil, next, func() error {
-			local := *c
-			local.Provisional = true
-			_, err := r.store.Apply(&local)
-			return err
-		})
-		if p := r.provisional[key]; err == nil && isUnknownToLog(key, p) {
-			delete(r.provisional, key)
-		}
-		return err
-	}
-	return command.Refusal(command.Unavailable, "", "", phrase.New("no-leader", "the cluster has no leader, so this cannot be changed now"))
-}
-
-// isUnknownToLog reports whether the log has no trace of a registration with a provisional
-// change, so that its removal need not be proposed. That can only be known of registrations of
-// connections: an HTTP client may have registered the same instance at another member.
-func isUnknownToLog(key registry.RegistrationKey, p *provisionalChange) bool {
-	return key.Kind == registry.OwnerConnection && p != nil && p.committed == nil && !p.inFlight
-}
-
-// addProvisional records a provisional change of a registration and calls show, which makes the
-// change in the store. The caller holds mu.
-func (r *ReplicaState) addProvisional(key registry.RegistrationKey, wanted *registry.Register, change provisionalChange, applyLocally func() error) error {
-	next := &change
-	if p := r.provisional[key]; p != nil {
-		next.committed = p.committed
-		next.inFlight = p.inFlight || next.inFlight
-	} else {
-		if len(r.provisional) >= maxProvisional {
-			return command.Refusal(command.Unavailable, "", "",
-				phrase.New("no-leader", "the cluster has no leader, and this member has reached the limit of provisional changes"))
-		}
-		next.committed = r.localRegistration(key)
-	}
-	if err := applyLocally(); err != nil {
-		return err
-	}
-	if wanted != nil {
-		// Use the store's copy of the instance, to save memory.
-		next.wanted = registerCommand(key, r.localRegistration(key), next.meta)
-		next.wanted.Kind = wanted.Kind
-		next.wanted.TakeHealth = wanted.TakeHealth
-		next.wanted.Changed = wanted.Changed
-	}
-	r.provisional[key] = next
-	return nil
-}
-
-// localRegistration returns a registration from the store, or nil if there is none.
-func (r *ReplicaState) localRegistration(key registry.RegistrationKey) *registry.Registration {
-	if local, ok := r.store.Registration(key); ok {
-		return &local
-	}
-	return nil
-}
-
-func (r *ReplicaState) ownerOf(key registry.RegistrationKey) registry.Owner {
-	o := registry.Owner{Kind: key.Kind, Client: key.Client}
-	if o.Kind == registry.OwnerConnection {
-		o.Run = r.self()
-	}
-	return o
-}
-
-// markHealthy marks an unhealthy instance as healthy when its client sends heartbeats
-// again. It does not make the registration newer: the client may have registered another
-// one at a member that this one has no contact with.
-func (r *Replica) markHealthy(b *registry.Beat) {
-	key := registry.RegistrationKey{Service: b.Service, Instance: b.Instance.Identity(), Kind: registry.OwnerHTTP}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	local := r.localRegistration(key)
-	p := r.provisional[key]
-	if local == nil || local.Instance.Healthy || p == nil && len(r.provisional) >= maxProvisional {
-		return // with too many provisional changes, a later heartbeat tries again
-	}
-	key = key.Clone() // a heartbeat consists of request memory
-	next := newKeptChange(key, local, b.Meta)
-	next.committed = local
-	if p != nil && p.wanted != nil {
-		wanted := *p.wanted
-		next = &provisionalChange{committed: p.committed, wanted: &wanted, meta: p.meta, requestedAt: p.requestedAt, kept: p.kept}
-	}
-	next.wanted.Instance.Healthy = true
-	next.wanted.TakeHealth = true
-	r.provisional[key] = next
-	r.registerLocally(next.wanted)
-	r.notify()
-}
-
-// registerLocally makes the registration of a provisional change in the store.
-func (r *ReplicaState) registerLocally(wanted *registry.Register) {
-	local := *wanted
-	local.Provisional = true
-	_ = r.store.Register(&local) // cannot fail: the service has accepted it before
-}
-
-// newKeptChange returns a provisional change that keeps a registration as it is on this
-// member, although the log may end or change it.
-func newKeptChange(key registry.RegistrationKey, local *registry.Registration, m registry.Meta) *provisionalChange {
-	return &provisionalChange{wanted: registerCommand(key, local, m), meta: m, requestedAt: time.Now(), kept: true}
-}
-
-// registerCommand returns the command that recreates an existing registration.
-func registerCommand(key registry.RegistrationKey, from *registry.Registration, m registry.Meta) *registry.Register {
-	return &registry.Register{
-		Meta: m, Service: key.Service, Owner: from.Owner, Instance: from.Instance, TakeHealth: true, Changed: from.Changed,
-	}
 }

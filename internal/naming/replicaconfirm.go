@@ -6,12 +6,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A member that returns from a partition or a pause may have provisional registrations of clients that
-// have left meanwhile and deregistered at another member. It may not even have noticed that their
-// connections have ended. So it proposes a registration only while its client demonstrably is there.
+// A member that returns from a partition or a pause may not have noticed yet that a connection has
+// ended. Its client may have deregistered at another member meanwhile. So the member proposes a
+// provisional registration only after a recent sign of life from its client, and probes the client if
+// there is none.
 
 const (
-	// confirmedFor is how long a sign of life confirms a connection. Clients take longer to give one up.
+	// confirmedFor is how long a sign of life counts. Clients take longer to give up a connection.
 	confirmedFor = 2 * time.Second
 	// probeEvery is the time between two probes of a connection that does not answer.
 	probeEvery = 3 * time.Second
@@ -21,16 +22,18 @@ const (
 // there. It must not block. answered may be called on any goroutine.
 type Prober func(id registry.ClientID, answered func())
 
-// isConnectionRegistration reports whether a provisional change registers an instance for a connection to
-// this run of the member.
+// isConnectionRegistration reports whether a provisional change registers an instance for a connection
+// to this run of the member.
 func (r *ReplicaState) isConnectionRegistration(key registry.RegistrationKey, p *provisionalChange) bool {
 	return key.Kind == registry.OwnerConnection && p.wanted != nil && p.wanted.Owner.Run == r.self()
 }
 
-// mayPropose reports whether a provisional registration of a connection may be proposed now. It
-// never may once the connection has ended. The connection is added to next if it needs a probe.
-// A sign of life does not age while this member has waited for a slow commit, or none would be recent
-// enough. The caller holds mu.
+// mayPropose reports whether the provisional registration of a connection may be proposed now. An
+// orphan never may, and is ended if it is superseded. A connection that needs a probe is added to next.
+// The caller holds mu.
+//
+// A sign of life counts longer by commitLatency. Otherwise, with a slow log, each one would expire
+// while the previous proposal waits for its commit.
 func (r *Replica) mayPropose(key registry.RegistrationKey, p *provisionalChange, commitLatency time.Duration, next *proposal) bool {
 	if !r.hasClient(key.Client) {
 		r.endIfSuperseded(key, p)

@@ -8,24 +8,24 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// registerAgainTime is how long the instances of a connection stay if it ended during a pause of
-// this member. Java SDKs close the old connection when they have a new one, but register over that
-// one up to 3 s later.
+// registerAgainTime is how long the instances of a connection stay if it ended during a pause of this
+// member. Java SDKs close the old connection when they have a new one, but take up to 3 s more to
+// register again.
 const registerAgainTime = 5 * time.Second
 
-// rejoinTime is how long a member that has found a leader again waits before it ends the connections
-// of clients that it has sent away. Their time to reconnect may be over, but their new registrations
-// may be provisional on members that find the leader later.
+// rejoinTime is how long a member that has found a leader again waits before it closes detached
+// connections. The time of their clients to reconnect may be over, but the new registrations may be
+// provisional on members that find the leader later.
 const rejoinTime = 20 * time.Second
 
 // connectionState is what the replica knows of the connection of a client.
 type connectionState struct {
 	registered bool // it has registered something
 	maybeInLog bool // one of its registrations was proposed, so the log may know the connection
-	detached   bool // it has ended after its client was asked to move to another member
-	// confirmedAt is when its client last registered something or answered a probe, and probed when the
-	// last probe was sent.
-	confirmedAt, probedAt time.Time
+	detached   bool // it has ended after its client was asked to move; its instances stay
+	// confirmedAt is when its client last registered something or answered a probe.
+	confirmedAt time.Time
+	probedAt    time.Time // when the last probe was sent
 }
 
 // connect records a new connection of a client to this member.
@@ -58,10 +58,9 @@ func (r *Replica) noteRegistration(id registry.ClientID) error {
 	return nil
 }
 
-// disconnect removes the registrations and subscriptions of a closed connection: on
-// this member at once, and on the others through the log. A connection that the log does not
-// know leaves nothing behind, so that clients that come and go while there is no leader do not
-// fill the memory. The others are limited by what the log has.
+// disconnect removes the registrations and subscriptions of a closed connection: on this member at
+// once, and on the others through the log. Nothing is queued for a connection that the log cannot know.
+// So clients that come and go while there is no leader do not fill the memory.
 func (r *Replica) disconnect(c *registry.CloseClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,9 +141,9 @@ func (r *Replica) delayClosing(d time.Duration) {
 	}
 }
 
-// closeOrphaned proposes to close connections that are open according to the log but
-// no longer exist on this member. Without a leader it does nothing, because Run calls it again
-// every second and the queue would grow.
+// closeOrphaned proposes to close the connections that the store still has, but that this member has
+// closed. Without a leader it queues nothing, because Run calls it every second and the queue would
+// grow.
 func (r *Replica) closeOrphaned() {
 	hasLeader := r.log.HasLeader()
 	r.mu.Lock()
@@ -163,4 +162,31 @@ func (r *Replica) closeOrphaned() {
 			}})
 		}
 	}
+}
+
+// connectionOwner returns the owner of the registrations of a connection to this member.
+func (r *Replica) connectionOwner(id registry.ClientID) registry.Owner {
+	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self()}
+}
+
+// markConnectionProposed records that the log may learn of a connection. The caller holds mu.
+func (r *Replica) markConnectionProposed(id registry.ClientID) {
+	if c, ok := r.connections[id]; ok && !c.maybeInLog {
+		c.maybeInLog = true
+		r.connections[id] = c
+	}
+}
+
+// HasClient reports whether a client uses a connection to this member.
+func (r *Replica) HasClient(id registry.ClientID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hasClient(id)
+}
+
+// hasClient reports whether a connection to this member is neither closed nor detached. The caller
+// holds mu.
+func (r *ReplicaState) hasClient(id registry.ClientID) bool {
+	c, ok := r.connections[id]
+	return ok && !c.detached
 }

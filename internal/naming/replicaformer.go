@@ -8,15 +8,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A client that reconnects after a server has stopped leaves its registrations behind under its
-// former connection. If it deregisters an instance with the new connection, these must end, too.
-// Nothing links the two connections, so a deregistration ends the registrations of all connections
-// that have lost their clients.
+// A client that reconnects after a server has stopped leaves orphans under its former connection. If it
+// deregisters an instance with the new connection, these must end, too. The protocol does not link the
+// two connections, so a deregistration ends all orphans of the instance.
 
-// deregisterOrphans deregisters instances for the connections that own them but have lost their
-// clients. It returns the instances for which there was such a connection.
+// deregisterOrphans deregisters all orphans of the instances, and returns the instances that had some.
+// It may ask other members whether their connections have a client.
 func (c *Core) deregisterOrphans(ctx context.Context, cause command.Cause, service registry.ServiceKey, instances []registry.InstanceKey) (released []registry.InstanceKey, err error) {
-	// The kind lets a member that still has the connection keep the registration; see
+	// With this kind of cause, a member whose connection still has a client keeps the registration; see
 	// [ReplicaState.keepIfConnected].
 	cause.Kind = command.CauseDisconnect
 	cause.Detail = "its client deregistered it with a new connection"
@@ -61,20 +60,8 @@ func (c *Core) hasClient(ctx context.Context, owner registry.Owner) bool {
 	return c.replica.log.HasClient(ctx, owner)
 }
 
-// HasClient reports whether a client uses a connection to this member.
-func (r *Replica) HasClient(id registry.ClientID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.hasClient(id)
-}
-
-func (r *ReplicaState) hasClient(id registry.ClientID) bool {
-	c, ok := r.connections[id]
-	return ok && !c.detached
-}
-
-// keepIfConnected keeps a registration that another member has ended because it could not reach
-// this one, if the connection is in use. It reports whether it did. The caller holds mu.
+// keepIfConnected keeps a registration whose connection has a client, when another member has taken it
+// for an orphan because it could not reach this one. It reports whether it did. The caller holds mu.
 func (r *ReplicaState) keepIfConnected(c *registry.Deregister) bool {
 	key := c.RegistrationKey()
 	if c.Cause.Kind != command.CauseDisconnect || !r.hasClient(key.Client) {

@@ -8,16 +8,33 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// A client may register at a member without a leader, and be sent on to the next one. The first
-// member then has a provisional registration of a connection that has ended. It must not propose
-// that, because the client may have deregistered elsewhere. It must not drop it either, because it may
-// not have applied the client's next registration yet. So the member lists the instance, and tells
-// nobody, until one of two things is committed: a later request of another connection for the instance,
-// or the end of the connection after the client's time to reconnect. The registrations in a snapshot
-// do not count, because it does not say when they were made.
+// A client may register at a member without a leader, and be sent on to another one. Its provisional
+// registration is then an orphan, for which both simple rules are wrong:
+//
+//   - If the member proposed the orphan, an instance could return that the client has deregistered.
+//   - If the member dropped the orphan, it would hide a running instance until it has applied the
+//     client's next registration.
+//
+// So the member lists the orphan, but does not propose it. The orphan ends when the log supersedes it
+// with a later request of another connection, or when closeOrphaned closes its connection. For example,
+// with the leader A and a member C that is cut off:
+//
+//	step                                           owners at C   provisional change at C
+//	1. the client registers at C, connection c1    c1            register c1
+//	2. C asks it to move; c1 is detached           c1            register c1, an orphan
+//	3. it registers at A, connection a1            c1            the same
+//	4. C finds the leader, and proposes nothing    c1            the same
+//	5. C applies step 3, which supersedes c1       a1            none
+//
+// C lists the instance at every step. Suppose that C had proposed step 1 without a result. That
+// proposal could still be committed, so after step 5 C would also wait for the commit of step 2; see
+// applyDetach.
+//
+// Registrations in a snapshot supersede nothing, because a snapshot does not say when they were made.
+// The callers of all functions in this file hold mu.
 
-// laterRequest is a committed request of a connection that supersedes the provisional registration of
-// another one. The zero value means that there is none.
+// laterRequest is the kind of a committed request that supersedes the provisional registration of
+// another connection. The zero value means that there is none.
 type laterRequest uint8
 
 const (
@@ -25,8 +42,8 @@ const (
 	deregisteredLater
 )
 
-// supersede notes a committed request of a connection in the provisional registrations that others
-// have made of the same instance before. requested is its time on the log's clock. The caller holds mu.
+// supersede records a committed request in those competing changes that are older, and ends the orphans
+// among them. requested is the time of the request on the log's clock.
 func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*provisionalChange, request laterRequest, requested int64) {
 	for key, p := range others {
 		if p.kept || r.logAge(requested) <= time.Since(p.requestedAt) {
@@ -36,9 +53,8 @@ func (r *ReplicaState) supersede(others map[registry.RegistrationKey]*provisiona
 	}
 }
 
-// applyDetach applies a committed [registry.DetachClient]. It is the last command that a member
-// proposes when a client leaves, so no registration of that connection is on its way any more. The caller
-// holds mu.
+// applyDetach applies a committed [registry.DetachClient]. A member proposes that command after all
+// others for the connection, so none of its registrations is in flight any more.
 func (r *ReplicaState) applyDetach(c *registry.DetachClient) {
 	var registered map[registry.ServiceKey][]registry.InstanceKey
 	if len(r.provisional) > 0 && r.connections[c.Client].detached {
@@ -57,9 +73,9 @@ func (r *ReplicaState) applyDetach(c *registry.DetachClient) {
 	}
 }
 
-// supersedeLocally ends the provisional registrations that a client has left behind at this member,
-// when it has returned and registered again. Otherwise they would fill the memory while clients go
-// from member to member. The caller holds mu.
+// supersedeLocally ends the orphans of an instance when its client has returned to this member and made
+// the provisional registration by. Otherwise orphans would fill the memory while clients go from member
+// to member. Orphans that the log may know stay.
 func (r *ReplicaState) supersedeLocally(by registry.RegistrationKey) {
 	for key, p := range r.competingChanges(by) {
 		if !r.hasClient(key.Client) && isUnknownToLog(key, p) {
@@ -68,8 +84,8 @@ func (r *ReplicaState) supersedeLocally(by registry.RegistrationKey) {
 	}
 }
 
-// competingChanges returns the provisional registrations that other connections have of the instance
-// of a connection's registration. The caller holds mu.
+// competingChanges returns the provisional registrations of the same instance as of, by other
+// connections to this member. It returns nil if of is not the registration of a connection.
 func (r *ReplicaState) competingChanges(of registry.RegistrationKey) (found map[registry.RegistrationKey]*provisionalChange) {
 	if len(r.provisional) == 0 || of.Kind != registry.OwnerConnection {
 		return nil
@@ -89,75 +105,35 @@ func (r *ReplicaState) competingChanges(of registry.RegistrationKey) (found map[
 	return found
 }
 
-// endIfSuperseded ends a provisional registration whose client has left, once another connection has
-// replaced it.
+// endIfSuperseded ends the provisional registration p if it is an orphan, and another connection
 //
-// If the client has registered elsewhere and the log may get this registration, only the log ends it.
-// Its commit takes the instance over if the client has moved on again, so a deregistration would
-// remove a running instance. The caller holds mu.
+//   - has deregistered the instance later, or
+//   - has registered the instance later or taken it over, and the log cannot know p.
+//
+// If the log may know p, a later registration is not enough. The client may have moved on once more, so
+// that the commit of p takes the instance over. Deregistering p would then remove a running instance on
+// all members.
 func (r *ReplicaState) endIfSuperseded(key registry.RegistrationKey, p *provisionalChange) {
 	if r.hasClient(key.Client) {
 		return
 	}
-	released := r.localRegistration(key) == nil // the log has given the instance to another connection
-	if released {
+	takenOver := r.localRegistration(key) == nil // the log has given the instance to another connection
+	if takenOver {
 		p.committed = nil
 	}
 	switch {
 	case p.supersededBy == deregisteredLater:
 		r.endOrphan(key)
-	case isUnknownToLog(key, p) && (released || p.supersededBy == registeredLater):
+	case isUnknownToLog(key, p) && (takenOver || p.supersededBy == registeredLater):
 		r.endOrphan(key)
 	}
 }
 
-// endOrphan deregisters what a client has left behind: on this member at once, and through the log
-// if that may know the registration. The caller holds mu.
+// endOrphan deregisters an orphan: locally at once, and through the log if the log may know it.
 func (r *ReplicaState) endOrphan(key registry.RegistrationKey) {
 	meta := registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
 		phrase.New("client-moved", "its client has registered it with a new connection"))}
 	end := &registry.Deregister{Meta: meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key)}
-	_ = r.applyOneProvisionally(end, provisionalChange{requestedAt: time.Now()}) // cannot fail: the change replaces a pending one
+	_ = r.applyOneProvisionally(end, provisionalChange{requestedAt: time.Now()}) // cannot fail: the change replaces another one
 	r.notify()
-}
-
-// isUncommitted reports whether this member shows a registration that the log does not have. The
-// caller holds mu.
-func (r *ReplicaState) isUncommitted(key registry.RegistrationKey) bool {
-	p := r.provisional[key]
-	return p != nil && p.committed == nil
-}
-
-// countRegistrations returns how many of the registrations of a connection are in the log, and how
-// many only this member has. The caller holds mu.
-func (r *ReplicaState) countRegistrations(id registry.ClientID) (committed, uncommitted int) {
-	for service, instances := range r.store.ClientInstances(id) {
-		for _, instance := range instances {
-			if r.isUncommitted(registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: id}) {
-				uncommitted++
-			} else {
-				committed++
-			}
-		}
-	}
-	return committed, uncommitted
-}
-
-// applyMemberLostTo applies the leader's decision about a lost member to one of its connections. The
-// leader knew nothing of uncommitted registrations, so these stay. The caller holds mu.
-func (r *ReplicaState) applyMemberLostTo(lost *registry.MemberLost, id registry.ClientID) {
-	var committed, uncommitted int
-	if lost.Run == r.self() {
-		committed, uncommitted = r.countRegistrations(id)
-	}
-	switch {
-	case uncommitted > 0 && committed == 0:
-	case uncommitted > 0 || lost.State == registry.RunAway:
-		r.store.Detach(&registry.DetachClient{Meta: lost.Meta, Client: id}, r.isUncommitted)
-	default:
-		if lost.Run == r.self() && lost.State == registry.RunLost {
-			r.dropProvisional(&registry.CloseClient{Meta: lost.Meta, Client: id})
-		}
-		lost.ApplyTo(r.store, id)
-	}
 }

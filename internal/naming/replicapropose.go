@@ -42,7 +42,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 			}
 			last = r.sendProposal(ctx, next, last.nextTimeout())
 		}
-		last.committed = false // it says nothing about the time that passes now
+		last.committed = false // its latency must not extend signs of life while Run is idle
 	}
 }
 
@@ -52,11 +52,11 @@ const maxProposalTimeout = 16 * time.Second
 // attempt is the outcome of a proposal.
 type attempt struct {
 	took      time.Duration
-	committed bool // and this member had a leader and ran all the time
+	committed bool // all commands were committed, without a loss of the leader or a pause
 }
 
-// nextTimeout returns how long the next proposal waits. If every proposal gave up before a slow log has
-// committed it, the same changes would be proposed for ever, and would keep the log slow.
+// nextTimeout returns how long the next proposal waits for its commit. With a fixed timeout, a slow log
+// would get the same changes again and again, which would keep it slow.
 func (a attempt) nextTimeout() time.Duration {
 	return min(max(2*a.took, retryInterval), maxProposalTimeout)
 }
@@ -69,7 +69,7 @@ func (a attempt) commitLatency() time.Duration {
 	return a.took
 }
 
-// sendProposal proposes changes, and waits up to patience for their commit. It gives up sooner after a
+// sendProposal proposes changes, and waits up to timeout for their commit. It gives up sooner after a
 // partition or a pause, so that the log drops changes that clients may have undone at other members.
 func (r *Replica) sendProposal(ctx context.Context, next proposal, timeout time.Duration) attempt {
 	began := time.Now()
@@ -117,15 +117,16 @@ func (r *Replica) propose(c registry.Command) {
 // of its provisional changes.
 type proposal struct {
 	commands []registry.Command
-	queued   int
+	queued   int                        // how many of the commands are from the queue
 	keys     []registry.RegistrationKey // of the provisional changes
 	changes  []*provisionalChange
-	barriers map[*provisionalChange]bool // the stale ones, for which the command changes nothing
+	barriers map[*provisionalChange]bool // the stale changes, whose command is a barrier; see isStale
 	// unconfirmed are the connections that must answer a probe before their registrations are proposed.
 	unconfirmed []registry.ClientID
 }
 
-// nextProposal returns the next proposal. waited is how long the commit of the last one has just taken.
+// nextProposal takes the commands that are due. commitLatency is that of the previous proposal if it
+// has just been committed, and otherwise 0.
 func (r *Replica) nextProposal(commitLatency time.Duration) (next proposal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -154,7 +155,7 @@ func (r *Replica) nextProposal(commitLatency time.Duration) (next proposal) {
 				next.barriers = map[*provisionalChange]bool{}
 			}
 			next.barriers[p] = true
-			c = &registry.DetachClient{Meta: p.meta}
+			c = &registry.DetachClient{Meta: p.meta} // the barrier: it names no connection
 		}
 		next.commands = append(next.commands, c)
 		next.keys = append(next.keys, key)
@@ -163,19 +164,8 @@ func (r *Replica) nextProposal(commitLatency time.Duration) (next proposal) {
 	return next
 }
 
-// isStale reports whether a provisional change is an old registration of an HTTP client that no
-// longer sends heartbeats to this member. The client may have deregistered at another member, so
-// this member first catches up with the log, and drops the change if the log lacks the instance.
-// A client that lives has registered it there again with a heartbeat.
-func (r *Replica) isStale(key registry.RegistrationKey, p *provisionalChange) bool {
-	if key.Kind != registry.OwnerHTTP || p.wanted == nil || p.caughtUp || time.Since(p.requestedAt) < staleAfter {
-		return false
-	}
-	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
-	return ok && r.clock.Age(state.Heard) > state.Timeout
-}
-
-// commandOf returns the command that proposes a provisional change.
+// commandOf returns the command that proposes a provisional change. age is the time since its request,
+// in milliseconds.
 func (r *Replica) commandOf(key registry.RegistrationKey, p *provisionalChange, age int64) registry.Command {
 	if p.wanted == nil {
 		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: r.ownerOf(key), Age: age}
@@ -185,9 +175,9 @@ func (r *Replica) commandOf(key registry.RegistrationKey, p *provisionalChange, 
 	return &c
 }
 
-// finishProposal ends the provisional changes whose proposals are committed. From then on this
-// member shows the state of the log, which differs from the change if the log has a newer one.
-// It queues the other commands again that were not committed.
+// finishProposal ends the provisional changes whose proposals are committed. Their local state becomes
+// the committed state, which differs from the change if the log has a newer one. Queued commands that
+// were not committed return to the queue.
 func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -199,8 +189,8 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	}
 	for i, key := range done.keys {
 		switch p := done.changes[i]; {
-		case outcomes[done.queued+i].Pending || r.provisional[key] != p:
-		case done.barriers[p] && p.committed != nil:
+		case outcomes[done.queued+i].Pending || r.provisional[key] != p: // not committed, or replaced meanwhile
+		case done.barriers[p] && p.committed != nil: // the log has the instance, so propose the change itself
 			p.caughtUp = true
 			r.proposeNow(p)
 		default:

@@ -58,8 +58,8 @@ func (r *ReplicaState) install(snap *registry.Snapshot) {
 	r.restoredAt = now.Lease
 }
 
-// keepActive keeps registrations that have expired in a snapshot, if their clients are
-// connected to this member or send heartbeats to it. The caller holds mu and has replaced ended.
+// keepActive keeps registrations that have expired in a snapshot, if their clients are connected to
+// this member or send heartbeats to it. The caller holds mu and has replaced the tombstones.
 func (r *ReplicaState) keepActive(inSnapshot map[registry.RegistrationKey]*registry.Registration, m registry.Meta) {
 	for _, key := range r.ephemeralKeys() {
 		local := r.localRegistration(key)
@@ -77,9 +77,9 @@ func (r *ReplicaState) keepActive(inSnapshot map[registry.RegistrationKey]*regis
 	r.notify()
 }
 
-// isLatest reports whether the log knows no later registration of an HTTP client than have.
-// Heartbeats do not show that: the client may have registered another one at another member.
-// next is the state in the log; nil if the registration has ended.
+// isLatest reports whether the log knows no later registration of an HTTP client than local. Heartbeats
+// do not show that: the client may have registered again at another member. committed is nil if the
+// registration has ended in the log.
 func (r *ReplicaState) isLatest(key registry.RegistrationKey, local, committed *registry.Registration) bool {
 	if committed != nil {
 		return committed.Changed == local.Changed
