@@ -90,7 +90,7 @@ type LeaderTasks struct {
 // reconnected to this member.
 func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
 	return &LeaderTasks{
-		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "member"),
+		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "cluster"),
 		started: time.Now(), silent: map[registry.MemberRun]*silence{},
 	}
 }

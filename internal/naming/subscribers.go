@@ -72,7 +72,7 @@ func (c *Core) AnswerSubscribers(question []byte) ([]byte, error) {
 	}
 	list := c.ownSubscribers(&q)
 	if len(list) > maxRemoteSubscribers {
-		c.slog.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
+		c.slog.Warn("another member asks for more subscribers than fit into an answer", "count", len(list), "limit", maxRemoteSubscribers)
 		list = list[:maxRemoteSubscribers]
 	}
 	remote := make([]remoteSubscriber, len(list))

@@ -142,14 +142,14 @@ func (s *serve) run(ctx context.Context) error {
 // warn logs which environment variables and files were ignored.
 func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 	if len(loaded.UnknownEnv) > 0 {
-		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
+		s.log.Warn("unknown environment variables are ignored", "variable", loaded.UnknownEnv)
 	}
 	if len(loaded.KubernetesEnv) > 0 {
 		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod keeps them away",
-			"names", loaded.KubernetesEnv)
+			"variable", loaded.KubernetesEnv)
 	}
 	for _, hint := range loaded.NacosEnv {
-		s.log.Warn("an environment variable of Nacos is ignored", "name", hint.Name, "advice", hint.Advice)
+		s.log.Warn("an environment variable of Nacos is ignored", "variable", hint.Name, "advice", hint.Advice)
 	}
 	if loaded.EmptyFile {
 		s.log.Warn("the settings file has no settings", "file", s.configFile())
@@ -172,7 +172,7 @@ func (s *serve) setAuth() {
 	cfg.Enabled = authEnabled(s.running.Access.Auth, addresses)
 	cfg.AdminPassword = s.process.Getenv(adminPassword)
 	if !cfg.Enabled && !allLoopback(addresses) {
-		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "listen", addresses)
+		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "address", addresses)
 	}
 }
 
@@ -338,8 +338,8 @@ func (s *serve) reload(srv *server.Server) {
 		return
 	}
 	srv.Reload(s.running.Server)
-	s.log.Info("settings reloaded", "changed", changed)
+	s.log.Info("settings reloaded", "setting", changed)
 	if len(restart) > 0 {
-		s.log.Warn("settings changed that need a restart", "keys", restart)
+		s.log.Warn("settings changed that need a restart", "setting", restart)
 	}
 }

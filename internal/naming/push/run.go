@@ -204,7 +204,7 @@ func (p *Pusher) drain() {
 	left := p.abandonWindows()
 	for i, s := range left {
 		if time.Now().After(deadline) {
-			p.log.Warn("stopped before every change was pushed", "services", len(left)-i)
+			p.log.Warn("stopped before every change was pushed", "count", len(left)-i)
 			return
 		}
 		p.push(s)

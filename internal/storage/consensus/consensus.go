@@ -280,7 +280,7 @@ func (l *Log) drain() {
 	select {
 	case <-done:
 	case <-time.After(drainTime):
-		l.log.Warn("closing with unfinished proposals", "after", drainTime)
+		l.log.Warn("closing with unfinished proposals", "duration", drainTime)
 	}
 }
 

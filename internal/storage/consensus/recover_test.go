@@ -2,7 +2,7 @@ package consensus
 
 import (
 	"log/slog"
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 )
@@ -67,7 +67,8 @@ func TestRecoverAgainWithoutAMemberThatDoesNotStart(t *testing.T) {
 		c.logger = slog.New(slog.NewTextHandler(&log, nil))
 		c.start(kept[1])
 		c.start(kept[2])
-		until(t, "the log names the missing member", func() bool { return strings.Contains(log.take(), "missing="+kept[0].ID) })
+		missing := regexp.MustCompile("needs all kept members.* member=" + kept[0].ID)
+		until(t, "the log names the missing member", func() bool { return missing.MatchString(log.take()) })
 		c.halt(c.members[kept[1].ID], c.members[kept[2].ID])
 		c.recover(kept[1:]...)
 		c.start(kept[1])

@@ -97,7 +97,7 @@ func (w *watcher) checkSpeed() {
 	case time.Since(w.fast) < slowTime:
 	default:
 		if !w.slow {
-			w.log.Warn("the disk is slow, which delays changes", "write", took/time.Duration(n))
+			w.log.Warn("the disk is slow, which delays changes", "duration", took/time.Duration(n))
 		}
 		w.slow = true
 		if w.leads() && time.Since(w.handedOver) >= handOverEvery {
@@ -162,7 +162,7 @@ func (w *watcher) checkProblems() {
 		switch was := w.logged[m.ID]; p.Kind {
 		case was:
 		case ProblemCopying:
-			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "progress", p.Text)
+			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "step", p.Text)
 		case "":
 			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
 		default:

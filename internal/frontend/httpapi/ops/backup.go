@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -107,7 +108,7 @@ func (a *API) restore(x *httpd.Exchange) {
 	info, sound, err := a.restoreAndRecord(x, &body)
 	if err == nil {
 		a.log.Warn("durable state restored from a backup",
-			"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
+			"made_at", time.UnixMilli(info.Time), "member", info.ID, "bytes", body.n, "address", x.Client().String())
 		a.answer(x, opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)})
 		return
 	}
