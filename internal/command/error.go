@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -107,6 +108,12 @@ func (e *Error) Error() string { return e.Msg }
 
 // Phrase returns Msg with its code.
 func (e *Error) Phrase() phrase.Phrase { return phrase.Phrase{Text: e.Msg, Code: e.MsgCode} }
+
+// HasCode reports whether err is or wraps an [Error] with that code.
+func HasCode(err error, code Code) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return ok && refusal.Code == code
+}
 
 // Refusal builds an [Error].
 func Refusal(code Code, param, value string, msg phrase.Phrase) *Error {

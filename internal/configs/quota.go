@@ -25,9 +25,8 @@ func reserve(ctx context.Context, changes []catalog.Change) (size int64, err err
 	for i := range changes {
 		count += len(changes[i].Past)
 	}
-	if count > MaxChanges {
-		return 0, command.Refusal(command.LimitExceeded, "", "",
-			phrase.New("too-many-changes", "there are %{n}d changes, and the limit for one request is %{limit}d; split them", count, MaxChanges))
+	if err := CheckChangeCount(count); err != nil {
+		return 0, err
 	}
 	var contents, texts int64
 	add := func(c *catalog.Change) {
@@ -207,4 +206,14 @@ func (s *Store) SnapshotMemory() int64 {
 	escapes := usage.SnapshotBytes - usage.Total() - usage.OldBytes
 	largest := min(usage.SnapshotBytes, s.cfg.MaxContent+min(escapes, 5*s.cfg.MaxContent))
 	return pointerBytes*int64(usage.Configs+usage.OldVersions) + 2*largest
+}
+
+// CheckChangeCount returns an error with the code LimitExceeded if one request cannot have so many changes.
+// A front-end calls it before it decodes them.
+func CheckChangeCount(count int) error {
+	if count > MaxChanges {
+		return command.Refusal(command.LimitExceeded, "", "",
+			phrase.New("too-many-changes", "there are %{n}d changes, and the limit for one request is %{limit}d; split them", count, MaxChanges))
+	}
+	return nil
 }

@@ -78,15 +78,10 @@ func (p *puller) follow(ctx context.Context, r *record) time.Duration {
 		next.CurrentAt = millis(now.Current)
 		_ = s.commit(ctx, r, next, nil) // the next request that fails tries again
 	}
-	if IsSilent(err) || hasCode(err, command.Unavailable) {
+	if IsSilent(err) || command.HasCode(err, command.Unavailable) {
 		return retryPause
 	}
 	return checkPause
-}
-
-func hasCode(err error, code command.Code) bool {
-	refusal, ok := errors.AsType[*command.Error](err)
-	return ok && refusal.Code == code
 }
 
 // choose returns the selection for the next copy. trial is true if nobody has confirmed it, so that the
@@ -183,7 +178,7 @@ func (p *puller) setAside(ctx context.Context, answer *reply, c *comparison, tri
 		p.unconfirmed = newSetback(c.selected.String(), err)
 		s.setLink(func(l *link) { l.Unconfirmed = err.Error() })
 		return nil
-	case waits || hasCode(err, command.LimitExceeded):
+	case waits || command.HasCode(err, command.LimitExceeded):
 		p.blocked = newSetback(c.subject(), err)
 		return s.storeAccounts(ctx, answer, c, trial, err)
 	}
@@ -263,7 +258,7 @@ func (c *comparison) checkClashes(trial bool) error {
 // revocations still arrive. cause is why the copy was not stored, and is the usual result.
 func (s *Site) storeAccounts(ctx context.Context, answer *reply, c *comparison, trial bool, cause error) error {
 	r := c.record
-	if answer.Accounts == nil || !hasCode(cause, command.LimitExceeded) || c.have.Epoch == "" || trial && r.Admin != c.selected.Admin {
+	if answer.Accounts == nil || !command.HasCode(cause, command.LimitExceeded) || c.have.Epoch == "" || trial && r.Admin != c.selected.Admin {
 		return cause
 	}
 	if answer.Position.Accounts == r.Position.Accounts {

@@ -275,8 +275,8 @@ those that clients get now. "config diff NAME VERSION" shows what a version chan
 	}
 	limit := cmd.Flags().Int("limit", 20, "Maximum number of versions to show.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
-		if *limit < 1 {
-			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		if err := program.CheckLimit(*limit); err != nil {
+			return err
 		}
 		var all opsv1.ConfigVersions
 		if err := s.ask(ctx, "/config/versions", keyQuery(key, "limit", strconv.Itoa(min(*limit, maxPage))), &all); err != nil {

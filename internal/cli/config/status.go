@@ -34,8 +34,8 @@ client that does not name its application, the service at its address is shown i
 	address := cmd.Flags().String("ip", "", "Only clients with this `address`.")
 	limit := cmd.Flags().Int("limit", 100, "Maximum number of clients to show.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
-		if *limit < 1 {
-			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		if err := program.CheckLimit(*limit); err != nil {
+			return err
 		}
 		path := "/configs/listeners"
 		q := remote.Query("namespace", s.Namespace)

@@ -76,6 +76,14 @@ func UntilSignal(parent context.Context, signals <-chan os.Signal) (context.Cont
 // Usagef returns a [UsageError] with a formatted text.
 func Usagef(format string, args ...any) error { return &UsageError{fmt.Errorf(format, args...)} }
 
+// CheckLimit returns a [UsageError] if the value of the flag --limit is not positive.
+func CheckLimit(limit int) error {
+	if limit < 1 {
+		return Usagef("limit: %d is too small; write 1 or more", limit)
+	}
+	return nil
+}
+
 // Completer returns a function for shell completion that calls complete with p.
 func Completer(p *Process, complete func(*Process, *cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {

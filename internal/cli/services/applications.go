@@ -50,9 +50,10 @@ Instances that are lost and not replaced are shown as missing.`,
 	flags.BoolVar(&f.services, "services", false, "Also list the services of the application.")
 	flags.IntVar(&f.limit, "limit", 200, "Maximum number of lines in each list.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if err := program.CheckLimit(f.limit); err != nil {
+			return err
+		}
 		switch {
-		case f.limit <= 0:
-			return program.Usagef("limit: %d is too small; write 1 or more", f.limit)
 		case len(args) == 0 && f.services:
 			return program.Usagef("services: it needs the name of an application")
 		case len(args) == 0:

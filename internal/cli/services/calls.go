@@ -33,8 +33,8 @@ the name that its clients send, or else their address.`,
 	limit := cmd.Flags().Int("limit", 50, "Maximum number of services, or of callers, to show.")
 	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		if *limit <= 0 {
-			return program.Usagef("limit: %d is too small; write 1 or more", *limit)
+		if err := program.CheckLimit(*limit); err != nil {
+			return err
 		}
 		s, err := group.service(args)
 		if err != nil {

@@ -64,8 +64,8 @@ func clientsCommand(p *program.Process, cmd *cobra.Command, withArgument func(co
 	flags.StringVar(&f.protocol, "protocol", "", "Only clients of this protocol: grpc, http or udp.")
 	flags.IntVar(&f.limit, "limit", remote.PageSize, "Maximum number of clients to list or, with an ID, of instances and of subscriptions.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
-		if f.limit <= 0 {
-			return program.Usagef("limit: %d is too small; write 1 or more", f.limit)
+		if err := program.CheckLimit(f.limit); err != nil {
+			return err
 		}
 		if len(args) == 0 {
 			return listClients(ctx, c, &f)

@@ -130,9 +130,10 @@ func (f *historyFlags) showsNamespace(c *remote.Client) bool {
 func (f *historyFlags) showsAllChanges() bool { return len(f.kinds) == 0 && f.actor == "" }
 
 func (f *historyFlags) check() error {
+	if err := program.CheckLimit(f.limit); err != nil {
+		return err
+	}
 	switch {
-	case f.limit <= 0:
-		return fmt.Errorf("limit: %d is too small; write 1 or more", f.limit)
 	case f.config != "" && (f.service != "" || f.pushes):
 		return errors.New("config: it cannot be combined with a service or --pushes; leave one of them out")
 	case f.follow && f.until != "":

@@ -29,6 +29,12 @@ type Rule struct {
 	Cutoff int `json:"cutoff,omitempty"`
 }
 
+// BetaName is the name of the gray release that selects clients by address.
+const BetaName = "beta"
+
+// IsBeta reports whether v belongs to the gray release that selects clients by address.
+func (v *Version) IsBeta() bool { return v.Gray != nil && v.Gray.Addresses != "" }
+
 // Name returns the name of the gray release: "beta", "tag_TAG", "label_KEY=VALUE" or "percent".
 // A key has one release for each name. The name of a nil rule is empty.
 func (r *Rule) Name() string {
@@ -36,7 +42,7 @@ func (r *Rule) Name() string {
 	case r == nil:
 		return ""
 	case r.Addresses != "":
-		return "beta"
+		return BetaName
 	case r.Tag != "":
 		return "tag_" + r.Tag
 	case r.Label != "":

@@ -138,7 +138,7 @@ func (x *call) configFound(found configs.Answer) error {
 		EncryptedDataKey: grpcv2.Optional{Value: v.DataKey, Given: v.Gray == nil || v.DataKey != ""},
 	}
 	if v.Gray != nil {
-		head.Beta = v.Gray.Addresses != ""
+		head.Beta = v.IsBeta()
 		head.Tag = x.who.readableTag(v.Gray.Tag)
 		if head.ContentType == "" && x.who.isSDK("Rust") { // it panics without a type
 			head.ContentType = "text"
@@ -208,7 +208,7 @@ func (x *call) configRemove() error {
 		return decoded(err)
 	}
 	change := catalog.Change{Action: catalog.Delete, Key: configKey(&q.ConfigKey), GrayName: trimBlank(q.Tag)}
-	if change.GrayName != "" && change.GrayName != "beta" {
+	if change.GrayName != "" && change.GrayName != catalog.BetaName {
 		rule := catalog.Rule{Tag: strings.TrimPrefix(q.Tag, "tag_")}
 		change.GrayName = rule.Name()
 		err = configs.CheckTag(rule.Tag)

@@ -176,7 +176,7 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 		if e.Instance == nil {
 			return nil
 		}
-		id := maphash.Comparable(seed, instanceOf{e.Service, canonicalKey(e.Instance)})
+		id := maphash.Comparable(seed, instanceOf{e.Service, e.Instance.Key().Identity()})
 		t := traces[id]
 		first := t == nil
 		if first {
@@ -205,13 +205,6 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 type instanceOf struct {
 	service  registry.ServiceKey
 	instance registry.InstanceKey
-}
-
-// canonicalKey returns the key of an instance, with the address in one spelling.
-func canonicalKey(i *registry.Instance) registry.InstanceKey {
-	key := i.Key()
-	key.IP = registry.CanonicalIP(key.IP)
-	return key
 }
 
 func tooMany(most int) error {
@@ -311,7 +304,7 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 		if e.Instance == nil {
 			return nil
 		}
-		key := canonicalKey(e.Instance)
+		key := e.Instance.Key().Identity()
 		t := traces[key]
 		first := t == nil
 		if first {
@@ -334,10 +327,10 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 	if view != nil {
 		s.Now = len(view.Instances)
 		for _, i := range view.Instances {
-			t := traces[canonicalKey(i)]
+			t := traces[i.Key().Identity()]
 			if t == nil {
 				t = &instanceTrace{trace: trace{was: true, wasHealthy: i.Healthy}}
-				traces[canonicalKey(i)] = t
+				traces[i.Key().Identity()] = t
 			}
 			t.now = i
 			if t.was && !t.updated {
@@ -415,7 +408,7 @@ func (r *changesReader) findEarlierStates(ctx context.Context, q *PastQuery, tra
 		if e.Instance == nil {
 			return true, nil
 		}
-		if t := traces[canonicalKey(e.Instance)]; t != nil && t.was && t.then == nil {
+		if t := traces[e.Instance.Key().Identity()]; t != nil && t.was && t.then == nil {
 			t.then = e.Instance
 			missing--
 		}

@@ -207,7 +207,7 @@ func (c *census) count(r counted, step int) {
 }
 
 func (c *census) remove(service registry.ServiceKey, i *registry.Instance) {
-	key := instanceOf{service, canonicalKey(i)}
+	key := instanceOf{service, i.Key().Identity()}
 	if r, ok := c.registrations[key]; ok {
 		c.count(r, -1)
 		delete(c.registrations, key)
@@ -221,7 +221,7 @@ func (c *census) put(app application.Key, service registry.ServiceKey, i *regist
 		c.processes[key] = &process{}
 	}
 	r := counted{c.processes[key], isHealthy}
-	c.registrations[instanceOf{service, canonicalKey(i)}] = r
+	c.registrations[instanceOf{service, i.Key().Identity()}] = r
 	c.count(r, 1)
 }
 

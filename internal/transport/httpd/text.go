@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"log/slog"
 	"unicode"
 	"unicode/utf8"
 )
@@ -22,6 +23,14 @@ func CheckText(name, value string) error {
 		}
 	}
 	return nil
+}
+
+// InternalErrorText is all that a client learns of an error that is not meant for it.
+const InternalErrorText = "internal error, see the server's log"
+
+// LogInternalError logs an error of the request that the client must not see.
+func (x *Exchange) LogInternalError(log *slog.Logger, err error) {
+	log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
 }
 
 // maxErrorText limits error texts, in bytes. Long ones mostly repeat the request.

@@ -150,8 +150,8 @@ func (a nacosAPI) fail(x *httpd.Exchange, err error) {
 		x.ErrorPage(503, refusal.Msg)
 		return
 	}
-	a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
-	x.ErrorPage(500, "internal error, see the server's log")
+	x.LogInternalError(a.log, err)
+	x.ErrorPage(500, httpd.InternalErrorText)
 }
 
 // required returns the values of required parameters, in memory that stays valid after the

@@ -193,7 +193,7 @@ func (a *API) failBrowserLogin(x *httpd.Exchange, login browserLogin, err error)
 	refusal, ok := errors.AsType[*auth.Error](err)
 	if !ok {
 		a.log.Error("login failed", "err", err)
-		refusal = auth.Refusal(auth.Unavailable, "internal error, see the server's log")
+		refusal = auth.Refusal(auth.Unavailable, httpd.InternalErrorText)
 	}
 	if login.Port != 0 {
 		login.tellCommand(x, "error", refusal.Text)

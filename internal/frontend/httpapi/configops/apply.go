@@ -31,9 +31,8 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 	}
 	return withBody(x, "the request", maxBody, func(body string) (any, error) {
 		elements := arrayElements(body)
-		if elements > configs.MaxChanges {
-			return nil, opswire.NewRefusal(400,
-				phrase.New("too-many-changes", "there are %{n}d changes, and the limit for one request is %{limit}d; split them", elements, configs.MaxChanges))
+		if err := configs.CheckChangeCount(elements); err != nil {
+			return nil, err
 		}
 		// The decoded request stays while it is stored. The decoder's buffer is free by then.
 		size := int64(len(body))

@@ -1,8 +1,6 @@
 package configops
 
 import (
-	"encoding/json"
-	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -90,8 +89,8 @@ func (a *API) events(x *httpd.Exchange) (any, error) {
 // follow writes the selected events until the server stops or the reader's login ends.
 func follow(x *httpd.Exchange, w io.Writer, q *queue, selected func(catalog.Key) bool) (err error) {
 	send := func(name string, data any) {
-		if text, _ := json.Marshal(data); err == nil { // the types of the API always encode
-			_, err = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", name, text)
+		if err == nil {
+			_, err = w.Write(streams.AppendEvent(nil, "", name, data))
 		}
 	}
 	idle := time.NewTicker(eventsIdle)
@@ -107,7 +106,7 @@ func follow(x *httpd.Exchange, w io.Writer, q *queue, selected func(catalog.Key)
 			if !x.StillAllowed() {
 				return nil
 			}
-			_, err = io.WriteString(w, ":\n\n")
+			_, err = io.WriteString(w, streams.KeepAlive)
 		case <-q.ready:
 			writes, missed := q.take()
 			if missed {

@@ -136,8 +136,8 @@ func (c call) fail(err error) {
 	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		fault = &modern.Fault{Status: 503, Code: modern.ServerError, Data: "the server is stopping; try another one"}
 	} else if fault == nil {
-		c.Log.Error("request failed", "method", c.x.Method(), "path", c.x.Route().Path, "err", err)
-		fault = &modern.Fault{Status: 500, Code: modern.ServerError, Data: "internal error, see the server's log"}
+		c.x.LogInternalError(c.Log, err)
+		fault = &modern.Fault{Status: 500, Code: modern.ServerError, Data: httpd.InternalErrorText}
 	}
 	if c.version == 1 || c.client {
 		c.x.AnswerString(fault.Status, typeText, "caused: "+httpd.ErrorText(fault.Data)+";")

@@ -54,7 +54,7 @@ func (c call) attributes() error {
 // beta answers with the gray version that selects clients by address.
 func (c call) beta() error {
 	config, err := c.stored()
-	v := config.Live(betaName)
+	v := config.Live(catalog.BetaName)
 	switch {
 	case err != nil:
 		return err
@@ -70,7 +70,7 @@ func (c call) beta() error {
 			Addresses string `json:"betaIps"`
 		}{shown, v.Gray.Addresses})
 	}
-	return c.answerRelease(config, v, betaName)
+	return c.answerRelease(config, v, catalog.BetaName)
 }
 
 // answerRelease answers with the current version of a gray release, as v3 does.

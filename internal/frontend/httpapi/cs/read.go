@@ -75,7 +75,7 @@ func (c call) read() error {
 	x.SetHeader("Encrypted-Data-Key", v.DataKey)
 	x.SetHeader("Last-Modified", string(httpd.AppendTime(room[:0], time.UnixMilli(v.At))))
 	c.noCache()
-	if isBeta(v) {
+	if v.IsBeta() {
 		x.SetHeader("isBeta", "true")
 	} else if v.Gray != nil {
 		x.SetHeader("Vipserver-Tag", v.Gray.Tag)
@@ -99,8 +99,6 @@ func (c call) shareCompressed(v *catalog.Version, form, contentType string) {
 		return v.Encoded("gzip "+form+" "+contentType, compress)
 	})
 }
-
-func isBeta(v *catalog.Version) bool { return v.Gray != nil && v.Gray.Addresses != "" }
 
 func (c call) noCache() {
 	c.x.AddHeaderLines("Pragma: no-cache\r\nCache-Control: no-cache,no-store\r\nExpires: Thu, 01 Jan 1970 00:00:00 GMT\r\n")
@@ -126,7 +124,7 @@ func (c call) sendV3(found configs.Answer, encoded []byte) error {
 		Tag          *string `json:"tag"`
 		Beta         bool    `json:"beta"`
 		Success      bool    `json:"success"`
-	}{ResultCode: 200, DataKey: v.DataKey, ContentType: orNull(found.Type), MD5: v.MD5.String(), LastModified: v.At, Beta: isBeta(v), Success: true})
+	}{ResultCode: 200, DataKey: v.DataKey, ContentType: orNull(found.Type), MD5: v.MD5.String(), LastModified: v.At, Beta: v.IsBeta(), Success: true})
 	if err != nil {
 		return err
 	}

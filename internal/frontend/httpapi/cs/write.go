@@ -8,9 +8,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// betaName is the name of the gray release that selects clients by address.
-const betaName = "beta"
-
 // publishOf returns the publish of the content and attributes in the parameters.
 func (c call) publishOf(key catalog.Key) catalog.Change {
 	change := catalog.Change{Key: key, IfMD5: strings.TrimSpace(c.x.Header("casMd5")), Patch: catalog.Patch{
@@ -97,7 +94,7 @@ func (c call) stopBeta() error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.Store.WriteOne(c.x.Context(), catalog.Change{Action: catalog.Delete, Key: key, GrayName: betaName}, c.author()); err != nil {
+	if _, err := c.Store.WriteOne(c.x.Context(), catalog.Change{Action: catalog.Delete, Key: key, GrayName: catalog.BetaName}, c.author()); err != nil {
 		return err
 	}
 	return c.answerRest("stop beta ok", true)

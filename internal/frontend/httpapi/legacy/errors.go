@@ -48,8 +48,8 @@ func malformed(param, reason string) error {
 func (a *API) fail(x *httpd.Exchange, err error) {
 	r := refusalOf(err)
 	if r == nil {
-		a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
-		r = &refusal{status: 500, text: "internal error, see the server's log"}
+		x.LogInternalError(a.log, err)
+		r = &refusal{status: 500, text: httpd.InternalErrorText}
 	}
 	text := httpd.ErrorText(r.text)
 	if r.typed {
@@ -90,10 +90,4 @@ func refusalOf(err error) *refusal {
 // plain returns a grouped name as this API shows it, without the default group.
 func plain(grouped string) string {
 	return strings.TrimPrefix(grouped, registry.DefaultGroup+registry.GroupSeparator)
-}
-
-// isRefusal reports whether err is a [command.Error] with that code.
-func isRefusal(err error, code command.Code) bool {
-	refused, ok := errors.AsType[*command.Error](err)
-	return ok && refused.Code == code
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -49,7 +50,7 @@ func (e *ipJSON) set(name string, v gjson.Result) bool {
 	case "clusterName":
 		return javajson.ReadText(v, &e.Cluster)
 	case "app":
-		return javajson.ReadText(v, &e.App) && len(e.App) <= maxApp
+		return javajson.ReadText(v, &e.App) && len(e.App) <= values.MaxApp
 	case "instanceId":
 		return javajson.ReadText(v, &e.id)
 	case "metadata":

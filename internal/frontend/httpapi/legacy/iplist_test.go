@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -105,10 +106,10 @@ func TestParseIPArray(t *testing.T) {
 
 func TestIPListIsBounded(t *testing.T) {
 	for name, parse := range map[string]func(string) ([]registry.Instance, error){
-		strings.Repeat("1.1.1.1,", maxIPs+1):                  parseIPList,
-		"[" + strings.Repeat("{},", maxIPs) + "{}]":           parseIPArray,
-		`[{"app":"` + strings.Repeat("a", maxApp+1) + `"}]`:   parseIPArray,
-		`{"ip":"a","app":"` + strings.Repeat("a", 600) + `"}`: parseIPList,
+		strings.Repeat("1.1.1.1,", maxIPs+1):                       parseIPList,
+		"[" + strings.Repeat("{},", maxIPs) + "{}]":                parseIPArray,
+		`[{"app":"` + strings.Repeat("a", values.MaxApp+1) + `"}]`: parseIPArray,
+		`{"ip":"a","app":"` + strings.Repeat("a", 600) + `"}`:      parseIPList,
 	} {
 		if _, err := parse(name); refusalOf(err) == nil {
 			t.Errorf("%.40s: got %v, want a refusal", name, err)

@@ -41,7 +41,7 @@ func shown(key registry.ServiceKey) string {
 // no @, and so no group.
 func checkName(key registry.ServiceKey) error {
 	err := registry.CheckServiceV1(key)
-	if name := shown(key); name == "" || strings.Contains(name, "@") || isRefusal(err, command.InvalidServiceName) {
+	if name := shown(key); name == "" || strings.Contains(name, "@") || command.HasCode(err, command.InvalidServiceName) {
 		return command.Refuse(command.InvalidServiceName, "serviceName", name,
 			"dom name can only have these characters: 0-9a-zA-Z.:_-; current: %s", name)
 	}

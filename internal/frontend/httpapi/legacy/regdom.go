@@ -2,10 +2,10 @@ package legacy
 
 import (
 	"context"
-	"math"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -62,7 +62,7 @@ func (a *API) createDom(ctx context.Context, by command.Cause, key registry.Serv
 		return err
 	}
 	err = a.core.CreateService(ctx, by, key, s.info, checkName)
-	if isRefusal(err, command.ServiceExists) {
+	if command.HasCode(err, command.ServiceExists) {
 		return alreadyThere(key)
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func (a *API) createDom(ctx context.Context, by command.Cause, key registry.Serv
 // domSettingsOf reads the settings of a new service.
 func domSettingsOf(p *httpd.Params) (s domSettings, err error) {
 	threshold, _ := httpd.ParseJavaDouble(p.Optional("protectThreshold", "")) // a value that is not a number counts as 0
-	if s.info.ProtectThreshold, err = finite(threshold); err != nil {
+	if s.info.ProtectThreshold, err = values.ProtectThreshold(threshold); err != nil {
 		return s, err
 	}
 	s.info.Disabled = !p.BoolStrict("serviceEnabled", true)
@@ -121,15 +121,6 @@ func newClusters(p *httpd.Params) ([]registry.Cluster, error) {
 	return []registry.Cluster{c}, err
 }
 
-// finite refuses NaN and infinite thresholds, which JSON cannot represent. 0.9 has no
-// range.
-func finite(threshold float64) (float32, error) {
-	if math.IsNaN(threshold) || math.Abs(threshold) > math.MaxFloat32 {
-		return 0, illegal("Param 'protectThreshold' is illegal, it must be a number.")
-	}
-	return float32(threshold), nil
-}
-
 // ownersOf returns the owners of a service, nil if the request has none.
 func ownersOf(p *httpd.Params) []string {
 	text := strings.TrimRight(p.Optional("owners", ""), ",")
@@ -165,7 +156,7 @@ func (a *API) remvDom(x *httpd.Exchange) {
 		return
 	}
 	err = a.core.DeleteService(x.Context(), cause(x, "remvDom"), key)
-	if isRefusal(err, command.ServiceNotFound) {
+	if command.HasCode(err, command.ServiceNotFound) {
 		err = impossible("specified domain doesn't exists.")
 	}
 	if err != nil {

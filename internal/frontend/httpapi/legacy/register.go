@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -29,9 +30,9 @@ func (a *API) regService(x *httpd.Exchange) {
 		err = a.registerAt(x.Context(), by, key, i)
 	}
 	switch {
-	case isRefusal(err, command.InvalidServiceName): // 0.9 reports that the service does not exist
+	case command.HasCode(err, command.InvalidServiceName): // 0.9 reports that the service does not exist
 		a.fail(x, illegal("dom not found: %s", shown(key)))
-	case isRefusal(err, command.InvalidWeight):
+	case command.HasCode(err, command.InvalidWeight):
 		a.fail(x, illegal("malfomed ip config: %s", describe(&i)))
 	case err != nil:
 		a.fail(x, err)
@@ -76,15 +77,9 @@ func clusterOf(p *httpd.Params) string {
 	return p.Optional("cluster", p.Optional("clusterName", registry.DefaultCluster))
 }
 
-// maxApp limits the name of an application, in bytes.
-const maxApp = 512
-
 func appOf(p *httpd.Params, def string) (string, error) {
 	name := p.Optional("app", def)
-	if len(name) > maxApp {
-		return "", illegal("Param 'app' is illegal, it has %d bytes and may have %d.", len(name), maxApp)
-	}
-	return name, nil
+	return name, values.CheckApp(name)
 }
 
 // registerAt registers an instance as the mode of its service requires. Because 0.9

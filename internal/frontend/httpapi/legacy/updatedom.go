@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -65,7 +66,7 @@ func domUpdateOf(p *httpd.Params, view *registry.View) (u domUpdate, err error) 
 		if err != nil {
 			return u, err
 		}
-		if u.info.ProtectThreshold, err = finite(threshold); err != nil {
+		if u.info.ProtectThreshold, err = values.ProtectThreshold(threshold); err != nil {
 			return u, err
 		}
 	}

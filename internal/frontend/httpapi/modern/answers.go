@@ -75,8 +75,8 @@ func (a *Answers) Fail(x *httpd.Exchange, err error) {
 		a.refusal(x, e)
 		return
 	}
-	a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
-	a.refuse(x, 500, ServerError, "internal error, see the server's log")
+	x.LogInternalError(a.log, err)
+	a.refuse(x, 500, ServerError, httpd.InternalErrorText)
 }
 
 // refusal answers with an error of the core.

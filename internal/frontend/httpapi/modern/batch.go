@@ -41,7 +41,7 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		return
 	}
 	touched, err := a.Core.UpdateMetadata(x.Context(), a.Cause(x, "update metadata"), key, op, metadata, match)
-	if err != nil && !IsRefusal(err, command.ServiceNotFound) {
+	if err != nil && !command.HasCode(err, command.ServiceNotFound) {
 		a.Fail(x, err)
 		return
 	}
@@ -78,11 +78,7 @@ func listedInstances(p *httpd.Params) (func(*registry.Instance) bool, error) {
 		}
 		wanted[one.InstanceKey] = true
 	}
-	return func(i *registry.Instance) bool {
-		key := i.Key()
-		key.IP = registry.CanonicalIP(key.IP)
-		return wanted[key]
-	}, nil
+	return func(i *registry.Instance) bool { return wanted[i.Key().Identity()] }, nil
 }
 
 func everyInstance(*registry.Instance) bool { return true }

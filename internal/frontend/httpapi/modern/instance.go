@@ -1,7 +1,6 @@
 package modern
 
 import (
-	"errors"
 	"math"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -104,17 +103,11 @@ func (a *API) update(x *httpd.Exchange, r naming.Registration, err error) {
 	if err == nil {
 		err = a.Core.Overlay(x.Context(), a.Cause(x, "update"), r, SentFields(x, &r.Instance))
 	}
-	if IsRefusal(err, command.ServiceNotFound) {
+	if command.HasCode(err, command.ServiceNotFound) {
 		err = &Fault{Status: 400, Code: InstanceError, Data: "service not found, namespace: " +
 			r.Service.Namespace + ", service: " + JavaService(r.Service, r.Instance.Ephemeral)}
 	}
 	a.Done(x, err)
-}
-
-// IsRefusal reports whether err is a [command.Error] with that code.
-func IsRefusal(err error, code command.Code) bool {
-	refusal, ok := errors.AsType[*command.Error](err)
-	return ok && refusal.Code == code
 }
 
 // Find returns an instance and its service, or the error with which 2.x and later say

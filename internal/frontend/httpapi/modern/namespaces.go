@@ -126,7 +126,7 @@ func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists fu
 		return exists(n.ID)
 	}
 	err := a.Core.CreateNamespace(x.Context(), a.Cause(x, "create namespace"), n)
-	if IsRefusal(err, command.NamespaceExists) {
+	if command.HasCode(err, command.NamespaceExists) {
 		return exists(n.ID)
 	}
 	return err
@@ -158,7 +158,7 @@ func (a *API) DeleteNamespace(x *httpd.Exchange) {
 }
 
 func unlessMissing(err error) error {
-	if IsRefusal(err, command.NamespaceNotFound) {
+	if command.HasCode(err, command.NamespaceNotFound) {
 		return nil
 	}
 	return err

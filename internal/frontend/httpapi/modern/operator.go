@@ -16,7 +16,7 @@ func (a *API) SetSwitch(x *httpd.Exchange) {
 	if err == nil {
 		err = a.Core.SetSwitch(x.Context(), a.Cause(x, "set switch"), entry, value, debug)
 	}
-	if IsRefusal(err, command.UnknownSwitch) {
+	if command.HasCode(err, command.UnknownSwitch) {
 		err = nil
 	}
 	a.Done(x, err)

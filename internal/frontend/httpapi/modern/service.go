@@ -1,8 +1,6 @@
 package modern
 
 import (
-	"math"
-
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -18,16 +16,15 @@ func ServiceForm(x *httpd.Exchange) (registry.ServiceKey, registry.ServiceInfo, 
 	if f.Bool("ephemeral", false) {
 		info.Kind = registry.KindEphemeral
 	}
-	threshold := f.Float("protectThreshold", 0)
+	threshold, err := values.ProtectThreshold(f.Float("protectThreshold", 0))
 	key := ParseService(f)
-	if math.IsNaN(threshold) || math.Abs(threshold) > math.MaxFloat32 { // JSON cannot represent it
-		f.Refuse(InvalidParameter("Param 'protectThreshold' is illegal, it must be a number."))
+	if err != nil {
+		f.Refuse(err)
 	}
-	info.ProtectThreshold = float32(threshold)
+	info.ProtectThreshold = threshold
 	if err := f.Err(); err != nil {
 		return key, info, err
 	}
-	var err error
 	if info.Selector, err = parseSelector(f.Text("selector", "")); err != nil {
 		return key, info, err
 	}
@@ -41,7 +38,7 @@ func parseSelector(text string) (registry.Selector, error) {
 	}
 	s, err := values.ParseEscapedSelector(text)
 	switch {
-	case IsRefusal(err, command.InvalidArgument):
+	case command.HasCode(err, command.InvalidArgument):
 		return registry.Selector{}, &Fault{Status: 400, Code: SelectorError, Data: "not match any type of selector!"}
 	case err != nil:
 		return registry.Selector{}, &Fault{Status: 400, Code: SelectorError, Data: err.Error()}
@@ -68,7 +65,7 @@ func (a *API) UpdateService(x *httpd.Exchange) {
 // for a service that does not exist.
 func (a *API) UpdateServiceConsole(x *httpd.Exchange) {
 	key, err := a.updateService(x)
-	if IsRefusal(err, command.ServiceNotFound) {
+	if command.HasCode(err, command.ServiceNotFound) {
 		err = &Fault{Status: 404, Code: ServiceNotExist, Data: "service " + JavaService(key, true) + " is not exist."}
 	}
 	a.Done(x, err)

@@ -67,7 +67,7 @@ func (a *API) deregister(x *httpd.Exchange) {
 	}
 	for _, target := range targets {
 		removed, err := a.cfg.Naming.Remove(x.Context(), cause(x, "deregister"), key, target)
-		if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Code == command.InstanceNotFound && len(targets) > 1 {
+		if command.HasCode(err, command.InstanceNotFound) && len(targets) > 1 {
 			continue // it expired or was deregistered meanwhile
 		}
 		if err != nil {

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -141,26 +141,13 @@ func writeUpdate(w io.Writer, u *inspect.Update) error {
 		} else if i == len(events)-1 {
 			id = u.Position
 		}
-		b = appendEvent(b, id, e.name, e.data)
+		b = streams.AppendEvent(b, id, e.name, e.data)
 	}
 	if len(b) == 0 {
-		b = append(b, ":\n\n"...)
+		b = append(b, streams.KeepAlive...)
 	}
 	if _, err := w.Write(b); err != nil {
 		return err
 	}
 	return w.(httpd.Flusher).Flush()
-}
-
-// appendEvent appends a server-sent event. With an empty id, readers keep the ID of the previous
-// event. The JSON in it has no line breaks, which would end the field.
-func appendEvent(b []byte, id, name string, data any) []byte {
-	text, err := json.Marshal(data)
-	if err != nil {
-		panic("ops: the types of the API must encode: " + err.Error())
-	}
-	if id != "" {
-		b = fmt.Appendf(b, "id: %s\n", id)
-	}
-	return fmt.Appendf(b, "event: %s\ndata: %s\n\n", name, text)
 }

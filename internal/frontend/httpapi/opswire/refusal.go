@@ -155,7 +155,7 @@ func Explain(x *httpd.Exchange, log *slog.Logger, err error) *Refusal {
 	if r := RefusalOf(err); r != nil {
 		return r
 	}
-	log.Error("request failed", "method", x.Method(), "path", x.Route().Path, "err", err)
+	x.LogInternalError(log, err)
 	return NewRefusal(500, phrase.New("internal", "the request failed; the server's log says why"))
 }
 

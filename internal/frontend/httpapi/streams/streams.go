@@ -1,4 +1,4 @@
-// Package streams limits the readers of an event stream, so that one user cannot lock out others.
+// Package streams writes server-sent events, and limits their readers so that one user cannot lock out others.
 package streams
 
 import (

@@ -86,6 +86,6 @@ func (a *API) unchangeable(params ...string) httpd.Handler {
 				return
 			}
 		}
-		x.Text(403, "authentication is off on this server: users, roles and permissions cannot be changed")
+		x.Text(403, values.AuthOffText)
 	}
 }

@@ -34,7 +34,7 @@ func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 		return
 	}
 	touched, err := a.core.UpdateMetadata(x.Context(), cause(x, "update metadata"), key, op, metadata, match)
-	if err != nil && !isRefusal(err, command.ServiceNotFound) {
+	if err != nil && !command.HasCode(err, command.ServiceNotFound) {
 		a.fail(x, err)
 		return
 	}
@@ -104,8 +104,6 @@ func matchListed(text string) func(*registry.Instance) bool {
 		}
 	}
 	return func(i *registry.Instance) bool {
-		key := i.Key()
-		key.IP = registry.CanonicalIP(key.IP)
-		return wanted[values.Listed{InstanceKey: key, Ephemeral: i.Ephemeral}]
+		return wanted[values.Listed{InstanceKey: i.Key().Identity(), Ephemeral: i.Ephemeral}]
 	}
 }

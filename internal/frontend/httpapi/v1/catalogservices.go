@@ -78,7 +78,7 @@ func (q *catalogQuery) searchBy(p *httpd.Params) (err error) {
 	if q.service, err = read("serviceNameParam"); err == nil {
 		q.group, err = read("groupNameParam")
 	}
-	if isRefusal(err, command.InvalidArgument) {
+	if command.HasCode(err, command.InvalidArgument) {
 		q.nothing = true
 		return nil
 	}

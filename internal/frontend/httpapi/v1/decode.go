@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -77,16 +78,9 @@ func weight(p *httpd.Params) (float64, error) {
 // Nacos InstanceController.
 const defaultApp = "DEFAULT"
 
-// maxApp limits the name of an application, in bytes. 1.4.8 has no limit.
-const maxApp = 512
-
 func app(p *httpd.Params) (string, error) {
 	name := p.Optional("app", defaultApp)
-	if len(name) > maxApp {
-		return "", command.Refuse(command.InvalidArgument, "app", "",
-			"Param 'app' is illegal, it has %d bytes and may have %d.", len(name), maxApp)
-	}
-	return name, nil
+	return name, values.CheckApp(name)
 }
 
 // statusesKey reads the parameter key: namespace##group@@service, or group@@service in

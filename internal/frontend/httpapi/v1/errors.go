@@ -18,8 +18,8 @@ func (a *API) fail(x *httpd.Exchange, err error) {
 		x.Caused(status(refusal.Code), httpd.ErrorText(refusal.Msg))
 		return
 	}
-	a.log.Error("request failed", "method", x.Method(), "path", x.Path(), "err", err)
-	x.Caused(500, "internal error, see the server's log")
+	x.LogInternalError(a.log, err)
+	x.Caused(500, httpd.InternalErrorText)
 }
 
 // failAs works like fail, but answers errors of the core that have one of codes with
@@ -36,12 +36,6 @@ func (a *API) failAs(x *httpd.Exchange, status int, err error, codes ...command.
 // cluster or the instance does not exist.
 func (a *API) failGet(x *httpd.Exchange, err error) {
 	a.failAs(x, 404, err, command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound)
-}
-
-// isRefusal reports whether err is a [command.Error] with that code.
-func isRefusal(err error, code command.Code) bool {
-	refusal, ok := errors.AsType[*command.Error](err)
-	return ok && refusal.Code == code
 }
 
 // status returns the HTTP status for an error of the core. 1.4.8 answers 400 to an

@@ -103,7 +103,7 @@ func (a *API) createNamespace(x *httpd.Exchange) {
 		return
 	}
 	err = a.core.CreateNamespace(x.Context(), cause(x, "create namespace"), n)
-	if err != nil && !isRefusal(err, command.NamespaceExists) {
+	if err != nil && !command.HasCode(err, command.NamespaceExists) {
 		a.fail(x, err)
 		return
 	}
@@ -124,7 +124,7 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 		n.ID = id
 		err = a.core.UpdateNamespace(x.Context(), cause(x, "update namespace"), n)
 	}
-	if err != nil && !isRefusal(err, command.NamespaceNotFound) {
+	if err != nil && !command.HasCode(err, command.NamespaceNotFound) {
 		a.fail(x, err)
 		return
 	}
@@ -138,7 +138,7 @@ func (a *API) deleteNamespace(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.DeleteNamespace(x.Context(), cause(x, "delete namespace"), id)
 	}
-	if err != nil && !isRefusal(err, command.NamespaceNotFound) {
+	if err != nil && !command.HasCode(err, command.NamespaceNotFound) {
 		a.fail(x, err)
 		return
 	}

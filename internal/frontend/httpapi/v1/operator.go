@@ -117,7 +117,7 @@ func (a *API) setSwitch(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.SetSwitch(x.Context(), cause(x, "set switch"), entry, value, debug)
 	}
-	if err != nil && !isRefusal(err, command.UnknownSwitch) {
+	if err != nil && !command.HasCode(err, command.UnknownSwitch) {
 		a.fail(x, err)
 		return
 	}

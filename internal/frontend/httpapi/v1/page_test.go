@@ -33,7 +33,7 @@ func TestPage(t *testing.T) {
 			t.Errorf("page %d of %d in %d: got %d to %d, want %d to %d", tt.number, tt.size, tt.length, from, to, tt.from, tt.to)
 		}
 	}
-	if _, err := newPage(1, -1); !isRefusal(err, command.InvalidArgument) {
+	if _, err := newPage(1, -1); !command.HasCode(err, command.InvalidArgument) {
 		t.Errorf("a negative size: got %v, want a refusal", err)
 	}
 }

@@ -1,9 +1,7 @@
 package v1
 
 import (
-	"math"
-
-	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -13,7 +11,7 @@ func boundThreshold(p *httpd.Params) (float32, error) {
 	if err != nil {
 		return 0, err
 	}
-	return threshold(f)
+	return values.ProtectThreshold(f)
 }
 
 // requiredThreshold reads the protect threshold of a PUT. As in 1.4.8, a value that is
@@ -24,15 +22,5 @@ func requiredThreshold(p *httpd.Params) (float32, error) {
 		return 0, err
 	}
 	f, _ := httpd.ParseJavaDouble(text)
-	return threshold(f)
-}
-
-// threshold refuses NaN and infinite values, which JSON cannot represent. Like 1.4.8 it
-// accepts any other number.
-func threshold(f float64) (float32, error) {
-	if math.IsNaN(f) || math.Abs(f) > math.MaxFloat32 {
-		return 0, command.Refuse(command.InvalidArgument, "protectThreshold", "",
-			"Param 'protectThreshold' is illegal, it must be a number.")
-	}
-	return float32(f), nil
+	return values.ProtectThreshold(f)
 }

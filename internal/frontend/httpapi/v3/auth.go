@@ -82,7 +82,7 @@ func (a *API) unchangeable(params ...string) httpd.Handler {
 		if err == nil {
 			err = &modern.Fault{
 				Status: 403, Code: modern.AccessDenied,
-				Data: "authentication is off on this server: users, roles and permissions cannot be changed",
+				Data: values.AuthOffText,
 			}
 		}
 		a.Fail(x, err)

@@ -128,7 +128,7 @@ func (a *API) setCluster(x *httpd.Exchange) {
 			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort
 		})
 	}
-	if modern.IsRefusal(err, command.ServiceNotFound) {
+	if command.HasCode(err, command.ServiceNotFound) {
 		err = &modern.Fault{
 			Status: 400, Code: modern.ServerError,
 			Data: "service not found groupName: " + key.Group + ",serviceName: " + key.Name,

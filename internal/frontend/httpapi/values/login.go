@@ -57,3 +57,6 @@ func openToken(username string, expires time.Time) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	return encode([]byte(`{"alg":"none"}`)) + "." + encode(claims) + "."
 }
+
+// AuthOffText answers a change of accounts on a server without authentication.
+const AuthOffText = "authentication is off on this server: users, roles and permissions cannot be changed"
