@@ -121,18 +121,20 @@ func (b durableData) Backup(w io.Writer) (opsv1.BackupInfo, error) {
 }
 
 // Restore implements ops.Durable.
-func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, sound bool, err error) {
+func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, err error) {
 	restored, err := b.log.Restore(r)
 	switch {
 	case errors.Is(err, state.ErrClustered):
-		return made, true, ops.ErrCluster
+		return made, ops.ErrCluster
+	case errors.Is(err, consensus.ErrBadBackup):
+		return made, &ops.InvalidBackupError{Err: err}
 	case err != nil:
-		return made, !errors.Is(err, consensus.ErrBadBackup), err
+		return made, err
 	}
 	made = wireBackup(restored.BackupInfo)
 	made.Replaced = restored.Replaced
 	made.Kept = strings.Join(restored.Kept, " ")
-	return made, true, nil
+	return made, nil
 }
 
 // Export implements ops.Durable.

@@ -145,6 +145,26 @@ type pastOf struct {
 	was, known bool // whether it was there at the time, when known
 }
 
+// follow notes a change of the service. The first one after the time tells whether the service was there.
+func (s *pastOf) follow(e *registry.Event) {
+	if !s.known {
+		s.was = e.Kind != registry.ServiceCreated
+		s.known = true
+	}
+}
+
+// compare sets the difference, once the instances are counted. is tells whether the service is there now.
+func (s *pastOf) compare(is bool) {
+	switch {
+	case is && !s.was:
+		s.Difference = opsv1.Added
+	case s.was && !is:
+		s.Difference = opsv1.Removed
+	case s.Added+s.Removed+s.Changed > 0:
+		s.Difference = opsv1.Changed
+	}
+}
+
 // pastServices answers for all services that q selects.
 func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *changesReader, out *opsv1.Past) error {
 	// Instances are told apart by a hash of 64 bits, because they can be a million. That two
@@ -169,10 +189,7 @@ func (in *Inspector) pastServices(ctx context.Context, q *PastQuery, changes *ch
 			s = &pastOf{PastService: opsv1.PastService{Service: wireService(key)}}
 			services[key] = s
 		}
-		if !s.known {
-			s.was = e.Kind != registry.ServiceCreated
-			s.known = true
-		}
+		s.follow(e)
 		if e.Instance == nil {
 			return nil
 		}
@@ -242,14 +259,7 @@ func (in *Inspector) compareServices(q *PastQuery, changed map[registry.ServiceK
 	list := []opsv1.PastService{}
 	add := func(s *pastOf, is bool) {
 		s.Then = max(s.Now-s.Added+s.Removed, 0)
-		switch {
-		case is && !s.was:
-			s.Difference = opsv1.Added
-		case s.was && !is:
-			s.Difference = opsv1.Removed
-		case s.Added+s.Removed+s.Changed > 0:
-			s.Difference = opsv1.Changed
-		}
+		s.compare(is)
 		if (s.was || is) && (!q.Different || s.Difference != opsv1.Same) {
 			list = append(list, s.PastService)
 		}
@@ -290,17 +300,39 @@ type instanceTrace struct {
 // pastService answers for one service, with its instances.
 func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *changesReader, out *opsv1.Past) error {
 	view := in.cfg.Naming.Service(q.Service)
-	traces := map[registry.InstanceKey]*instanceTrace{}
 	s := pastOf{PastService: opsv1.PastService{Service: wireService(q.Service)}, was: view != nil}
-	_, err := changes.eachSince(ctx, q, func(c pastChange) error {
+	traces, err := changes.traceInstances(ctx, q, view, &s)
+	if err != nil {
+		return err
+	}
+	if view != nil {
+		s.Now = len(view.Instances)
+		addPresent(traces, view)
+	}
+	if err := changes.findEarlierStates(ctx, q, traces); err != nil {
+		return err
+	}
+	instances := s.listInstances(traces, q.Different)
+	if view == nil && !s.was {
+		return nil
+	}
+	s.compare(view != nil)
+	out.Services = append(out.Services, s.PastService)
+	out.Total = 1
+	out.Instances = paging.Slice(instances, q.Offset, q.Limit)
+	out.TotalInstances = len(instances)
+	return nil
+}
+
+// traceInstances follows the service s and its instances from the time to view, which is nil if the service is gone.
+func (r *changesReader) traceInstances(ctx context.Context, q *PastQuery, view *registry.View, s *pastOf) (map[registry.InstanceKey]*instanceTrace, error) {
+	traces := map[registry.InstanceKey]*instanceTrace{}
+	_, err := r.eachSince(ctx, q, func(c pastChange) error {
 		e := &c.record.Event
-		if view != nil && !changes.together && e.Revision > view.Revision {
+		if view != nil && !r.together && e.Revision > view.Revision {
 			return nil // later than the view that it is compared with
 		}
-		if !s.known {
-			s.was = e.Kind != registry.ServiceCreated
-			s.known = true
-		}
+		s.follow(e)
 		if e.Instance == nil {
 			return nil
 		}
@@ -321,42 +353,23 @@ func (in *Inspector) pastService(ctx context.Context, q *PastQuery, changes *cha
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if view != nil {
-		s.Now = len(view.Instances)
-		for _, i := range view.Instances {
-			t := traces[i.Key().Identity()]
-			if t == nil {
-				t = &instanceTrace{trace: trace{was: true, wasHealthy: i.Healthy}}
-				traces[i.Key().Identity()] = t
-			}
-			t.now = i
-			if t.was && !t.updated {
-				t.then = i
-			}
+	return traces, err
+}
+
+// addPresent adds the instances of the present view to their traces. One without a trace has not changed.
+func addPresent(traces map[registry.InstanceKey]*instanceTrace, view *registry.View) {
+	for _, i := range view.Instances {
+		key := i.Key().Identity()
+		t := traces[key]
+		if t == nil {
+			t = &instanceTrace{trace: trace{was: true, wasHealthy: i.Healthy}}
+			traces[key] = t
+		}
+		t.now = i
+		if t.was && !t.updated {
+			t.then = i
 		}
 	}
-	if err := changes.findEarlierStates(ctx, q, traces); err != nil {
-		return err
-	}
-	instances := s.listInstances(traces, q.Different)
-	switch {
-	case view == nil && !s.was:
-		return nil
-	case view == nil:
-		s.Difference = opsv1.Removed
-	case !s.was:
-		s.Difference = opsv1.Added
-	case s.Added+s.Removed+s.Changed > 0:
-		s.Difference = opsv1.Changed
-	}
-	out.Services = append(out.Services, s.PastService)
-	out.Total = 1
-	out.Instances = paging.Slice(instances, q.Offset, q.Limit)
-	out.TotalInstances = len(instances)
-	return nil
 }
 
 // listInstances counts the traced instances and returns them, sorted. With onlyDifferent, it leaves

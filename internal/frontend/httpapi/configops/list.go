@@ -55,15 +55,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	rest := found.Configs
-	if order == "changed" {
-		newest := func(c *catalog.Config) int64 { return c.Versions[len(c.Versions)-1].ID }
-		slices.SortFunc(rest, func(a, b *catalog.Config) int { return cmp.Compare(newest(b), newest(a)) })
-	} else if after != "" {
-		names := append(strings.SplitN(after, "/", 3), "", "")
-		last := catalog.Key{Namespace: names[0], Group: names[1], DataID: names[2]}
-		rest = rest[sort.Search(len(rest), func(i int) bool { return rest[i].Key.Compare(last) > 0 }):]
-	}
+	rest := ordered(found.Configs, order, after)
 	rest = rest[min(offset, len(rest)):]
 
 	listed, size, cost := cutPage(rest, limit, content, text)
@@ -84,6 +76,21 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 		return nil
 	})
 	return answer, err
+}
+
+// ordered returns a list that is sorted by name in another order, or its part after a key.
+func ordered(list []*catalog.Config, order, after string) []*catalog.Config {
+	if order == "changed" {
+		newest := func(c *catalog.Config) int64 { return c.Versions[len(c.Versions)-1].ID }
+		slices.SortFunc(list, func(a, b *catalog.Config) int { return cmp.Compare(newest(b), newest(a)) })
+		return list
+	}
+	if after == "" {
+		return list
+	}
+	names := append(strings.SplitN(after, "/", 3), "", "")
+	last := catalog.Key{Namespace: names[0], Group: names[1], DataID: names[2]}
+	return list[sort.Search(len(list), func(i int) bool { return list[i].Key.Compare(last) > 0 }):]
 }
 
 // cutPage returns the first configurations of a list that fit in one answer, about the length of

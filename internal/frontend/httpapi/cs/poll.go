@@ -92,12 +92,9 @@ func (c call) poll() error {
 	if err != nil {
 		return err
 	}
-	var longest time.Duration
-	timeout := x.Header("Long-Pulling-Timeout")
-	if timeout != "" && !strings.EqualFold(x.Header("Long-Pulling-Timeout-No-Hangup"), "true") {
-		if longest, err = waitTime(timeout); err != nil {
-			return err
-		}
+	longest, err := c.longestWait()
+	if err != nil {
+		return err
 	}
 	client := c.reader()
 	client.Program = x.UserAgent()
@@ -119,24 +116,39 @@ func (c call) poll() error {
 		x.SetHeader("Retry-After", "2")
 		return &modern.Fault{Status: 503, Code: modern.ServerError, Data: "the poll is refused: " + err.Error()}
 	}
-	rights := x.Caller().Rights() // they may have ended meanwhile
-	changed = slices.DeleteFunc(changed, func(key catalog.Key) bool { return !rights.Allow(auth.Read, resource(key)) })
+	c.sendChanged(changed, asSent)
+	return nil
+}
 
+// timeoutHeader has the time after which the client gives up a poll, in milliseconds.
+const timeoutHeader = "Long-Pulling-Timeout"
+
+// longestWait returns how long a poll may wait, or 0 if the client wants an answer at once.
+func (c call) longestWait() (time.Duration, error) {
+	timeout := c.x.Header(timeoutHeader)
+	if timeout == "" || strings.EqualFold(c.x.Header("Long-Pulling-Timeout-No-Hangup"), "true") {
+		return 0, nil
+	}
+	return waitTime(timeout)
+}
+
+// sendChanged answers a poll with the changed keys, as the client has sent them.
+func (c call) sendChanged(changed []catalog.Key, asSent map[catalog.Key]catalog.Key) {
+	rights := c.x.Caller().Rights() // they may have ended while the poll waited
+	changed = slices.DeleteFunc(changed, func(key catalog.Key) bool { return !rights.Allow(auth.Read, resource(key)) })
 	for i, key := range changed {
 		if sent, resolved := asSent[key]; resolved {
 			changed[i] = sent
 		}
 	}
-
 	c.noCache()
 	body := ""
-	if timeout == "" {
+	if c.x.Header(timeoutHeader) == "" {
 		c.setProbeHeaders(changed)
 	} else if len(changed) > 0 {
 		body = encodeChanged(changed) + "\n"
 	}
-	x.AnswerString(200, typeJSON, body)
-	return nil
+	c.x.AnswerString(200, typeJSON, body)
 }
 
 // resolveNulls applies [call.resolveNull] to keys, so that a poll agrees with a read. It returns the

@@ -23,21 +23,9 @@ func (c call) reader() catalog.Client {
 
 // read answers with the version that the caller gets.
 func (c call) read() error {
-	namespace := c.param(c.namespace)
-	if namespace == "" && c.version < 3 { // these reads of Nacos 2.x accept both names
-		namespace = cmp.Or(c.param("tenant"), c.param("namespaceId"))
-	}
-	key, err := c.keyIn(namespace)
+	key, client, err := c.readRequest()
 	if err != nil {
 		return err
-	}
-	client := c.reader()
-	if tag := c.param("tag"); tag != "" && !c.client {
-		if err := configs.CheckTag(tag); err != nil {
-			return err
-		}
-		client.Tag = tag
-		client.TagRequired = true
 	}
 	if !c.x.Caller().May(auth.Read, resource(key)) {
 		refuse, err := c.Store.ReadForbidden(c.x.Context(), key, &client)
@@ -52,22 +40,63 @@ func (c call) read() error {
 		}
 	}
 	found, err := c.Store.Read(c.x.Context(), key, &client)
-	v := found.Version
 	switch {
 	case err != nil:
 		return err
-	case v == nil:
+	case found.Version == nil:
 		return c.missing()
+	case c.client:
+		return c.sendV3(found)
+	case c.version == 1:
+		c.sendV1(found)
+		return nil
 	}
-	var encoded []byte
-	if c.version > 1 {
-		if encoded, err = configs.EncodedContent(c.x.Context(), v, "http", jsonString); err != nil {
-			return err
-		}
+	return c.sendV2(found)
+}
+
+// readRequest decodes a read.
+func (c call) readRequest() (key catalog.Key, client catalog.Client, err error) {
+	namespace := c.param(c.namespace)
+	if namespace == "" && c.version < 3 { // these reads of Nacos 2.x accept both names
+		namespace = cmp.Or(c.param("tenant"), c.param("namespaceId"))
 	}
-	if c.client {
-		return c.sendV3(found, encoded)
+	if key, err = c.keyIn(namespace); err != nil {
+		return key, client, err
 	}
+	client = c.reader()
+	if tag := c.param("tag"); tag != "" && !c.client {
+		client.Tag = tag
+		client.TagRequired = true
+		err = configs.CheckTag(tag)
+	}
+	return key, client, err
+}
+
+// sendV1 answers a read with the plain content.
+func (c call) sendV1(found configs.Answer) {
+	c.setVersionHeaders(found)
+	c.x.AnswerString(200, typeText, found.Version.Content)
+	c.shareCompressed(found.Version, "text", "")
+}
+
+// sendV2 answers a read with the content in an envelope.
+func (c call) sendV2(found configs.Answer) error {
+	x := c.x
+	encoded, err := configs.EncodedContent(x.Context(), found.Version, "http", jsonString)
+	if err != nil {
+		return err
+	}
+	c.setVersionHeaders(found)
+	x.Scratch = append(modern.BeginAnswer(x.Scratch[:0]), '}')
+	last := len(x.Scratch) - 1
+	x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
+	c.shareCompressed(found.Version, "json", "")
+	return nil
+}
+
+// setVersionHeaders describes a version as 1.x and 2.x do.
+func (c call) setVersionHeaders(found configs.Answer) {
+	v := found.Version
 	x := c.x
 	var room [32]byte
 	x.SetHeader("Content-MD5", string(v.MD5.Append(room[:0])))
@@ -80,16 +109,6 @@ func (c call) read() error {
 	} else if v.Gray != nil {
 		x.SetHeader("Vipserver-Tag", v.Gray.Tag)
 	}
-	if c.version == 1 {
-		x.AnswerString(200, typeText, v.Content)
-		c.shareCompressed(v, "text", "")
-	} else {
-		x.Scratch = append(modern.BeginAnswer(x.Scratch[:0]), '}')
-		last := len(x.Scratch) - 1
-		x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
-		c.shareCompressed(v, "json", "")
-	}
-	return nil
 }
 
 // shareCompressed compresses the answer once for all readers of a version, because after a change they
@@ -109,9 +128,13 @@ func jsonString(content string) []byte {
 	return b
 }
 
-// sendV3 answers a read of /v3/client. encoded is the content as JSON.
-func (c call) sendV3(found configs.Answer, encoded []byte) error {
+// sendV3 answers a read of /v3/client.
+func (c call) sendV3(found configs.Answer) error {
 	v := found.Version
+	encoded, err := configs.EncodedContent(c.x.Context(), v, "http", jsonString)
+	if err != nil {
+		return err
+	}
 	rest, err := json.Marshal(struct {
 		ResultCode   int     `json:"resultCode"`
 		ErrorCode    int     `json:"errorCode"`

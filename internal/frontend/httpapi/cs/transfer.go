@@ -320,15 +320,7 @@ func (c call) clone() error {
 	} else if len(items) == 0 {
 		return c.refuse(noSelection, "")
 	}
-	param := c.namespace
-	if c.console {
-		param = "targetNamespaceId"
-	}
-	// The three routes have three names for the target. A wrong one must not stand for public.
-	if _, sent := c.x.Params().Raw(param); !sent {
-		return &modern.Fault{Status: 400, Code: modern.ParameterMissing, Data: "Required parameter '" + param + "' type String is not present; it names the namespace to copy to"}
-	}
-	namespace, err := c.target(param)
+	namespace, err := c.cloneTarget()
 	if err != nil {
 		return err
 	}
@@ -339,22 +331,7 @@ func (c call) clone() error {
 	if err != nil {
 		return err
 	}
-	sources := map[int64]*catalog.Config{}
-	for _, config := range found {
-		sources[config.ID] = config
-	}
-	var changes []catalog.Change
-	dropsTags := false
-	for i, item := range items {
-		if source := sources[ids[i]]; source != nil {
-			key := catalog.Key{Group: cmp.Or(item.TargetGroup, item.Group, source.Key.Group), DataID: cmp.Or(item.TargetDataID, item.DataID, source.Key.DataID)}
-			key.Namespace = namespace
-			change := source.Current.CopyTo(key)
-			dropsTags = dropsTags || change.Patch.Tags != nil
-			change.Patch.Tags = nil // the recorded clones of Nacos have none
-			changes = append(changes, change)
-		}
-	}
+	changes, dropsTags := cloneChanges(items, ids, found, namespace)
 	if dropsTags {
 		c.x.SetHeader("X-Rollcall-Reason", "as in Nacos, a clone has no tags; the console of Rollcall and `rollcall config export` and `import` copy them")
 	}
@@ -366,4 +343,41 @@ func (c call) clone() error {
 		return err
 	}
 	return c.answerRest("Clone Completed Successfully", s)
+}
+
+// cloneTarget returns the namespace that a clone writes to. The three routes have three names for it, and a
+// wrong one must not stand for public.
+func (c call) cloneTarget() (string, error) {
+	param := c.namespace
+	if c.console {
+		param = "targetNamespaceId"
+	}
+	if _, sent := c.x.Params().Raw(param); !sent {
+		text := "Required parameter '" + param + "' type String is not present; it names the namespace to copy to"
+		return "", &modern.Fault{Status: 400, Code: modern.ParameterMissing, Data: text}
+	}
+	return c.target(param)
+}
+
+// cloneChanges returns the copies of the items whose IDs were found, and whether one of them loses tags.
+func cloneChanges(items []*cloneItem, ids []int64, found []*catalog.Config, namespace string) (changes []catalog.Change, dropsTags bool) {
+	sources := map[int64]*catalog.Config{}
+	for _, config := range found {
+		sources[config.ID] = config
+	}
+	for i, item := range items {
+		source := sources[ids[i]]
+		if source == nil {
+			continue
+		}
+		change := source.Current.CopyTo(catalog.Key{
+			Namespace: namespace,
+			Group:     cmp.Or(item.TargetGroup, item.Group, source.Key.Group),
+			DataID:    cmp.Or(item.TargetDataID, item.DataID, source.Key.DataID),
+		})
+		dropsTags = dropsTags || change.Patch.Tags != nil
+		change.Patch.Tags = nil // the recorded clones of Nacos have none
+		changes = append(changes, change)
+	}
+	return changes, dropsTags
 }

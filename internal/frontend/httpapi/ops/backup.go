@@ -19,6 +19,12 @@ import (
 var ErrCluster = errors.New("a running cluster cannot restore a backup; to undo changes of configurations, use `rollcall config rollback --to TIME`; " +
 	"otherwise stop all members, move their data directories away, and start them with --restore")
 
+// InvalidBackupError is returned by [Durable].Restore for a file that is damaged or no backup. Clients see its text.
+type InvalidBackupError struct{ Err error }
+
+func (e *InvalidBackupError) Error() string { return e.Err.Error() }
+func (e *InvalidBackupError) Unwrap() error { return e.Err }
+
 // Backups are the scheduled backups of the server.
 type Backups interface {
 	// Status returns their state. It does no I/O.
@@ -105,13 +111,19 @@ func (a *API) restore(x *httpd.Exchange) {
 	}
 	// The backup is decoded only after its end, so a body without a length reserves its memory then.
 	body := counted{r: x.BodyReader(), atEnd: func(n int64) error { return budget.Reserve(x.Context(), n) }}
-	info, sound, err := a.restoreAndRecord(x, &body)
-	if err == nil {
-		a.log.Warn("durable state restored from a backup",
-			"made_at", time.UnixMilli(info.Time), "member", info.ID, "bytes", body.n, "address", x.Client().String())
-		a.answer(x, opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)})
+	info, err := a.restoreAndRecord(x, &body)
+	if err != nil {
+		a.refuseRestore(x, &body, err)
 		return
 	}
+	a.log.Warn("durable state restored from a backup",
+		"made_at", time.UnixMilli(info.Time), "member", info.ID, "bytes", body.n, "address", x.Client().String())
+	a.answer(x, opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)})
+}
+
+// refuseRestore answers a restore that has failed. A fault of the body comes first, because it causes the others.
+func (a *API) refuseRestore(x *httpd.Exchange, body *counted, err error) {
+	_, invalid := errors.AsType[*InvalidBackupError](err)
 	status, text, cut := httpd.BodyFault(err)
 	refusal, refused := errors.AsType[*command.Error](err)
 	switch {
@@ -121,7 +133,7 @@ func (a *API) restore(x *httpd.Exchange) {
 		opswire.Refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
 	case cut:
 		opswire.Refuse(x, status, "nothing was restored: "+text)
-	case !sound:
+	case invalid:
 		opswire.Refuse(x, 400, "nothing was restored: "+err.Error())
 	case errors.Is(err, ErrCluster):
 		opswire.Refuse(x, 409, "nothing was restored: "+err.Error())
@@ -133,17 +145,17 @@ func (a *API) restore(x *httpd.Exchange) {
 }
 
 // restoreAndRecord restores a backup, and puts that into the history.
-func (a *API) restoreAndRecord(x *httpd.Exchange, backup io.Reader) (made opsv1.BackupInfo, sound bool, err error) {
+func (a *API) restoreAndRecord(x *httpd.Exchange, backup io.Reader) (opsv1.BackupInfo, error) {
 	if a.cfg.Restored == nil {
 		return a.cfg.Durable.Restore(backup)
 	}
 	stop := a.cfg.Configs.WatchRestore()
-	made, sound, err = a.cfg.Durable.Restore(backup)
+	made, err := a.cfg.Durable.Restore(backup)
 	replaced := stop()
 	if err == nil {
 		a.cfg.Restored(cause(x, "restore"), made.Time, replaced)
 	}
-	return made, sound, err
+	return made, err
 }
 
 // keepRevoked revokes again what a restore has brought back, even if the client has gone.

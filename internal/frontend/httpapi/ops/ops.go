@@ -26,9 +26,8 @@ type Durable interface {
 	// Backup writes a checked copy of the durable state.
 	Backup(w io.Writer) (opsv1.BackupInfo, error)
 	// Restore replaces the durable state with a backup, which it reads and checks first.
-	// If it fails, sound reports whether the backup was valid. After an invalid backup
-	// nothing has changed.
-	Restore(r io.Reader) (info opsv1.BackupInfo, sound bool, err error)
+	// After an [InvalidBackupError] or [ErrCluster], nothing has changed.
+	Restore(r io.Reader) (opsv1.BackupInfo, error)
 	// Export writes the durable state, one JSON object a line.
 	Export(w io.Writer) error
 }
