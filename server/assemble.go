@@ -100,8 +100,8 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.log)
 		c.replica = naming.NewReplica(c.replicaState, c.link)
-		others := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, AskSubscribers: c.members.AskSubscribers}
-		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, others, s.log)
+		rest := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, Others: c.members}
+		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, rest, s.log)
 	} else {
 		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, s.log)
 	}

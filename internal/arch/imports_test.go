@@ -41,7 +41,7 @@ var rows = []row{
 	{"internal/problem/detect", []string{"internal/problem/judge", "internal/members", "internal/cmdline", "internal/command", "internal/configs", "internal/naming/registry", "api"}, "it reads the domains for the judge, and reaches other members through an interface"},
 	{"internal/notify", []string{"internal/cmdline", "internal/members", "internal/wildcard", "internal/command", "internal/configs/catalog", "internal/textfile", "api"}, "it is given the problems and the log, and knows no front-end"},
 	{"internal/naming/registry", []string{"internal/command"}, "the core depends on nothing that does I/O"},
-	{"internal/naming", []string{"internal/paging", "internal/gzippart", "internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
+	{"internal/naming", []string{"internal/members", "internal/paging", "internal/gzippart", "internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{"internal/naming/push", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{"internal/cluster", []string{"internal/command", "internal/naming", "internal/storage/state", "internal/storage/consensus", "internal/transport/peer", "api"}, "it reaches front-ends through interfaces of its own"},

@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// callSubscribers is the path of the call that asks another member for its subscribers.
-	callSubscribers = "subscribers"
 	// answerTime is how long a member has to answer, and silentTime how long one that no
 	// longer reports to the leader, so that a dead member hardly delays an answer.
 	answerTime = 2 * time.Second
@@ -101,14 +99,4 @@ func (m *Membership) askMember(ctx context.Context, other *consensus.MemberStatu
 		r.Err = fmt.Errorf("nothing listens at %s", other.Address)
 	}
 	return r
-}
-
-// AskSubscribers implements [naming.Cluster].AskSubscribers.
-func (m *Membership) AskSubscribers(ctx context.Context, question []byte) (answers [][]byte) {
-	for _, r := range m.Ask(ctx, callSubscribers, question) {
-		if r.Err == nil {
-			answers = append(answers, r.Answer)
-		}
-	}
-	return answers
 }

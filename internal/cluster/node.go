@@ -113,7 +113,6 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	n.Handle(callShed, n.answerShed)
 	n.Handle(callHasClient, n.answerHasClient)
 	n.Handle(callSubscribe, n.takeOverSubscribers)
-	n.Handle(callSubscribers, func(_ context.Context, body []byte) ([]byte, error) { return d.Core.AnswerSubscribers(body) })
 	return n
 }
 

@@ -131,7 +131,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	membership := NewMembership(log, n.clock)
 	link := NewLink(id, log, n.store, n.clock, len(founders), logger)
 	replica := naming.NewReplica(services, link)
-	rest := naming.Cluster{Replica: replica, Time: link.ClusterTime, AskSubscribers: membership.AskSubscribers}
+	rest := naming.Cluster{Replica: replica, Time: link.ClusterTime, Others: membership}
 	n.Node = NewNode(Deps{
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,
 		Core:   naming.NewClustered(naming.DefaultConfig(), n.store, log, n.clock, naming.NoHost{}, rest, logger),

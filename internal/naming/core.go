@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -44,9 +45,8 @@ type Cluster struct {
 	// Time returns the wall time of the cluster in milliseconds, or an error for the client if
 	// this member does not know it yet.
 	Time func(context.Context) (int64, error)
-	// AskSubscribers sends a question to the other members, and returns what their
-	// [Core.AnswerSubscribers] returned.
-	AskSubscribers func(ctx context.Context, question []byte) (answers [][]byte)
+	// Others are asked for their subscribers.
+	Others members.Cluster
 }
 
 // Core is the naming API of one server.
@@ -60,7 +60,7 @@ type Core struct {
 	// The fields of [Cluster]; nil on a standalone server.
 	replica     *Replica
 	clusterTime func(context.Context) (int64, error)
-	askMembers  func(ctx context.Context, question []byte) (answers [][]byte)
+	others      members.Cluster
 
 	lookups *recentLookups
 	warned  atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
@@ -77,7 +77,8 @@ func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, host 
 	c := New(cfg, store, log, clock, host, logger)
 	c.replica = cluster.Replica
 	c.clusterTime = cluster.Time
-	c.askMembers = cluster.AskSubscribers
+	c.others = cluster.Others
+	c.others.Handle(callSubscribers, c.answerSubscribers)
 	return c
 }
 

@@ -11,6 +11,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
+// callSubscribers is the path of the call that asks another member for its subscribers.
+const callSubscribers = "subscribers"
+
 // SubscriberQuery selects subscribers by service.
 type SubscriberQuery struct {
 	Service registry.ServiceKey `json:"service"`
@@ -31,17 +34,20 @@ func (q *SubscriberQuery) matches(key registry.ServiceKey) bool {
 func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate bool) []*registry.Subscriber {
 	d := subscriberSet{seen: map[subscriberRow]bool{}}
 	d.add(c.ownSubscribers(&q))
-	if !aggregate || c.askMembers == nil {
+	if !aggregate || c.others == nil {
 		return d.list
 	}
 	question, err := json.Marshal(q)
 	if err != nil {
 		panic("naming: strings must encode: " + err.Error())
 	}
-	for _, answer := range c.askMembers(ctx, question) {
+	for _, reply := range c.others.Ask(ctx, callSubscribers, question) {
+		if reply.Err != nil {
+			continue // the answers of Nacos have no place to name the member
+		}
 		var remote []remoteSubscriber
-		if err := json.Unmarshal(answer, &remote); err != nil {
-			c.slog.Warn("a member sent subscribers that cannot be read", "err", err)
+		if err := json.Unmarshal(reply.Answer, &remote); err != nil {
+			c.slog.Warn("a member sent subscribers that cannot be read", "member", reply.ID, "err", err)
 			continue
 		}
 		list := make([]*registry.Subscriber, len(remote))
@@ -64,8 +70,8 @@ func (c *Core) ownSubscribers(q *SubscriberQuery) []*registry.Subscriber {
 // maxRemoteSubscribers limits the answer to another member to some 6 MB.
 const maxRemoteSubscribers = 30_000
 
-// AnswerSubscribers answers a question of another member with the subscribers of this one.
-func (c *Core) AnswerSubscribers(question []byte) ([]byte, error) {
+// answerSubscribers answers a question of another member with the subscribers of this one.
+func (c *Core) answerSubscribers(_ context.Context, question []byte) ([]byte, error) {
 	var q SubscriberQuery
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, fmt.Errorf("the question cannot be read: %w", err)

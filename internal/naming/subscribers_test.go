@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/members"
+	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -25,12 +27,17 @@ func subscribe(t *testing.T, c *Core, name, client, addr, agent, clusters string
 	}
 }
 
-func subscriberCore() *Core {
-	return New(Config{}, registry.NewStore(registry.DefaultConfig(), Sinks{}), nil, nil, NoHost{}, slog.New(slog.DiscardHandler))
+func subscriberCore(others members.Cluster) *Core {
+	store := registry.NewStore(registry.DefaultConfig(), Sinks{})
+	return NewClustered(Config{}, store, nil, nil, NoHost{}, Cluster{Others: others}, slog.New(slog.DiscardHandler))
 }
 
 func TestSubscribers(t *testing.T) {
-	first, second := subscriberCore(), subscriberCore()
+	var all memberstest.Cluster
+	first := subscriberCore(all.Add("a", "a:8848"))
+	all.Add("b", "b:8848").SetStopped(true)
+	all.Add("c", "c:8848").Handle(callSubscribers, func(context.Context, []byte) ([]byte, error) { return []byte("no answer"), nil })
+	second := subscriberCore(all.Add("d", "d:8848"))
 	subscribe(t, first, "orders", "c1", "10.0.0.1:1", "a", "")
 	subscribe(t, first, "orders", "c2", "10.0.0.1:2", "a", "") // shown like c1
 	subscribe(t, first, "orders", "c3", "10.0.0.1:3", "b", "")
@@ -40,13 +47,6 @@ func TestSubscribers(t *testing.T) {
 	subscribe(t, second, "orders", "c4", "10.0.0.1:4", "a", "")   // another client than c1
 	subscribe(t, second, "orders", "", "10.0.0.1:1", "a", "")     // the UDP client asks both
 	subscribe(t, second, "orders", "", "[::1]:4444", "a", "east") // only the second one
-	first.askMembers = func(_ context.Context, question []byte) [][]byte {
-		answer, err := second.AnswerSubscribers(question)
-		if err != nil {
-			t.Error(err)
-		}
-		return [][]byte{[]byte("no answer"), answer}
-	}
 	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 	for _, tt := range []struct {
 		what      string
@@ -63,7 +63,7 @@ func TestSubscribers(t *testing.T) {
 			t.Errorf("%s: got %d subscribers, want %d", tt.what, len(got), tt.want)
 		}
 	}
-	if _, err := second.AnswerSubscribers([]byte("{")); err == nil {
+	if _, err := second.answerSubscribers(t.Context(), []byte("{")); err == nil {
 		t.Error("a truncated question has an answer")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -36,7 +37,7 @@ func TestMayReconnect(t *testing.T) {
 			}
 			replica.Apply(lost, 1, 1)
 			time.Sleep(tt.lost)
-			c := &client{api: &API{core: naming.NewClustered(naming.DefaultConfig(), store, nil, clock, naming.NoHost{}, naming.Cluster{Replica: replica}, log)}}
+			c := &client{api: &API{core: naming.NewClustered(naming.DefaultConfig(), store, nil, clock, naming.NoHost{}, naming.Cluster{Replica: replica, Others: new(memberstest.Cluster).Add("a", "a:8848")}, log)}}
 			c.identity.Store(&identity{version: tt.version})
 			if got := c.mayReconnect(tt.connected); got != tt.want {
 				t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
