@@ -17,10 +17,9 @@ const (
 	settleTime = 15 * time.Second
 )
 
-// absenceKinds are the problems that a member has while it stops and starts.
-var absenceKinds = []string{
-	opsv1.ProblemDown, opsv1.ProblemUnreachable, opsv1.ProblemNoLeader, opsv1.ProblemBehind, opsv1.ProblemLag, opsv1.ProblemDistant,
-	opsv1.ProblemOverload, opsv1.ProblemCopying, "link",
+// occursInRestarts reports whether a member has a kind of problem while it stops and starts.
+func occursInRestarts(kind string) bool {
+	return problem.KindOf(opsv1.KindMemberPrefix + kind).InRestarts
 }
 
 // Restarts silences the problems that an orderly restart of members causes. A member tells the others
@@ -69,21 +68,20 @@ func (r *Restarts) problems(members []opsv1.Member, now time.Time) (list []probl
 }
 
 func (r restart) next(m *opsv1.Member, now time.Time) restart {
-	has := func(kinds ...string) bool {
-		return slices.ContainsFunc(m.Problems, func(p opsv1.MemberProblem) bool { return slices.Contains(kinds, p.Kind) })
-	}
+	isAway := slices.ContainsFunc(m.Problems, func(p opsv1.MemberProblem) bool { return occursInRestarts(p.Kind) })
+	hasOtherVersion := slices.ContainsFunc(m.Problems, func(p opsv1.MemberProblem) bool { return p.Kind == opsv1.ProblemVersion })
 	switch {
 	case m.Drained && (m.State == "up" || r.drained.IsZero()):
 		r.drained = now
 		r.working = time.Time{}
-	case m.Drained || has(absenceKinds...):
+	case m.Drained || isAway:
 		r.working = time.Time{}
 	case r.working.IsZero():
 		r.working = now
 	case now.Sub(r.working) >= settleTime:
 		r.drained = time.Time{}
 	}
-	if !has(opsv1.ProblemVersion) {
+	if !hasOtherVersion {
 		r.otherVersion = time.Time{}
 	} else if r.otherVersion.IsZero() {
 		r.otherVersion = now
@@ -96,7 +94,7 @@ func (r *Restarts) silence(member restart, kind string, now time.Time) *problem.
 	var since time.Time
 	var reason problem.Text
 	switch {
-	case slices.Contains(absenceKinds, kind):
+	case occursInRestarts(kind):
 		since = member.drained
 		reason = problem.Textf("the member was drained or stopped in order", "该节点已摘流或正常停止")
 	case kind == opsv1.ProblemVersion:

@@ -21,6 +21,8 @@ type Kind struct {
 	Check string
 	// Warning is the kind of the overview's warning about it. If it is empty, that is Name.
 	Warning string
+	// InRestarts is set for the problems that a member has while it stops and starts. An orderly restart silences them.
+	InRestarts bool
 	// State completes the sentence "Member X …" for the problems of members.
 	State Text
 }
@@ -43,8 +45,8 @@ var (
 )
 
 // kinds is the only list of kinds. Filters of notifications, the series of the metric, the warnings of
-// the overview and `rollcall doctor` are derived from it. Tests compare it with the constants of package
-// opsv1, the alerts and the manual.
+// the overview, the silences of restarts and `rollcall doctor` are derived from it. Tests compare it with the
+// constants of packages opsv1 and consensus, the alerts and the manual.
 var kinds = []Kind{
 	{Name: opsv1.KindServiceDown, Severities: usuallyCritical, Alert: "RollcallServiceDown"},
 	{Name: opsv1.KindServiceDegraded, Severities: onlyWarning, Alert: "RollcallServiceDegraded"},
@@ -80,19 +82,19 @@ var kinds = []Kind{
 	{Name: opsv1.KindSiteFailing, Severities: usuallyWarning, Alert: anyProblem},
 	{Name: opsv1.KindTwoPrimaries, Severities: onlyCritical, Alert: anyProblem},
 
-	{Name: member + opsv1.ProblemDown, Severities: onlyCritical, State: Text{"is down", "已宕机"}},
-	{Name: member + opsv1.ProblemNoLeader, Severities: onlyCritical, State: Text{"has no contact with a leader", "与 Leader 失去联系"}},
+	{Name: member + opsv1.ProblemDown, Severities: onlyCritical, InRestarts: true, State: Text{"is down", "已宕机"}},
+	{Name: member + opsv1.ProblemNoLeader, Severities: onlyCritical, InRestarts: true, State: Text{"has no contact with a leader", "与 Leader 失去联系"}},
 	{Name: member + opsv1.ProblemAuth, Severities: onlyCritical, State: Text{"requires no login", "未开启鉴权"}},
-	{Name: member + opsv1.ProblemUnreachable, Severities: onlyWarning, State: Text{"cannot be called", "无法被其他节点访问"}},
-	{Name: member + opsv1.ProblemDistant, Severities: onlyWarning, State: Text{"answers slowly", "响应缓慢"}},
-	{Name: member + opsv1.ProblemLag, Severities: onlyWarning, State: Text{"lags behind the log", "的日志落后"}},
+	{Name: member + opsv1.ProblemUnreachable, Severities: onlyWarning, InRestarts: true, State: Text{"cannot be called", "无法被其他节点访问"}},
+	{Name: member + opsv1.ProblemDistant, Severities: onlyWarning, InRestarts: true, State: Text{"answers slowly", "响应缓慢"}},
+	{Name: member + opsv1.ProblemLag, Severities: onlyWarning, InRestarts: true, State: Text{"lags behind the log", "的日志落后"}},
 	{Name: member + opsv1.ProblemVersion, Severities: onlyWarning, State: Text{"runs another version", "的版本与其他节点不同"}},
 	{Name: member + opsv1.ProblemClock, Severities: onlyWarning, State: Text{"has a wrong clock", "的时钟不准"}},
-	{Name: member + opsv1.ProblemOverload, Severities: onlyWarning, State: Text{"is short of processor time", "的 CPU 不足"}},
-	{Name: member + opsv1.ProblemBehind, Severities: onlyWarning, State: Text{"cannot confirm that its data is current", "无法确认其数据是否最新"}},
+	{Name: member + opsv1.ProblemOverload, Severities: onlyWarning, InRestarts: true, State: Text{"is short of processor time", "的 CPU 不足"}},
+	{Name: member + opsv1.ProblemBehind, Severities: onlyWarning, InRestarts: true, State: Text{"cannot confirm that its data is current", "无法确认其数据是否最新"}},
 	{Name: member + opsv1.ProblemDamage, Severities: onlyWarning, State: Text{"has found a damaged file", "发现了损坏的文件"}},
 	{Name: member + opsv1.ProblemSettings, Severities: onlyWarning, State: Text{"has other settings than most members", "的设置与多数节点不同"}},
-	{Name: member + opsv1.ProblemCopying, Severities: onlyNote, State: Text{"is copying data from the others", "正在从其他节点复制数据"}},
+	{Name: member + opsv1.ProblemCopying, Severities: onlyNote, InRestarts: true, State: Text{"is copying data from the others", "正在从其他节点复制数据"}},
 	// Package consensus names these.
 	{Name: member + "disk", Severities: onlyCritical, State: logState},
 	{Name: member + "apply", Severities: onlyCritical, State: logState},
@@ -100,7 +102,7 @@ var kinds = []Kind{
 	{Name: member + "digest", Severities: onlyCritical, State: logState},
 	{Name: member + "join", Severities: onlyCritical, State: logState},
 	{Name: member + "other-cluster", Severities: onlyCritical, State: logState},
-	{Name: member + "link", Severities: onlyCritical, State: logState},
+	{Name: member + "link", Severities: onlyCritical, InRestarts: true, State: logState},
 	{Name: member + "replaced", Severities: onlyCritical, State: logState},
 }
 
