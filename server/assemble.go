@@ -42,32 +42,49 @@ const (
 // the domains; a standalone server applies ephemeral changes directly. Events flow from the domains
 // to [components.openEvents], and through the pusher back to the front-ends.
 func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (*components, error) {
+	// The clock and the budget, the empty state of each domain, and the log and the history on disk.
 	base, err := s.newBase(dir, first)
 	if err != nil {
 		return nil, err
 	}
+	// The APIs for services, configurations and accounts, the pusher, and the link to other members.
 	cores, err := s.addCores(base)
 	if err != nil {
 		return nil, err
 	}
-	workers, err := s.addWorkers(s.addGRPC(cores))
+	// gRPC comes before the other front-ends, because the workers ask it about its clients.
+	grpc := s.addGRPC(cores)
+	// Expiry, probes, snapshots, backups, and the tasks of a member.
+	workers, err := s.addWorkers(grpc)
 	if err != nil {
 		return nil, err
 	}
+	// The monitor of problems, and notifications.
 	alerting, err := s.addAlerting(workers)
 	if err != nil {
 		return nil, err
 	}
+	// Following a primary site, and the instances of fallback sites.
 	links, err := s.addSiteLinks(alerting)
 	if err != nil {
 		return nil, err
 	}
+	// DNS, UDP pushes, and HTTP with the APIs of Nacos, the operator API and the console.
 	c, err := s.addOtherFrontends(links)
 	if err != nil {
 		return nil, err
 	}
+	s.connectUpwards(c)
 	c.registerMetrics()
 	return c, nil
+}
+
+// connectUpwards makes the calls from lower layers to higher ones possible, which no constructor can do. Events
+// go that way too; see [components.openEvents].
+func (s *Server) connectUpwards(c *components) {
+	c.namingHost.copier = c.copier
+	c.inForce.Watch(c.backups.SettingsChanged)
+	c.problemSources = s.problemSources(c)
 }
 
 func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err error) {
@@ -138,10 +155,11 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	return c, err
 }
 
-func (s *Server) addAlerting(below *workers) (*alerting, error) {
-	monitor := s.newProblemMonitor(below)
-	notifier, err := s.newNotifier(below.cores, monitor)
-	return &alerting{workers: below, problems: monitor, notifier: notifier}, err
+func (s *Server) addAlerting(below *workers) (_ *alerting, err error) {
+	c := &alerting{workers: below, memberWarner: below.warner()}
+	c.problems = s.newProblemMonitor(below, c.memberWarner.MemberProblems, c.askProblemSources)
+	c.notifier, err = s.newNotifier(below.cores, c.problems)
+	return c, err
 }
 
 // addOtherFrontends creates DNS, UDP and HTTP.
@@ -158,9 +176,12 @@ func (s *Server) addOtherFrontends(below *siteLinks) (_ *components, err error) 
 func (c *components) registerMetrics() {
 	c.metricSources().Register(c.observer.Metrics)
 	monitoring.RegisterProblems(c.observer.Metrics, c.problems)
-	capacity := monitoring.Capacity{Budget: c.budget, Log: c.log}
-	capacity.Register(c.observer.Metrics)
-	c.reportProblems(capacity.Problems)
+	monitoring.RegisterNotifications(c.observer.Metrics, c.notifier)
+	c.capacity().Register(c.observer.Metrics)
+}
+
+func (c *base) capacity() monitoring.Capacity {
+	return monitoring.Capacity{Budget: c.budget, Log: c.log}
 }
 
 // openEvents connects the domains to the receivers of their events. Until then events are dropped,
@@ -257,7 +278,7 @@ func (c *components) metricSources() *monitoring.Sources {
 type namingHost struct {
 	budget *budget.Budget
 	sites  *sites.State
-	// copier is nil without fallback sites. It and the core call each other, so it is set later.
+	// copier is nil without fallback sites. It and the core call each other, so [Server.connectUpwards] sets it.
 	copier *fallback.Copier
 }
 

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 // WithEnvironment sets the function that provides the environment variables of AWS, for backups in a
@@ -45,15 +43,10 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 		}
 		store.Close()
 	}
-	scheduler := backups.NewScheduler(backups.Deps{
+	return backups.NewScheduler(backups.Deps{
 		State: backupState{c.taskLog(), c.domains}, Settings: c.inForce.ofBackups, Others: c.others(),
 		DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.log,
-	})
-	c.inForce.Watch(scheduler.SettingsChanged)
-	c.reportProblems(scheduler.Problems)
-	lingering := s.cfg.restoreProblems()
-	c.reportProblems(func() []problem.Problem { return slices.Clone(lingering) })
-	return scheduler, nil
+	}), nil
 }
 
 // backupState implements [backups.State] with the log.

@@ -45,7 +45,8 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
 	d.inForce = newSettingsInForce(cfg, d.audit)
-	d.siteState = newSiteState(cfg, &d)
+	copied := sites.Domains{Configs: d.configState, Accounts: d.directory, Registry: d.store, AccountsCopied: d.audit.AccountsCopied}
+	d.siteState = sites.NewState(cfg.Sites, d.inForce.ofSites, copied)
 	d.inForce.Watch(d.siteState.SettingsChanged)
 	accounts := auth.StateMachine{Directory: d.directory, Changed: func(c auth.Change) {
 		d.audit.AccountChanged(c)

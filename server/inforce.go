@@ -60,12 +60,10 @@ func (s *settingsInForce) namedSite() string {
 
 // newKeeper returns the keeper of the settings in force.
 func (s *Server) newKeeper(c *base, others members.Cluster) *inforce.Keeper {
-	keeper := inforce.NewKeeper(inforce.Deps{
+	return inforce.NewKeeper(inforce.Deps{
 		State: c.inForce.State, Log: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
 		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
 	})
-	c.reportProblems(keeper.Problems)
-	return keeper
 }
 
 // taskLog is the log for the tasks of the leader, which act on the settings in force.

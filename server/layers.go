@@ -41,8 +41,6 @@ type base struct {
 	host
 	domains
 	storage
-	// problemSources are added by all layers, with [base.reportProblems].
-	problemSources []problem.Source
 }
 
 // host has the clock, the budget of requests, the certificate and the measurements of this process.
@@ -105,6 +103,10 @@ type alerting struct {
 	*workers
 	problems *detect.Monitor
 	notifier *notify.Notifier
+	// memberWarner finds the problems of this server and of the other members.
+	memberWarner monitoring.Warner
+	// problemSources are components of all layers, so [Server.connectUpwards] sets them.
+	problemSources []problem.Source
 }
 
 // siteLinks adds the part of this server in the links between sites.

@@ -3,7 +3,6 @@ package server
 import (
 	"slices"
 
-	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -12,13 +11,13 @@ import (
 // NotifyTarget is a webhook or chat that is told of problems and changes; see Config.Notify.
 type NotifyTarget = notify.Target
 
-// newNotifier returns the sender of notifications, and registers its problems and metrics.
+// newNotifier returns the sender of notifications.
 func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifier, error) {
 	if err := s.cfg.Notify.CheckFiles(); err != nil {
 		return nil, err
 	}
 	self := func() string { return c.members.Self().Address() }
-	notifier := notify.New(s.cfg.Notify, notify.Deps{
+	return notify.New(s.cfg.Notify, notify.Deps{
 		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.log,
 		Others: c.others(), InForce: c.inForce.targetNames, LeaderKnows: c.leaderKnows, Site: c.inForce.namedSite,
 		Problems: func() notify.View {
@@ -31,10 +30,7 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 			}
 			return "http://" + self() + "/"
 		},
-	})
-	c.reportProblems(notifier.Problems)
-	monitoring.RegisterNotifications(c.observer.Metrics, notifier)
-	return notifier, nil
+	}), nil
 }
 
 // leaderKnows reports false if the leader runs a version that does not know a command.

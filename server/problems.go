@@ -3,6 +3,7 @@ package server
 import (
 	"io"
 	"os"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -13,27 +14,34 @@ import (
 // problemsFile is the file of the data directory that keeps the memory of applications over a restart.
 const problemsFile = "problems"
 
-// reportProblems adds a source of problems. Call it while the server is assembled.
-func (c *base) reportProblems(source problem.Source) {
-	c.problemSources = append(c.problemSources, source)
+// problemSources returns the components that report problems.
+func (s *Server) problemSources(c *components) []problem.Source {
+	ofRestore := s.cfg.restoreProblems()
+	sources := []problem.Source{
+		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },
+		c.memberWarner.Problems, c.notifier.Problems, c.site.Problems, c.capacity().Problems,
+	}
+	if c.copier != nil {
+		sources = append(sources, c.copier.Problems)
+	}
+	return sources
+}
+
+// askProblemSources returns the problems of all sources.
+func (c *alerting) askProblemSources() (list []problem.Problem) {
+	for _, source := range c.problemSources {
+		list = append(list, source()...)
+	}
+	return list
 }
 
 func (c *workers) warner() monitoring.Warner {
 	return monitoring.Warner{Dir: c.dir, Log: c.log, Configs: c.configs, Node: c.node, Restarts: &monitoring.Restarts{}, Certs: c.certs, Authorizer: c.users.required}
 }
 
-// newProblemMonitor returns the monitor of problems. It also asks the sources that are added later.
-func (s *Server) newProblemMonitor(c *workers) *detect.Monitor {
-	warner := c.warner()
-	c.reportProblems(warner.Problems)
+func (s *Server) newProblemMonitor(c *workers, ownView, all problem.Source) *detect.Monitor {
 	cfg := detect.Config{
-		Registry: c.core, Configs: c.configs, OwnView: warner.MemberProblems,
-		Source: func() (list []problem.Problem) {
-			for _, source := range c.problemSources {
-				list = append(list, source()...)
-			}
-			return list
-		},
+		Registry: c.core, Configs: c.configs, OwnView: ownView, Source: all,
 		Silence: c.silenceOf, Resolutions: c.triageState.Resolutions,
 		Members: c.others(), HasLeader: c.log.HasLeader, PrimaryOf: c.siteState.PrimaryOf,
 		Storage: savedProblems(c.dir.Path(problemsFile)), ReconnectTime: s.cfg.Recovery.ReconnectTime,

@@ -142,14 +142,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	group := newTaskGroup()
-	defer func() {
-		s.setState(grpcapi.ErrStopping)
-		if c.node != nil {
-			c.node.Leave()
-			c.replica.Stop()
-		}
-		err = errors.Join(err, group.stop())
-	}()
+	defer func() { err = errors.Join(err, s.stop(group, c)) }()
 	statusAddr, err := s.startStatusPort(ctx, group, c)
 	if err != nil {
 		return err
@@ -159,17 +152,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.load(ctx, group, c, restore); err != nil || ctx.Err() != nil {
 		return err
 	}
-	if c.pushes != nil {
-		if err := c.pushes.OpenPushes(); err != nil {
-			return err
-		}
-	}
-	c.openEvents(moreSinks...)
-	c.keeper.Start(ctx)
-	if err := s.importConfigs(ctx, c); err != nil {
-		return err
-	}
-	if err := s.ensureAdmin(ctx, c.users.service); err != nil {
+	if err := s.beginChanges(ctx, c, moreSinks); err != nil {
 		return err
 	}
 	stopJoinStatus()
@@ -229,6 +212,33 @@ func (s *Server) load(ctx context.Context, group *taskGroup, c *components, firs
 	}
 	s.awaitCurrentData(ctx, c)
 	return nil
+}
+
+// beginChanges connects the receivers of events, and then makes the changes that a start calls for: the settings
+// in force, the first configurations and the administrator. The state is complete, and no client is served yet.
+func (s *Server) beginChanges(ctx context.Context, c *components, moreSinks []registry.Sink) error {
+	if c.pushes != nil {
+		if err := c.pushes.OpenPushes(); err != nil {
+			return err
+		}
+	}
+	c.openEvents(moreSinks...)
+	c.keeper.Start(ctx)
+	if err := s.importConfigs(ctx, c); err != nil {
+		return err
+	}
+	return s.ensureAdmin(ctx, c.users.service)
+}
+
+// stop reports that the server is not ready, and ends the tasks that were started. A member first leaves its
+// cluster, because it needs all its tasks to move its clients to the other members.
+func (s *Server) stop(group *taskGroup, c *components) error {
+	s.setState(grpcapi.ErrStopping)
+	if c.node != nil {
+		c.node.Leave()
+		c.replica.Stop()
+	}
+	return group.stop()
 }
 
 // serve opens the listeners and starts all tasks that need the complete state.

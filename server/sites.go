@@ -9,13 +9,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
-// newSiteState returns the state machine that applies copies from a primary site to the other domains.
-func newSiteState(cfg Config, d *domains) *sites.State {
-	return sites.NewState(cfg.Sites, d.inForce.ofSites, sites.Domains{
-		Configs: d.configState, Accounts: d.directory, Registry: d.store, AccountsCopied: d.audit.AccountsCopied,
-	})
-}
-
 // A restore gives a site the role that its own settings and history call for.
 var (
 	_ state.AdaptingFSM  = (*sites.State)(nil)
@@ -35,12 +28,9 @@ func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
 	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {
 		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.log)
-		c.namingHost.copier = c.copier
 		deps.Fallback = c.copier.Status
-		c.reportProblems(c.copier.Problems)
 	}
 	c.site = sites.New(deps)
-	c.reportProblems(c.site.Problems)
 	return c, nil
 }
 
