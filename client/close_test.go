@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // stuck is a Metrics implementation whose Published method blocks.
@@ -43,7 +44,7 @@ func TestCloseWithinASecond(t *testing.T) {
 			if err == nil {
 				t.Error("Close returned no error although a callback blocks")
 			}
-		case <-time.After(20 * closeTime):
+		case <-time.After(waittest.Patience):
 			t.Fatal("Close did not return")
 		}
 		if st := c.Status(); st.State != Closed {

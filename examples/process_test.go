@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/test/processtest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // patience bounds each wait. Only a fault uses it up.
@@ -38,15 +39,7 @@ func need(t *testing.T, programs ...string) {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	look := time.NewTicker(200 * time.Millisecond)
-	defer look.Stop()
-	for limit := time.After(patience); !holds(); {
-		select {
-		case <-limit:
-			t.Fatalf("waited %v until %s", patience, what)
-		case <-look.C:
-		}
-	}
+	waittest.Within(t, patience, what, holds)
 }
 
 func write(t *testing.T, path, content string) string {

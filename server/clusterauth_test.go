@@ -11,6 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestTokensUseClusterTime logs in at members whose clocks are 20 minutes behind that of the
@@ -22,7 +23,7 @@ func TestTokensUseClusterTime(t *testing.T) {
 		cfg.Auth.AdminPassword = "a-long-password"
 	})
 	for i := range m.members {
-		waitFor(t, "all members accept a token with the time of the cluster", func() bool {
+		waittest.Until(t, "all members accept a token with the time of the cluster", func() bool {
 			for _, s := range m.members { // a member may have been about to correct its clock
 				if p := s.components.Load(); p.log.IsLeader() {
 					p.clock.SetWall(time.Now().Add(20 * time.Minute).UnixMilli())
@@ -80,7 +81,7 @@ func TestLogoutAppliesAtAllMembers(t *testing.T) {
 	for round := range 6 {
 		at := round % len(m.members)
 		token := ""
-		waitFor(t, "a login", func() bool { token = m.login(at); return token != "" })
+		waittest.Until(t, "a login", func() bool { token = m.login(at); return token != "" })
 		begin := time.Now()
 		m.call(at, "DELETE", "/rollcall/v1/users/nacos/sessions", "accessToken", token)
 		if time.Since(begin) >= 2*time.Second {

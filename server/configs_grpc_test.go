@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // configConn is a gRPC connection that works with one configuration.
@@ -69,7 +70,7 @@ func TestConfigsOverGRPCInCluster(t *testing.T) {
 	const limit = 1 << 20
 	m := newTeam(t, 3, func(c *Config) { c.GRPCConn.MaxMessageBytes, c.Configs.MaxContent = 4<<10, limit })
 	conns := []*configConn{m.configConn(0), m.configConn(1), m.configConn(2)}
-	waitFor(t, "all members accept configurations", func() bool {
+	waittest.Until(t, "all members accept configurations", func() bool {
 		return conns[0].ask(grpcv2.ConfigRemove).Success && conns[1].ask(grpcv2.ConfigRemove).Success && conns[2].ask(grpcv2.ConfigRemove).Success
 	})
 
@@ -141,10 +142,10 @@ func TestDrainMovesConfigListeners(t *testing.T) {
 	reset := c.stream.Expect(t, grpcv2.ConnectReset).Members(t)
 	c.stream.Say(t, grpcv2.ConnectResetResponse, fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, reset["requestId"]))
 	c.client.Close()
-	waitFor(t, "the listener is removed", func() bool { return store.Stats().Listeners == 0 })
+	waittest.Until(t, "the listener is removed", func() bool { return store.Stats().Listeners == 0 })
 
 	writer := m.configConn(1)
-	waitFor(t, "a publish succeeds", func() bool { return writer.ask(grpcv2.ConfigPublish, "content", "a").Success })
+	waittest.Until(t, "a publish succeeds", func() bool { return writer.ask(grpcv2.ConfigPublish, "content", "a").Success })
 	moved := m.configConn(2)
 	got := moved.ask(grpcv2.ConfigListen)
 	if !got.Success {
@@ -162,8 +163,8 @@ func TestDrainedListenersHaveNotFailed(t *testing.T) {
 	store := m.members[0].components.Load().configs
 	c.ask(grpcv2.ConfigListen, "group", "g")
 	listened := store.Now()
-	waitFor(t, "no adjustment of the clock can put the publish before the listen", func() bool { return store.Now().Sub(listened) > time.Second })
-	waitFor(t, "a publish succeeds", func() bool { return c.ask(grpcv2.ConfigPublish, "group", "g", "content", "a").Success })
+	waittest.Until(t, "no adjustment of the clock can put the publish before the listen", func() bool { return store.Now().Sub(listened) > time.Second })
+	waittest.Until(t, "a publish succeeds", func() bool { return c.ask(grpcv2.ConfigPublish, "group", "g", "content", "a").Success })
 	c.stream.Expect(t, grpcv2.ConfigNotify)
 	c.ask(grpcv2.ConfigListen, "group", "g", "md5", catalog.Sum("a").String())
 	var draining sync.WaitGroup
@@ -174,7 +175,7 @@ func TestDrainedListenersHaveNotFailed(t *testing.T) {
 	reset := c.stream.Expect(t, grpcv2.ConnectReset).Members(t)
 	c.stream.Say(t, grpcv2.ConnectResetResponse, fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, reset["requestId"]))
 	c.client.Close()
-	waitFor(t, "the listener is removed", func() bool { return store.Stats().Listeners == 0 })
+	waittest.Until(t, "the listener is removed", func() bool { return store.Stats().Listeners == 0 })
 
 	key := catalog.Key{Namespace: "prod", Group: "g", DataID: "com.example.Orders"}
 	verdicts := m.members[0].components.Load().problems.Verdicts(t.Context(), key)

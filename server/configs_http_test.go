@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // configHTTP sends a request of v1 about one configuration to a member, counted round-robin.
@@ -22,7 +23,7 @@ func TestConfigsOverHTTPInCluster(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3, func(*Config) {})
 	for i := range 3 {
-		waitFor(t, "the member accepts configurations", func() bool { return m.configHTTP(t, i, "POST", "/configs", "content=0").Status == 200 })
+		waittest.Until(t, "the member accepts configurations", func() bool { return m.configHTTP(t, i, "POST", "/configs", "content=0").Status == 200 })
 	}
 	const writers, steps = 4, 10
 	var running sync.WaitGroup

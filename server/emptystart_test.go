@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // startAlone starts a standalone server as a team of one, and reports whether it has become ready
@@ -36,7 +37,7 @@ func startAlone(t *testing.T, cfg Config) (m *team, ready bool) {
 		running.Wait()
 	}
 	t.Cleanup(stop)
-	waitFor(t, "the server is ready or has a reason to wait", func() bool {
+	waittest.Until(t, "the server is ready or has a reason to wait", func() bool {
 		select {
 		case <-s.Ready():
 			ready = true
@@ -70,7 +71,7 @@ func TestStandaloneServerWithoutData(t *testing.T) {
 			first.stops[0]()
 			first, _ = startAlone(t, cfg) // a start writes a backup at once
 			var last *opsv1.StoredBackup
-			waitFor(t, "a backup has the configuration", func() bool {
+			waittest.Until(t, "a backup has the configuration", func() bool {
 				last = read[opsv1.BackupStatus](first, 0, "/rollcall/v1/backups/status").Last
 				return last != nil && last.Contents.Configs == 1
 			})
@@ -117,7 +118,7 @@ func publishAndBackUp(t *testing.T, cfg Config, n int) {
 		t.Fatal("the server waits")
 	}
 	m.call(0, http.MethodPost, "/nacos/v1/cs/configs?group=G&content=1&dataId=a"+strconv.Itoa(n))
-	waitFor(t, "a backup has the configuration", func() bool {
+	waittest.Until(t, "a backup has the configuration", func() bool {
 		last := read[opsv1.BackupStatus](m, 0, "/rollcall/v1/backups/status").Last
 		return last != nil && last.Contents.Configs == n
 	})
@@ -163,7 +164,7 @@ func TestRestoreToNewPlaceStaysEncrypted(t *testing.T) {
 	}
 	m, _ := startAlone(t, cfg)
 	var status opsv1.BackupStatus
-	waitFor(t, "the server has tried a backup", func() bool {
+	waittest.Until(t, "the server has tried a backup", func() bool {
 		status = read[opsv1.BackupStatus](m, 0, "/rollcall/v1/backups/status")
 		return status.Last != nil || status.Error != ""
 	})

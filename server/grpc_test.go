@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 const namingSetup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"naming"},"abilityTable":{}}`
@@ -73,12 +73,8 @@ func portsOfOrders(t testing.TB, server *servertest.Server) string {
 // awaitPortsOfOrders waits until portsOfOrders returns want.
 func awaitPortsOfOrders(t testing.TB, server *servertest.Server, want string) {
 	t.Helper()
-	deadline := time.Now().Add(grpctest.Patience)
-	for got := portsOfOrders(t, server); got != want; got = portsOfOrders(t, server) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after %v, the ports are %q, want %q", grpctest.Patience, got, want)
-		}
-		<-time.After(5 * time.Millisecond)
+	if !waittest.Becomes(func() bool { return portsOfOrders(t, server) == want }) {
+		t.Fatalf("the ports are %q, want %q", portsOfOrders(t, server), want)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestLeaderValuesSurviveTheLog fails for a setting of the leader whose type the record cannot carry.
@@ -71,7 +72,7 @@ func withEncryptedBackups(t *testing.T) (folder, keyFile string, option func(*Co
 func (m *team) publishAndBackUp(i int, dataID string, count int) {
 	m.t.Helper()
 	m.call(i, http.MethodPost, "/nacos/v1/cs/configs?group=G&content=secret&dataId="+dataID)
-	waitFor(m.t, "a backup has "+dataID, func() bool {
+	waittest.Until(m.t, "a backup has "+dataID, func() bool {
 		last := read[opsv1.BackupStatus](m, i, "/rollcall/v1/backups/status").Last
 		return last != nil && last.Contents.Configs == count
 	})
@@ -96,7 +97,7 @@ func TestElectionKeepsTheSettings(t *testing.T) {
 	m.start(0, cfg)
 	m.await(0)
 	forgetful := m.members[0].components.Load()
-	waitFor(t, "the member without the flags leads", func() bool {
+	waittest.Until(t, "the member without the flags leads", func() bool {
 		for _, other := range m.members[1:] {
 			_ = other.components.Load().log.HandOverTo(forgetful.dir.ID()) // only the leader succeeds
 		}
@@ -107,7 +108,7 @@ func TestElectionKeepsTheSettings(t *testing.T) {
 	if forgetful.inForce.ofSites().FollowAccounts {
 		t.Error("the new leader would copy accounts")
 	}
-	waitFor(t, "another member shows the differences", func() bool {
+	waittest.Until(t, "another member shows the differences", func() bool {
 		return slices.ContainsFunc(read[opsv1.Members](m, 1, "/rollcall/v1/members").Members, func(member opsv1.Member) bool {
 			return member.ID == forgetful.dir.ID() && len(member.NotInForce) == 4
 		})
@@ -138,7 +139,7 @@ func TestClusterWithoutDisksWaitsAndRestores(t *testing.T) {
 		}
 	})
 	for _, member := range m.members {
-		waitFor(t, "a member says why it waits", func() bool { return member.whyEmpty() != nil })
+		waittest.Until(t, "a member says why it waits", func() bool { return member.whyEmpty() != nil })
 	}
 
 	restartAll(func(_ int, c *Config) {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // team is a cluster in this process. Its members reach each other over a simulated network,
@@ -89,7 +89,7 @@ func (m *team) start(i int, cfg Config) {
 // await waits until a member is ready and knows where clients reach the others.
 func (m *team) await(i int) {
 	<-m.members[i].Ready()
-	waitFor(m.t, "a member knows all others", func() bool {
+	waittest.Until(m.t, "a member knows all others", func() bool {
 		return len(m.members[i].components.Load().members.Members()) == len(m.members)
 	})
 }
@@ -171,17 +171,5 @@ func TestClusterRefusesRestore(t *testing.T) {
 	text, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusConflict || !strings.Contains(string(text), "start them with --restore") {
 		t.Errorf("got %s %s (%v), want 409 and what to do", resp.Status, text, err)
-	}
-}
-
-// waitFor waits until is returns true, at most a minute.
-func waitFor(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(time.Minute); !is(); <-look.C {
-		if time.Now().After(end) {
-			t.Fatalf("not within a minute: %s", what)
-		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // readyz returns the status of a readiness probe of a member.
@@ -48,7 +49,7 @@ func TestMemberWithoutAuthentication(t *testing.T) {
 			t.Errorf("member %+v, want the problem auth only for %s", member, m.server(1))
 		}
 	}
-	waitFor(t, "the overview has a warning", func() bool {
+	waittest.Until(t, "the overview has a warning", func() bool {
 		return strings.Contains(m.call(1, http.MethodGet, "/rollcall/v1/overview"), m.server(1)+": authentication is off")
 	})
 	if want := `rollcall_cluster_member_problem{kind="auth",member="member1:1"} 1`; !strings.Contains(m.call(1, http.MethodGet, "/metrics"), want) {
@@ -61,9 +62,9 @@ func TestMemberWithoutAuthentication(t *testing.T) {
 func TestStrictReadinessNeedsLeader(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3)
-	waitFor(t, "the member is ready", func() bool { return m.readyz(0, "?strict") == http.StatusOK })
+	waittest.Until(t, "the member is ready", func() bool { return m.readyz(0, "?strict") == http.StatusOK })
 	m.cut(0)
-	waitFor(t, "the strict probe fails", func() bool { return m.readyz(0, "?strict") == http.StatusServiceUnavailable })
+	waittest.Until(t, "the strict probe fails", func() bool { return m.readyz(0, "?strict") == http.StatusServiceUnavailable })
 	if status := m.readyz(0, ""); status != http.StatusOK {
 		t.Errorf("the plain probe has status %d, want 200", status)
 	}
@@ -88,11 +89,11 @@ func TestBalanceConnections(t *testing.T) {
 		Total, Min, Max, MetricsCount int
 		Completed                     bool
 	}
-	waitFor(t, "2.x counts all members", func() bool {
+	waittest.Until(t, "2.x counts all members", func() bool {
 		return read[load](m, 1, "/nacos/v2/core/loader/cluster") == load{6, 0, 6, 3, true}
 	})
 	m.call(1, http.MethodPost, "/nacos/v3/admin/core/loader/smartReloadCluster")
-	waitFor(t, "3.x shows even connections", func() bool {
+	waittest.Until(t, "3.x shows even connections", func() bool {
 		return read[struct{ Data load }](m, 2, "/nacos/v3/admin/core/loader/cluster").Data == load{6, 2, 2, 3, true}
 	})
 }
@@ -114,10 +115,10 @@ func TestDeregistrationAtAnotherMember(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t, 3)
 	m.callGRPC(m.connectGRPC(0), "InstanceRequest", registerOrders)
-	waitFor(t, "the instance is replicated", func() bool { return m.listsOrders(1) })
+	waittest.Until(t, "the instance is replicated", func() bool { return m.listsOrders(1) })
 	second := m.connectGRPC(1)
 	m.callGRPC(second, "InstanceRequest", deregisterOrders)
-	waitFor(t, "the instance of the connected client stays", func() bool { return m.listsOrders(1) })
+	waittest.Until(t, "the instance of the connected client stays", func() bool { return m.listsOrders(1) })
 	m.stops[0]()
 	m.callGRPC(second, "InstanceRequest", deregisterOrders)
 	if m.listsOrders(1) {

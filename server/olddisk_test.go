@@ -5,6 +5,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestClusterOnOldDisksWaits(t *testing.T) {
@@ -45,7 +47,7 @@ func TestClusterOnOldDisksWaits(t *testing.T) {
 
 	restartAll(func(c *Config) { c.DataDir += "-old" })
 	for _, member := range m.members {
-		waitFor(t, "a member serves or says why it waits", func() bool { return member.readiness() == nil || member.whyEmpty() != nil })
+		waittest.Until(t, "a member serves or says why it waits", func() bool { return member.readiness() == nil || member.whyEmpty() != nil })
 		if member.readiness() == nil {
 			t.Fatal("a member serves data that is older than its backups")
 		}
@@ -58,6 +60,6 @@ func TestClusterOnOldDisksWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.start(0, cfg)
-	waitFor(t, "the remaining member serves", func() bool { return m.members[0].readiness() == nil })
+	waittest.Until(t, "the remaining member serves", func() bool { return m.members[0].readiness() == nil })
 	m.publishAndBackUp(0, "d", 2)
 }

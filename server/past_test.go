@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestPastOfAMemberThatWasAway changes instances while one member is stopped. After its
@@ -23,12 +24,12 @@ func TestPastOfAMemberThatWasAway(t *testing.T) {
 		return read[opsv1.History](m, 0, "/rollcall/v1/history?service=orders&limit=1").Events[0].Time
 	}
 	first := latest()
-	waitFor(t, "the clock goes on", func() bool { return time.Now().UnixMilli() > first })
+	waittest.Until(t, "the clock goes on", func() bool { return time.Now().UnixMilli() > first })
 	m.stops[2]()
 	m.call(0, "DELETE", instance+"10.0.0.1")
 	m.call(0, "POST", instance+"10.0.0.2"+lasting+"b")
 	second := latest()
-	waitFor(t, "the clock goes on", func() bool { return time.Now().UnixMilli() > second })
+	waittest.Until(t, "the clock goes on", func() bool { return time.Now().UnixMilli() > second })
 	m.call(0, "DELETE", instance+"10.0.0.2")
 	m.start(2, configs[2])
 	m.await(2)
@@ -55,7 +56,7 @@ func TestPastOfAMemberThatWasAway(t *testing.T) {
 			fmt.Sprint("service=orders&at=", second): {"orders 1>0", "10.0.0.2 removed b"},
 		} {
 			var got []string
-			waitFor(t, fmt.Sprintf("member %d answers %q to %s", i, want, query), func() bool {
+			waittest.Until(t, fmt.Sprintf("member %d answers %q to %s", i, want, query), func() bool {
 				got = past(i, query) // a busy member may not answer the others in time
 				return slices.Equal(got, want)
 			})

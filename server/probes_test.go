@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // provide listens on a port of 127.0.0.1 until the test ends. Servers that are started later
@@ -48,13 +49,13 @@ func TestMembersTakeOverProbes(t *testing.T) {
 		}
 		return list
 	}
-	waitFor(t, "all members probe a share", func() bool {
+	waittest.Until(t, "all members probe a share", func() bool {
 		s := shares()
 		return s[0]+s[1]+s[2] == instances && min(s[0], s[1], s[2]) > 0
 	})
 	id := m.members[0].components.Load().dir.ID()
 	m.call(1, "POST", "/rollcall/v1/members/"+id+"/drain")
-	waitFor(t, "the drained member probes nothing", func() bool {
+	waittest.Until(t, "the drained member probes nothing", func() bool {
 		s := shares()
 		return s[0] == 0 && s[1]+s[2] == instances
 	})
@@ -64,5 +65,5 @@ func TestMembersTakeOverProbes(t *testing.T) {
 		}
 	}
 	m.stops[1]()
-	waitFor(t, "the last member probes all instances", func() bool { return shares()[2] == instances })
+	waittest.Until(t, "the last member probes all instances", func() bool { return shares()[2] == instances })
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/identity/identitytest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // companyCluster is three members with both providers, behind a proxy that adds the prefix /registry
@@ -44,7 +45,7 @@ func newCompanyCluster(t *testing.T) *companyCluster {
 	})
 	proxy.Start()
 	for i := range c.members {
-		waitFor(t, "the administrator can log in", func() bool { c.admin = c.login(i); return c.admin != "" })
+		waittest.Until(t, "the administrator can log in", func() bool { c.admin = c.login(i); return c.admin != "" })
 	}
 	return c
 }
@@ -157,7 +158,7 @@ func TestCompanyLoginInCluster(t *testing.T) {
 	c.expect(sdk.AccessToken, "GET", list+"dev", 200, "orders")
 	c.check(c.send(token.Login.Token, "DELETE", "/rollcall/v1/users/alice/sessions"), 200, "")
 	c.expect(sdk.AccessToken, "GET", list+"dev", 403, "")
-	waitFor(t, "the history names the person", func() bool {
+	waittest.Until(t, "the history names the person", func() bool {
 		return strings.Contains(c.send(c.admin, "GET", "/rollcall/v1/history?actor=root").Text, `sessions of user \"alice\" ended`)
 	})
 	c.check(c.send(c.admin, "DELETE", "/rollcall/v1/users/root/sessions"), 200, "")

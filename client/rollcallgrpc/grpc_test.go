@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-registry/rollcall/client/balance"
 	"github.com/rollcall-registry/rollcall/client/clienttest"
 	"github.com/rollcall-registry/rollcall/client/rollcallgrpc"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestMain(m *testing.M) {
@@ -90,7 +91,7 @@ func dial(t *testing.T, c *rollcall.Client, target string, options ...grpc.DialO
 
 // call sends a health check and returns the address of the server that answered.
 func call(ctx context.Context, h grpc_health_v1.HealthClient) (addr string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, waittest.Patience)
 	defer cancel()
 	var p peer.Peer
 	_, err = h.Check(ctx, &grpc_health_v1.HealthCheckRequest{}, grpc.Peer(&p))
@@ -103,7 +104,7 @@ func call(ctx context.Context, h grpc_health_v1.HealthClient) (addr string, err 
 // until repeats a call until its result satisfies the condition.
 func until(t *testing.T, h grpc_health_v1.HealthClient, done func(addr string, err error) bool) {
 	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
+	deadline := time.Now().Add(waittest.Patience)
 	for {
 		addr, err := call(t.Context(), h)
 		if done(addr, err) {
@@ -349,7 +350,7 @@ func TestShutdownWithStuckHandler(t *testing.T) {
 		if err == nil {
 			t.Error("Shutdown returned no error although a call was running")
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(waittest.Patience):
 		t.Error("Shutdown waits for a handler that ignores its context")
 	}
 	if err := <-called; err == nil {

@@ -77,7 +77,7 @@ var rows = []row{
 	{"internal/frontend/nacostext", []string{"internal/command", "internal/configs/catalog"}, "it has only texts, for HTTP and gRPC"},
 	{"internal/transport/httpd", []string{"internal/gzippart", "internal/command", "internal/transport/admission", "internal/transport/socket", "internal/naming/registry", "internal/auth"}, "it serves routes without knowing what they do"},
 	{"internal/transport/h2", []string{"internal/gzippart", "internal/transport/admission", "internal/transport/socket", "internal/transport/grpcconn", "api"}, "it carries calls without knowing what they do"},
-	{"internal/transport/grpcconn", []string{"internal/gzippart", "internal/transport/grpctest", "api"}, "it has the interfaces between the gRPC transport and its front-end"},
+	{"internal/transport/grpcconn", []string{"internal/gzippart", "internal/transport/grpctest", "test/waittest", "api"}, "it has the interfaces between the gRPC transport and its front-end"},
 	{"internal/transport/grpctest", []string{"api"}, "it is a client for tests"},
 	{"internal/frontend/httpapi", []string{"internal/paging", "internal/frontend/nacostext", "internal/textvalue", "internal/gzippart", "internal/configs", "internal/command", "internal/transport/httpd", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/frontend/httpapi/account", []string{"internal/paging", "internal/identity", "internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/naming/registry", "internal/auth", "api"}, "only logins need the identity providers"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // newKey writes a private key of age to a file of the workplace, and returns its public key.
@@ -56,7 +57,7 @@ func TestScheduledBackupsInFolder(t *testing.T) {
 		c.Backups.Interval = time.Second
 	})
 	awaitConfigs := func(count string) {
-		eventually(t, "a backup has "+count+" configurations", func() bool {
+		waittest.Until(t, "a backup has "+count+" configurations", func() bool {
 			return strings.Contains(w.run("backups --json", exitOK).stdout, `"configs": `+count)
 		})
 	}
@@ -85,7 +86,7 @@ func TestScheduledBackupsInFolder(t *testing.T) {
 	})
 	earlier.wantContent("a.yaml", "a: 1")
 	earlier.run("config get b.yaml", exitFailed)
-	eventually(t, "doctor names the time that was left in the settings", func() bool {
+	waittest.Until(t, "doctor names the time that was left in the settings", func() bool {
 		return strings.Contains(run(t, Process{Environ: earlier.environ}, "doctor", "--grpc", "off").stdout, "restore-time")
 	})
 
@@ -112,7 +113,7 @@ func TestDoctorReportsFailingBackups(t *testing.T) {
 	data := t.TempDir() // a server without data would wait for the location
 	newWorkplace(t, servertest.WithDataDir(data)).server.Stop(t)
 	w := newWorkplace(t, servertest.WithDataDir(data), func(c *server.Config) { c.Backups.To = file })
-	eventually(t, "doctor reports the failure", func() bool {
+	waittest.Until(t, "doctor reports the failure", func() bool {
 		got := run(t, Process{Environ: w.environ}, "doctor", "--grpc", "off")
 		return got.code == exitFailed && strings.Contains(got.stdout, "new ones fail")
 	})
@@ -139,7 +140,7 @@ func TestSettingsApplyEndsEncryption(t *testing.T) {
 		t.Errorf("plain backups before the confirmation: %v", files)
 	}
 	w.run("settings apply --yes", exitOK, "backup-recipient is now not set")
-	eventually(t, "a plain backup is written", func() bool {
+	waittest.Until(t, "a plain backup is written", func() bool {
 		files, _ := filepath.Glob(filepath.Join(folder, "*.backup"))
 		return len(files) > 0
 	})

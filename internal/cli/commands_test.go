@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // heard is what a running command has printed so far.
@@ -73,7 +74,7 @@ func startProcess(t *testing.T, p Process) *lasting {
 // waitFor waits until the command has printed a text.
 func (l *lasting) waitFor(text string) {
 	l.t.Helper()
-	eventually(l.t, fmt.Sprintf("the command prints %q", text), func() bool {
+	waittest.Until(l.t, fmt.Sprintf("the command prints %q", text), func() bool {
 		return strings.Contains(l.stdout.String()+l.stderr.String(), text)
 	})
 }
@@ -114,7 +115,7 @@ func TestKeepBeating(t *testing.T) {
 	l.waitFor("keeping it alive over http; interrupt to deregister")
 	present := func() bool { return instancesOf(t, server, "orders").Total == 1 }
 	last := int64(0)
-	eventually(t, "it beats again", func() bool {
+	waittest.Until(t, "it beats again", func() bool {
 		all := instancesOf(t, server, "orders")
 		if all.Total != 1 {
 			return false
@@ -126,7 +127,7 @@ func TestKeepBeating(t *testing.T) {
 	if got := run(t, Process{}, "deregister", "orders", "10.0.0.7:8080", "-s", server.URL()); got.code != exitOK && !strings.Contains(got.stderr, "is still in") {
 		t.Errorf("deregister: %+v", got)
 	}
-	eventually(t, "it is registered again", present)
+	waittest.Until(t, "it is registered again", present)
 
 	got := l.interrupt()
 	if got.code != exitOK || got.stdout != "registered 10.0.0.7:8080 in orders\nderegistered 10.0.0.7:8080 in orders\n" {

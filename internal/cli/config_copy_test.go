@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestConfigCopy(t *testing.T) {
@@ -74,7 +75,7 @@ func TestConfigWatchListens(t *testing.T) {
 
 	w.pipe("a: crash", "config publish o.yaml --gray addresses=127.41.0.1", exitOK)
 	l.waitFor("and stopped because of --fail-on")
-	eventually(t, "one client is left", func() bool {
+	waittest.Until(t, "one client is left", func() bool {
 		return strings.Contains(w.run("config status o.yaml", exitOK).stdout, "Up to date: 1 of 1")
 	})
 	if got := l.interrupt(); got.code != exitOK {

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // connection is a gRPC client that registered and subscribed.
@@ -53,7 +54,7 @@ func (c *connection) acknowledge() {
 	c.t.Helper()
 	push := c.stream.Expect(c.t, grpcv2.NotifySubscriber)
 	c.stream.Say(c.t, "NotifySubscriberResponse", fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, push.Members(c.t)["requestId"]))
-	eventually(c.t, "the push is acknowledged", func() bool {
+	waittest.Until(c.t, "the push is acknowledged", func() bool {
 		_, body := fetchText(c.t, c.server.URL()+"/rollcall/v1/clients?protocol=grpc", nil)
 		return strings.Contains(body, `"unacknowledged":0`)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // recordedNacos serves the recorded answers of a Nacos. A fault may answer a request instead.
@@ -179,7 +180,7 @@ func TestMirrorConfigsCommand(t *testing.T) {
 		post(t, servers[side], "/nacos/v1/cs/configs", url.Values{"dataId": key["dataId"], "group": key["group"], "tenant": key["tenant"], "content": {content}})
 	}
 	arrives := func(side int, content string) {
-		eventually(t, "the configuration is "+content, func() bool {
+		waittest.Until(t, "the configuration is "+content, func() bool {
 			return run(t, Process{}, "config", "get", "G/app", "-n", "dev", "-s", servers[side].Addr()).stdout == content
 		})
 	}
@@ -196,7 +197,7 @@ func TestMirrorConfigsCommand(t *testing.T) {
 		publish(1-source, "edited "+content)
 		_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
 		address, _, _ := strings.Cut(rest, " ")
-		eventually(t, "the conflict is reported", func() bool {
+		waittest.Until(t, "the conflict is reported", func() bool {
 			return strings.Contains(run(t, Process{}, "mirror", "status", "--status-listen", address).stdout, "dev/G/app in "+servers[1-source].Addr()+": conflict")
 		})
 		m.interrupt()
@@ -224,7 +225,7 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	post(t, from, "/nacos/v1/ns/instance", waiting)
 	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
 	defer m.interrupt()
-	eventually(t, "the instance and the copy are disabled", func() bool {
+	waittest.Until(t, "the instance and the copy are disabled", func() bool {
 		return strings.Count(m.stderr.String(), "is out of service stays so") >= 2
 	})
 	waiting.Set("enabled", "true")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // post sends a request that must succeed.
@@ -98,7 +99,7 @@ func TestMirrorCommand(t *testing.T) {
 		t.Errorf("dry run: %+v, want the instance", got)
 	}
 	m := start(t, append([]string{"mirror", "--status-listen", "127.0.0.1:0"}, args...)...)
-	eventually(t, "the instance is copied", func() bool {
+	waittest.Until(t, "the instance is copied", func() bool {
 		got := run(t, Process{}, "instances", "orders", "--server", to.Addr(), "--via", "http")
 		return strings.Contains(got.stdout, "rollcall.mirrored-from="+from.Addr())
 	})
@@ -118,7 +119,7 @@ func TestMirrorCommand(t *testing.T) {
 // statusAddress returns where a mirror that has started serves its state.
 func statusAddress(t *testing.T, output func() string) string {
 	t.Helper()
-	eventually(t, "the mirror has started", func() bool { return strings.Contains(output(), "how far it is") })
+	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "how far it is") })
 	_, rest, _ := strings.Cut(output(), "status` asks ")
 	address, _, _ := strings.Cut(rest, " ")
 	return address
@@ -133,7 +134,7 @@ func TestMirrorAll(t *testing.T) {
 	}
 	shows := func(want string, args ...string) {
 		t.Helper()
-		eventually(t, strings.Join(args, " ")+" shows "+want, func() bool { return strings.Contains(run(t, Process{}, args...).stdout, want) })
+		waittest.Until(t, strings.Join(args, " ")+" shows "+want, func() bool { return strings.Contains(run(t, Process{}, args...).stdout, want) })
 	}
 	post(t, from, "/nacos/v1/ns/instance", url.Values{
 		"namespaceId": {"dev"}, "serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "metadata": {"preserved.ip.delete.timeout=600000"},
@@ -165,7 +166,7 @@ func TestMirrorWaitsForRegistry(t *testing.T) {
 	for _, command := range []string{"all", "configs"} {
 		m := start(t, "mirror", command, "--from", "127.0.0.1:1", "--server", servertest.New(t).Addr(), "--via", "http", "--status-listen", "127.0.0.1:0")
 		address := statusAddress(t, m.stderr.String)
-		eventually(t, "the status fails", func() bool {
+		waittest.Until(t, "the status fails", func() bool {
 			got := run(t, Process{}, "mirror", "status", "--status-listen", address)
 			return got.code == exitFailed && strings.Contains(got.stderr, "cannot reach 127.0.0.1:1")
 		})
@@ -183,7 +184,7 @@ func TestRestartedMirrorUndoesNothing(t *testing.T) {
 	}
 	args := []string{"mirror", "all", "--back", "--from", from.Addr(), "-s", to.Addr(), "--via", "http", "--status-listen", "127.0.0.1:0"}
 	m := start(t, args...)
-	eventually(t, "new instances are copied", func() bool { return strings.Count(here("instances", "list", "pg"), "mirrored-from") == 3 })
+	waittest.Until(t, "new instances are copied", func() bool { return strings.Count(here("instances", "list", "pg"), "mirrored-from") == 3 })
 	m.interrupt()
 	here("deregister", "pg", "127.0.0.1:36")
 	here("register", "pg", "127.0.0.1:37", "--persistent", "--weight", "7", "--metadata", "role=replica", "--via", "http")
@@ -194,7 +195,7 @@ func TestRestartedMirrorUndoesNothing(t *testing.T) {
 
 	m = start(t, args...)
 	address := statusAddress(t, m.stderr.String)
-	eventually(t, "the status names the differences", func() bool {
+	waittest.Until(t, "the status names the differences", func() bool {
 		status := run(t, Process{}, "mirror", "status", "--status-listen", address).stdout
 		return strings.Count(status, "may have been removed") == 2 && strings.Contains(status, "weight is 7 instead of 1")
 	})

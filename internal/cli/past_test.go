@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestPast shows a registry before and after a change.
@@ -30,7 +31,7 @@ func TestPast(t *testing.T) {
 		})
 	}
 	at := time.Now().UTC().Format(table.StampFormat)
-	eventually(t, "the clock goes on", func() bool { return time.Now().UTC().Format(table.StampFormat) != at })
+	waittest.Until(t, "the clock goes on", func() bool { return time.Now().UTC().Format(table.StampFormat) != at })
 	ask("deregister", "orders", "127.0.0.1:81")
 
 	same := func(text string) string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // moment returns a time that is after all earlier changes and before all later ones.
@@ -17,7 +18,7 @@ func moment(t *testing.T) string {
 	t.Helper()
 	// The server's clock and that of the test may differ by its rounding.
 	began := time.Now()
-	eventually(t, "the clock moves", func() bool { return time.Since(began) > 6*time.Millisecond })
+	waittest.Until(t, "the clock moves", func() bool { return time.Since(began) > 6*time.Millisecond })
 	return strconv.FormatInt(began.UnixMilli()+3, 10)
 }
 
@@ -100,7 +101,7 @@ func TestRollbackAsksBeforeItDeletesWhatIsInUse(t *testing.T) {
 		}
 	})
 	t.Cleanup(listener.Wait)
-	eventually(t, "the client listens", func() bool {
+	waittest.Until(t, "the client listens", func() bool {
 		return strings.Contains(w.run("config rollback --dry-run --to "+before, exitDiffers).stderr, "clients listen to")
 	})
 	w.run("config rollback --to "+before, exitFailed, "clients listen to, such as prod/DEFAULT_GROUP/used.yaml")

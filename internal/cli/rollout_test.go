@@ -12,6 +12,7 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // startApps starts applications that listen to o.yaml and register an instance of orders. One that
@@ -53,7 +54,7 @@ func (w *workplace) startApps(n int) (crashed *atomic.Int32) {
 			}
 		})
 	}
-	eventually(w.t, "all applications listen", func() bool {
+	waittest.Until(w.t, "all applications listen", func() bool {
 		return strings.Contains(w.run("config status o.yaml", exitOK).stdout, fmt.Sprintf("Up to date: %d of %[1]d", n))
 	})
 	return crashed
@@ -163,7 +164,7 @@ func TestOutageIsVisible(t *testing.T) {
 	w.pipe("crash", "config publish o.yaml --wait --observe 1m", exitFailed, loss, "127.21.0.2", "config rollback")
 	w.run("config status o.yaml", exitOK, loss, "to go back")
 	w.run("config status", exitOK, loss)
-	eventually(t, "the outage is linked to the version", func() bool { return strings.Contains(w.run("status", exitOK).stdout, "version 2 of o.yaml") })
+	waittest.Until(t, "the outage is linked to the version", func() bool { return strings.Contains(w.run("status", exitOK).stdout, "version 2 of o.yaml") })
 	w.run("status", exitOK, "Service orders (namespace prod) is down", "rollcall config rollback --namespace prod o.yaml 1")
 	w.run("doctor", exitFailed, "Service orders (namespace prod) is down")
 	w.run("why orders", exitOK, "is down", "version 2 of o.yaml")

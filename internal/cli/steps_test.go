@@ -13,6 +13,7 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
 	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // startWebApps starts applications that listen to o.yaml and p.yaml. They never crash, but answer
@@ -27,7 +28,7 @@ func (w *workplace) startWebApps(n int) (broken *atomic.Int32) {
 		w.startWebApp(fmt.Sprint("127.22.0.", i+1), sync.OnceFunc(func() { broken.Add(1) }))
 	}
 	for _, name := range []string{"o.yaml", "p.yaml"} {
-		eventually(w.t, "all applications listen", func() bool {
+		waittest.Until(w.t, "all applications listen", func() bool {
 			return strings.Contains(w.run("config status "+name, exitOK).stdout, fmt.Sprintf("Up to date: %d of %[1]d", n))
 		})
 	}
@@ -179,12 +180,12 @@ func TestRolloutWatchesFollowers(t *testing.T) {
 		c.Sites.Name = "west"
 		c.Sites.Follow = []string{east.server.URL()}
 	})
-	eventually(t, "west follows", func() bool {
+	waittest.Until(t, "west follows", func() bool {
 		return strings.Contains(east.run("config status o.yaml", exitOK).stdout, "west has the newest")
 	})
 	startWith(t, east.environ, east.words("config watch --listen --ip 10.1.0.1 o.yaml")...)
 	crashed := west.startApps(20)
-	eventually(t, "east has its listener", func() bool { return strings.Contains(east.run("config status o.yaml", exitOK).stdout, "1 of 1") })
+	waittest.Until(t, "east has its listener", func() bool { return strings.Contains(east.run("config status o.yaml", exitOK).stdout, "1 of 1") })
 
 	east.pipe("a: 2", "config rollout o.yaml - --steps 20% --hold 0s --observe 0s", exitOK, "promoted", "site west is up to date")
 	east.pipe("crash", "config rollout o.yaml - --steps 20% --hold 1h", exitFailed, "at site west failed with the new content", "taken back")

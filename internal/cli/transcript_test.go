@@ -11,10 +11,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestTranscripts runs the commands in testdata/commands, each file against a
@@ -224,7 +224,7 @@ func (s *theatre) put(path string) {
 // until asks a path of the server until its answer is right.
 func (s *theatre) until(path string, right func(body string) bool) {
 	s.t.Helper()
-	eventually(s.t, path+" is as expected", func() bool {
+	waittest.Until(s.t, path+" is as expected", func() bool {
 		_, body := fetchText(s.t, s.server.URL()+path, nil)
 		return right(body)
 	})
@@ -243,19 +243,6 @@ func writeFile(t *testing.T, path string, content []byte) {
 	t.Helper()
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	// The pauses grow, because a condition that runs a command takes milliseconds of processor time.
-	for pause := 5 * time.Millisecond; !condition(); pause = min(2*pause, 200*time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it never happened that %s", what)
-		}
-		<-time.After(pause)
 	}
 }
 

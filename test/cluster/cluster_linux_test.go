@@ -11,6 +11,8 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // patience bounds every wait. Only a fault uses it up.
@@ -19,13 +21,7 @@ const patience = 90 * time.Second
 // until waits until a condition holds.
 func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for end := time.Now().Add(patience); !is(); <-look.C {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
-	}
+	waittest.Within(t, patience, what, is)
 }
 
 var caller = http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // The tests in this file are based on public bug reports about pushes. They compare subscribers
@@ -280,13 +281,9 @@ func TestConnectionOverIPv6(t *testing.T) {
 	s.http(t, "POST", "/v1/ns/instance", query("serviceName=six", "groupName=g", "ip=2001:db8::20", "port=80",
 		"metadata={"+times[len(`"metadata":{`):]))
 	list := query("serviceName=six", "groupName=g")
-	deadline := time.Now().Add(grpctest.Patience)
-	for len(found(t, s.http(t, "GET", "/v1/ns/instance/list", list))) > 1 {
-		if time.Now().After(deadline) {
-			t.Fatal("the HTTP instance was not removed")
-		}
-		<-time.After(20 * time.Millisecond)
-	}
+	waittest.Until(t, "the HTTP instance is removed", func() bool {
+		return len(found(t, s.http(t, "GET", "/v1/ns/instance/list", list))) <= 1
+	})
 	l.awaits(t, "[10.0.0.1:80 weight 1 healthy true]")
 
 	var listed struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/faulttest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // proxied is a server behind proxies, one for each protocol.
@@ -102,15 +103,11 @@ func listed(t testing.TB, server string, n int) time.Duration {
 	t.Helper()
 	began := time.Now()
 	observer := dial(t, rollcall.WithServers(server), rollcall.WithProtocol(rollcall.HTTP), rollcall.WithUDP("off"))
-	for time.Since(began) < patience {
+	waittest.Within(t, patience, fmt.Sprintf("the server lists %d instances", n), func() bool {
 		found, err := observer.Lookup(within(t), orders)
-		if err == nil && found.Len() == n {
-			return time.Since(began)
-		}
-		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // polls a real server
-	}
-	t.Fatalf("the server does not list %d instances", n)
-	return 0
+		return err == nil && found.Len() == n
+	})
+	return time.Since(began)
 }
 
 // After a restart of the server, all instances are registered again. Meanwhile watchers always see

@@ -10,6 +10,7 @@ import (
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // clientGoroutines returns the stacks of the goroutines that belong to clients.
@@ -30,14 +31,12 @@ func clientGoroutines() []string {
 // awaitGoroutines waits until at most n goroutines of clients are left, and returns their stacks.
 func awaitGoroutines(t *testing.T, n int) []string {
 	t.Helper()
-	began := time.Now()
-	for {
-		stacks := clientGoroutines()
-		if len(stacks) <= n || time.Since(began) > patience {
-			return stacks
-		}
-		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // goroutines end without a signal
-	}
+	var stacks []string
+	waittest.Becomes(func() bool { // the caller reports those that are left
+		stacks = clientGoroutines()
+		return len(stacks) <= n
+	})
+	return stacks
 }
 
 // An idle client has at most ten goroutines, independently of the number of watches, and none after

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -227,17 +228,15 @@ func answered(t *testing.T, s *Server, network string) {
 	query.SetEdns0(maxQuery, false)
 	// A query may be as large as answers announce.
 	query.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_PADDING{Padding: make([]byte, maxQuery-query.Len()-4)}}
-	for range 30 {
-		reply, _, err := client.ExchangeContext(t.Context(), query, s.Addr().String())
-		if err != nil {
-			continue
-		}
-		if len(reply.Answer) != 3 || len(reply.Extra) != 4 { // addresses and EDNS
-			t.Errorf("%s: %v", network, reply)
-		}
-		return
+	var reply *dns.Msg
+	waittest.Until(t, "an answer over "+network, func() bool {
+		var err error
+		reply, _, err = client.ExchangeContext(t.Context(), query, s.Addr().String())
+		return err == nil
+	})
+	if len(reply.Answer) != 3 || len(reply.Extra) != 4 { // addresses and EDNS
+		t.Errorf("%s: %v", network, reply)
 	}
-	t.Errorf("%s: no answer", network)
 }
 
 // TestServer asks a real server over UDP and TCP.

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // nowhere is a socket that swallows packets and hears nothing.
@@ -141,7 +142,7 @@ func BenchmarkFanOut(b *testing.B) {
 		<-quiet.C
 		start := time.Now()
 		r.register("svc", 1, float64(n%1000+1), "")
-		eventually(b, "everybody acknowledges", func() bool { return r.counts.outcome(Acked) == n*sockets*services })
+		waittest.Until(b, "everybody acknowledges", func() bool { return r.counts.outcome(Acked) == n*sockets*services })
 		took = append(took, time.Since(start))
 	}
 	slices.Sort(took)

@@ -300,20 +300,6 @@ func stringAck(number int64) string {
 	return fmt.Sprintf(`{"type":"push-ack","lastRefTime":"%d","data":""}`, number)
 }
 
-// eventually waits until a condition holds.
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("it never happened that %s", what)
-		}
-		<-tick.C
-	}
-}
-
 // wire is a socket in memory.
 type wire struct {
 	start  time.Time

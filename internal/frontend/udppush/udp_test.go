@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // bound is a registry that pushes over a real socket.
@@ -53,7 +55,7 @@ func TestPacketOverUDP(t *testing.T) {
 				t.Errorf("got %+v", list)
 			}
 			c.send(p.from, stringAck(p.LastRefTime))
-			eventually(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
+			waittest.Until(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
 			if r.sender.Unacked() != 0 {
 				t.Errorf("%d packets wait, want 0", r.sender.Unacked())
 			}
@@ -90,10 +92,10 @@ func TestAcks(t *testing.T) {
 			}
 			from.send(p.from, fmt.Sprintf(test.ack, p.LastRefTime))
 			if test.acked {
-				eventually(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
+				waittest.Until(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
 				return
 			}
-			eventually(t, "the acknowledgement is ignored", func() bool { return r.counts.ignoredFor(UnknownAck) == 1 })
+			waittest.Until(t, "the acknowledgement is ignored", func() bool { return r.counts.ignoredFor(UnknownAck) == 1 })
 			if r.sender.Unacked() != 1 {
 				t.Errorf("%d packets wait, want 1", r.sender.Unacked())
 			}
@@ -122,7 +124,7 @@ func TestLocalClientWithAnotherAddress(t *testing.T) {
 	r.register("svc", 1, 1, "")
 	p := c.next()
 	c.send(p.from, stringAck(p.LastRefTime))
-	eventually(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
+	waittest.Until(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
 }
 
 // TestSeveralSubscriptionsOnOnePort: three subscriptions of one client are three packets.
@@ -141,7 +143,7 @@ func TestSeveralSubscriptionsOnOnePort(t *testing.T) {
 		names[p.name(t)]++
 		c.send(p.from, stringAck(p.LastRefTime))
 	}
-	eventually(t, "all are acknowledged", func() bool { return r.counts.outcome(Acked) == 3 })
+	waittest.Until(t, "all are acknowledged", func() bool { return r.counts.outcome(Acked) == 3 })
 	if names["DEFAULT_GROUP@@svc"] != 2 || names["DEFAULT_GROUP@@other"] != 1 {
 		t.Errorf("got %v", names)
 	}
@@ -204,7 +206,7 @@ func TestInvalidDatagrams(t *testing.T) {
 		r.register("svc", 1, float64(i+1), "")
 		p := c.next()
 		c.send(p.from, stringAck(p.LastRefTime))
-		eventually(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == i+1 })
+		waittest.Until(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == i+1 })
 	}
 	cancel()
 	running.Wait()
@@ -230,8 +232,8 @@ func TestUnreachableSubscribers(t *testing.T) {
 	r.register("svc", 1, 1, "")
 	p := c.next()
 	c.send(p.from, stringAck(p.LastRefTime))
-	eventually(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
-	eventually(t, "the rest waits", func() bool { return r.sender.Unacked() == 500 })
+	waittest.Until(t, "the packet is acknowledged", func() bool { return r.counts.outcome(Acked) == 1 })
+	waittest.Until(t, "the rest waits", func() bool { return r.sender.Unacked() == 500 })
 }
 
 func TestBindAddress(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestRealSockets runs the checker over real instances that fail while they are
@@ -84,12 +85,5 @@ func place(r *registry.Register, at net.Addr) {
 // eventually waits for a condition in real time.
 func eventually(t *testing.T, met func() bool) {
 	t.Helper()
-	deadline := time.After(5 * time.Minute)
-	for !met() {
-		select {
-		case <-deadline:
-			t.Fatal("not met after 5 minutes")
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
+	waittest.Within(t, 5*time.Minute, "the condition is met", met)
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // logs holds the log output of a history.
@@ -79,12 +80,8 @@ func (h *testLog) emit(n int) {
 // waitFor polls the metrics until ok returns true.
 func (h *testLog) waitFor(t testing.TB, what string, ok func(Stats) bool) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !ok(h.Stats()) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within a minute: %+v", what, h.Stats())
-		}
-		<-time.After(time.Millisecond)
+	if !waittest.Becomes(func() bool { return ok(h.Stats()) }) {
+		t.Fatalf("%s: not within a minute: %+v", what, h.Stats())
 	}
 }
 

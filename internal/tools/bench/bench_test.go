@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
 	rollcall "github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // tiny returns all workloads, so small that each takes less than a second. Those without a rate
@@ -218,11 +219,11 @@ func TestRestartCommandFails(t *testing.T) {
 }
 
 func waitForFile(t *testing.T, name string) {
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-		if _, err := os.Stat(name); err == nil {
-			return
-		}
-		<-time.After(10 * time.Millisecond)
+	exists := func() bool {
+		_, err := os.Stat(name)
+		return err == nil
 	}
-	t.Errorf("%s was not created within a minute", name)
+	if !waittest.Becomes(exists) {
+		t.Errorf("%s was not created within a minute", name)
+	}
 }

@@ -11,6 +11,7 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // client connects to a server until the test ends.
@@ -155,7 +156,7 @@ func TestClientsMove(t *testing.T) {
 			}
 			await(t, old, "orders", "1 1 new", "2 1 new")
 			await(t, fresh, "orders", "1 1 ", "2 1 ")
-			waitFor(t, "only the old registry has copies", func() bool {
+			waittest.Until(t, "only the old registry has copies", func() bool {
 				s := m.Status()
 				return s.Sides[0].Copies == 2 && s.Sides[1].Copies == 0
 			})
@@ -182,7 +183,7 @@ func TestMovingClientsStayListed(t *testing.T) {
 		defer w.OnUpdate(func(u rollcall.Update) { removed.Add(int32(len(u.Removed))) })()
 	}
 	moved := register(t, clients[1], "orders", 1)
-	waitFor(t, "the mirror keeps the instance that moves", func() bool {
+	waittest.Until(t, "the mirror keeps the instance that moves", func() bool {
 		s := m.Status()
 		return s.Shared == 1 && !s.Busy && s.Sides[0].Pending == 0
 	})
@@ -231,7 +232,7 @@ func TestClientsMoveBack(t *testing.T) {
 			}
 			for n, to := range []int{1, 0, 1, 0} {
 				moved := register(t, clients[to], "orders", 1)
-				waitFor(t, "the mirror is done", func() bool {
+				waittest.Until(t, "the mirror is done", func() bool {
 					s := m.Status()
 					return s.Shared == 1 && !s.Busy && s.Sides[0].Pending+s.Sides[1].Pending == 0 && s.Sides[1].Copies == 1
 				})
@@ -259,22 +260,6 @@ func TestClientsMoveBack(t *testing.T) {
 	}
 }
 
-// waitFor waits for a condition.
-func waitFor(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	again := time.NewTicker(10 * time.Millisecond)
-	defer again.Stop()
-	for !condition() {
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
-
 // TestCopiesOutliveTheirRegistry stops the old registry: its copies stay.
 func TestCopiesOutliveTheirRegistry(t *testing.T) {
 	t.Parallel()
@@ -284,7 +269,7 @@ func TestCopiesOutliveTheirRegistry(t *testing.T) {
 	m := start(t, from, to, mirror.Config{Grace: time.Hour})
 	await(t, fresh, "orders", "1 1 old")
 	from.Stop(t)
-	waitFor(t, "the mirror notices that the registry is gone", func() bool { return !m.Status().Sides[0].Connected })
+	waittest.Until(t, "the mirror notices that the registry is gone", func() bool { return !m.Status().Sides[0].Connected })
 	if s := m.Status(); !s.Sides[0].Held || s.Sides[1].Copies != 1 {
 		t.Errorf("status = %+v, want one copy that is held", s)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // lister is a handler that answers calls of the type List with a list, and sends lists as bulk
@@ -131,7 +132,7 @@ func TestAnswersDoNotWaitForBulk(t *testing.T) {
 	for range writers {
 		subscribe()
 	}
-	wait(t, "all bulk writers are busy", func() bool { return l.waiting.Load() == int64(writers) })
+	waittest.Until(t, "all bulk writers are busy", func() bool { return l.waiting.Load() == int64(writers) })
 
 	r := subscribe()
 	r.Call(3, "{}")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // veiled hides the sockets of its connections, as TLS does.
@@ -45,7 +46,7 @@ func TestDrain(t *testing.T) {
 	r.Until(func() bool { return r.Answer(3).Frames == 1 })
 	r.Open(5, grpcconntest.Request(grpcconntest.UnaryPath))
 	_ = r.WriteData(5, true, grpcconntest.Message("Blocking", "{}"))
-	wait(t, "the call", func() bool { return e.calls.Load() == 1 })
+	waittest.Until(t, "the call", func() bool { return e.calls.Load() == 1 })
 	stopped := make(chan struct{})
 	go func() { server.Stop(); close(stopped) }()
 	if !r.Until(func() bool { return len(r.GoAway) == 1 }) || r.LastID != 1<<31-1 {
@@ -105,7 +106,7 @@ func TestSlowReaders(t *testing.T) {
 		}
 		return n
 	}
-	wait(t, "all sockets are full", func() bool { return full() == slow })
+	waittest.Until(t, "all sockets are full", func() bool { return full() == slow })
 	for _, r := range clients { // their pings cannot be answered
 		for range 1000 {
 			_ = r.WritePing(false, [8]byte{})
@@ -148,7 +149,7 @@ func TestRefusedConnections(t *testing.T) {
 	if served, refused := s.Connections(); served != 1 || refused != 2 || e.accepted.Load() != 1 {
 		t.Errorf("%d served, %d refused, %d accepted", served, refused, e.accepted.Load())
 	}
-	wait(t, "the count of refused ones", func() bool {
+	waittest.Until(t, "the count of refused ones", func() bool {
 		return s.admission.Refusing() == 0
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // echo is a handler that answers calls with their bodies, and sends a given number of
@@ -309,18 +310,7 @@ func TestMessageMemory(t *testing.T) {
 		r.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
 		send(r, 1, whole[:300<<10], false)
 		over(r)
-		wait(t, what, func() bool { return s.messageBytes() == 0 })
-	}
-}
-
-// wait waits until a condition holds.
-func wait(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	const patience = time.Minute // a busy machine is slow, and the race detector slower
-	for deadline := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
+		waittest.Until(t, what, func() bool { return s.messageBytes() == 0 })
 	}
 }
 
@@ -348,11 +338,11 @@ func TestBlockingCalls(t *testing.T) {
 	if got := r.Wait(19).Reset; got != "REFUSED_STREAM" {
 		t.Errorf("one call too many: reset %q", got)
 	}
-	wait(t, "eight calls", func() bool { return e.calls.Load() == 9 })
+	waittest.Until(t, "eight calls", func() bool { return e.calls.Load() == 9 })
 	for id := uint32(1); id <= 13; id += 2 {
 		_ = r.WriteRSTStream(id, http2.ErrCodeCancel)
 	}
-	wait(t, "the end of those that were given up", func() bool { return len(s.blocked) == 1 })
+	waittest.Until(t, "the end of those that were given up", func() bool { return len(s.blocked) == 1 })
 	close(e.hold)
 	if got := r.Wait(17); got.Status != "0" {
 		t.Errorf("got %s", got)
@@ -371,7 +361,7 @@ func TestDeadlines(t *testing.T) {
 			t.Errorf("stream %d: status %q, %v", id, got, r.Ended)
 		}
 	}
-	wait(t, "the end of the stream", func() bool { return e.ended.Load() == 1 })
+	waittest.Until(t, "the end of the stream", func() bool { return e.ended.Load() == 1 })
 }
 
 // An idle connection holds no buffer, and only its own goroutine.
@@ -384,12 +374,12 @@ func TestIdleConnectionsHoldNothing(t *testing.T) {
 	e.push(0, 5, []byte("x"))
 	r.Until(func() bool { return r.Answer(1).Frames == 5 })
 	c := s.all()[0]
-	wait(t, "an idle connection", func() bool {
+	waittest.Until(t, "an idle connection", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return !c.writing && c.out == nil && c.firstToSend == nil
 	})
-	wait(t, "no reader", func() bool {
+	waittest.Until(t, "no reader", func() bool {
 		c.mu.Lock() // the reader was released before the lock was taken
 		defer c.mu.Unlock()
 		return len(c.streams) == 1 && c.streams[0].part == nil && c.streams[0].msg == nil

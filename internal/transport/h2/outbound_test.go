@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn/grpcconntest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // pushBytes is the size of the messages of a [pusher].
@@ -62,7 +63,7 @@ func TestPushesWaitForMemory(t *testing.T) {
 		r.Open(1, grpcconntest.Request(grpcconntest.StreamPath))
 		all = append(all, r)
 	}
-	wait(t, "a push that is built or waits for each client", func() bool { return int(p.built.Load())+usage().Waiting == clients })
+	waittest.Until(t, "a push that is built or waits for each client", func() bool { return int(p.built.Load())+usage().Waiting == clients })
 	if u := usage(); u.Used < pushBytes || u.Used > u.Limit {
 		t.Errorf("got %+v", u)
 	}
@@ -71,7 +72,7 @@ func TestPushesWaitForMemory(t *testing.T) {
 		_ = r.WriteWindowUpdate(1, 2*pushBytes)
 		go r.Until(func() bool { return len(r.Answer(1).Data) > pushBytes })
 	}
-	wait(t, "all pushes, and the release of their memory", func() bool { return p.built.Load() == clients && usage().Used == 0 })
+	waittest.Until(t, "all pushes, and the release of their memory", func() bool { return p.built.Load() == clients && usage().Used == 0 })
 }
 
 // Small messages count while they wait for their client.
@@ -89,8 +90,8 @@ func TestSmallMessagesThatWait(t *testing.T) {
 			_ = r.WriteData(2*n+1, tt.end, tt.sent)
 		}
 		used := func() int64 { return s.budget.Usage()[budget.Buffers].Used }
-		wait(t, name, func() bool { return used() >= calls*size-defaultWindow })
+		waittest.Until(t, name, func() bool { return used() >= calls*size-defaultWindow })
 		r.Close()
-		wait(t, name+", and closed", func() bool { return used() == 0 })
+		waittest.Until(t, name+", and closed", func() bool { return used() == 0 })
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // requestWithoutReading sends GET /ok over a pipe. The server blocks while it writes the
@@ -76,7 +77,7 @@ func TestLargeAnswersShareMemory(t *testing.T) {
 	if resp, body := read(t, readers[0]); resp.StatusCode != 200 || string(body) != want {
 		t.Errorf("the shared answer: %d, %d bytes", resp.StatusCode, len(body))
 	}
-	waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
+	waittest.Until(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
 	private <- true
 	if resp, body := read(t, requestWithoutReading(t, s, "")); resp.StatusCode != 200 || len(body) != 2<<20 {
 		t.Errorf("after the release: got %d with %d bytes, want 200", resp.StatusCode, len(body))
@@ -101,7 +102,7 @@ func TestLargeAnswersCompressed(t *testing.T) {
 		if small := len(body) < 1<<20; small != (tt.encoding != "") {
 			t.Errorf("limit %d: got a body of %d bytes", tt.most, len(body))
 		}
-		waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
+		waittest.Until(t, "the release of all memory", func() bool { return s.inUse(budget.Answers) == 0 })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestWorkEndsWhenClientLeaves checks that a request stops waiting for memory, and stops computing,
@@ -26,11 +27,11 @@ func TestWorkEndsWhenClientLeaves(t *testing.T) {
 	first := requestWithoutReading(t, s, "")
 	<-computing
 	second := requestWithoutReading(t, s, "")
-	waitFor(t, "the second request", func() bool { return s.budget.Usage()[budget.Work].Waiting == 1 })
+	waittest.Until(t, "the second request", func() bool { return s.budget.Usage()[budget.Work].Waiting == 1 })
 	_ = second.Close()
-	waitFor(t, "the end of its wait", func() bool { return s.budget.Usage()[budget.Work].Waiting == 0 })
+	waittest.Until(t, "the end of its wait", func() bool { return s.budget.Usage()[budget.Work].Waiting == 0 })
 	_ = first.Close()
-	waitFor(t, "the end of the computation", func() bool { return s.inUse(budget.Work) == 0 })
+	waittest.Until(t, "the end of the computation", func() bool { return s.inUse(budget.Work) == 0 })
 }
 
 // TestConnectionStaysOpenAfterLargeWork checks that watching a connection loses no later request.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // internalServer returns a server whose only route is GET and POST /ok.
@@ -142,22 +143,7 @@ func TestLargeBodiesShareMemory(t *testing.T) {
 	expect(t, second, "HTTP/1.1 503 ")
 	close(hold)
 	expect(t, first, "HTTP/1.1 200 ")
-	waitFor(t, "the release of all memory", func() bool { return s.inUse(budget.Bodies) == 0 })
-}
-
-// waitFor polls until condition holds.
-func waitFor(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	late := time.After(time.Minute)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
+	waittest.Until(t, "the release of all memory", func() bool { return s.inUse(budget.Bodies) == 0 })
 }
 
 func expect(t *testing.T, client net.Conn, begin string) {

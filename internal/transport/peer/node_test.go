@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestMain(m *testing.M) {
@@ -125,9 +127,10 @@ func TestFailedHandshakesAreCountedByCause(t *testing.T) {
 			test.client(conn)
 			conn.Close()
 			var refused, interrupted uint64
-			for limit := time.Now().Add(time.Minute); refused+interrupted == 0 && time.Now().Before(limit); time.Sleep(time.Millisecond) {
+			waittest.Until(t, "the handshake is counted", func() bool {
 				refused, interrupted = n.FailedHandshakes()
-			}
+				return refused+interrupted > 0
+			})
 			if refused != test.refused || interrupted != test.interrupted {
 				t.Errorf("%d refused and %d interrupted, want %d and %d", refused, interrupted, test.refused, test.interrupted)
 			}

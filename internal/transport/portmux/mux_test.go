@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // patience is how long a test waits for an expected event before it fails.
@@ -291,9 +293,7 @@ func TestStop(t *testing.T) {
 	silent := dial(t, ln.Addr().String())
 	begun := dial(t, ln.Addr().String())
 	send(t, begun, "P")
-	for len(m.pending) < 2 {
-		<-time.After(time.Millisecond)
-	}
+	waittest.Until(t, "both connections are accepted", func() bool { return len(m.pending) >= 2 })
 	cancel()
 	select {
 	case err := <-done:

@@ -18,6 +18,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	"github.com/rollcall-registry/rollcall/test/faulttest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // secured returns a TLS with a certificate for loopback, and settings for clients that trust
@@ -293,12 +294,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 	address, arrivals, secure, client := startSecured(t, func(c *TLSConfig) { c.MaxHandshakes = 1 }, nil)
 	holder := dial(t, address)
 	send(t, holder, "\x16")
-	for deadline := time.Now().Add(patience); len(secure.slots) == 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("the handshake did not begin")
-		}
-		<-time.After(time.Millisecond)
-	}
+	waittest.Until(t, "the handshake begins", func() bool { return len(secure.slots) > 0 })
 	waiting := dial(t, address)
 	tc := tls.Client(waiting, offering(client, "http/1.1"))
 	shaken := make(chan error, 1)

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // startDubbo connects a process that sends no name. It provides the interfaces NAME.A to NAME.C, and
@@ -36,7 +37,7 @@ func startDubbo(r *rig, name, ip string, callees ...string) *grpctest.Client {
 
 func newQuietRig(t *testing.T) *rig {
 	t.Helper()
-	return newRig(t, func(c *server.Config) { c.GRPC.ProbeAfter = 60 * waitLimit })
+	return newRig(t, func(c *server.Config) { c.GRPC.ProbeAfter = 60 * waittest.Patience })
 }
 
 func describeMap(m opsv1.ApplicationMap) string {
@@ -83,17 +84,17 @@ func TestApplications(t *testing.T) {
 	}
 
 	stock[0].Close()
-	eventually(t, "the instance is missing in all services", func() bool {
+	waittest.Until(t, "the instance is missing in all services", func() bool {
 		a := ask[opsv1.Application](r, "application", "application=stock")
 		isShort := func(s opsv1.ServiceSummary) bool { return s.Missing == 1 && s.Instances == 1 }
 		return a.Summary.ApplicationSize == opsv1.ApplicationSize{Instances: 2, Available: 1, Missing: 1} && a.Instances[0].State == opsv1.InstanceMissing &&
 			len(a.Services) == 3 && isShort(a.Services[0]) && isShort(a.Services[2])
 	})
 	stock[1].Close()
-	eventually(t, "the map has the outage", func() bool {
+	waittest.Until(t, "the map has the outage", func() bool {
 		return describeMap(ask[opsv1.ApplicationMap](r, "applications/map")) == "mail 1/1 +0, orders 1/1 +1, shop 1/1 +2, stock 0/2 +0, orders>stock, shop>orders"
 	})
-	eventually(t, "the outage is one critical problem", func() bool {
+	waittest.Until(t, "the outage is one critical problem", func() bool {
 		about := ask[opsv1.About](r, "about")
 		return about.Problems == 1 && about.Critical == 1
 	})

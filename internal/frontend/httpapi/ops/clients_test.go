@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 const javaSetup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","tenant":"public","labels":{"module":"naming","AppName":"shop","zone":"a"},"abilityTable":{}}`
@@ -157,7 +158,7 @@ func TestClient(t *testing.T) {
 	id := list.Clients[0].ID
 	path := "clients/" + url.PathEscape(id)
 	var one opsv1.Client
-	eventually(t, "the push is acknowledged", func() bool {
+	waittest.Until(t, "the push is acknowledged", func() bool {
 		one = ask[opsv1.Client](r, path)
 		return one.Pushes.AcknowledgedAt != 0 && one.Pushes.Unacknowledged == 0
 	})
@@ -186,7 +187,7 @@ func TestClient(t *testing.T) {
 		t.Errorf("owner %+v; %s", owner, why.Summary)
 	}
 	c.Close()
-	eventually(t, "the client has gone", func() bool {
+	waittest.Until(t, "the client has gone", func() bool {
 		status, _ := r.do("GET", "/rollcall/v1/"+path, http.NoBody)
 		return status == http.StatusNotFound
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func withoutPushes(c *server.Config) { c.RecordPushes = false }
@@ -134,7 +135,7 @@ func TestExplainSummary(t *testing.T) {
 			"without heartbeats", func(r *rig) {
 				r.register(here...)
 				r.register("serviceName=orders", "ip=10.0.0.2", "port=80", brief)
-				eventually(r.t, "the instance expires", func() bool { return ask[opsv1.Instances](r, "instances", "service=orders").Total == 1 })
+				waittest.Until(r.t, "the instance expires", func() bool { return ask[opsv1.Instances](r, "instances", "service=orders").Total == 1 })
 			}, "service=orders ip=10.0.0.2 port=80",
 			"10.0.0.2:80 is not in DEFAULT_GROUP@@orders. It was removed at TIME (beat timeout: 1.2s without a beat).",
 		},
@@ -186,7 +187,7 @@ func TestExplainSubscribers(t *testing.T) {
 
 			var got opsv1.Explanation
 			states := map[string]opsv1.Learned{}
-			eventually(t, "one subscriber acknowledges the removal", func() bool {
+			waittest.Until(t, "one subscriber acknowledges the removal", func() bool {
 				got = ask[opsv1.Explanation](r, "explain", "service=orders", "ip="+one, "port=80")
 				for _, s := range got.Subscribers {
 					states[s.Address] = s.Learned

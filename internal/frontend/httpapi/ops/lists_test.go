@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestServices(t *testing.T) {
@@ -143,14 +144,14 @@ func TestSubscribersAndOverview(t *testing.T) {
 	r.register("serviceName=orders", "ip=10.0.0.1", "port=80")
 	r.subscribe("orders", "udpPort="+client.port())
 	r.register("serviceName=orders", "ip=10.0.0.2", "port=80")
-	eventually(t, "the subscriber has acknowledged the change", func() bool {
+	waittest.Until(t, "the subscriber has acknowledged the change", func() bool {
 		got := ask[opsv1.Subscribers](r, "subscribers", "service=orders")
 		return got.Total == 1 && got.Subscribers[0].Learned.State == opsv1.Acknowledged && got.Subscribers[0].Acknowledged == got.Revision
 	})
 	if got := ask[opsv1.Subscribers](r, "subscribers", "service=nobody"); got.Total != 0 || got.Revision != 0 || got.Subscribers == nil {
 		t.Errorf("a service that does not exist: %+v", got)
 	}
-	eventually(t, "the push is counted", func() bool {
+	waittest.Until(t, "the push is counted", func() bool {
 		got := ask[opsv1.Overview](r, "overview")
 		registered := int64(0)
 		pushes := int64(0)
@@ -302,14 +303,14 @@ func TestPushes(t *testing.T) {
 	var got opsv1.Pushes
 	for n, ip := range []string{"10.0.0.2", "10.0.0.3"} {
 		r.register("serviceName=orders", "ip="+ip, "port=80")
-		eventually(t, "the push is recorded", func() bool {
+		waittest.Until(t, "the push is recorded", func() bool {
 			got = ask[opsv1.Pushes](r, "pushes", "service=orders", "subscriber="+address, "order=oldest")
 			return len(got.Pushes) == n+1
 		})
 	}
 	first, second := got.Pushes[0], got.Pushes[1]
 	if first.Kind != "acknowledged" || first.Subscriber.Protocol != "udp" || first.Subscriber.Agent != "Nacos-Java-Client:v1.4.2" ||
-		first.Took <= 0 || first.Took > float64(waitLimit.Milliseconds()) {
+		first.Took <= 0 || first.Took > float64(waittest.Patience.Milliseconds()) {
 		t.Errorf("first push: %+v", first)
 	}
 	if second.Subscriber.Address != address || second.Revision <= first.Revision {

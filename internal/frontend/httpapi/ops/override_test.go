@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestOverride(t *testing.T) {
@@ -58,7 +59,7 @@ func TestOverrideOfExpiredInstance(t *testing.T) {
 	r.register("serviceName=orders", "ip=10.0.0.1", "port=80", brief)
 	r.v1("PUT", "/instance", "serviceName=orders", "ip=10.0.0.1", "port=80", "weight=5")
 	question := []string{"service=orders", "ip=10.0.0.1", "port=80"}
-	eventually(t, "the instance expires", func() bool {
+	waittest.Until(t, "the instance expires", func() bool {
 		return len(ask[opsv1.Explanation](r, "explain", question...).Candidates) == 0
 	})
 	const want = "An operator's override is kept for the next instance at 10.0.0.1:80: weight=5. "

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // latestTime returns the time of the latest change. It waits for the next millisecond, so that
@@ -15,7 +16,7 @@ import (
 func (r *rig) latestTime() string {
 	r.t.Helper()
 	at := ask[opsv1.History](r, "history", "limit=1").Events[0].Time
-	eventually(r.t, "the next millisecond begins", func() bool { return time.Now().UnixMilli() > at })
+	waittest.Until(r.t, "the next millisecond begins", func() bool { return time.Now().UnixMilli() > at })
 	return fmt.Sprint("at=", at)
 }
 

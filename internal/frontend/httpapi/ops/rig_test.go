@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -109,23 +108,6 @@ func (r *rig) refusal(method, target string, body io.Reader) string {
 		r.t.Fatalf("%s %s: %d %q is not an error of the API", method, target, status, text)
 	}
 	return fmt.Sprint(status, " ", e.Error)
-}
-
-// waitLimit is the longest time that [eventually] waits.
-const waitLimit = time.Minute
-
-// eventually waits until condition returns true. what describes it in the failure message.
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(waitLimit)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("gave up after %v waiting until %s", waitLimit, what)
-		}
-		<-tick.C
-	}
 }
 
 // udpClient receives pushes over UDP.

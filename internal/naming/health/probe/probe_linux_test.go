@@ -7,9 +7,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // fullListener returns a listener with the shortest queue, which nobody accepts
@@ -61,15 +61,8 @@ func TestProbesLeaveNothingBehind(t *testing.T) {
 			t.Errorf("%d TIME_WAIT entries of port %d, %d before", n, port, lingering[port])
 		}
 	}
-	for deadline := time.Now().Add(time.Minute); ; {
-		n := descriptors(t)
-		if n <= before {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d descriptors, %d before", n, before)
-		}
-		<-time.After(time.Millisecond)
+	if !waittest.Becomes(func() bool { return descriptors(t) <= before }) {
+		t.Fatalf("%d descriptors, %d before", descriptors(t), before)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // Limits are the limits that the suite tests.
@@ -97,7 +98,7 @@ func (h *handler) Accept(c grpcconn.Conn) grpcconn.Session {
 func (h *handler) session(t *testing.T, n int) *session {
 	t.Helper()
 	var s *session
-	wait(t, fmt.Sprintf("session %d", n), func() bool {
+	waittest.Until(t, fmt.Sprintf("session %d", n), func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if n < len(h.sessions) {
@@ -166,16 +167,6 @@ func (f *stream) left() (queued, taken int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.queue), f.taken
-}
-
-// wait waits until a condition holds.
-func wait(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(grpctest.Patience); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, grpctest.Patience)
-		}
-	}
 }
 
 // receive returns the next value of a channel, for which it waits.
@@ -399,7 +390,7 @@ func pulled(t *testing.T, start Start) {
 		end.send(grpcconn.Message{Type: "Down", Tail: tail})
 	}
 	_, before := end.left()
-	wait(t, "the stream comes to rest", func() bool {
+	waittest.Until(t, "the stream comes to rest", func() bool {
 		time.Sleep(50 * time.Millisecond)
 		_, now := end.left()
 		rested := now == before
@@ -544,7 +535,7 @@ func tooMany(t *testing.T, start Start) {
 			grpctest.ExpectRefusal(t, tt.want, func() *grpctest.Client { return grpctest.Dial(t, server.Address) })
 			first.Close()
 			receive(t, "the end of the first", h.session(t, 0).closed)
-			wait(t, "room for another", func() bool {
+			waittest.Until(t, "room for another", func() bool {
 				c := grpctest.Dial(t, server.Address)
 				defer c.Close()
 				_, err := c.Try(grpctest.Message{})
