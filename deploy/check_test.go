@@ -76,6 +76,8 @@ func (p pod) check(t *testing.T) {
 		"config/rollcall.yaml":    []byte(local.Replace(p.settings)),
 		"secrets/admin-password":  []byte("a password for the test"),
 		"secrets/cluster-secret":  bytes.Repeat([]byte("a secret "), 8),
+		"site/token":              []byte("a token"),
+		"site/ca.crt":             authority.PEM(),
 		"tls/tls.crt":             pair.Cert,
 		"tls/tls.key":             pair.Key,
 		"mounts/client-ca/ca.crt": authority.PEM(),

@@ -39,14 +39,12 @@ func (c ClusterConfig) Validate() error {
 		}
 		return nil
 	}
-	var errs []error
-	for _, address := range append([]string{c.Listen}, c.Join...) {
-		if !isAddress(address) {
-			errs = append(errs, fmt.Errorf("cluster-listen, join: %q is not a valid host:port; ports are numbers from 0 to %d", address, maxPort))
-		}
+	errs := []error{checkAddress("cluster-listen", c.Listen)}
+	for _, address := range c.Join {
+		errs = append(errs, checkAddress("join", address))
 	}
-	if c.Advertise != "" && !isAddress(c.Advertise) {
-		errs = append(errs, fmt.Errorf("cluster-advertise: %q is not a valid host:port", c.Advertise))
+	if c.Advertise != "" {
+		errs = append(errs, checkAddress("cluster-advertise", c.Advertise))
 	}
 	if c.Secret == "" && c.CA == "" {
 		errs = append(errs, errors.New("cluster-secret-file: a secret or cluster-ca is required to authenticate members"))
@@ -54,8 +52,11 @@ func (c ClusterConfig) Validate() error {
 	if (c.Cert == "") != (c.Key == "") || (c.CA != "" && c.Cert == "") {
 		errs = append(errs, errors.New("cluster-cert, cluster-key: set both or neither; both are required with cluster-ca"))
 	}
-	if c.Expect < 0 || c.Expect > 1 && len(c.Join) == 0 {
-		errs = append(errs, fmt.Errorf("bootstrap-expect: %d is negative, or greater than 1 with an empty join list", c.Expect))
+	if c.Expect < 0 {
+		errs = append(errs, fmt.Errorf("bootstrap-expect: %d is negative", c.Expect))
+	}
+	if c.Expect > 1 && len(c.Join) == 0 {
+		errs = append(errs, fmt.Errorf("bootstrap-expect: %d servers cannot find each other without join; list their addresses there", c.Expect))
 	}
 	return errors.Join(errs...)
 }

@@ -142,17 +142,15 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("listen: no address is given"))
 	}
 	for _, address := range c.Listen {
-		if !isAddress(address) {
-			errs = append(errs, fmt.Errorf("listen: %q is not a valid host:port; ports are numbers from 0 to %d", address, maxPort))
-		}
+		errs = append(errs, checkAddress("listen", address))
 	}
 	if c.GRPCListen != "" && !c.withoutGRPCPort() {
 		if !isAddress(c.GRPCListen) {
 			errs = append(errs, fmt.Errorf("grpc-listen: %q is neither host:port nor %s; ports are numbers from 0 to %d", c.GRPCListen, grpcOff, maxPort))
 		}
 	}
-	if c.StatusListen != "" && !isAddress(c.StatusListen) {
-		errs = append(errs, fmt.Errorf("status-listen: %q is not a valid host:port; ports are numbers from 0 to %d", c.StatusListen, maxPort))
+	if c.StatusListen != "" {
+		errs = append(errs, checkAddress("status-listen", c.StatusListen))
 	}
 	if c.Advertise != "" {
 		if host, port, _ := net.SplitHostPort(c.Advertise); !isAddress(c.Advertise) || host == "" || port == "0" {
@@ -173,7 +171,8 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("limits.requests-per-client: %d is not between 0 and %d", c.ClientRate, maxClientRate))
 	}
 	return errors.Join(append(errs,
-		c.Cluster.Validate(), c.Sites.Validate(), c.Auth.Validate(), c.TLS.Validate(), c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
+		c.Cluster.Validate(), c.Sites.Validate(), c.Auth.Validate(), c.TLS.Validate(),
+		c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
 		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Notify.Validate(), c.Recovery.Validate())...)
 }
 
@@ -181,6 +180,14 @@ func (c Config) workMemory() int64 { return cmp.Or(c.WorkMemory, budget.DefaultW
 
 // maxClientRate is far above the capacity of one server.
 const maxClientRate = 100_000_000
+
+// checkAddress returns an error if the value of a setting is not host:port.
+func checkAddress(setting, value string) error {
+	if !isAddress(value) {
+		return fmt.Errorf("%s: %q is not a valid host:port; ports are numbers from 0 to %d", setting, value, maxPort)
+	}
+	return nil
+}
 
 // isAddress reports whether text is host:port with a number for a port.
 func isAddress(text string) bool {

@@ -35,8 +35,8 @@ push:
   max-window: 200ms
 ~~~
 
-~rollcall serve --check~ checks all settings without starting a server. It prints the value of each one, and where it
-comes from.
+~rollcall serve --check~ checks all settings without starting a server, and reads the certificates and secrets that a start
+needs. It prints the value of each setting, and where it comes from.
 
 - **Paths** may begin with a tilde for the home directory. A relative path starts at the current directory. A file that is
   not there is also looked for beside the settings file.

@@ -112,6 +112,7 @@ func (s *serve) run(ctx context.Context) error {
 		return &program.UsageError{Err: err}
 	}
 	s.warn(&loaded)
+	s.setAuth()
 	if s.running.Debug.Check {
 		return s.check(&loaded)
 	}
@@ -121,7 +122,7 @@ func (s *serve) run(ctx context.Context) error {
 		return err
 	}
 	defer stopPprof()
-	s.setAuth()
+	s.warnIfOpen()
 	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword),
 		server.WithVersion(rollcall.Version()), server.WithEnvironment(s.process.Getenv))
 	if err != nil {
@@ -171,7 +172,12 @@ func (s *serve) setAuth() {
 	cfg := &s.running.Server.Auth
 	cfg.Enabled = authEnabled(s.running.Access.Auth, addresses)
 	cfg.AdminPassword = s.process.Getenv(adminPassword)
-	if !cfg.Enabled && !allLoopback(addresses) {
+}
+
+// warnIfOpen logs a warning if other machines need no login.
+func (s *serve) warnIfOpen() {
+	addresses := s.running.Server.Addresses()
+	if !s.running.Server.Auth.Enabled && !allLoopback(addresses) {
 		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "address", addresses)
 	}
 }
