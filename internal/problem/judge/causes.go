@@ -67,7 +67,8 @@ func (j *Judge) judgeVersions(m *Moment) map[*app][]*Suspect {
 	return harm
 }
 
-// noteCredit records whether later advice may name the version. Clients that stop in order do not speak against it.
+// noteCredit records whether a version is suspected, so that advice does not name it as the one to go
+// back to. Clients that have stopped in order raise no suspicion.
 func (j *Judge) noteCredit(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
@@ -77,7 +78,8 @@ func (j *Judge) noteCredit(t *Tally) {
 	}
 }
 
-// blame adds a version to the harm of the applications of a failing group. If it has none, it raises an alarm.
+// blame adds the version of t to the suspects of each application that has lost an instance with a
+// client of g. If no client had an instance, it raises or renews an alarm.
 func (j *Judge) blame(t *Tally, g *Group, harm map[*app][]*Suspect) {
 	suspect := suspectOf(t, g)
 	hasInstances := false
@@ -90,21 +92,36 @@ func (j *Judge) blame(t *Tally, g *Group, harm map[*app][]*Suspect) {
 			harm[f.app] = append(harm[f.app], suspect)
 		}
 	}
-	first := g.Failures[0].At
-	alarm := j.alarms[t.Version.Trial]
-	isDeployment := g.young > 0 && g.shortLived == 0
-	// The instances of these clients may yet time out, and after a restart the clients may yet return.
-	isDue := g.Failed >= 2 && j.now-g.Failures[1].At > alarmTime && !isDeployment && !j.unsettled
-	if hasInstances || alarm == nil && !isDue || alarm != nil && !alarm.Recovering {
-		return
+	if !hasInstances {
+		j.raiseAlarm(t, g, suspect)
 	}
-	if alarm != nil {
-		first = alarm.Since
+}
+
+// raiseAlarm raises or renews the alarm about a version whose failed clients had no instances.
+func (j *Judge) raiseAlarm(t *Tally, g *Group, suspect *Suspect) {
+	since := g.Failures[0].At
+	alarm := j.alarms[t.Version.Trial]
+	switch {
+	case alarm == nil:
+		if !j.isAlarmDue(g) {
+			return
+		}
+	case !alarm.Recovering:
+		return // another group has renewed it in this round
+	default:
+		since = alarm.Since
 		if alarm.Version.Number != t.Version.Number {
 			j.addEnd(End{End: problem.End{Reason: problem.Replaced}, Version: &alarm.Version})
 		}
 	}
-	j.alarms[t.Version.Trial] = &Alarm{Suspect: *suspect, Since: first, LastBad: j.now}
+	j.alarms[t.Version.Trial] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.now}
+}
+
+// isAlarmDue reports whether a failing group justifies a new alarm. It waits for alarmTime, because
+// instances of the clients may yet time out. While the cluster is unsettled, the clients may yet return.
+func (j *Judge) isAlarmDue(g *Group) bool {
+	isDeployment := g.young > 0 && g.shortLived == 0
+	return g.Failed >= 2 && j.now-g.Failures[1].At > alarmTime && !isDeployment && !j.unsettled
 }
 
 // endOfAlarm returns why an alarm ends now, or nil if it goes on.
@@ -139,23 +156,13 @@ func liveVersion(c *catalog.Config, trial Trial) *catalog.Version {
 	return nil
 }
 
-// findCauses names the versions that may have caused the incident of an application. harm has those that its
-// instances have failed with after fetching them.
+// findCauses names the versions that may have caused the incident of an application. fetched has the
+// versions that its instances have fetched and then failed with.
 func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
 	in := a.Incident
-	suspects := slices.Clone(harm)
+	suspects := slices.Concat(harm, j.lastingSuspects(a, m))
 	isSuspect := func(trial Trial) bool {
 		return slices.ContainsFunc(suspects, func(s *Suspect) bool { return s.Version.Trial == trial })
-	}
-	// A suspect outlasts the memory of its listeners.
-	for _, old := range in.Suspects {
-		c := m.Config(old.Version.Key)
-		v := liveVersion(c, old.Version.Trial)
-		if v != nil && !c.IsRecent(j.now) && a.WellStarted < old.Version.Published && m.resolution(c, v) == nil {
-			kept := *old
-			kept.Version = j.describe(c, v)
-			suspects = append(suspects, &kept)
-		}
 	}
 	in.Changed = nil
 	for _, u := range a.Configs {
@@ -170,12 +177,34 @@ func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
 	}
 	slices.SortFunc(in.Changed, compareVersions)
 	in.Changed = in.Changed[:min(len(in.Changed), maxChanged)]
+	// Versions that running clients have failed with come first.
 	slices.SortFunc(suspects, func(a, b *Suspect) int {
 		return cmp.Or(cmp.Compare(min(b.Failed, 1), min(a.Failed, 1)), compareVersions(a.Version, b.Version))
 	})
 	for _, s := range suspects {
 		j.Discredit(s.Version.Trial, j.now)
 	}
+	j.endFormerSuspects(in, suspects, m)
+	in.Suspects = suspects
+}
+
+// lastingSuspects returns the suspects of an incident whose listeners are no longer followed. They stay
+// while they are live and unresolved, until an instance has started well with them.
+func (j *Judge) lastingSuspects(a *app, m *Moment) (lasting []*Suspect) {
+	for _, old := range a.Incident.Suspects {
+		c := m.Config(old.Version.Key)
+		v := liveVersion(c, old.Version.Trial)
+		if v != nil && !c.IsRecent(j.now) && a.WellStarted < old.Version.Published && m.resolution(c, v) == nil {
+			kept := *old
+			kept.Version = j.describe(c, v)
+			lasting = append(lasting, &kept)
+		}
+	}
+	return lasting
+}
+
+// endFormerSuspects records an end for each suspect of an incident that is not among the new suspects.
+func (j *Judge) endFormerSuspects(in *Incident, suspects []*Suspect, m *Moment) {
 	for _, old := range in.Suspects {
 		isSame := func(s *Suspect) bool {
 			return s.Version.Trial == old.Version.Trial && s.Version.Number == old.Version.Number
@@ -184,7 +213,6 @@ func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
 			j.addEnd(End{End: endOfSuspect(old, m), Version: &old.Version})
 		}
 	}
-	in.Suspects = suspects
 }
 
 // compareVersions orders the newest first.
@@ -201,7 +229,8 @@ func endOfSuspect(s *Suspect, m *Moment) problem.End {
 	return problem.End{Reason: problem.Replaced}
 }
 
-// changeSince returns the normal version of a configuration, if it had other content at a time.
+// changeSince returns the newest normal version of a configuration, and whether its content has changed
+// since a time. A resolved version does not count as a change.
 func (j *Judge) changeSince(key catalog.Key, at int64, m *Moment) (Version, bool) {
 	c := m.Config(key)
 	if c == nil || c.Newest().StoredAt() <= at {
@@ -219,8 +248,9 @@ func (a *app) failsAtStart(since int64) bool {
 	return slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Started >= since && inst.wasLostYoung() })
 }
 
-// Tallies returns the tallies of the live versions of a configuration, after a round. For a key without a
-// data ID, it returns those of a namespace that have lost clients; an empty namespace then stands for all.
+// Tallies returns the tallies of the live versions of a configuration. Call it after a round. For a key
+// without a data ID, it returns the tallies with failed or missing clients in a namespace; an empty
+// namespace then stands for all.
 func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)

@@ -6,14 +6,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// This file tells lists and maps what the registry no longer has.
+// The lists and maps of the console also show what has left the registry. They get that from here.
 
 // Remembered is what the judge knows about an application beyond its registrations.
 type Remembered struct {
-	Key application.Key
-	// Services are those that it has provided. Emptied are those of them that have no registration, and that it
-	// has provided last.
-	Services, Emptied []string
+	Key      application.Key
+	Services []string // all that it has provided
+	// Emptied has the services without a registration whose last provider it was.
+	Emptied []string
 	// Missing has the losses of instances that are neither registered nor replaced.
 	Missing []Departure
 	Configs []catalog.Key

@@ -51,13 +51,14 @@ type Departure struct {
 	Cause command.Cause `json:"cause,omitzero"`
 	// Removed is false if the instance stayed registered: it became unhealthy or was disabled.
 	Removed bool `json:"removed,omitempty"`
-	// Failing marks a deregistration that counts as a loss; see [app.noteQuit].
+	// Failing marks a deregistration that counts as a loss, because it is part of a crash loop; see
+	// [app.noteQuit].
 	Failing bool `json:"failing,omitempty"`
 	// AfterLoss marks a deregistration that has emptied a cluster just after the loss of another instance.
 	AfterLoss bool `json:"afterLoss,omitempty"`
-	// Preceded marks a loss after the replacement had started; see [instance.isUnreplaced].
+	// Preceded marks a loss that a spare has replaced in advance; see [instance.isUnreplaced].
 	Preceded bool `json:"preceded,omitempty"`
-	// Doubtful marks a timeout while clients were looking for a member.
+	// Doubtful marks a departure while the cluster was unsettled: the instance may still run.
 	Doubtful bool `json:"doubtful,omitempty"`
 }
 
@@ -77,7 +78,7 @@ func (d *Departure) By() string {
 // IsLoss reports whether the instance has probably failed.
 func (d *Departure) IsLoss() bool { return d.How == Disconnected || d.How == TimedOut || d.Failing }
 
-// mayReturn reports whether the instance may only be looking for a member, if one was lost.
+// mayReturn reports whether the instance may still run, and only be looking for another member.
 func (d *Departure) mayReturn() bool {
 	return d.How == TimedOut || d.How == Vanished || d.How == Restored
 }

@@ -1,18 +1,40 @@
 // Package judge decides which applications have a problem, and which version of a configuration may be
-// the cause. It is pure: events and the time go in, and incidents come out. Package detect feeds it from
-// the domains and words its results. docs/problems-reference.md has the rules for users.
-//
-// The judge remembers three things:
-//
-//   - The instances of each application, and how each one left. A departure leaves a vacancy, which a
-//     new instance fills (instances.go).
-//   - For each service, which clusters have an available instance, and when callers last asked for them
-//     (services.go).
-//   - For each recent version, what became of its listeners (listens.go).
-//
-// [Judge.Round] applies the four rules of rules.go to that memory. What they find becomes the one
-// incident of the application (incidents.go). Versions open no incident of an application; they are
-// only named as its cause (causes.go).
+// the cause. It is pure: events and the time go in, and incidents come out. Package detect feeds it
+// from the domains and words its results. docs/problems-reference.md has the rules for users.
 //
 // All times are those of the cluster's clock, in milliseconds.
+//
+// # Terms
+//
+//   - An instance is one process of an application. It may have a registration in several services.
+//   - A departure is the moment at which an instance stops being available. It is a loss if the
+//     instance has probably failed, and otherwise a stop (departure.go).
+//   - A departure leaves a vacancy, which the next new instance fills. A new instance that finds no
+//     vacancy is a spare, and may replace an instance that leaves later (instances.go).
+//   - An instance is young during its first minute.
+//   - A list is what a caller gets: the instances of some clusters of a service. A demand records that
+//     a caller has asked for a list (services.go).
+//   - A shortage counts the lost instances of an application that are not replaced (shortage.go).
+//   - An incident is the one open problem of an application, with an entry for each service
+//     (incidents.go).
+//   - A tally counts what became of the clients that fetched a version of a configuration (tally.go).
+//   - A suspect is a version that the instances of an incident have failed with. If the failed clients
+//     had no instances, there is no incident, and the version gets an alarm instead (causes.go).
+//   - The cluster is unsettled while clients may be looking for a member, as after a restart. A timeout
+//     then does not prove a loss.
+//
+// # Example
+//
+// An application has run with four instances for an hour, and has a caller. [Judge.Round] applies the
+// rules in rules.go and shortage.go once a second:
+//
+//	time  event                            up  vacancies  result
+//	0:00  a fifth instance starts          5   0          it is a spare
+//	0:05  an old instance deregisters      4   0          the spare has replaced it
+//	5:00  two instances time out           2   2          a shortage: 2 of 4 are lost
+//	6:00  no new instance has come         2   2          an incident opens as Degraded
+//	7:00  the other two time out           0   4          Down: the caller's list is empty
+//	8:00  four new instances start         4   0          the incident is recovering
+//
+// The incident ends when the service has been well for [app.wellTime].
 package judge

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// recentMemory is how long an instance that has left is known. It is also how long an application that
-	// never ran for long is missed.
+	// recentMemory is how long an instance that has left stays known. It is also how long the vacancies
+	// of an application last that has no instances and is not established.
 	recentMemory = 15 * minute
 	// stopMemory is how long a stopped instance waits for its replacement.
 	stopMemory = 10 * minute
 	// unknownMemory is how long a service without instances is noted after its last subscriber.
 	unknownMemory = 75 * second
-	// discreditMemory is how long no advice names a version that was suspect.
+	// discreditMemory is how long a publication is remembered as suspected.
 	discreditMemory = 7 * day
 )
 
@@ -26,8 +26,8 @@ const (
 	// Further applications and services are not followed.
 	maxApps     = 200_000
 	maxServices = 200_000
-	// Above manyDeparted instances that have left, only the lost ones that are missed are kept. Above
-	// maxDeparted, further ones are not missed.
+	// With more than manyDeparted instances that have left, only the vacancies of losses are kept. With
+	// more than maxDeparted, further departures leave no vacancy.
 	manyDeparted = 50_000
 	maxDeparted  = 200_000
 	// Above manyEmpty services without instances, those without a problem are forgotten. A load test can
@@ -35,7 +35,7 @@ const (
 	manyEmpty = 10_000
 )
 
-// sweep notes how long instances have stayed, and forgets what no rule needs any longer.
+// sweep records the uptimes of instances, and forgets what no rule needs any longer.
 func (j *Judge) sweep(m *Moment) {
 	j.swept = j.now
 	isCrowded := j.departed > manyDeparted
@@ -101,7 +101,7 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	}
 }
 
-// isMissed reports whether an instance that has left still waits for its replacement.
+// isMissed reports whether the vacancy of an instance still lasts.
 func (j *Judge) isMissed(inst *instance, isCrowded bool) bool {
 	a := inst.app
 	age := j.now - inst.Left.At

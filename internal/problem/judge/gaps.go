@@ -32,10 +32,11 @@ func (cl *cluster) forgetGaps(until int64) {
 	cl.Gaps = slices.DeleteFunc(cl.Gaps, func(g gap) bool { return g.At <= until })
 }
 
-// repeatedStops returns how often an empty list was stopped lately, if that is a loop, and otherwise 0. It is a
-// loop if one caller has been without an instance [loopingGaps] times, and for [waitTime] in all. Tests also
-// stop an application again and again, but they stop its callers too. While the list has a problem, any caller
-// counts, so that the restart of one does not end it.
+// repeatedStops returns how often an empty list was stopped lately if that is a loop, and otherwise 0.
+//
+// In a loop, one caller has been without an instance [loopingGaps] times, and for [waitTime] in all. It
+// must be one caller, because tests restart callers and providers together. While the list has a
+// problem, any caller counts, so that the restart of a caller does not end the problem.
 func (l *list) repeatedStops(d *demand, hasProblem bool) int {
 	if l.last.How != Deregistered || d.At < l.last.At {
 		return 0

@@ -12,12 +12,13 @@ import (
 const (
 	// recoverTime is how long a service must be well before its problem ends.
 	recoverTime = 2 * minute
-	// relapseTime is how soon after a recovery a new incident is a relapse. It is also how long a service must then
-	// be well.
+	// relapseTime is how soon after a recovery a new incident is a relapse. A relapse ends only after
+	// that long without a bad round.
 	relapseTime = int64(problem.LongestRecovery / time.Millisecond)
-	// endMemory is how long the reason of an end is kept, and maxEnds how many are.
+	// endMemory is how long the reason of an end is kept.
 	endMemory = hour
-	maxEnds   = 20_000
+	// maxEnds limits the ends that are kept.
+	maxEnds = 20_000
 )
 
 // Incident is the one problem of an application. It lasts from the first bad state until all services
@@ -25,19 +26,20 @@ const (
 type Incident struct {
 	App   application.Key `json:"app"`
 	Since int64           `json:"since"`
-	// Bad is the sum of the bad times. Failures counts how often the state has turned bad.
-	Bad      int64 `json:"bad"`
-	Failures int   `json:"failures"`
+	// Bad is the total time in which a service was bad.
+	Bad int64 `json:"bad"`
+	// Failures counts how often the state has turned bad.
+	Failures int `json:"failures"`
 	// Recovering is true if no service is bad now.
 	Recovering bool `json:"recovering,omitempty"`
-	// Entries has one entry for each service. State and Last are those of the worst.
+	// Entries has one entry for each service. State and Last are copied from the worst entry.
 	Entries []*Entry   `json:"entries"`
 	State   State      `json:"state"`
 	Last    *Departure `json:"last"`
-	// Lost of Size instances were lost and not replaced when the state was last bad.
+	// Lost and Size describe the shortage in the last bad round.
 	Lost int `json:"lost,omitempty"`
 	Size int `json:"size,omitempty"`
-	// Stayed is the longest time for which one of those had been available.
+	// Stayed is the longest uptime of the lost instances.
 	Stayed int64 `json:"stayed,omitempty"`
 	// Hosts has the sorted IP addresses of the first instances that have left.
 	Hosts []string `json:"hosts,omitempty"`
@@ -47,7 +49,8 @@ type Incident struct {
 	Suspects []*Suspect `json:"suspects,omitempty"`
 	Changed  []Version  `json:"-"`
 
-	// Ending is set if losses have stopped counting without a recovery since the last round.
+	// Ending is set if an operator or the time has written off losses since the last round. The
+	// incident then ends for that reason, and not as a recovery.
 	Ending *problem.End `json:"-"`
 }
 
@@ -72,7 +75,7 @@ type Entry struct {
 type End struct {
 	problem.End
 	At int64 `json:"at"`
-	// Version is set for a suspect or an alarm, and Service and State are for an entry.
+	// Version is set for a suspect or an alarm. Service and State are set for an entry.
 	Version *Version            `json:"version,omitempty"`
 	Service registry.ServiceKey `json:"service,omitzero"`
 	State   State               `json:"state,omitempty"`
@@ -104,8 +107,8 @@ func (in *Incident) byService() map[string]*Entry {
 	return entries
 }
 
-// updateIncident opens, continues or ends the incident of an application. open has its entries, and found the
-// services that are bad now.
+// updateIncident opens, continues or ends the incident of an application. open has the entries of the
+// incident so far, and found has the services that are bad now.
 func (j *Judge) updateIncident(a *app, open map[string]*Entry, found []Entry, short *shortage, elapsed int64) {
 	if a.Incident == nil && len(found) == 0 {
 		return
@@ -151,7 +154,7 @@ func (j *Judge) noteBad(a *app, found []Entry, short *shortage, elapsed int64) {
 	}
 	in.Bad += max(min(elapsed, j.now-worst.Last.At), 1)
 	if worst.State == Degraded || worst.State == Halted {
-		in.Bad = max(in.Bad, waitTime) // the rule has waited
+		in.Bad = max(in.Bad, waitTime) // these states begin only after waitTime
 	}
 	in.State = worst.State
 	in.Last = worst.Last
@@ -162,10 +165,18 @@ func (j *Judge) noteBad(a *app, found []Entry, short *shortage, elapsed int64) {
 		if worst.State != Degraded {
 			inst.Tries = 0 // a loop of all instances is an outage that repeats, not a shortage
 		}
-		isPartOfIt := inst.isUnreplaced() && (inst.Left.IsLoss() || !worst.Last.IsLoss()) && len(in.Hosts) < problem.MaxHosts
-		if i, found := slices.BinarySearch(in.Hosts, inst.IP); isPartOfIt && !found {
-			in.Hosts = slices.Insert(in.Hosts, i, inst.IP)
+		isAffected := inst.isUnreplaced() && (inst.Left.IsLoss() || !worst.Last.IsLoss())
+		if isAffected {
+			in.addHost(inst.IP)
 		}
+	}
+}
+
+// addHost adds an IP address to Hosts, unless that is full.
+func (in *Incident) addHost(ip string) {
+	i, found := slices.BinarySearch(in.Hosts, ip)
+	if !found && len(in.Hosts) < problem.MaxHosts {
+		in.Hosts = slices.Insert(in.Hosts, i, ip)
 	}
 }
 
@@ -235,8 +246,8 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 	a.Incident = nil
 }
 
-// resolve makes the size that an application had at the time of a resolution its usual size. Resolutions are
-// applied in every round, so this must not touch what has happened since.
+// resolve applies the resolution of an operator: it forgets the losses of the application up to that
+// time. Each round applies all resolutions again, so later losses must stay.
 func (j *Judge) resolve(r *problem.Resolution) {
 	a := j.apps[application.Key{Namespace: r.Namespace, Group: r.Group, Name: r.Application}]
 	if a == nil || !a.restless {

@@ -8,23 +8,24 @@ import (
 )
 
 const (
-	// stayTime is how long an instance must stay to have started well. Until then it is young.
+	// stayTime is the uptime up to which an instance is young. After that, it has started well.
 	stayTime = minute
-	// togetherTime is the difference of age up to which instances have started together.
+	// togetherTime is the greatest difference of age at which instances count as started together.
 	togetherTime = 15 * second
-	// handOverTime is how long an instance may run beside its replacement, however new it is itself.
+	// handOverTime is how long an instance may always run beside its replacement; see
+	// [instance.mayReplace].
 	handOverTime = 2 * minute
-	// replaceTime is how long a new instance can replace an older one that leaves later, and how long a
-	// loss that is no problem waits for its replacement.
+	// replaceTime is how long an instance stays a spare, and how long a loss without an incident stays
+	// a vacancy.
 	replaceTime = hour
-	// quitMemory is the time in which the deregistrations of young instances are counted.
+	// quitMemory is the time within which early exits add up. An early exit is the deregistration of a
+	// young instance.
 	quitMemory = 10 * minute
-	// failingQuits is the number of those from which they are losses.
+	// failingQuits is the number of early exits from which they count as losses.
 	failingQuits = 3
-	// failedStartTime is the stay below which nobody stops an instance by hand.
+	// failedStartTime is the uptime below which nobody stops an instance by hand.
 	failedStartTime = 5 * second
-	// loopingTries is the number of young predecessors that were lost, from which a young instance counts as
-	// part of a crash loop.
+	// loopingTries is the number of failed starts in a row that make a crash loop.
 	loopingTries = 2
 )
 
@@ -32,32 +33,33 @@ const (
 type app struct {
 	Key      application.Key `json:"key"`
 	Provides []*provision    `json:"provides"`
-	// Instances has those that are registered, and those that have left lately or are missed.
+	// Instances has the registered instances, the vacant ones, and those that have left lately.
 	Instances byAddress `json:"instances,omitempty"`
 	Configs   []use     `json:"configs,omitempty"`
 
-	// Longest is the longest time for which one of its instances has stayed.
+	// Longest is the longest uptime of one of its instances.
 	Longest int64 `json:"longest,omitempty"`
-	// WellStarted is the last start of an instance that was no longer young, or else the first start.
+	// WellStarted is the latest start of an instance that has outlived its youth, or else the first
+	// start.
 	WellStarted int64 `json:"wellStarted"`
 	// Grew is when an instance last arrived that is not part of a crash loop.
 	Grew int64 `json:"grew,omitempty"`
-	// Quits has the last times at which young instances deregistered.
+	// Quits has the times of the last early exits, oldest first.
 	Quits []int64 `json:"quits,omitempty"`
-	// Swapped counts the instances that disconnected and were replaced since one last deregistered. If
-	// that has happened to all, the application is Abrupt: its deployments do not deregister.
-	Swapped int  `json:"swapped,omitempty"`
-	Abrupt  bool `json:"abrupt,omitempty"`
+	// Swapped counts the instances that disconnected and were replaced, since one last deregistered.
+	Swapped int `json:"swapped,omitempty"`
+	// Abrupt is true once all instances were replaced in that way.
+	Abrupt bool `json:"abrupt,omitempty"`
 	// FirstLoss is the time of the oldest loss that has left a vacancy, or 0.
 	FirstLoss int64 `json:"firstLoss,omitempty"`
-	// RecoveredAt is when its last incident that was sent has ended with a recovery.
+	// RecoveredAt is when it last recovered from an incident that was sent.
 	RecoveredAt int64 `json:"recoveredAt,omitempty"`
-	// ShortSince is since when half of the instances are lost, or 0.
+	// ShortSince is when half of the instances were lost; 0 if they are not now.
 	ShortSince int64     `json:"shortSince,omitempty"`
 	Incident   *Incident `json:"incident,omitempty"`
 
 	up int // the number of available instances
-	// vacancies and spares have the newest last. They may have instances whose flags have been cleared.
+	// vacancies and spares have the newest last. Entries are removed lazily, so check Vacant or Spare.
 	vacancies, spares []*instance
 	// restless is true if a round must look at the application.
 	restless bool
@@ -69,15 +71,15 @@ type instance struct {
 	IP      string      `json:"ip"` // canonical
 	Clients *connection `json:"client,omitempty"`
 	Started int64       `json:"started,omitempty"`
-	// Left is nil while the instance is up, and before it has been.
+	// Left is its departure. It is nil if the instance is up, or has never been.
 	Left *Departure `json:"left,omitempty"`
 	Port int32      `json:"port"`
 	Up   bool       `json:"up,omitempty"`
-	// Vacant is true if it has left and no other instance has replaced it. Spare is true if it has
-	// replaced no other instance yet.
+	// Vacant is true if it has left and no other instance has replaced it.
 	Vacant bool `json:"vacant,omitempty"`
-	Spare  bool `json:"spare,omitempty"`
-	// Tries counts its predecessors in a row that were lost while they were young, up to loopingTries.
+	// Spare is true if it has replaced no other instance yet.
+	Spare bool `json:"spare,omitempty"`
+	// Tries counts its predecessors in a row that were lost while young, up to loopingTries.
 	Tries uint8 `json:"tries,omitempty"`
 
 	// app is nil for a copy from another site, which has only an address.
@@ -98,12 +100,17 @@ func (i *instance) stay(now int64) int64 {
 	return 0
 }
 
-// isUnreplaced reports whether an instance has left and nothing has taken its place. A younger instance may be
-// a replacement, or may have been added for the load. A deployment replaces all that it ends, so a loss that
-// leaves a vacancy shows that the losses just before it were no deployment either.
+// isUnreplaced reports whether an instance has left and nothing has taken its place.
+//
+// A spare may have been added for the load, and not as a replacement. A deployment replaces every
+// instance that it ends. So once a loss leaves a vacancy, the losses from waitTime before it on are no
+// deployment either, and count as unreplaced in spite of their spares.
 func (i *instance) isUnreplaced() bool {
-	first := i.app.FirstLoss
-	return i.Vacant || i.Left != nil && i.Left.Preceded && first != 0 && i.Left.At >= first-waitTime
+	if i.Vacant {
+		return true
+	}
+	firstLoss := i.app.FirstLoss
+	return i.Left != nil && i.Left.Preceded && firstLoss != 0 && i.Left.At >= firstLoss-waitTime
 }
 
 // wasLostYoung reports whether the instance failed soon after its start.
@@ -217,9 +224,11 @@ func (a *app) takeSpare(left *instance) bool {
 	return false
 }
 
-// mayReplace reports whether an instance that came first can be the replacement of one that has left. Instances
-// that started one after another, and then ran together for longer than that took, belong to one start. The loss
-// of the older one is then no deployment.
+// mayReplace reports whether the spare i can be the replacement of an instance that has left.
+//
+// Say that i started 30 s after the other instance. If the other one is lost a minute later, that looks
+// like a deployment. If it is lost after ten minutes, the two belonged to one slow start, and i is no
+// replacement.
 func (i *instance) mayReplace(left *instance) bool {
 	lead := i.Started - left.Started
 	shared := left.Left.At - i.Started
@@ -230,7 +239,8 @@ func (i *instance) mayReplace(left *instance) bool {
 	return lead > togetherTime && shared <= replaceTime
 }
 
-// replace records that another instance has taken the place of one that has left.
+// replace records that another instance has taken the place of one that has left, and learns whether
+// the application deploys without deregistering.
 func (a *app) replace(left *instance) {
 	left.Vacant = false
 	if left.Left.How != Disconnected || left.wasLostYoung() || a.Incident != nil {
@@ -254,7 +264,7 @@ func (a *app) giveUp(inst *instance, removal *Departure) {
 	}
 }
 
-// noteStay records how long an instance that is up has stayed.
+// noteStay records the uptime of an instance that is up.
 func (a *app) noteStay(inst *instance, now int64) {
 	stay := inst.stay(now)
 	a.Longest = max(a.Longest, stay)
@@ -263,10 +273,11 @@ func (a *app) noteStay(inst *instance, now int64) {
 	}
 }
 
-// noteQuit counts the deregistration of an instance, and reports whether it is a loss. Spring also
-// deregisters when it fails at its start, so that is the case the third time that a young instance does so.
-// Instances that ran at the same time count once. An only instance counts only if it quits at once, because
-// people also stop one again and again while they try a change.
+// noteQuit records the deregistration of an instance, and reports whether it counts as a loss. Spring
+// also deregisters when it fails at its start, so the third early exit is a loss.
+//
+// Instances that ran at the same time count once. The exit of an only instance counts only within
+// failedStartTime, because developers also restart an instance again and again while they try a change.
 func (a *app) noteQuit(inst *instance) (isFailing bool) {
 	at := inst.Left.At
 	if inst.stay(at) >= stayTime {
@@ -282,8 +293,9 @@ func (a *app) noteQuit(inst *instance) (isFailing bool) {
 	return len(a.Quits) == failingQuits
 }
 
-// wasFailingAt reports whether a deregistration is part of the last one that counted as a loss. Dubbo
-// deregisters its interfaces one by one, and only the last of them makes the instance leave.
+// wasFailingAt reports whether a deregistration at a time belongs to the last early exit of a crash
+// loop. Dubbo deregisters its interfaces one by one, and only the last of them makes the instance
+// leave.
 func (a *app) wasFailingAt(at int64) bool {
 	return len(a.Quits) == failingQuits && at <= a.Quits[failingQuits-1] && at > a.Quits[failingQuits-2]
 }

@@ -17,10 +17,10 @@ const (
 	day    = 24 * hour
 )
 
-// sweepEvery separates two searches for what can be forgotten.
+// sweepEvery is the time between two searches for what can be forgotten.
 const sweepEvery = 10 * second
 
-// Judge has the memory of all applications. It is not safe for concurrent use.
+// Judge has the state of all applications. It is not safe for concurrent use.
 type Judge struct {
 	// now and unsettled are those of the last round.
 	now       int64
@@ -34,18 +34,19 @@ type Judge struct {
 	// restored is when the data was restored from a backup at a start, or 0.
 	restored int64
 
-	// These index the instances.
+	// Indexes of the instances.
 	hosts        *hosts
 	clients      map[uint64]*instance // by [registry.ClientID.Hash]
 	lastDeparted []*instance          // oldest first
-	departed     int                  // the instances that have left and are still known
+	departed     int                  // the number of known instances that are not up
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
 	watches map[catalog.Key]*watch
 	listens int              // in all watches
 	heard   map[string]int64 // when each run of a member has last answered
-	// discredited says when each content was last suspect.
+	// discredited says when each publication was last suspected. Advice never names these as the
+	// version to go back to.
 	discredited map[Trial]int64
 	alarms      map[Trial]*Alarm
 
@@ -58,9 +59,15 @@ type Judge struct {
 // New returns a judge that knows nothing.
 func New() *Judge {
 	return &Judge{
-		apps: map[application.Key]*app{}, services: map[registry.ServiceKey]*service{}, unknown: map[registry.ServiceKey]int64{},
-		hosts: newHosts(), clients: map[uint64]*instance{},
-		watches: map[catalog.Key]*watch{}, heard: map[string]int64{}, discredited: map[Trial]int64{}, alarms: map[Trial]*Alarm{},
+		apps:        map[application.Key]*app{},
+		services:    map[registry.ServiceKey]*service{},
+		unknown:     map[registry.ServiceKey]int64{},
+		hosts:       newHosts(),
+		clients:     map[uint64]*instance{},
+		watches:     map[catalog.Key]*watch{},
+		heard:       map[string]int64{},
+		discredited: map[Trial]int64{},
+		alarms:      map[Trial]*Alarm{},
 	}
 }
 
@@ -71,9 +78,10 @@ type Moment struct {
 	Unsettled bool
 	// Config returns a configuration, or nil if there is none.
 	Config func(catalog.Key) *catalog.Config
-	// Braked has the services whose silent instances are removed late, because so many fell silent at once.
+	// Braked has the services whose silent instances the brake removes late, because so many fell
+	// silent at once.
 	Braked []registry.ServiceKey
-	// Resolutions are those of the last day.
+	// Resolutions has the problems that operators have resolved in the last day.
 	Resolutions []problem.Resolution
 }
 
@@ -84,17 +92,17 @@ type Result struct {
 	Alarms    []*Alarm
 	// Shortages has the applications that have lost half of their instances without an incident.
 	Shortages []Shortage
-	// Pauses has the wanted lists that are empty without being a problem.
+	// Pauses has the lists that have callers and are empty, probably on purpose.
 	Pauses []Pause
 	// Unknown has services with subscribers that have had no instance.
 	Unknown []registry.ServiceKey
-	// Ends has the ends of the last hour, oldest first.
+	// Ends says why problems have ended in the last hour, oldest first.
 	Ends []End
 }
 
 // Round applies the rules. Call it about once a second.
 func (j *Judge) Round(m Moment) Result {
-	// A pause of the server, or a restart, is no bad time of an application.
+	// A pause or a restart of the server must not count as bad time of an application.
 	elapsed := min(max(m.Now-j.now, 0), 2*second)
 	j.now = m.Now
 	j.unsettled = m.Unsettled
@@ -116,12 +124,13 @@ func (j *Judge) Round(m Moment) Result {
 			continue
 		}
 		short := j.judgeApp(a, elapsed, len(harm[a]) > 0, braked[a.Key])
-		if a.Incident != nil {
+		switch {
+		case a.Incident != nil:
 			j.findCauses(a, harm[a], &m)
 			r.Incidents = append(r.Incidents, a.Incident)
-		} else if short.isHalf() && (short.counts || a.up > 0) {
+		case short.isHalf() && (short.counts || a.up > 0):
 			r.Shortages = append(r.Shortages, a.shortageNote(short))
-		} else {
+		default:
 			r.Pauses = j.appendPauses(r.Pauses, a, &short)
 		}
 	}

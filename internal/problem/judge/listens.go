@@ -25,8 +25,9 @@ type Listen struct {
 	// IP and App are what the client states.
 	IP  string `json:"ip"`
 	App string `json:"app,omitempty"`
-	// MD5 is that of the content that it has, and Since is when it got that. Changed is true if the client was
-	// running before, and false if it has started with the content or come from another member.
+	// MD5 identifies the content that the client has, and Since is when it got the content. Changed is
+	// true if the client was running before, and false if it has started with the content or come from
+	// another member.
 	MD5     catalog.MD5 `json:"md5"`
 	Since   int64       `json:"since"`
 	Changed bool        `json:"changed,omitempty"`
@@ -34,6 +35,9 @@ type Listen struct {
 	Left  int64 `json:"left,omitempty"`
 	Moved bool  `json:"moved,omitempty"`
 }
+
+// hasLeft reports whether the client has stopped listening by itself.
+func (l *Listen) hasLeft() bool { return l.Left != 0 && !l.Moved }
 
 type listenKey struct {
 	run string
@@ -45,13 +49,12 @@ type watch struct {
 	listens map[listenKey]*Listen
 	// hasFetchers is true if a client has changed to a content while it ran.
 	hasFetchers bool
-	// tallies has one tally for each live version. They were counted at a time, when the judge had a revision and
-	// the configuration a newest version. hasChanged is true if a listen has changed since.
+	// tallies caches one tally for each live version. The other fields say when it is outdated.
 	tallies    []*Tally
-	counted    int64
-	revision   uint64
-	newest     int64
-	hasChanged bool
+	counted    int64  // when the tallies were counted
+	revision   uint64 // of the judge at that time
+	newest     int64  // the ID of the newest version at that time
+	hasChanged bool   // a listen has changed since
 }
 
 // Listened records the state of a listener.
@@ -95,8 +98,10 @@ func (j *Judge) sweepWatches(m *Moment) {
 		watched := c.IsRecent(j.now)
 		j.listens -= len(w.listens)
 		maps.DeleteFunc(w.listens, func(_ listenKey, l *Listen) bool {
-			// Another member may report a listener before this one has the version.
-			return !watched && j.now-max(l.Since, l.Left) > minute || l.Left != 0 && !l.Changed && j.now-l.Left > recentMemory
+			// The minute allows for a member that reports a listener before this one has the version.
+			isUnwatched := !watched && j.now-max(l.Since, l.Left) > minute
+			isLongGone := l.Left != 0 && !l.Changed && j.now-l.Left > recentMemory
+			return isUnwatched || isLongGone
 		})
 		j.listens += len(w.listens)
 		if len(w.listens) == 0 {
@@ -115,7 +120,7 @@ func (j *Judge) tallies(key catalog.Key, w *watch, m *Moment, delay int64) []*Ta
 	}
 	life := delay
 	if !w.hasChanged && w.revision == j.revision {
-		// Time alone decides only about the listeners that have gone.
+		// Without a new event, a tally changes only with the time, and mostly for listeners that have gone.
 		life = max(delay, second)
 		if !slices.ContainsFunc(w.tallies, func(t *Tally) bool { return t.hasGone }) {
 			life = silentAfter + 5*delay

@@ -25,13 +25,13 @@ type memory struct {
 	Ends        []End            `json:"ends,omitempty"`
 }
 
-// Discredit says when the content of a trial was last suspect.
+// Discredit says when a publication was last suspected.
 type Discredit struct {
 	Trial Trial `json:"trial"`
 	At    int64 `json:"at"`
 }
 
-// Save writes the memory of the judge as JSON. It encodes long lists element by element, so that it needs
+// Save writes the state of the judge as JSON. It encodes long lists element by element, so that it needs
 // no buffer for the whole text.
 func (j *Judge) Save(w io.Writer) error {
 	m := memory{Now: j.now, Restored: j.restored, Heard: j.heard, Alarms: slices.Collect(maps.Values(j.alarms))}
@@ -85,7 +85,7 @@ func (j *Judge) savedListens(yield func(*Listen) bool) {
 
 var errDamaged = errors.New("its parts do not fit together")
 
-// Load returns a judge with a saved memory. Call [Judge.Sync] next.
+// Load returns a judge with a saved state. Call [Judge.Sync] next.
 func Load(data []byte) (*Judge, error) {
 	var m memory
 	if err := json.Unmarshal(data, &m); err != nil {
@@ -125,7 +125,8 @@ func Load(data []byte) (*Judge, error) {
 
 // loadApp links an application that was decoded, and reports whether it is whole.
 func (j *Judge) loadApp(a *app) bool {
-	if j.apps[a.Key] != nil || slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil) || !a.Incident.isWhole() || len(a.Quits) > failingQuits {
+	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil)
+	if j.apps[a.Key] != nil || hasNil || !a.Incident.isWhole() || len(a.Quits) > failingQuits {
 		return false
 	}
 	j.apps[a.Key] = a

@@ -3,15 +3,14 @@ package judge
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// The registry has one instance for each service of a process. This file calls those registrations, and
-// adds them up to the instances of applications and to the clusters of services.
+// What the registry calls an instance belongs to one service, so a process may have many. This package
+// calls them registrations, and counts them for their instance and for their cluster.
 
 // registrations has the instances that are registered in a cluster.
 type registrations struct {
@@ -26,7 +25,7 @@ func (r *registrations) find(at address) (inst *instance, isAvailable bool) {
 	return r.unavailable.find(at), false
 }
 
-// those returns the available registrations, or the others.
+// those returns the available or the unavailable registrations.
 func (r *registrations) those(available bool) *byAddress {
 	if available {
 		return &r.available
@@ -68,7 +67,7 @@ func (j *Judge) apply(c *Change) registration {
 		return registration{}
 	}
 
-	var provider *app
+	var provider *app // nil for a copy from another site
 	if application.Provides(c.Service, c.Instance) {
 		p := j.provision(application.OfInstance(c.Service, c.Instance), svc, c.At)
 		if p == nil {
@@ -76,26 +75,19 @@ func (j *Judge) apply(c *Change) registration {
 		}
 		provider = p.app
 	}
-	if old != nil && old.app != provider {
+	if old != nil && old.app != provider { // another application has taken over the address
 		j.removeRegistration(r, &Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: at.port, Cause: c.Cause, Removed: true})
 		old = nil
 		wasAvailable = false
 	}
-	available := c.Instance.IsAvailable()
 	if old == nil {
 		svc.joined = c.At
 		r.instance = j.addRegistration(cl, at, provider, c)
-	} else if available != wasAvailable {
+	} else if c.Instance.IsAvailable() != wasAvailable {
 		cl.registrations.those(wasAvailable).remove(at)
-		cl.registrations.those(available).add(old)
+		cl.registrations.those(!wasAvailable).add(old)
 	}
-	switch {
-	case available && !wasAvailable:
-		cl.site = c.Instance.Site()
-		j.raise(r, c.At)
-	case wasAvailable && !available:
-		j.lower(r, j.departureOf(c))
-	}
+	j.countAvailability(r, c, wasAvailable)
 	if provider != nil && c.Client != "" && c.Kind != registry.OwnerRemoved {
 		j.noteClient(r.instance, c.Client.Hash())
 	}
@@ -103,6 +95,17 @@ func (j *Judge) apply(c *Change) registration {
 		j.dropOwnDemands(svc)
 	}
 	return r
+}
+
+// countAvailability counts a registration that a change has made available or unavailable.
+func (j *Judge) countAvailability(r registration, c *Change, wasAvailable bool) {
+	switch available := c.Instance.IsAvailable(); {
+	case available && !wasAvailable:
+		r.cluster.site = c.Instance.Site()
+		j.raise(r, c.At)
+	case wasAvailable && !available:
+		j.lower(r, j.departureOf(c))
+	}
 }
 
 // addRegistration adds a registration, and returns its instance. The provider is nil for a copy from another site.
@@ -171,8 +174,8 @@ func (j *Judge) lower(r registration, d *Departure) {
 	}
 }
 
-// Sync compares the memory with all instances of the registry, when their events are not known: at the
-// start, and after events were dropped.
+// Sync compares the state of the judge with all instances of the registry. Call it when events are
+// missing: at the start, and after some were dropped.
 func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 	unseen := j.allRegistrations()
 	for c := range all {
@@ -188,7 +191,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 			j.removeRegistration(r, vanished(inst.IP, inst.Port))
 		}
 	}
-	// A memory that was loaded has instances and clusters, but no registrations.
+	// After Load, the judge has instances and clusters without their registrations.
 	for _, a := range j.apps {
 		for _, inst := range a.Instances {
 			if inst.Up && inst.available == 0 {
@@ -240,50 +243,4 @@ func (j *Judge) deleteService(svc *service, by string) {
 	}
 	j.revision++
 	j.forgetService(svc, problem.End{Reason: problem.Deleted, By: by})
-}
-
-// provision links an application to a service that it provides or has provided.
-type provision struct {
-	Service string `json:"service"`
-	// Departed is when a registration of the application has last left the service.
-	Departed int64 `json:"departed,omitempty"`
-
-	app     *app
-	service *service
-}
-
-// provision returns the link of an application to a service, or nil if there are too many applications.
-func (j *Judge) provision(key application.Key, svc *service, at int64) *provision {
-	a := j.apps[key]
-	if a == nil {
-		if len(j.apps) >= maxApps {
-			return nil
-		}
-		a = &app{Key: application.Key(svc.Key), WellStarted: at}
-		if key.Name != svc.Key.Name {
-			a.Key.Name = strings.Clone(key.Name) // it is part of the metadata
-		}
-		j.apps[a.Key] = a
-	}
-	if p := a.provisionOf(svc); p != nil {
-		return p
-	}
-	p := &provision{Service: svc.Key.Name, app: a, service: svc}
-	a.Provides = append(a.Provides, p)
-	svc.providers = append(svc.providers, p)
-	return p
-}
-
-// provisionOf returns the link to a service, or nil.
-func (a *app) provisionOf(svc *service) *provision {
-	shorter := a.Provides
-	if len(svc.providers) < len(shorter) {
-		shorter = svc.providers
-	}
-	for _, p := range shorter {
-		if p.app == a && p.service == svc {
-			return p
-		}
-	}
-	return nil
 }

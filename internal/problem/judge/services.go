@@ -16,7 +16,7 @@ const (
 	maxUnknown = 200
 	// registerTime is how long a provider may need from subscribing to its own service to registering.
 	registerTime = 5 * second
-	// restoreTime is how long after a restore a subscriber is taken to have had instances before.
+	// restoreTime is how long after a restore a subscriber shows that its service had instances before.
 	restoreTime = 10 * minute
 	// The demand of a connected caller of an empty list is renewed every 2 s, and takes a second to reach the
 	// other members. SDKs without a connection ask again every 10 s.
@@ -93,11 +93,11 @@ func (j *Judge) cluster(key registry.ServiceKey, name string, mayCreate bool) (*
 // list is the state of the instances that a caller gets.
 type list struct {
 	served bool
-	// last is the departure that has left the list empty, and app has provided it last. last is nil if the
-	// list is served, never was, or is meant to be empty.
+	// last is the departure that has left the list empty. It is nil if the list is served, never was,
+	// or is meant to be empty.
 	last *Departure
+	// app and gaps are those of the cluster that has become empty last.
 	app  string
-	// gaps are those of the cluster that was left last.
 	gaps []gap
 	// site serves the list with copies, or is empty.
 	site string
@@ -160,7 +160,7 @@ type demand struct {
 func (d *demand) hasEnded(now int64) bool {
 	switch {
 	case d.Caller.Connection != 0:
-		// A new subscriber is not heard while it may be a provider.
+		// The demands of a new subscriber are ignored while it may turn out to be a provider.
 		return now-d.At > connectionSilence && now-d.Caller.Since > registerTime+2*second
 	case d.Caller.Since != 0:
 		return now-d.At > renewalSilence
@@ -191,7 +191,7 @@ func (j *Judge) dropOwnDemands(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.isOwn(svc, d.Caller, d.At) })
 }
 
-// Asked records a demand. It reports whether that is news to the other members.
+// Asked records a demand. It reports whether the other members need to learn of it.
 func (j *Judge) Asked(d *Demand) bool {
 	svc := j.services[d.Service]
 	if svc == nil {
@@ -239,7 +239,9 @@ func (j *Judge) askedForUnknown(d *Demand) bool {
 		return j.services[d.Service] != nil
 	}
 	asked, isKnown := j.unknown[d.Service]
-	if isKnown && d.At-asked < unknownMemory/3 || !isKnown && len(j.unknown) >= maxUnknown {
+	isFresh := isKnown && d.At-asked < unknownMemory/3
+	isOverLimit := !isKnown && len(j.unknown) >= maxUnknown
+	if isFresh || isOverLimit {
 		return false
 	}
 	j.unknown[d.Service] = d.At

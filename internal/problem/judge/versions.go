@@ -8,11 +8,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// maxDiscredited limits the contents that no advice names.
+// maxDiscredited limits the publications that are remembered as suspected.
 const maxDiscredited = 1000
 
-// Trial identifies one publication of a content. The steps of a rollout and its promotion are several
-// versions, but one trial.
+// Trial identifies one content from the time at which it was published. The steps of a rollout and its
+// promotion are several versions, but one publication.
 type Trial struct {
 	Key catalog.Key `json:"key"`
 	// Origin is the ID of the first of these versions.
@@ -71,7 +71,7 @@ func originOf(c *catalog.Config, v *catalog.Version) *catalog.Version {
 
 func trialOf(c *catalog.Config, v *catalog.Version) Trial { return Trial{c.Key, originOf(c, v).ID} }
 
-// describe returns a live version of c with the way back from it.
+// describe returns a live version of c, with the version to go back to.
 func (j *Judge) describe(c *catalog.Config, v *catalog.Version) Version {
 	origin := originOf(c, v)
 	return Version{Trial: Trial{c.Key, origin.ID}, Number: v.Number, Gray: v.GrayName(), Published: origin.StoredAt(), RollbackTo: j.rollbackTarget(c, v)}
@@ -98,7 +98,8 @@ func (m *Moment) resolution(c *catalog.Config, v *catalog.Version) *problem.Reso
 	return nil
 }
 
-// Discredit records that a content was suspect at a time. If there are too many, it forgets the oldest.
+// Discredit records that a publication was suspected at a time. If there are too many, it forgets the
+// oldest.
 func (j *Judge) Discredit(trial Trial, at int64) {
 	j.discredited[trial] = at
 	if len(j.discredited) <= maxDiscredited {
@@ -113,9 +114,9 @@ func (j *Judge) Discredit(trial Trial, at int64) {
 	delete(j.discredited, oldest)
 }
 
-// rollbackTarget returns the number of the version to go back to from v, a live version of c. That is the last
-// normal one with other content that has been neither discredited nor rolled back since. It returns 0 if there
-// is none or v is gray.
+// rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
+// the last normal version with other content that was neither suspected nor rolled back. It returns 0
+// if there is none or v is gray.
 func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	if v.Gray != nil {
 		return 0

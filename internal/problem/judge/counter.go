@@ -1,0 +1,338 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+)
+
+// seat has the listeners with one IP address and name. The server cannot tell them apart, so a new one
+// may be an old one with a new connection.
+type seat struct {
+	fetchers []*Listen // changed to the content while they ran
+	joiners  []*Listen // started with the content, or came from another member
+	awaited  []*Listen // were last seen with other content, at a member that is lost
+}
+
+// counter counts the clients of one version.
+type counter struct {
+	*Judge
+	tally   *Tally
+	window  int64 // how long after its fetch the departure of a client counts
+	groups  map[string]*Group
+	claimed map[*instance]bool // the departures that are matched; each explains only one client
+	// unassigned has the addresses with running clients that may belong to several applications.
+	unassigned map[string]bool
+}
+
+// count returns the tally of a live version of c. If run is not empty, it counts only the listeners of that run.
+//
+// Say that four clients fetch the version, so Fetched is 4. Two then lose their instances: Failed is 2, which is
+// half, so their group is failing. The member of the third is lost. If a listener with the same address and name
+// joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
+func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment, run string) *Tally {
+	t := &Tally{Version: j.describe(c, v)}
+	n := counter{Judge: j, tally: t, window: trialTime, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
+	if v.Gray != nil && v.Gray.Percent > 0 {
+		n.window = rolloutTrialTime
+	}
+	began := t.Version.Published - clockSlack
+	listens := j.listensSince(w, began, run)
+	var s seat
+	for i, l := range listens {
+		switch {
+		case l.MD5 == v.MD5 && l.Since >= began && l.Changed:
+			s.fetchers = append(s.fetchers, l)
+		case l.MD5 == v.MD5 && l.Since >= began:
+			s.joiners = append(s.joiners, l)
+		case l.MD5 == v.MD5: // it had the same content before this publication
+		case l.Left == 0 && j.goneAt(l) != 0 && len(c.Gray) == 0:
+			s.awaited = append(s.awaited, l)
+		default:
+			t.Others++
+			if l.hasLeft() {
+				t.OthersFailed++
+			}
+		}
+		if i+1 == len(listens) || listens[i+1].IP != l.IP || listens[i+1].App != l.App {
+			n.countSeat(&s)
+			s = seat{fetchers: s.fetchers[:0], joiners: s.joiners[:0], awaited: s.awaited[:0]}
+		}
+	}
+	n.conclude(m.resolution(c, v) != nil)
+	return t
+}
+
+// listensSince returns the listens of a run that had not gone before a time. Lookalikes are next to
+// each other. An empty run stands for all.
+func (j *Judge) listensSince(w *watch, since int64, run string) (listens []*Listen) {
+	for _, l := range w.listens {
+		gone := j.goneAt(l)
+		if (run == "" || l.Run == run) && (gone == 0 || gone >= since) {
+			listens = append(listens, l)
+		}
+	}
+	slices.SortFunc(listens, func(a, b *Listen) int {
+		if a.IP != b.IP {
+			return strings.Compare(a.IP, b.IP)
+		}
+		return cmp.Or(strings.Compare(a.App, b.App), cmp.Compare(a.Since, b.Since), strings.Compare(a.Run, b.Run), cmp.Compare(a.ID, b.ID))
+	})
+	return listens
+}
+
+func (n *counter) group(name string) *Group {
+	g := n.groups[name]
+	if g == nil {
+		g = &Group{Name: name}
+		n.groups[name] = g
+	}
+	return g
+}
+
+func (n *counter) countSeat(s *seat) {
+	// A lost member has probably delivered the content, unless its client has come to another one for it.
+	for _, l := range s.awaited[min(len(s.fetchers), len(s.awaited)):] {
+		assumed := *l
+		assumed.Since = n.tally.Version.Published
+		s.fetchers = append(s.fetchers, &assumed)
+	}
+	for _, l := range slices.Concat(s.fetchers, s.joiners) {
+		if n.goneAt(l) == 0 {
+			n.tally.Listening++
+		} else {
+			n.tally.hasGone = true
+		}
+	}
+	// Match departures first with the listeners that are known to have left.
+	for _, hasLeft := range []bool{true, false} {
+		for _, l := range s.fetchers {
+			if l.hasLeft() == hasLeft {
+				n.countFetcher(l, s)
+			}
+		}
+	}
+	for _, l := range s.joiners {
+		n.countJoiner(l)
+	}
+}
+
+// client describes a listener with the applications that were at its address when it got its content.
+func (n *counter) client(l *Listen) application.Client {
+	c := application.Client{Named: l.App}
+	for _, inst := range n.hosts.at(l.IP) {
+		if wasThere(inst, l) {
+			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
+		}
+	}
+	return c
+}
+
+// wasThere reports whether an instance can be the process of a listener. A drained one may still run.
+func wasThere(inst *instance, l *Listen) bool {
+	d := inst.Left
+	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-stopMemory
+}
+
+// countFetcher counts a client that changed to the content while it ran. It has failed if an instance
+// has left with it, or if it has stopped listening and not come back.
+func (n *counter) countFetcher(l *Listen, s *seat) {
+	c := n.client(l)
+	name, _ := application.OfClient(c)
+	provided := application.ProvidedBy(c)
+	gone := n.goneAt(l)
+	lives := slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
+		return inst.Up && inst.app.Key.Name == provided && inst.Started <= l.Since
+	})
+	var departed *instance
+	if gone != 0 || !lives {
+		departed = n.matchDeparture(l, s, c)
+	}
+	if departed != nil && name == "" {
+		name = departed.app.Key.Name
+	}
+	g := n.group(name)
+	g.Fetched++
+
+	switch {
+	case departed != nil && departed.Left.How == Stopped: // an operator's stop is no failure
+	case departed != nil:
+		service := departed.app.serviceKey(departed.app.mainService())
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: service, app: departed.app})
+	case gone == 0:
+		n.unassigned[l.IP] = n.unassigned[l.IP] || name == ""
+	default:
+		n.countGone(l, s, g, lives && name == provided)
+	}
+}
+
+// matchDeparture returns the instance that has left together with the client c of a listener, or nil.
+func (n *counter) matchDeparture(l *Listen, s *seat, c application.Client) *instance {
+	name, _ := application.OfClient(c)
+	switch {
+	case len(c.AtAddress) > 0:
+		return n.claim(l, n.hosts.at(l.IP), application.ProvidedBy(c))
+	case len(s.fetchers) > 1 || name != "":
+		// Clients behind a proxy do not have the addresses of their instances.
+		return n.claim(l, n.lastDeparted, name)
+	case l.Left != 0:
+		// A host may have several addresses. With neither a name nor an address, the times must be close.
+		isApart := func(inst *instance) bool {
+			return inst.Left == nil || max(inst.Left.At-l.Left, l.Left-inst.Left.At) > 2*second
+		}
+		return n.claim(l, slices.DeleteFunc(slices.Clone(n.lastDeparted), isApart), "")
+	}
+	return nil
+}
+
+// countGone counts a client that has stopped listening, although no instance has left with it.
+func (n *counter) countGone(l *Listen, s *seat, g *Group, hasInstance bool) {
+	last := l
+	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
+		last = next
+	}
+	gone := n.goneAt(last)
+	hasLeft := last.hasLeft()
+	switch {
+	case gone == 0, gone-l.Since > n.window: // it is back, or left too late to blame the content
+	case hasInstance && n.now-gone > noticeTime && (hasLeft || !n.unsettled):
+		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
+	case hasLeft:
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone})
+	case n.now-gone > silentAfter:
+		g.Missing++
+	}
+}
+
+// successor removes and returns the newcomer that is the same client as a listener that has gone. It
+// returns nil if there is none.
+func (n *counter) successor(l *Listen, s *seat) *Listen {
+	gone := n.goneAt(l)
+	i := slices.IndexFunc(s.joiners, func(next *Listen) bool {
+		wasSentAway := !l.hasLeft()
+		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Since <= gone+returnTime)
+	})
+	if i < 0 {
+		return nil
+	}
+	next := s.joiners[i]
+	s.joiners = slices.Delete(s.joiners, i, i+1)
+	return next
+}
+
+// claim returns the earliest of the instances that has left together with a listener, and marks it as
+// matched; or nil. name is the application of the listener, or empty. An instance with the same name
+// and address always matches. Any other must have left at about the same time.
+func (n *counter) claim(l *Listen, instances []*instance, name string) *instance {
+	var first *instance
+	for _, inst := range instances {
+		d := inst.Left
+		isOtherApp := name != "" && inst.app.Key.Name != name
+		if d == nil || d.Doubtful || n.claimed[inst] || !wasThere(inst, l) || isOtherApp {
+			continue
+		}
+		window := n.window
+		if d.How == TimedOut {
+			window += noticeTime
+		}
+		matchesByName := name != "" && inst.IP == l.IP
+		matchesByTime := coincide(l, d) && (inst.IP == l.IP || inst.app.Key.Namespace == l.Key.Namespace)
+		if (matchesByName || matchesByTime) && d.At-l.Since <= window && (first == nil || d.At < first.Left.At) {
+			first = inst
+		}
+	}
+	if first != nil {
+		n.claimed[first] = true
+	}
+	return first
+}
+
+// coincide reports whether a listener and an instance ended as those of one process do. An orderly stop
+// deregisters some seconds before it disconnects, and a timeout is noticed later.
+func coincide(l *Listen, d *Departure) bool {
+	switch after := d.At - l.Left; {
+	case !l.hasLeft():
+		return false
+	case d.How == TimedOut:
+		return after > -noticeTime && after < noticeTime
+	case d.How == Disconnected:
+		return after > -2*second && after < 2*second
+	default:
+		return after > -noticeTime && after < 2*second
+	}
+}
+
+func (n *counter) countJoiner(l *Listen) {
+	name, _ := application.OfClient(n.client(l))
+	g := n.group(name)
+	gone := n.goneAt(l)
+	switch stay := cmp.Or(gone, n.now) - l.Since; {
+	case stay >= stayTime:
+		g.proven++
+	case gone == 0:
+		g.young++
+	case l.hasLeft() && stay >= second:
+		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
+		g.shortLived++
+	}
+}
+
+func (g *Group) fail(f Failure) {
+	g.Failed++
+	g.Failures = append(g.Failures, f)
+}
+
+// conclude decides for each application whether it is failing. The content is cleared if a client has
+// started well with it, if the other clients have survived it, or if an operator has resolved it.
+func (n *counter) conclude(isResolved bool) {
+	t := n.tally
+	for _, g := range n.groups {
+		t.add(g.Count)
+		if g.Failed == 0 {
+			continue
+		}
+		slices.SortStableFunc(g.Failures, func(a, b Failure) int { return cmp.Compare(a.At, b.At) })
+		last := g.Failures[len(g.Failures)-1]
+		started := n.addUnassigned(g, last.app)
+		haveSurvived := g.Fetched > g.Failed+g.Missing && n.now-last.At >= surviveTime
+		isCleared := g.proven > 0 || started || haveSurvived || isResolved
+		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
+		t.Groups = append(t.Groups, g)
+	}
+	slices.SortFunc(t.Groups, func(a, b *Group) int {
+		if a.Failing != b.Failing {
+			if a.Failing {
+				return -1
+			}
+			return 1
+		}
+		return cmp.Or(cmp.Compare(b.Failed, a.Failed), strings.Compare(a.Name, b.Name))
+	})
+}
+
+// addUnassigned adds the running instances of a to the fetchers of g, if their listeners have no known
+// application. That happens when applications share a host. It reports whether an instance has started
+// well with the content. a may be nil.
+func (n *counter) addUnassigned(g *Group, a *app) (hasStartedWell bool) {
+	if a == nil {
+		return false
+	}
+	published := n.tally.Version.Published
+	for _, inst := range a.Instances {
+		if inst.Up && inst.Started <= published && n.unassigned[inst.IP] {
+			g.Fetched++
+		}
+	}
+	return n.tally.Version.Gray == "" && a.WellStarted > published
+}
+
+// mainService returns the service that stands for the application: the one with its name, or else the first.
+func (a *app) mainService() string {
+	if len(a.Provides) == 0 || slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.Service == a.Key.Name }) {
+		return a.Key.Name
+	}
+	return a.Provides[0].Service
+}

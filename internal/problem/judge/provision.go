@@ -1,0 +1,54 @@
+package judge
+
+import (
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/application"
+)
+
+// provision links an application to a service that it provides or has provided.
+type provision struct {
+	Service string `json:"service"`
+	// Departed is when a registration of the application has last left the service.
+	Departed int64 `json:"departed,omitempty"`
+
+	app     *app
+	service *service
+}
+
+// provision returns the link of an application to a service, and creates the link and the application
+// if necessary. It returns nil if there are too many applications.
+func (j *Judge) provision(key application.Key, svc *service, at int64) *provision {
+	a := j.apps[key]
+	if a == nil {
+		if len(j.apps) >= maxApps {
+			return nil
+		}
+		a = &app{Key: application.Key(svc.Key), WellStarted: at}
+		if key.Name != svc.Key.Name {
+			a.Key.Name = strings.Clone(key.Name) // it is part of the metadata
+		}
+		j.apps[a.Key] = a
+	}
+	if p := a.provisionOf(svc); p != nil {
+		return p
+	}
+	p := &provision{Service: svc.Key.Name, app: a, service: svc}
+	a.Provides = append(a.Provides, p)
+	svc.providers = append(svc.providers, p)
+	return p
+}
+
+// provisionOf returns the link to a service, or nil.
+func (a *app) provisionOf(svc *service) *provision {
+	shorter := a.Provides
+	if len(svc.providers) < len(shorter) {
+		shorter = svc.providers
+	}
+	for _, p := range shorter {
+		if p.app == a && p.service == svc {
+			return p
+		}
+	}
+	return nil
+}
