@@ -52,11 +52,11 @@ type fact struct {
 func (m *Monitor) learn(f fact) bool {
 	switch {
 	case f.Demand != nil:
-		return m.judge.Asked(f.Demand)
+		return m.judge.RecordDemand(f.Demand)
 	case f.Use != nil:
-		return m.judge.Uses(*f.Use)
+		return m.judge.RecordUse(*f.Use)
 	case f.Listen != nil:
-		m.judge.Listened(*f.Listen)
+		m.judge.RecordListen(*f.Listen)
 		return true
 	}
 	return false
@@ -97,7 +97,7 @@ func (j *journal) trim(now int64) {
 // collect gives the judge everything that has happened at this member.
 func (m *Monitor) collect(now int64) {
 	m.applyChanges()
-	m.judge.Heard(m.run, now)
+	m.judge.RecordAnswer(m.run, now)
 	for _, l := range m.cfg.Configs.TakeListens() {
 		m.observe(fact{Listen: &judge.Listen{
 			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, MD5: l.MD5, Since: l.Since, Changed: l.Changed, Left: l.Left, Moved: l.Moved,
@@ -110,7 +110,7 @@ func (m *Monitor) collect(now int64) {
 	m.journal.trim(now)
 }
 
-// isDue reports whether something that was last done at *last is due again, and if so sets *last.
+// isSendable reports whether something that was last done at *last is due again, and if so sets *last.
 func isDue(last *int64, now, period int64) bool {
 	if now-*last < period && now >= *last {
 		return false

@@ -213,7 +213,7 @@ func TestMemberOfTheLastRelease(t *testing.T) {
 
 		worker.kill()
 		origin := r.members[0].configs.Peek(configNamed("a.yaml")).Current.ID
-		trial, _ := json.Marshal(judge.Trial{Key: configNamed("a.yaml"), Origin: origin})
+		trial, _ := json.Marshal(judge.Publication{Key: configNamed("a.yaml"), Origin: origin})
 		for question, want := range map[string]string{
 			`{"full":true}`:                      `"outages":[{"service":{"ns":"public","group":"DEFAULT_GROUP","service":"orders"}`,
 			`{"trials":[` + string(trial) + `]}`: `{"fetched":1,"failed":1,`,

@@ -17,7 +17,7 @@ import (
 type releasedReport struct {
 	Outages    []releasedOutage  `json:"outages,omitempty"`
 	Trials     []releasedTrial   `json:"trials,omitempty"`
-	Discredits []judge.Discredit `json:"discredits,omitempty"`
+	Discredits []judge.Suspicion `json:"discredits,omitempty"`
 }
 
 // releasedOutage is a service that has callers and no instance.
@@ -35,7 +35,7 @@ type releasedLoss struct {
 
 // releasedTrial has the tallies of a trial by the runs of members.
 type releasedTrial struct {
-	ID      judge.Trial              `json:"id"`
+	ID      judge.Publication        `json:"id"`
 	Tallies map[string]releasedTally `json:"tallies"`
 }
 
@@ -57,11 +57,11 @@ func (r *releasedReport) teach(j *judge.Judge) {
 		if last.How == "" {
 			last.How = judge.Vanished
 		}
-		j.Recall(o.Service, "", &last)
-		j.Asked(&judge.Demand{Service: o.Service, At: o.Asked})
+		j.RecordOutage(o.Service, "", &last)
+		j.RecordDemand(&judge.Demand{Service: o.Service, At: o.Asked})
 	}
 	for _, d := range r.Discredits {
-		j.Discredit(d.Trial, d.At)
+		j.RecordSuspicion(d.Publication, d.At)
 	}
 }
 
@@ -75,7 +75,7 @@ func (m *Monitor) adoptFromRelease(r *report) []problem.Problem {
 }
 
 // reportToRelease answers a member of the last release, which may be the leader that sends the notifications.
-func (m *Monitor) reportToRelease(trials []judge.Trial, now int64) (r releasedReport) {
+func (m *Monitor) reportToRelease(trials []judge.Publication, now int64) (r releasedReport) {
 	for _, trial := range trials {
 		t := m.judge.TallyOfRun(trial, m.run, m.moment(now))
 		if t == nil {
@@ -96,7 +96,7 @@ func (m *Monitor) reportToRelease(trials []judge.Trial, now int64) (r releasedRe
 }
 
 // askRelease returns the counts that members of the last release have of some trials.
-func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, trials []judge.Trial) map[judge.Trial]judge.Count {
+func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, trials []judge.Publication) map[judge.Publication]judge.Count {
 	var current []string
 	for i := range reports {
 		if r := &reports[i]; r.Err != nil || !r.Lineage.isZero() {
@@ -106,7 +106,7 @@ func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, trials
 	if len(current) == len(reports) || len(trials) == 0 {
 		return nil
 	}
-	counts := map[judge.Trial]judge.Count{}
+	counts := map[judge.Publication]judge.Count{}
 	for _, r := range m.ask(ctx, question{Trials: trials}, current...) {
 		for _, trial := range r.Trials {
 			count := counts[trial.ID]

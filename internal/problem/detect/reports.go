@@ -36,7 +36,7 @@ type question struct {
 	// Memory asks for the memory of the judge.
 	Memory bool `json:"memory,omitempty"`
 	// Trials asks for the tallies of an earlier release.
-	Trials []judge.Trial `json:"trials,omitempty"`
+	Trials []judge.Publication `json:"trials,omitempty"`
 }
 
 // report has what a member knows and the others may not.
@@ -224,7 +224,7 @@ func (m *Monitor) adopt(p *peer, r *report) {
 	p.answered = now
 	p.failure = ""
 	p.problems = r.Problems
-	m.judge.Heard(r.Run, now)
+	m.judge.RecordAnswer(r.Run, now)
 	m.judge.NoteRestore(r.Restored)
 	if r.Lineage.isZero() {
 		p.problems = m.adoptFromRelease(r)

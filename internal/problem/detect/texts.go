@@ -56,7 +56,7 @@ func markIncident(p *problem.Problem, in *judge.Incident, hosts []string) {
 	p.Application = in.App.Name
 	p.Incident = in.App.String()
 	p.Since = time.UnixMilli(in.Since)
-	p.Bad = time.Duration(in.Bad) * time.Millisecond
+	p.Bad = time.Duration(in.BadTime) * time.Millisecond
 	p.Failures = in.Failures
 	p.Hosts = hosts
 }
@@ -136,7 +136,7 @@ func describeDeparture(d *judge.Departure) problem.Text {
 		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
 	case d.How == judge.TimedOut:
 		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause)
-	case d.Failing:
+	case d.InCrashLoop:
 		return problem.Textf("deregistered soon after its start, as applications do that fail to start", "启动后不久即注销，这通常表示应用启动失败")
 	case d.By() == "":
 		return problem.Textf("was removed (%s)", "已被移除（%s）", d.Cause)

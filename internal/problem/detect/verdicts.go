@@ -38,17 +38,17 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 	}
 	m.mu.Unlock()
 
-	var trials []judge.Trial
+	var trials []judge.Publication
 	for _, v := range live {
-		trials = append(trials, v.Trial)
+		trials = append(trials, v.Publication)
 	}
 	released := m.askRelease(ctx, reports, trials)
 	for _, v := range live {
-		count := released[v.Trial]
+		count := released[v.Publication]
 		if count.Fetched == 0 {
 			continue
 		}
-		i := slices.IndexFunc(tallies, func(t judge.Tally) bool { return t.Version.Trial == v.Trial })
+		i := slices.IndexFunc(tallies, func(t judge.Tally) bool { return t.Version.Publication == v.Publication })
 		if i < 0 {
 			i = len(tallies)
 			tallies = append(tallies, judge.Tally{Version: v})

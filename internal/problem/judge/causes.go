@@ -42,7 +42,7 @@ type Alarm struct {
 // judgeVersions counts the clients of recent versions and updates the alarms. It returns the versions that the
 // instances of each application have failed with.
 func (j *Judge) judgeVersions(m *Moment) map[*app][]*Suspect {
-	harm := map[*app][]*Suspect{}
+	suspects := map[*app][]*Suspect{}
 	for _, alarm := range j.alarms {
 		alarm.Recovering = true
 	}
@@ -53,34 +53,34 @@ func (j *Judge) judgeVersions(m *Moment) map[*app][]*Suspect {
 		for _, t := range j.tallies(key, w, m, w.delay()) {
 			for _, g := range t.Groups {
 				if g.Failing {
-					j.blame(t, g, harm)
+					j.blame(t, g, suspects)
 				}
 			}
 		}
 	}
-	for trial, alarm := range j.alarms {
+	for publication, alarm := range j.alarms {
 		if end := j.endOfAlarm(alarm, m); end != nil {
 			j.addEnd(End{End: *end, Version: &alarm.Version})
-			delete(j.alarms, trial)
+			delete(j.alarms, publication)
 		}
 	}
-	return harm
+	return suspects
 }
 
-// noteCredit records whether a version is suspected, so that advice does not name it as the one to go
+// updateSuspicion records whether a version is suspected, so that advice does not name it as the one to go
 // back to. Clients that have stopped in order raise no suspicion.
-func (j *Judge) noteCredit(t *Tally) {
+func (j *Judge) updateSuspicion(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
-		j.Discredit(t.Version.Trial, j.now)
+		j.RecordSuspicion(t.Version.Publication, j.now)
 	} else {
-		delete(j.discredited, t.Version.Trial) // an incident that suspects it adds it again
+		delete(j.suspectedAt, t.Version.Publication) // an incident that suspects it adds it again
 	}
 }
 
 // blame adds the version of t to the suspects of each application that has lost an instance with a
 // client of g. If no client had an instance, it raises or renews an alarm.
-func (j *Judge) blame(t *Tally, g *Group, harm map[*app][]*Suspect) {
+func (j *Judge) blame(t *Tally, g *Group, suspects map[*app][]*Suspect) {
 	suspect := suspectOf(t, g)
 	hasInstances := false
 	for _, f := range g.Failures {
@@ -88,8 +88,8 @@ func (j *Judge) blame(t *Tally, g *Group, harm map[*app][]*Suspect) {
 			continue
 		}
 		hasInstances = true
-		if !slices.ContainsFunc(harm[f.app], func(s *Suspect) bool { return s.Version.Trial == t.Version.Trial }) {
-			harm[f.app] = append(harm[f.app], suspect)
+		if !slices.ContainsFunc(suspects[f.app], func(s *Suspect) bool { return s.Version.Publication == t.Version.Publication }) {
+			suspects[f.app] = append(suspects[f.app], suspect)
 		}
 	}
 	if !hasInstances {
@@ -100,7 +100,7 @@ func (j *Judge) blame(t *Tally, g *Group, harm map[*app][]*Suspect) {
 // raiseAlarm raises or renews the alarm about a version whose failed clients had no instances.
 func (j *Judge) raiseAlarm(t *Tally, g *Group, suspect *Suspect) {
 	since := g.Failures[0].At
-	alarm := j.alarms[t.Version.Trial]
+	alarm := j.alarms[t.Version.Publication]
 	switch {
 	case alarm == nil:
 		if !j.isAlarmDue(g) {
@@ -114,7 +114,7 @@ func (j *Judge) raiseAlarm(t *Tally, g *Group, suspect *Suspect) {
 			j.addEnd(End{End: problem.End{Reason: problem.Replaced}, Version: &alarm.Version})
 		}
 	}
-	j.alarms[t.Version.Trial] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.now}
+	j.alarms[t.Version.Publication] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.now}
 }
 
 // isAlarmDue reports whether a failing group justifies a new alarm. It waits for alarmTime, because
@@ -130,7 +130,7 @@ func (j *Judge) endOfAlarm(alarm *Alarm, m *Moment) *problem.End {
 		return nil
 	}
 	c := m.Config(alarm.Version.Key)
-	v := liveVersion(c, alarm.Version.Trial)
+	v := liveVersion(c, alarm.Version.Publication)
 	if v == nil {
 		return &problem.End{Reason: problem.Replaced}
 	}
@@ -146,10 +146,10 @@ func (j *Judge) endOfAlarm(alarm *Alarm, m *Moment) *problem.End {
 	return nil
 }
 
-// liveVersion returns the version of a trial that clients get now, or nil. c may be nil.
-func liveVersion(c *catalog.Config, trial Trial) *catalog.Version {
+// liveVersion returns the version of a publication that clients get now, or nil. c may be nil.
+func liveVersion(c *catalog.Config, publication Publication) *catalog.Version {
 	for _, v := range liveVersions(c) {
-		if trialOf(c, v) == trial {
+		if publicationOf(c, v) == publication {
 			return v
 		}
 	}
@@ -158,17 +158,17 @@ func liveVersion(c *catalog.Config, trial Trial) *catalog.Version {
 
 // findCauses names the versions that may have caused the incident of an application. fetched has the
 // versions that its instances have fetched and then failed with.
-func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
+func (j *Judge) findCauses(a *app, fetched []*Suspect, m *Moment) {
 	in := a.Incident
-	suspects := slices.Concat(harm, j.lastingSuspects(a, m))
-	isSuspect := func(trial Trial) bool {
-		return slices.ContainsFunc(suspects, func(s *Suspect) bool { return s.Version.Trial == trial })
+	suspects := slices.Concat(fetched, j.lastingSuspects(a, m))
+	isSuspect := func(publication Publication) bool {
+		return slices.ContainsFunc(suspects, func(s *Suspect) bool { return s.Version.Publication == publication })
 	}
 	in.Changed = nil
 	for _, u := range a.Configs {
-		version, hasChanged := j.changeSince(u.Config, a.WellStarted, m)
+		version, hasChanged := j.changeSince(u.Config, a.LastGoodStart, m)
 		switch {
-		case !hasChanged || isSuspect(version.Trial):
+		case !hasChanged || isSuspect(version.Publication):
 		case a.failsAtStart(version.Published):
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		default:
@@ -182,7 +182,7 @@ func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
 		return cmp.Or(cmp.Compare(min(b.Failed, 1), min(a.Failed, 1)), compareVersions(a.Version, b.Version))
 	})
 	for _, s := range suspects {
-		j.Discredit(s.Version.Trial, j.now)
+		j.RecordSuspicion(s.Version.Publication, j.now)
 	}
 	j.endFormerSuspects(in, suspects, m)
 	in.Suspects = suspects
@@ -193,8 +193,8 @@ func (j *Judge) findCauses(a *app, harm []*Suspect, m *Moment) {
 func (j *Judge) lastingSuspects(a *app, m *Moment) (lasting []*Suspect) {
 	for _, old := range a.Incident.Suspects {
 		c := m.Config(old.Version.Key)
-		v := liveVersion(c, old.Version.Trial)
-		if v != nil && !c.IsRecent(j.now) && a.WellStarted < old.Version.Published && m.resolution(c, v) == nil {
+		v := liveVersion(c, old.Version.Publication)
+		if v != nil && !c.IsRecent(j.now) && a.LastGoodStart < old.Version.Published && m.resolution(c, v) == nil {
 			kept := *old
 			kept.Version = j.describe(c, v)
 			lasting = append(lasting, &kept)
@@ -207,7 +207,7 @@ func (j *Judge) lastingSuspects(a *app, m *Moment) (lasting []*Suspect) {
 func (j *Judge) endFormerSuspects(in *Incident, suspects []*Suspect, m *Moment) {
 	for _, old := range in.Suspects {
 		isSame := func(s *Suspect) bool {
-			return s.Version.Trial == old.Version.Trial && s.Version.Number == old.Version.Number
+			return s.Version.Publication == old.Version.Publication && s.Version.Number == old.Version.Number
 		}
 		if !slices.ContainsFunc(suspects, isSame) {
 			j.addEnd(End{End: endOfSuspect(old, m), Version: &old.Version})
@@ -221,7 +221,7 @@ func compareVersions(a, b Version) int { return cmp.Compare(b.Origin, a.Origin) 
 // endOfSuspect says why an incident that goes on no longer suspects a version.
 func endOfSuspect(s *Suspect, m *Moment) problem.End {
 	c := m.Config(s.Version.Key)
-	if v := liveVersion(c, s.Version.Trial); v != nil {
+	if v := liveVersion(c, s.Version.Publication); v != nil {
 		if r := m.resolution(c, v); r != nil {
 			return problem.End{Reason: problem.Resolved, By: r.By}
 		}
@@ -255,14 +255,14 @@ func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)
 	}
-	suspects := map[Trial]*Suspect{}
-	for trial, alarm := range j.alarms {
-		suspects[trial] = &alarm.Suspect
+	suspects := map[Publication]*Suspect{}
+	for publication, alarm := range j.alarms {
+		suspects[publication] = &alarm.Suspect
 	}
 	for _, a := range j.apps {
-		if a.Incident.isDue() {
+		if a.Incident.isSendable() {
 			for _, s := range a.Incident.Suspects {
-				suspects[s.Version.Trial] = s
+				suspects[s.Version.Publication] = s
 			}
 		}
 	}
@@ -273,13 +273,13 @@ func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 		for _, t := range j.tallies(watched, w, &m, 0) {
 			if t.Failed+t.Missing > 0 || key.DataID != "" && t.Fetched > 0 {
 				found = append(found, *t)
-				found[len(found)-1].Harmful = suspects[t.Version.Trial] != nil
-				delete(suspects, t.Version.Trial)
+				found[len(found)-1].Harmful = suspects[t.Version.Publication] != nil
+				delete(suspects, t.Version.Publication)
 			}
 		}
 	}
-	for trial, s := range suspects {
-		if selects(trial.Key) {
+	for publication, s := range suspects {
+		if selects(publication.Key) {
 			g := &Group{Name: s.App, Count: s.Count, Failing: true, Failures: s.Failures}
 			found = append(found, Tally{Version: s.Version, Count: s.Count, Groups: []*Group{g}, Harmful: true})
 		}
@@ -290,11 +290,11 @@ func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 	return found
 }
 
-// TallyOfRun counts the listeners that one run of a member has of a trial. It returns nil if there are none.
-func (j *Judge) TallyOfRun(trial Trial, run string, m Moment) *Tally {
-	c := m.Config(trial.Key)
-	v := liveVersion(c, trial)
-	w := j.watches[trial.Key]
+// TallyOfRun counts the listeners that one run of a member has of a publication. It returns nil if there are none.
+func (j *Judge) TallyOfRun(publication Publication, run string, m Moment) *Tally {
+	c := m.Config(publication.Key)
+	v := liveVersion(c, publication)
+	w := j.watches[publication.Key]
 	if v == nil || w == nil {
 		return nil
 	}

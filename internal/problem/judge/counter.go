@@ -9,12 +9,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// seat has the listeners with one IP address and name. The server cannot tell them apart, so a new one
+// lookalikes has the listeners with one IP address and name. The server cannot tell them apart, so a new one
 // may be an old one with a new connection.
-type seat struct {
-	fetchers []*Listen // changed to the content while they ran
-	joiners  []*Listen // started with the content, or came from another member
-	awaited  []*Listen // were last seen with other content, at a member that is lost
+type lookalikes struct {
+	fetchers  []*Listen // changed to the content while they ran
+	newcomers []*Listen // started with the content, or came from another member
+	stranded  []*Listen // were last seen with other content, at a member that is lost
 }
 
 // counter counts the clients of one version.
@@ -35,22 +35,22 @@ type counter struct {
 // joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment, run string) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
-	n := counter{Judge: j, tally: t, window: trialTime, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
+	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
 	if v.Gray != nil && v.Gray.Percent > 0 {
-		n.window = rolloutTrialTime
+		n.window = rolloutBlameWindow
 	}
 	began := t.Version.Published - clockSlack
 	listens := j.listensSince(w, began, run)
-	var s seat
+	var s lookalikes
 	for i, l := range listens {
 		switch {
 		case l.MD5 == v.MD5 && l.Since >= began && l.Changed:
 			s.fetchers = append(s.fetchers, l)
 		case l.MD5 == v.MD5 && l.Since >= began:
-			s.joiners = append(s.joiners, l)
+			s.newcomers = append(s.newcomers, l)
 		case l.MD5 == v.MD5: // it had the same content before this publication
 		case l.Left == 0 && j.goneAt(l) != 0 && len(c.Gray) == 0:
-			s.awaited = append(s.awaited, l)
+			s.stranded = append(s.stranded, l)
 		default:
 			t.Others++
 			if l.hasLeft() {
@@ -58,8 +58,8 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment
 			}
 		}
 		if i+1 == len(listens) || listens[i+1].IP != l.IP || listens[i+1].App != l.App {
-			n.countSeat(&s)
-			s = seat{fetchers: s.fetchers[:0], joiners: s.joiners[:0], awaited: s.awaited[:0]}
+			n.countLookalikes(&s)
+			s = lookalikes{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
 		}
 	}
 	n.conclude(m.resolution(c, v) != nil)
@@ -93,14 +93,14 @@ func (n *counter) group(name string) *Group {
 	return g
 }
 
-func (n *counter) countSeat(s *seat) {
+func (n *counter) countLookalikes(s *lookalikes) {
 	// A lost member has probably delivered the content, unless its client has come to another one for it.
-	for _, l := range s.awaited[min(len(s.fetchers), len(s.awaited)):] {
+	for _, l := range s.stranded[min(len(s.fetchers), len(s.stranded)):] {
 		assumed := *l
 		assumed.Since = n.tally.Version.Published
 		s.fetchers = append(s.fetchers, &assumed)
 	}
-	for _, l := range slices.Concat(s.fetchers, s.joiners) {
+	for _, l := range slices.Concat(s.fetchers, s.newcomers) {
 		if n.goneAt(l) == 0 {
 			n.tally.Listening++
 		} else {
@@ -115,8 +115,8 @@ func (n *counter) countSeat(s *seat) {
 			}
 		}
 	}
-	for _, l := range s.joiners {
-		n.countJoiner(l)
+	for _, l := range s.newcomers {
+		n.countNewcomer(l)
 	}
 }
 
@@ -134,12 +134,12 @@ func (n *counter) client(l *Listen) application.Client {
 // wasThere reports whether an instance can be the process of a listener. A drained one may still run.
 func wasThere(inst *instance, l *Listen) bool {
 	d := inst.Left
-	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-stopMemory
+	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-stopVacancyTime
 }
 
 // countFetcher counts a client that changed to the content while it ran. It has failed if an instance
 // has left with it, or if it has stopped listening and not come back.
-func (n *counter) countFetcher(l *Listen, s *seat) {
+func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	c := n.client(l)
 	name, _ := application.OfClient(c)
 	provided := application.ProvidedBy(c)
@@ -170,7 +170,7 @@ func (n *counter) countFetcher(l *Listen, s *seat) {
 }
 
 // matchDeparture returns the instance that has left together with the client c of a listener, or nil.
-func (n *counter) matchDeparture(l *Listen, s *seat, c application.Client) *instance {
+func (n *counter) matchDeparture(l *Listen, s *lookalikes, c application.Client) *instance {
 	name, _ := application.OfClient(c)
 	switch {
 	case len(c.AtAddress) > 0:
@@ -189,7 +189,7 @@ func (n *counter) matchDeparture(l *Listen, s *seat, c application.Client) *inst
 }
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
-func (n *counter) countGone(l *Listen, s *seat, g *Group, hasInstance bool) {
+func (n *counter) countGone(l *Listen, s *lookalikes, g *Group, hasInstance bool) {
 	last := l
 	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
 		last = next
@@ -209,17 +209,17 @@ func (n *counter) countGone(l *Listen, s *seat, g *Group, hasInstance bool) {
 
 // successor removes and returns the newcomer that is the same client as a listener that has gone. It
 // returns nil if there is none.
-func (n *counter) successor(l *Listen, s *seat) *Listen {
+func (n *counter) successor(l *Listen, s *lookalikes) *Listen {
 	gone := n.goneAt(l)
-	i := slices.IndexFunc(s.joiners, func(next *Listen) bool {
+	i := slices.IndexFunc(s.newcomers, func(next *Listen) bool {
 		wasSentAway := !l.hasLeft()
 		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Since <= gone+returnTime)
 	})
 	if i < 0 {
 		return nil
 	}
-	next := s.joiners[i]
-	s.joiners = slices.Delete(s.joiners, i, i+1)
+	next := s.newcomers[i]
+	s.newcomers = slices.Delete(s.newcomers, i, i+1)
 	return next
 }
 
@@ -231,7 +231,7 @@ func (n *counter) claim(l *Listen, instances []*instance, name string) *instance
 	for _, inst := range instances {
 		d := inst.Left
 		isOtherApp := name != "" && inst.app.Key.Name != name
-		if d == nil || d.Doubtful || n.claimed[inst] || !wasThere(inst, l) || isOtherApp {
+		if d == nil || d.Unconfirmed || n.claimed[inst] || !wasThere(inst, l) || isOtherApp {
 			continue
 		}
 		window := n.window
@@ -265,16 +265,16 @@ func coincide(l *Listen, d *Departure) bool {
 	}
 }
 
-func (n *counter) countJoiner(l *Listen) {
+func (n *counter) countNewcomer(l *Listen) {
 	name, _ := application.OfClient(n.client(l))
 	g := n.group(name)
 	gone := n.goneAt(l)
-	switch stay := cmp.Or(gone, n.now) - l.Since; {
-	case stay >= stayTime:
+	switch uptime := cmp.Or(gone, n.now) - l.Since; {
+	case uptime >= youngTime:
 		g.proven++
 	case gone == 0:
 		g.young++
-	case l.hasLeft() && stay >= second:
+	case l.hasLeft() && uptime >= second:
 		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
 		g.shortLived++
 	}
@@ -326,7 +326,7 @@ func (n *counter) addUnassigned(g *Group, a *app) (hasStartedWell bool) {
 			g.Fetched++
 		}
 	}
-	return n.tally.Version.Gray == "" && a.WellStarted > published
+	return n.tally.Version.Gray == "" && a.LastGoodStart > published
 }
 
 // mainService returns the service that stands for the application: the one with its name, or else the first.

@@ -51,15 +51,15 @@ type Departure struct {
 	Cause command.Cause `json:"cause,omitzero"`
 	// Removed is false if the instance stayed registered: it became unhealthy or was disabled.
 	Removed bool `json:"removed,omitempty"`
-	// Failing marks a deregistration that counts as a loss, because it is part of a crash loop; see
-	// [app.noteQuit].
-	Failing bool `json:"failing,omitempty"`
+	// InCrashLoop marks a deregistration that counts as a loss, because it is part of a crash loop; see
+	// [app.noteEarlyExit].
+	InCrashLoop bool `json:"failing,omitempty"`
 	// AfterLoss marks a deregistration that has emptied a cluster just after the loss of another instance.
 	AfterLoss bool `json:"afterLoss,omitempty"`
-	// Preceded marks a loss that a spare has replaced in advance; see [instance.isUnreplaced].
-	Preceded bool `json:"preceded,omitempty"`
-	// Doubtful marks a departure while the cluster was unsettled: the instance may still run.
-	Doubtful bool `json:"doubtful,omitempty"`
+	// ReplacedBySpare marks a loss that a spare has replaced in advance; see [instance.isUnreplaced].
+	ReplacedBySpare bool `json:"preceded,omitempty"`
+	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
+	Unconfirmed bool `json:"doubtful,omitempty"`
 }
 
 // Address returns the host and the port of the instance.
@@ -76,7 +76,7 @@ func (d *Departure) By() string {
 }
 
 // IsLoss reports whether the instance has probably failed.
-func (d *Departure) IsLoss() bool { return d.How == Disconnected || d.How == TimedOut || d.Failing }
+func (d *Departure) IsLoss() bool { return d.How == Disconnected || d.How == TimedOut || d.InCrashLoop }
 
 // mayReturn reports whether the instance may still run, and only be looking for another member.
 func (d *Departure) mayReturn() bool {
@@ -85,7 +85,7 @@ func (d *Departure) mayReturn() bool {
 
 func (j *Judge) departureOf(c *Change) *Departure {
 	d := &Departure{How: howOf(c), At: c.At, IP: c.Instance.IP, Port: c.Instance.Port, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
-	d.Doubtful = j.unsettled && d.mayReturn()
+	d.Unconfirmed = j.unsettled && d.mayReturn()
 	return d
 }
 

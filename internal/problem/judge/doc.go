@@ -36,5 +36,5 @@
 //	7:00  the other two time out           0   4          Down: the caller's list is empty
 //	8:00  four new instances start         4   0          the incident is recovering
 //
-// The incident ends when the service has been well for [app.wellTime].
+// The incident ends when the service has been well for [app.recoveryTime].
 package judge

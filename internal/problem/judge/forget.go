@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// recentMemory is how long an instance that has left stays known. It is also how long the vacancies
+	// recentTime is how long an instance that has left stays known. It is also how long the vacancies
 	// of an application last that has no instances and is not established.
-	recentMemory = 15 * minute
-	// stopMemory is how long a stopped instance waits for its replacement.
-	stopMemory = 10 * minute
-	// unknownMemory is how long a service without instances is noted after its last subscriber.
-	unknownMemory = 75 * second
-	// discreditMemory is how long a publication is remembered as suspected.
-	discreditMemory = 7 * day
+	recentTime = 15 * minute
+	// stopVacancyTime is how long a stopped instance waits for its replacement.
+	stopVacancyTime = 10 * minute
+	// unknownRetention is how long a service without instances is noted after its last subscriber.
+	unknownRetention = 75 * second
+	// suspicionRetention is how long a publication is remembered as suspected.
+	suspicionRetention = 7 * day
 )
 
 // Limits of memory. What is registered is limited by the registry.
@@ -37,7 +37,7 @@ const (
 
 // sweep records the uptimes of instances, and forgets what no rule needs any longer.
 func (j *Judge) sweep(m *Moment) {
-	j.swept = j.now
+	j.sweptAt = j.now
 	isCrowded := j.departed > manyDeparted
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
@@ -63,28 +63,28 @@ func (j *Judge) sweep(m *Moment) {
 			j.forgetService(svc, problem.End{Reason: problem.Forgotten})
 		}
 	}
-	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.now-asked > unknownMemory })
-	maps.DeleteFunc(j.heard, func(_ string, at int64) bool { return j.now-at > day })
-	maps.DeleteFunc(j.discredited, func(_ Trial, at int64) bool { return j.now-at > discreditMemory })
-	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.now-end.At > endMemory })
-	j.lastDeparted = slices.DeleteFunc(j.lastDeparted, func(inst *instance) bool { return inst.Left == nil || j.now-inst.Left.At > recentMemory })
+	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.now-asked > unknownRetention })
+	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.now-at > day })
+	maps.DeleteFunc(j.suspectedAt, func(_ Publication, at int64) bool { return j.now-at > suspicionRetention })
+	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.now-end.At > endRetention })
+	j.lastDeparted = slices.DeleteFunc(j.lastDeparted, func(inst *instance) bool { return inst.Left == nil || j.now-inst.Left.At > recentTime })
 	j.sweepWatches(m)
 }
 
 func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	a.Instances = slices.DeleteFunc(a.Instances, func(inst *instance) bool {
 		if inst.Up {
-			a.noteStay(inst, j.now)
+			a.noteUptime(inst, j.now)
 			inst.Spare = inst.Spare && j.now-inst.Started <= replaceTime
 			return false
 		}
-		if inst.Vacant && !j.isMissed(inst, isCrowded) {
+		if inst.Vacant && !j.staysVacant(inst, isCrowded) {
 			inst.Vacant = false
 			if a.Incident != nil && inst.Left.IsLoss() {
 				a.Incident.Ending = &problem.End{Reason: problem.Forgotten}
 			}
 		}
-		isRecent := inst.Left != nil && j.now-inst.Left.At <= recentMemory && !isCrowded
+		isRecent := inst.Left != nil && j.now-inst.Left.At <= recentTime && !isCrowded
 		if inst.isUnreplaced() || inst.registrations > 0 || isRecent {
 			return false
 		}
@@ -93,7 +93,7 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	})
 	a.Instances = shrink(a.Instances)
 	if len(a.Instances) == 0 && a.Incident == nil {
-		a.Longest = min(a.Longest, jobTime) // its next run may be a short one
+		a.LongestUptime = min(a.LongestUptime, jobTime) // its next run may be a short one
 	}
 	a.spares = shrink(slices.DeleteFunc(a.spares, func(inst *instance) bool { return !inst.Spare }))
 	if len(a.vacancies) > 0 {
@@ -101,17 +101,17 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	}
 }
 
-// isMissed reports whether the vacancy of an instance still lasts.
-func (j *Judge) isMissed(inst *instance, isCrowded bool) bool {
+// staysVacant reports whether the vacancy of an instance still lasts.
+func (j *Judge) staysVacant(inst *instance, isCrowded bool) bool {
 	a := inst.app
 	age := j.now - inst.Left.At
 	switch {
 	case !inst.Left.IsLoss():
-		return age <= stopMemory && !isCrowded
+		return age <= stopVacancyTime && !isCrowded
 	case inst.registrations > 0:
 		return true
-	case a.up == 0 && a.Longest < establishedTime:
-		return age <= recentMemory
+	case a.up == 0 && a.LongestUptime < establishedTime:
+		return age <= recentTime
 	case a.Incident != nil:
 		return age <= day
 	}
@@ -130,10 +130,10 @@ func (a *app) orderVacancies() {
 
 // sweepLists forgets the old demands and clusters of a service without a problem.
 func (j *Judge) sweepLists(svc *service) {
-	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.now-d.At > recentMemory })
+	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.now-d.At > recentTime })
 	for _, cl := range svc.Clusters {
 		if cl.Served {
-			cl.forgetGaps(j.now - gapMemory)
+			cl.forgetGaps(j.now - gapWindow)
 		}
 	}
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
@@ -144,16 +144,16 @@ func (j *Judge) sweepLists(svc *service) {
 // isAbandoned reports whether a service without instances can be forgotten.
 func (j *Judge) isAbandoned(svc *service, isCrowded bool) bool {
 	for _, p := range svc.providers {
-		memory := day
+		retention := day
 		switch {
 		case p.app.Incident != nil:
 			return false
 		case isCrowded:
-			memory = sweepEvery
-		case p.app.Longest < jobTime && len(svc.Demands) == 0:
-			memory = recentMemory
+			retention = sweepEvery
+		case p.app.LongestUptime < jobTime && len(svc.Demands) == 0:
+			retention = recentTime
 		}
-		if j.now-p.Departed <= memory {
+		if j.now-p.Departed <= retention {
 			return false
 		}
 	}

@@ -3,8 +3,8 @@ package judge
 import "slices"
 
 const (
-	// gapMemory is the time in which the gaps of a list add up.
-	gapMemory = 10 * minute
+	// gapWindow is the time in which the gaps of a list add up.
+	gapWindow = 10 * minute
 	// loopingGaps is the number of gaps from which they are no longer taken for restarts.
 	loopingGaps = 3
 	// maxGaps limits the gaps that a cluster remembers.
@@ -17,8 +17,8 @@ type gap struct {
 	Length int64 `json:"length"`
 }
 
-// fill records that an instance of the cluster has become available.
-func (cl *cluster) fill(a *app, at int64) {
+// markServed records that an instance of the cluster has become available.
+func (cl *cluster) markServed(a *app, at int64) {
 	if last := cl.Last; last != nil && last.How == Deregistered {
 		cl.Gaps = append(cl.Gaps[max(len(cl.Gaps)+1-maxGaps, 0):], gap{At: last.At, Length: at - last.At})
 	}
@@ -44,7 +44,7 @@ func (l *list) repeatedStops(d *demand, hasProblem bool) int {
 	stops := 1
 	empty := d.At - l.last.At
 	for _, g := range l.gaps {
-		if l.last.At-g.At <= gapMemory && (hasProblem || g.At >= d.Caller.Since) {
+		if l.last.At-g.At <= gapWindow && (hasProblem || g.At >= d.Caller.Since) {
 			stops++
 			empty += g.Length
 		}

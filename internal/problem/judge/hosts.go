@@ -171,9 +171,9 @@ func (j *Judge) AppOf(namespace, ip, named string) (application.Key, bool) {
 	return a.Key, true
 }
 
-// Uses records that an application listens to a configuration. It reports whether the other members
+// RecordUse records that an application listens to a configuration. It reports whether the other members
 // need to learn of that.
-func (j *Judge) Uses(u Use) bool {
+func (j *Judge) RecordUse(u Use) bool {
 	a := j.apps[u.App]
 	if a == nil || u.Config.WrittenByFramework() {
 		return false

@@ -15,19 +15,19 @@ const (
 	// relapseTime is how soon after a recovery a new incident is a relapse. A relapse ends only after
 	// that long without a bad round.
 	relapseTime = int64(problem.LongestRecovery / time.Millisecond)
-	// endMemory is how long the reason of an end is kept.
-	endMemory = hour
+	// endRetention is how long the reason of an end is kept.
+	endRetention = hour
 	// maxEnds limits the ends that are kept.
 	maxEnds = 20_000
 )
 
 // Incident is the one problem of an application. It lasts from the first bad state until all services
-// have been well for [app.wellTime].
+// have been well for [app.recoveryTime].
 type Incident struct {
 	App   application.Key `json:"app"`
 	Since int64           `json:"since"`
-	// Bad is the total time in which a service was bad.
-	Bad int64 `json:"bad"`
+	// BadTime is the total time in which a service was bad.
+	BadTime int64 `json:"bad"`
 	// Failures counts how often the state has turned bad.
 	Failures int `json:"failures"`
 	// Recovering is true if no service is bad now.
@@ -39,8 +39,8 @@ type Incident struct {
 	// Lost and Size describe the shortage in the last bad round.
 	Lost int `json:"lost,omitempty"`
 	Size int `json:"size,omitempty"`
-	// Stayed is the longest uptime of the lost instances.
-	Stayed int64 `json:"stayed,omitempty"`
+	// LongestUptime is the longest uptime of the lost instances.
+	LongestUptime int64 `json:"stayed,omitempty"`
 	// Hosts has the sorted IP addresses of the first instances that have left.
 	Hosts []string `json:"hosts,omitempty"`
 
@@ -152,18 +152,18 @@ func (j *Judge) noteBad(a *app, found []Entry, short *shortage, elapsed int64) {
 	if in.Recovering && worst.State != Degraded || in.Failures == 0 {
 		in.Failures++
 	}
-	in.Bad += max(min(elapsed, j.now-worst.Last.At), 1)
+	in.BadTime += max(min(elapsed, j.now-worst.Last.At), 1)
 	if worst.State == Degraded || worst.State == Halted {
-		in.Bad = max(in.Bad, waitTime) // these states begin only after waitTime
+		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
 	}
 	in.State = worst.State
 	in.Last = worst.Last
 	in.Lost = short.lost
 	in.Size = short.size
-	in.Stayed = short.stayed
+	in.LongestUptime = short.longestUptime
 	for _, inst := range a.Instances {
 		if worst.State != Degraded {
-			inst.Tries = 0 // a loop of all instances is an outage that repeats, not a shortage
+			inst.FailedStarts = 0 // a loop of all instances is an outage that repeats, not a shortage
 		}
 		isAffected := inst.isUnreplaced() && (inst.Left.IsLoss() || !worst.Last.IsLoss())
 		if isAffected {
@@ -180,17 +180,19 @@ func (in *Incident) addHost(ip string) {
 	}
 }
 
-// isDue reports whether the incident, which may be nil, has been bad for long enough to be sent.
-func (in *Incident) isDue() bool { return in != nil && in.Bad >= problem.SendAfter.Milliseconds() }
+// isSendable reports whether the incident, which may be nil, has been bad for long enough to be sent.
+func (in *Incident) isSendable() bool {
+	return in != nil && in.BadTime >= problem.SendAfter.Milliseconds()
+}
 
-// wellTime returns how long the services of the open incident must be well before it ends. Without the longer
+// recoveryTime returns how long the services of the open incident must be well before it ends. Without the longer
 // times, an application that crashes every few minutes would send two messages for each crash.
-func (a *app) wellTime() int64 {
+func (a *app) recoveryTime() int64 {
 	switch in := a.Incident; {
 	case a.RecoveredAt != 0 && in.Since-a.RecoveredAt < relapseTime:
 		return relapseTime
-	case in.State != Degraded && in.Stayed+stayTime <= relapseTime:
-		return max(in.Stayed+stayTime, recoverTime) // the new instances must outlast the lost ones
+	case in.State != Degraded && in.LongestUptime+youngTime <= relapseTime:
+		return max(in.LongestUptime+youngTime, recoverTime) // the new instances must outlast the lost ones
 	}
 	return recoverTime
 }
@@ -209,7 +211,7 @@ func (j *Judge) endOf(a *app, e *Entry, short *shortage, ending *problem.End) *p
 		return &problem.End{Reason: problem.Forgotten} // nothing has changed but the time
 	case !e.State.isOfList() && ending != nil && !short.isHalf():
 		return ending
-	case j.now-e.LastBad < a.wellTime():
+	case j.now-e.LastBad < a.recoveryTime():
 		return nil
 	case a.isAlarming(short) && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
@@ -240,7 +242,7 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 	for _, s := range in.Suspects {
 		j.addEnd(End{End: last, Version: &s.Version})
 	}
-	if last.Reason == problem.Recovered && in.isDue() {
+	if last.Reason == problem.Recovered && in.isSendable() {
 		a.RecoveredAt = j.now
 	}
 	a.Incident = nil
@@ -250,7 +252,7 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 // time. Each round applies all resolutions again, so later losses must stay.
 func (j *Judge) resolve(r *problem.Resolution) {
 	a := j.apps[application.Key{Namespace: r.Namespace, Group: r.Group, Name: r.Application}]
-	if a == nil || !a.restless {
+	if a == nil || !a.needsRound {
 		return
 	}
 	for _, inst := range a.Instances {
@@ -258,7 +260,7 @@ func (j *Judge) resolve(r *problem.Resolution) {
 			inst.Vacant = false
 		}
 		if inst.Up && inst.Started <= r.Time {
-			inst.Tries = 0
+			inst.FailedStarts = 0
 		}
 	}
 	for _, p := range a.Provides {

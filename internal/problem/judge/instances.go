@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// stayTime is the uptime up to which an instance is young. After that, it has started well.
-	stayTime = minute
+	// youngTime is the uptime up to which an instance is young. After that, it has started well.
+	youngTime = minute
 	// togetherTime is the greatest difference of age at which instances count as started together.
 	togetherTime = 15 * second
 	// handOverTime is how long an instance may always run beside its replacement; see
@@ -18,15 +18,15 @@ const (
 	// replaceTime is how long an instance stays a spare, and how long a loss without an incident stays
 	// a vacancy.
 	replaceTime = hour
-	// quitMemory is the time within which early exits add up. An early exit is the deregistration of a
+	// earlyExitWindow is the time within which early exits add up. An early exit is the deregistration of a
 	// young instance.
-	quitMemory = 10 * minute
-	// failingQuits is the number of early exits from which they count as losses.
-	failingQuits = 3
+	earlyExitWindow = 10 * minute
+	// crashLoopExits is the number of early exits from which they count as losses.
+	crashLoopExits = 3
 	// failedStartTime is the uptime below which nobody stops an instance by hand.
 	failedStartTime = 5 * second
-	// loopingTries is the number of failed starts in a row that make a crash loop.
-	loopingTries = 2
+	// crashLoopStarts is the number of failed starts in a row that make a crash loop.
+	crashLoopStarts = 2
 )
 
 // app is what is known about an application.
@@ -37,19 +37,19 @@ type app struct {
 	Instances byAddress `json:"instances,omitempty"`
 	Configs   []use     `json:"configs,omitempty"`
 
-	// Longest is the longest uptime of one of its instances.
-	Longest int64 `json:"longest,omitempty"`
-	// WellStarted is the latest start of an instance that has outlived its youth, or else the first
+	// LongestUptime is the longest uptime of one of its instances.
+	LongestUptime int64 `json:"longest,omitempty"`
+	// LastGoodStart is the latest start of an instance that has outlived its youth, or else the first
 	// start.
-	WellStarted int64 `json:"wellStarted"`
-	// Grew is when an instance last arrived that is not part of a crash loop.
-	Grew int64 `json:"grew,omitempty"`
-	// Quits has the times of the last early exits, oldest first.
-	Quits []int64 `json:"quits,omitempty"`
-	// Swapped counts the instances that disconnected and were replaced, since one last deregistered.
-	Swapped int `json:"swapped,omitempty"`
-	// Abrupt is true once all instances were replaced in that way.
-	Abrupt bool `json:"abrupt,omitempty"`
+	LastGoodStart int64 `json:"wellStarted"`
+	// GrewAt is when an instance last arrived that is not part of a crash loop.
+	GrewAt int64 `json:"grew,omitempty"`
+	// EarlyExits has the times of the last early exits, oldest first.
+	EarlyExits []int64 `json:"quits,omitempty"`
+	// AbruptReplacements counts the instances that disconnected and were replaced, since one last deregistered.
+	AbruptReplacements int `json:"swapped,omitempty"`
+	// NeverDeregisters is true once all instances were replaced in that way.
+	NeverDeregisters bool `json:"abrupt,omitempty"`
 	// FirstLoss is the time of the oldest loss that has left a vacancy, or 0.
 	FirstLoss int64 `json:"firstLoss,omitempty"`
 	// RecoveredAt is when it last recovered from an incident that was sent.
@@ -61,8 +61,8 @@ type app struct {
 	up int // the number of available instances
 	// vacancies and spares have the newest last. Entries are removed lazily, so check Vacant or Spare.
 	vacancies, spares []*instance
-	// restless is true if a round must look at the application.
-	restless bool
+	// needsRound is true if a round must look at the application.
+	needsRound bool
 }
 
 // instance is one run of an application at an address. It is available while any of its registrations is.
@@ -79,8 +79,8 @@ type instance struct {
 	Vacant bool `json:"vacant,omitempty"`
 	// Spare is true if it has replaced no other instance yet.
 	Spare bool `json:"spare,omitempty"`
-	// Tries counts its predecessors in a row that were lost while young, up to loopingTries.
-	Tries uint8 `json:"tries,omitempty"`
+	// FailedStarts counts its predecessors in a row that were lost while young, up to crashLoopStarts.
+	FailedStarts uint8 `json:"tries,omitempty"`
 
 	// app is nil for a copy from another site, which has only an address.
 	app                      *app
@@ -89,8 +89,8 @@ type instance struct {
 
 func (i *instance) address() address { return address{i.IP, i.Port} }
 
-// stay returns how long the instance has been available, or was.
-func (i *instance) stay(now int64) int64 {
+// uptime returns how long the instance has been available, or was.
+func (i *instance) uptime(now int64) int64 {
 	switch {
 	case i.Up:
 		return now - i.Started
@@ -110,12 +110,12 @@ func (i *instance) isUnreplaced() bool {
 		return true
 	}
 	firstLoss := i.app.FirstLoss
-	return i.Left != nil && i.Left.Preceded && firstLoss != 0 && i.Left.At >= firstLoss-waitTime
+	return i.Left != nil && i.Left.ReplacedBySpare && firstLoss != 0 && i.Left.At >= firstLoss-waitTime
 }
 
 // wasLostYoung reports whether the instance failed soon after its start.
 func (i *instance) wasLostYoung() bool {
-	return i.Left != nil && i.Left.IsLoss() && !i.Left.Doubtful && i.stay(0) < stayTime
+	return i.Left != nil && i.Left.IsLoss() && !i.Left.Unconfirmed && i.uptime(0) < youngTime
 }
 
 // instanceAt returns the instance of an application that is registered at an address. It adds one if there is none.
@@ -140,10 +140,10 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	if !inst.Vacant {
 		before = a.takeVacancy()
 	}
-	var tries uint8
+	var failedStarts uint8
 	if before != nil {
 		if before.wasLostYoung() {
-			tries = min(before.Tries+1, loopingTries)
+			failedStarts = min(before.FailedStarts+1, crashLoopStarts)
 		}
 		a.replace(before)
 	} else {
@@ -151,14 +151,14 @@ func (j *Judge) arrive(inst *instance, at int64) {
 		a.spares = insert(a.spares, len(a.spares), inst)
 	}
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
-	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Doubtful {
+	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Unconfirmed {
 		inst.Started = at
 	}
 	inst.Up = true
 	inst.Left = nil
-	inst.Tries = tries
-	if tries < loopingTries {
-		a.Grew = at
+	inst.FailedStarts = failedStarts
+	if failedStarts < crashLoopStarts {
+		a.GrewAt = at
 	}
 }
 
@@ -168,21 +168,21 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	a := inst.app
 	j.revision++
 	j.departed++
-	a.noteStay(inst, d.At)
+	a.noteUptime(inst, d.At)
 	a.up--
-	a.restless = true
+	a.needsRound = true
 	inst.Up = false
 	inst.Spare = false
 	inst.Left = d
 	j.lastDeparted = append(j.lastDeparted[max(len(j.lastDeparted)+1-maxAtHost, 0):], inst)
 	if d.How == Deregistered {
-		a.Swapped = 0
-		a.Abrupt = false
-		d.Failing = a.noteQuit(inst)
+		a.AbruptReplacements = 0
+		a.NeverDeregisters = false
+		d.InCrashLoop = a.noteEarlyExit(inst)
 	}
 	if a.takeSpare(inst) {
 		a.replace(inst)
-		d.Preceded = d.IsLoss() && j.departed <= maxDeparted
+		d.ReplacedBySpare = d.IsLoss() && j.departed <= maxDeparted
 	} else if j.departed <= maxDeparted {
 		inst.Vacant = true
 		a.vacancies = append(a.vacancies, inst)
@@ -204,7 +204,7 @@ func (a *app) takeVacancy() *instance {
 // hasLostSince reports whether an instance has crashed or fallen silent since a time, and is not replaced.
 func (a *app) hasLostSince(since int64) bool {
 	return slices.ContainsFunc(a.vacancies, func(i *instance) bool {
-		return i.Vacant && i.Left.At >= since && i.Left.IsLoss() && !i.Left.Failing && !i.Left.Doubtful
+		return i.Vacant && i.Left.At >= since && i.Left.IsLoss() && !i.Left.InCrashLoop && !i.Left.Unconfirmed
 	})
 }
 
@@ -246,56 +246,56 @@ func (a *app) replace(left *instance) {
 	if left.Left.How != Disconnected || left.wasLostYoung() || a.Incident != nil {
 		return
 	}
-	a.Swapped++
-	if a.Swapped >= 2 && a.Swapped >= a.up && !slices.ContainsFunc(a.vacancies, func(i *instance) bool { return i.Vacant }) {
-		a.Abrupt = true
+	a.AbruptReplacements++
+	if a.AbruptReplacements >= 2 && a.AbruptReplacements >= a.up && !slices.ContainsFunc(a.vacancies, func(i *instance) bool { return i.Vacant }) {
+		a.NeverDeregisters = true
 	}
 }
 
-// giveUp records that somebody has removed an instance that was not available, so nobody expects it back.
-func (a *app) giveUp(inst *instance, removal *Departure) {
+// writeOff records that somebody has removed an instance that was not available, so nobody expects it back.
+func (a *app) writeOff(inst *instance, removal *Departure) {
 	if !inst.isUnreplaced() || !inst.Left.IsLoss() {
 		return
 	}
 	inst.Vacant = false
-	inst.Left.Preceded = false
+	inst.Left.ReplacedBySpare = false
 	if a.Incident != nil {
 		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: removal.Cause.Actor}
 	}
 }
 
-// noteStay records the uptime of an instance that is up.
-func (a *app) noteStay(inst *instance, now int64) {
-	stay := inst.stay(now)
-	a.Longest = max(a.Longest, stay)
-	if stay >= stayTime {
-		a.WellStarted = max(a.WellStarted, inst.Started)
+// noteUptime records the uptime of an instance that is up.
+func (a *app) noteUptime(inst *instance, now int64) {
+	uptime := inst.uptime(now)
+	a.LongestUptime = max(a.LongestUptime, uptime)
+	if uptime >= youngTime {
+		a.LastGoodStart = max(a.LastGoodStart, inst.Started)
 	}
 }
 
-// noteQuit records the deregistration of an instance, and reports whether it counts as a loss. Spring
+// noteEarlyExit records the deregistration of an instance, and reports whether it counts as a loss. Spring
 // also deregisters when it fails at its start, so the third early exit is a loss.
 //
 // Instances that ran at the same time count once. The exit of an only instance counts only within
 // failedStartTime, because developers also restart an instance again and again while they try a change.
-func (a *app) noteQuit(inst *instance) (isFailing bool) {
+func (a *app) noteEarlyExit(inst *instance) (isLoss bool) {
 	at := inst.Left.At
-	if inst.stay(at) >= stayTime {
+	if inst.uptime(at) >= youngTime {
 		return false
 	}
-	a.Quits = slices.DeleteFunc(a.Quits, func(quit int64) bool { return at-quit > quitMemory })
-	if n := len(a.Quits); n == 0 || inst.Started >= a.Quits[n-1] {
-		if a.up == 0 && inst.stay(at) >= failedStartTime {
+	a.EarlyExits = slices.DeleteFunc(a.EarlyExits, func(exit int64) bool { return at-exit > earlyExitWindow })
+	if n := len(a.EarlyExits); n == 0 || inst.Started >= a.EarlyExits[n-1] {
+		if a.up == 0 && inst.uptime(at) >= failedStartTime {
 			return false
 		}
-		a.Quits = append(a.Quits[max(n+1-failingQuits, 0):], at)
+		a.EarlyExits = append(a.EarlyExits[max(n+1-crashLoopExits, 0):], at)
 	}
-	return len(a.Quits) == failingQuits
+	return len(a.EarlyExits) == crashLoopExits
 }
 
-// wasFailingAt reports whether a deregistration at a time belongs to the last early exit of a crash
+// wasCrashLoopingAt reports whether a deregistration at a time belongs to the last early exit of a crash
 // loop. Dubbo deregisters its interfaces one by one, and only the last of them makes the instance
 // leave.
-func (a *app) wasFailingAt(at int64) bool {
-	return len(a.Quits) == failingQuits && at <= a.Quits[failingQuits-1] && at > a.Quits[failingQuits-2]
+func (a *app) wasCrashLoopingAt(at int64) bool {
+	return len(a.EarlyExits) == crashLoopExits && at <= a.EarlyExits[crashLoopExits-1] && at > a.EarlyExits[crashLoopExits-2]
 }

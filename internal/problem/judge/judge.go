@@ -25,14 +25,14 @@ type Judge struct {
 	// now and unsettled are those of the last round.
 	now       int64
 	unsettled bool
-	swept     int64
+	sweptAt   int64
 
 	apps     map[application.Key]*app
 	services map[registry.ServiceKey]*service
 	// unknown has the services with subscribers that have had no instance, and when they were asked for.
 	unknown map[registry.ServiceKey]int64
-	// restored is when the data was restored from a backup at a start, or 0.
-	restored int64
+	// restoredAt is when the data was restored from a backup at a start, or 0.
+	restoredAt int64
 
 	// Indexes of the instances.
 	hosts        *hosts
@@ -42,13 +42,13 @@ type Judge struct {
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
-	watches map[catalog.Key]*watch
-	listens int              // in all watches
-	heard   map[string]int64 // when each run of a member has last answered
-	// discredited says when each publication was last suspected. Advice never names these as the
+	watches    map[catalog.Key]*watch
+	listens    int              // in all watches
+	answeredAt map[string]int64 // when each run of a member has last answered
+	// suspectedAt says when each publication was last suspected. Advice never names these as the
 	// version to go back to.
-	discredited map[Trial]int64
-	alarms      map[Trial]*Alarm
+	suspectedAt map[Publication]int64
+	alarms      map[Publication]*Alarm
 
 	ends []End // oldest first
 
@@ -65,9 +65,9 @@ func New() *Judge {
 		hosts:       newHosts(),
 		clients:     map[uint64]*instance{},
 		watches:     map[catalog.Key]*watch{},
-		heard:       map[string]int64{},
-		discredited: map[Trial]int64{},
-		alarms:      map[Trial]*Alarm{},
+		answeredAt:  map[string]int64{},
+		suspectedAt: map[Publication]int64{},
+		alarms:      map[Publication]*Alarm{},
 	}
 }
 
@@ -106,29 +106,29 @@ func (j *Judge) Round(m Moment) Result {
 	elapsed := min(max(m.Now-j.now, 0), 2*second)
 	j.now = m.Now
 	j.unsettled = m.Unsettled
-	if m.Now-j.swept >= sweepEvery || m.Now < j.swept || j.departed > manyDeparted {
+	if m.Now-j.sweptAt >= sweepEvery || m.Now < j.sweptAt || j.departed > manyDeparted {
 		j.sweep(&m)
 	}
 	for i := range m.Resolutions {
 		j.resolve(&m.Resolutions[i])
 	}
-	harm := j.judgeVersions(&m)
-	braked := map[application.Key]bool{}
+	suspects := j.judgeVersions(&m)
+	held := map[application.Key]bool{}
 	for _, key := range m.Braked {
-		braked[j.ProviderOf(key)] = true
+		held[j.ProviderOf(key)] = true
 	}
 
 	var r Result
 	for _, a := range j.apps {
-		if !a.restless {
+		if !a.needsRound {
 			continue
 		}
-		short := j.judgeApp(a, elapsed, len(harm[a]) > 0, braked[a.Key])
+		short := j.judgeApp(a, elapsed, len(suspects[a]) > 0, held[a.Key])
 		switch {
 		case a.Incident != nil:
-			j.findCauses(a, harm[a], &m)
+			j.findCauses(a, suspects[a], &m)
 			r.Incidents = append(r.Incidents, a.Incident)
-		case short.isHalf() && (short.counts || a.up > 0):
+		case short.isHalf() && (short.matters || a.up > 0):
 			r.Shortages = append(r.Shortages, a.shortageNote(short))
 		default:
 			r.Pauses = j.appendPauses(r.Pauses, a, &short)

@@ -159,7 +159,7 @@ func TestRandomChanges(t *testing.T) {
 				case n < 13 && len(ids) > 0:
 					w.remove(pick(ids...), []command.Cause{crash, silence, request}[random.IntN(3)])
 				case n == 13:
-					w.Asked(&Demand{Service: serviceNamed(service), Clusters: pick("", "x", "x,y"), At: w.time})
+					w.RecordDemand(&Demand{Service: serviceNamed(service), Clusters: pick("", "x", "x,y"), At: w.time})
 				case n == 14:
 					w.DeleteService(serviceNamed(service), "alice")
 				case n == 15 && len(ids) > 0:
@@ -187,11 +187,11 @@ func TestOutageIsForgottenADayAfterItsLastCaller(t *testing.T) {
 	w := newWorld()
 	id := w.start("orders", "1")
 	w.pass(hour)
-	w.Asked(&Demand{Service: serviceNamed("orders"), At: w.time})
+	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
 	w.remove(id, crash)
 	w.pass(second)
 	for range 48 {
-		w.Asked(&Demand{Service: serviceNamed("orders"), At: w.time})
+		w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
 		w.pass(hour)
 	}
 	if r := w.pass(22 * hour); len(r.Incidents) != 1 || len(r.Ends) != 0 {
@@ -211,7 +211,7 @@ func TestOutageAfterTheLastSaveIsFound(t *testing.T) {
 	w.restart(t)
 	w.pass(second)
 	w.pass(waitTime)
-	w.Asked(&Demand{Service: serviceNamed("orders"), At: w.time})
+	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
 	if r := w.pass(second); len(r.Incidents) != 1 || r.Incidents[0].Last.How != Vanished {
 		t.Fatalf("got %+v, want the outage", r)
 	}
@@ -260,8 +260,8 @@ func FuzzLoad(f *testing.F) {
 	w := newWorld()
 	w.start("stock", "1")
 	id := w.start("orders", "2")
-	w.Asked(&Demand{Service: serviceNamed("orders"), At: w.time})
-	w.Listened(Listen{Key: catalog.Key{DataID: "a"}, IP: "2"})
+	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
+	w.RecordListen(Listen{Key: catalog.Key{DataID: "a"}, IP: "2"})
 	w.remove(id, crash)
 	w.pass(second)
 	var seed bytes.Buffer

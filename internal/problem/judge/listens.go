@@ -51,14 +51,14 @@ type watch struct {
 	hasFetchers bool
 	// tallies caches one tally for each live version. The other fields say when it is outdated.
 	tallies    []*Tally
-	counted    int64  // when the tallies were counted
+	countedAt  int64  // when the tallies were counted
 	revision   uint64 // of the judge at that time
 	newest     int64  // the ID of the newest version at that time
 	hasChanged bool   // a listen has changed since
 }
 
-// Listened records the state of a listener.
-func (j *Judge) Listened(l Listen) {
+// RecordListen records the state of a listener.
+func (j *Judge) RecordListen(l Listen) {
 	w := j.watches[l.Key]
 	key := listenKey{l.Run, l.ID}
 	isNew := w == nil || w.listens[key] == nil
@@ -73,7 +73,7 @@ func (j *Judge) Listened(l Listen) {
 	if isNew {
 		j.listens++
 		if app, ok := j.AppOf(l.Key.Namespace, l.IP, l.App); ok {
-			j.Uses(Use{App: app, Config: l.Key, At: max(l.Since, j.now)})
+			j.RecordUse(Use{App: app, Config: l.Key, At: max(l.Since, j.now)})
 		}
 	}
 	w.listens[key] = &l
@@ -81,12 +81,12 @@ func (j *Judge) Listened(l Listen) {
 	w.hasFetchers = w.hasFetchers || l.Changed
 }
 
-// Heard records that a run of a member has answered, so that its listeners are as it has reported them.
-func (j *Judge) Heard(run string, at int64) { j.heard[run] = max(j.heard[run], at) }
+// RecordAnswer records that a run of a member has answered, so that its listeners are as it has reported them.
+func (j *Judge) RecordAnswer(run string, at int64) { j.answeredAt[run] = max(j.answeredAt[run], at) }
 
 // goneAt returns when a listener stopped listening or its member was last heard, or 0 if it still listens.
 func (j *Judge) goneAt(l *Listen) int64 {
-	if heard := max(j.heard[l.Run], l.Since); l.Left == 0 && j.now-heard > silentAfter {
+	if heard := max(j.answeredAt[l.Run], l.Since); l.Left == 0 && j.now-heard > silentAfter {
 		return heard
 	}
 	return l.Left
@@ -100,7 +100,7 @@ func (j *Judge) sweepWatches(m *Moment) {
 		maps.DeleteFunc(w.listens, func(_ listenKey, l *Listen) bool {
 			// The minute allows for a member that reports a listener before this one has the version.
 			isUnwatched := !watched && j.now-max(l.Since, l.Left) > minute
-			isLongGone := l.Left != 0 && !l.Changed && j.now-l.Left > recentMemory
+			isLongGone := l.Left != 0 && !l.Changed && j.now-l.Left > recentTime
 			return isUnwatched || isLongGone
 		})
 		j.listens += len(w.listens)
@@ -118,25 +118,25 @@ func (j *Judge) tallies(key catalog.Key, w *watch, m *Moment, delay int64) []*Ta
 		w.tallies = nil
 		return nil
 	}
-	life := delay
+	maxAge := delay
 	if !w.hasChanged && w.revision == j.revision {
 		// Without a new event, a tally changes only with the time, and mostly for listeners that have gone.
-		life = max(delay, second)
+		maxAge = max(delay, second)
 		if !slices.ContainsFunc(w.tallies, func(t *Tally) bool { return t.hasGone }) {
-			life = silentAfter + 5*delay
+			maxAge = silentAfter + 5*delay
 		}
 	}
-	if age := j.now - w.counted; age >= 0 && age < life && w.newest == c.Newest().ID {
+	if age := j.now - w.countedAt; age >= 0 && age < maxAge && w.newest == c.Newest().ID {
 		return w.tallies
 	}
-	w.counted = j.now
+	w.countedAt = j.now
 	w.hasChanged = false
 	w.revision = j.revision
 	w.newest = c.Newest().ID
 	w.tallies = nil
 	for _, v := range liveVersions(c) {
 		t := j.count(c, v, w, m, "")
-		j.noteCredit(t)
+		j.updateSuspicion(t)
 		w.tallies = append(w.tallies, t)
 	}
 	return w.tallies

@@ -12,31 +12,31 @@ import (
 	"slices"
 )
 
-// memory is what a judge saves. It leaves out the registrations, which [Judge.Sync] reads again.
-type memory struct {
-	Now         int64            `json:"now"`
-	Restored    int64            `json:"restored,omitempty"`
-	Apps        []*app           `json:"apps,omitempty"`
-	Services    []*service       `json:"services,omitempty"`
-	Listens     []*Listen        `json:"listens,omitempty"`
-	Heard       map[string]int64 `json:"heard,omitempty"`
-	Alarms      []*Alarm         `json:"alarms,omitempty"`
-	Discredited []Discredit      `json:"discredited,omitempty"`
-	Ends        []End            `json:"ends,omitempty"`
+// savedState is what a judge saves. It leaves out the registrations, which [Judge.Sync] reads again.
+type savedState struct {
+	Now        int64            `json:"now"`
+	Restored   int64            `json:"restored,omitempty"`
+	Apps       []*app           `json:"apps,omitempty"`
+	Services   []*service       `json:"services,omitempty"`
+	Listens    []*Listen        `json:"listens,omitempty"`
+	Heard      map[string]int64 `json:"heard,omitempty"`
+	Alarms     []*Alarm         `json:"alarms,omitempty"`
+	Suspicions []Suspicion      `json:"discredited,omitempty"`
+	Ends       []End            `json:"ends,omitempty"`
 }
 
-// Discredit says when a publication was last suspected.
-type Discredit struct {
-	Trial Trial `json:"trial"`
-	At    int64 `json:"at"`
+// Suspicion says when a publication was last suspected.
+type Suspicion struct {
+	Publication Publication `json:"trial"`
+	At          int64       `json:"at"`
 }
 
 // Save writes the state of the judge as JSON. It encodes long lists element by element, so that it needs
 // no buffer for the whole text.
 func (j *Judge) Save(w io.Writer) error {
-	m := memory{Now: j.now, Restored: j.restored, Heard: j.heard, Alarms: slices.Collect(maps.Values(j.alarms))}
-	for trial, at := range j.discredited {
-		m.Discredited = append(m.Discredited, Discredit{trial, at})
+	m := savedState{Now: j.now, Restored: j.restoredAt, Heard: j.answeredAt, Alarms: slices.Collect(maps.Values(j.alarms))}
+	for publication, at := range j.suspectedAt {
+		m.Suspicions = append(m.Suspicions, Suspicion{publication, at})
 	}
 	short, err := json.Marshal(m)
 	if err != nil {
@@ -87,7 +87,7 @@ var errDamaged = errors.New("its parts do not fit together")
 
 // Load returns a judge with a saved state. Call [Judge.Sync] next.
 func Load(data []byte) (*Judge, error) {
-	var m memory
+	var m savedState
 	if err := json.Unmarshal(data, &m); err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func Load(data []byte) (*Judge, error) {
 	j := New()
 	j.isLoaded = true
 	j.now = m.Now
-	j.restored = m.Restored
+	j.restoredAt = m.Restored
 	j.ends = m.Ends
-	maps.Copy(j.heard, m.Heard)
+	maps.Copy(j.answeredAt, m.Heard)
 	for _, svc := range m.Services {
 		if slices.Contains(svc.Clusters, nil) || j.services[svc.Key] != nil {
 			return nil, errDamaged
@@ -112,13 +112,13 @@ func Load(data []byte) (*Judge, error) {
 		}
 	}
 	for _, l := range m.Listens {
-		j.Listened(*l)
+		j.RecordListen(*l)
 	}
 	for _, alarm := range m.Alarms {
-		j.alarms[alarm.Version.Trial] = alarm
+		j.alarms[alarm.Version.Publication] = alarm
 	}
-	for _, d := range m.Discredited {
-		j.Discredit(d.Trial, d.At)
+	for _, d := range m.Suspicions {
+		j.RecordSuspicion(d.Publication, d.At)
 	}
 	return j, nil
 }
@@ -126,11 +126,11 @@ func Load(data []byte) (*Judge, error) {
 // loadApp links an application that was decoded, and reports whether it is whole.
 func (j *Judge) loadApp(a *app) bool {
 	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil)
-	if j.apps[a.Key] != nil || hasNil || !a.Incident.isWhole() || len(a.Quits) > failingQuits {
+	if j.apps[a.Key] != nil || hasNil || !a.Incident.isWhole() || len(a.EarlyExits) > crashLoopExits {
 		return false
 	}
 	j.apps[a.Key] = a
-	a.restless = true
+	a.needsRound = true
 	for _, p := range a.Provides {
 		p.app = a
 		p.service = j.services[a.serviceKey(p.Service)]

@@ -24,7 +24,7 @@ func (j *Judge) provision(key application.Key, svc *service, at int64) *provisio
 		if len(j.apps) >= maxApps {
 			return nil
 		}
-		a = &app{Key: application.Key(svc.Key), WellStarted: at}
+		a = &app{Key: application.Key(svc.Key), LastGoodStart: at}
 		if key.Name != svc.Key.Name {
 			a.Key.Name = strings.Clone(key.Name) // it is part of the metadata
 		}

@@ -25,8 +25,8 @@ func (r *registrations) find(at address) (inst *instance, isAvailable bool) {
 	return r.unavailable.find(at), false
 }
 
-// those returns the available or the unavailable registrations.
-func (r *registrations) those(available bool) *byAddress {
+// with returns the available or the unavailable registrations.
+func (r *registrations) with(available bool) *byAddress {
 	if available {
 		return &r.available
 	}
@@ -81,11 +81,11 @@ func (j *Judge) apply(c *Change) registration {
 		wasAvailable = false
 	}
 	if old == nil {
-		svc.joined = c.At
+		svc.registeredAt = c.At
 		r.instance = j.addRegistration(cl, at, provider, c)
 	} else if c.Instance.IsAvailable() != wasAvailable {
-		cl.registrations.those(wasAvailable).remove(at)
-		cl.registrations.those(!wasAvailable).add(old)
+		cl.registrations.with(wasAvailable).remove(at)
+		cl.registrations.with(!wasAvailable).add(old)
 	}
 	j.countAvailability(r, c, wasAvailable)
 	if provider != nil && c.Client != "" && c.Kind != registry.OwnerRemoved {
@@ -102,9 +102,9 @@ func (j *Judge) countAvailability(r registration, c *Change, wasAvailable bool) 
 	switch available := c.Instance.IsAvailable(); {
 	case available && !wasAvailable:
 		r.cluster.site = c.Instance.Site()
-		j.raise(r, c.At)
+		j.addAvailable(r, c.At)
 	case wasAvailable && !available:
-		j.lower(r, j.departureOf(c))
+		j.removeAvailable(r, j.departureOf(c))
 	}
 }
 
@@ -117,46 +117,46 @@ func (j *Judge) addRegistration(cl *cluster, at address, provider *app, c *Chang
 		inst = j.instanceAt(provider, at)
 		inst.registrations++
 		if cl.App == "" && !available {
-			cl.empty(provider, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: at.port})
+			cl.markEmpty(provider, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: at.port})
 		}
 	}
-	cl.registrations.those(available).add(inst)
+	cl.registrations.with(available).add(inst)
 	return inst
 }
 
 func (j *Judge) removeRegistration(r registration, d *Departure) {
 	inst := r.instance
 	_, wasAvailable := r.cluster.registrations.find(inst.address())
-	r.cluster.registrations.those(wasAvailable).remove(inst.address())
+	r.cluster.registrations.with(wasAvailable).remove(inst.address())
 	if wasAvailable {
-		j.lower(r, d)
+		j.removeAvailable(r, d)
 	}
 	if inst.app == nil {
 		return
 	}
 	inst.registrations--
 	if inst.registrations == 0 && !wasAvailable && (d.How == Stopped || d.How == Deregistered) {
-		inst.app.giveUp(inst, d)
+		inst.app.writeOff(inst, d)
 	}
 }
 
-// raise counts a registration that has become available.
-func (j *Judge) raise(r registration, at int64) {
+// addAvailable counts a registration that has become available.
+func (j *Judge) addAvailable(r registration, at int64) {
 	cl, inst := r.cluster, r.instance
 	if inst.app == nil {
 		cl.copies++
 		return
 	}
 	cl.available++
-	cl.fill(inst.app, at)
+	cl.markServed(inst.app, at)
 	inst.available++
 	if !inst.Up {
 		j.arrive(inst, at)
 	}
 }
 
-// lower counts a registration that is no longer available.
-func (j *Judge) lower(r registration, d *Departure) {
+// removeAvailable counts a registration that is no longer available.
+func (j *Judge) removeAvailable(r registration, d *Departure) {
 	cl, inst := r.cluster, r.instance
 	if inst.app == nil {
 		cl.copies--
@@ -166,7 +166,7 @@ func (j *Judge) lower(r registration, d *Departure) {
 	cl.available--
 	if cl.available == 0 {
 		d.AfterLoss = d.How == Deregistered && inst.app.hasLostSince(d.At-waitTime)
-		cl.empty(inst.app, d)
+		cl.markEmpty(inst.app, d)
 	}
 	inst.available--
 	if inst.available == 0 {
@@ -183,7 +183,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 	}
 	j.isLoaded = false
 	vanished := func(ip string, port int32) *Departure {
-		return &Departure{How: Vanished, At: now, IP: ip, Port: port, Removed: true, Doubtful: true}
+		return &Departure{How: Vanished, At: now, IP: ip, Port: port, Removed: true, Unconfirmed: true}
 	}
 	for r := range unseen {
 		// Another application may have taken over the address.
@@ -202,7 +202,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 			for _, cl := range p.service.Clusters {
 				if cl.Served && cl.available == 0 && cl.App == a.Key.Name {
 					p.Departed = now
-					cl.empty(a, vanished("", 0))
+					cl.markEmpty(a, vanished("", 0))
 				}
 			}
 		}

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// wantedTime is how long before a loss a demand still counts as a caller of the list.
-	wantedTime = 5 * minute
+	// demandWindow is how long before a loss a demand still counts as a caller of the list.
+	demandWindow = 5 * minute
 	// waitTime is how long a restart or a deployment may take before it is a warning.
 	waitTime = minute
-	// callerMemory is how long a list stays [Halted] after its last demand.
-	callerMemory = 10 * minute
+	// haltedTime is how long a list stays [Halted] after its last demand.
+	haltedTime = 10 * minute
 	// establishedTime is the uptime from which an application is established: its loss is a problem
 	// even without callers.
 	establishedTime = 10 * minute
@@ -87,18 +87,18 @@ func (j *Judge) judgeLists(p *provision, open *Entry, short *shortage) (worst En
 func (j *Judge) judgeList(a *app, last *Departure, d *demand, wasDown, isLooping bool) State {
 	var isDown bool
 	switch {
-	case last.How == Deregistered && (last.Failing || a.wasFailingAt(last.At)):
+	case last.How == Deregistered && (last.InCrashLoop || a.wasCrashLoopingAt(last.At)):
 		// Tests also restart an application again and again, but they restart its callers too.
-		callerSawAllExits := d.At >= last.At && len(a.Quits) > 0 && d.Caller.Since <= a.Quits[0]
+		callerSawAllExits := d.At >= last.At && len(a.EarlyExits) > 0 && d.Caller.Since <= a.EarlyExits[0]
 		isDown = wasDown || callerSawAllExits
 	case last.IsLoss() || last.AfterLoss:
-		isDown = wasDown || d.At >= last.At-wantedTime
+		isDown = wasDown || d.At >= last.At-demandWindow
 	}
 	hasWaited := d.At >= last.At+waitTime // the caller has asked again after the time for a restart
 	switch {
 	case isDown && j.now-max(last.At, d.At) < day:
 		return Down
-	case (isLooping || hasWaited) && j.now-d.At < callerMemory && j.now-last.At < day:
+	case (isLooping || hasWaited) && j.now-d.At < haltedTime && j.now-last.At < day:
 		return Halted
 	}
 	return 0
@@ -108,7 +108,7 @@ func (j *Judge) judgeList(a *app, last *Departure, d *demand, wasDown, isLooping
 // is not established, and its caller was new as well and has ended with it. It returns false once the
 // incident may have been sent.
 func (j *Judge) isTeardown(a *app, short *shortage, last *Departure, d *demand) bool {
-	if !last.IsLoss() || short.size > 1 || a.Longest >= establishedTime || a.Incident.isDue() {
+	if !last.IsLoss() || short.size > 1 || a.LongestUptime >= establishedTime || a.Incident.isSendable() {
 		return false
 	}
 	isNewCaller := d.Caller.Since == 0 || last.At-d.Caller.Since < establishedTime
@@ -116,10 +116,10 @@ func (j *Judge) isTeardown(a *app, short *shortage, last *Departure, d *demand) 
 }
 
 // judgeApp applies the rules to an application and updates its incident.
-func (j *Judge) judgeApp(a *app, elapsed int64, isHarmed, isBraked bool) shortage {
+func (j *Judge) judgeApp(a *app, elapsed int64, hasSuspect, isHeld bool) shortage {
 	a.FirstLoss = j.firstLoss(a)
-	short := j.shortage(a, isHarmed)
-	sizeState := j.judgeSize(a, &short, isBraked)
+	short := j.shortage(a, hasSuspect)
+	sizeState := j.judgeSize(a, &short, isHeld)
 	open := a.Incident.byService()
 	var found []Entry
 	hasEmptyCluster := false
@@ -141,7 +141,7 @@ func (j *Judge) judgeApp(a *app, elapsed int64, isHarmed, isBraked bool) shortag
 		}
 	}
 	j.updateIncident(a, open, found, &short, elapsed)
-	a.restless = a.Incident != nil || hasEmptyCluster || short.lost > 0 || len(a.vacancies) > 0
+	a.needsRound = a.Incident != nil || hasEmptyCluster || short.lost > 0 || len(a.vacancies) > 0
 	return short
 }
 
@@ -173,7 +173,7 @@ func (j *Judge) appendPauses(pauses []Pause, a *app, short *shortage) []Pause {
 				continue
 			}
 			isRestart := !l.last.IsLoss() && j.now-l.last.At <= waitTime+2*second && d.At >= l.last.At
-			isTeardown := j.isTeardown(a, short, l.last, &d) && j.now-l.last.At > outliveTime && d.At >= l.last.At-wantedTime
+			isTeardown := j.isTeardown(a, short, l.last, &d) && j.now-l.last.At > outliveTime && d.At >= l.last.At-demandWindow
 			if isRestart || isTeardown {
 				e := Entry{Service: p.Service, State: Halted, Clusters: d.Clusters, IsPartial: p.service.list("").served, Last: l.last}
 				pauses = append(pauses, Pause{App: a.Key, Entry: e, IsTeardown: isTeardown})

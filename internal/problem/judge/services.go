@@ -31,8 +31,8 @@ type service struct {
 	// Demands has one entry for each list: each choice of clusters that callers have made.
 	Demands []demand `json:"demands,omitempty"`
 
-	providers []*provision
-	joined    int64 // when it last got a registration
+	providers    []*provision
+	registeredAt int64 // when it last got a registration
 }
 
 type cluster struct {
@@ -57,12 +57,12 @@ func (svc *service) hasRegistrations() bool {
 	return slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations.len() > 0 })
 }
 
-// empty records that the last available instance of the cluster has left.
-func (cl *cluster) empty(a *app, d *Departure) {
+// markEmpty records that the last available instance of the cluster has left.
+func (cl *cluster) markEmpty(a *app, d *Departure) {
 	cl.Served = false
 	cl.App = a.Key.Name
 	cl.Last = d
-	a.restless = true
+	a.needsRound = true
 }
 
 // cluster returns a cluster of a service. It returns nil if there is none and none may be created.
@@ -191,11 +191,11 @@ func (j *Judge) dropOwnDemands(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.isOwn(svc, d.Caller, d.At) })
 }
 
-// Asked records a demand. It reports whether the other members need to learn of it.
-func (j *Judge) Asked(d *Demand) bool {
+// RecordDemand records a demand. It reports whether the other members need to learn of it.
+func (j *Judge) RecordDemand(d *Demand) bool {
 	svc := j.services[d.Service]
 	if svc == nil {
-		return j.askedForUnknown(d)
+		return j.recordUnknownDemand(d)
 	}
 	mayBeStarting := d.At-d.Caller.Since < registerTime && !svc.list(d.Clusters).served
 	if mayBeStarting || j.isOwn(svc, d.Caller, d.At) {
@@ -228,18 +228,18 @@ func (svc *service) precision(d *Demand) int64 {
 	return minute
 }
 
-func (j *Judge) askedForUnknown(d *Demand) bool {
+func (j *Judge) recordUnknownDemand(d *Demand) bool {
 	if d.Caller.Since == 0 || application.IsConsumers(d.Service) {
 		return false
 	}
-	if j.restored != 0 && d.At-j.restored < restoreTime && !application.IsInterface(d.Service) {
+	if j.restoredAt != 0 && d.At-j.restoredAt < restoreTime && !application.IsInterface(d.Service) {
 		// A backup has no ephemeral instances, so only the subscribers know what is missing.
 		name, _, _ := strings.Cut(d.Clusters, ",")
-		j.Recall(d.Service, name, &Departure{How: Restored, At: d.At})
+		j.RecordOutage(d.Service, name, &Departure{How: Restored, At: d.At})
 		return j.services[d.Service] != nil
 	}
 	asked, isKnown := j.unknown[d.Service]
-	isFresh := isKnown && d.At-asked < unknownMemory/3
+	isFresh := isKnown && d.At-asked < unknownRetention/3
 	isOverLimit := !isKnown && len(j.unknown) >= maxUnknown
 	if isFresh || isOverLimit {
 		return false
@@ -248,8 +248,8 @@ func (j *Judge) askedForUnknown(d *Demand) bool {
 	return true
 }
 
-// Recall records that a service which the judge does not know has lost its last instance.
-func (j *Judge) Recall(key registry.ServiceKey, clusterName string, last *Departure) {
+// RecordOutage records that a service which the judge does not know has lost its last instance.
+func (j *Judge) RecordOutage(key registry.ServiceKey, clusterName string, last *Departure) {
 	if j.services[key] != nil {
 		return
 	}
@@ -262,7 +262,7 @@ func (j *Judge) Recall(key registry.ServiceKey, clusterName string, last *Depart
 	}
 	if p := j.provision(application.Key(key), svc, last.At); p != nil {
 		p.Departed = last.At
-		cl.empty(p.app, last)
+		cl.markEmpty(p.app, last)
 	}
 }
 
@@ -275,13 +275,13 @@ func (j *Judge) ProviderOf(key registry.ServiceKey) application.Key {
 }
 
 // NoteRestore records that the server has started from a backup.
-func (j *Judge) NoteRestore(at int64) { j.restored = max(j.restored, at) }
+func (j *Judge) NoteRestore(at int64) { j.restoredAt = max(j.restoredAt, at) }
 
 // EachService calls visit for the services that the judge knows. isUrgent is true if a cluster of the service
 // is empty or has just grown, so that its demands matter to the second.
 func (j *Judge) EachService(visit func(key registry.ServiceKey, isUrgent bool)) {
 	for key, svc := range j.services {
-		isNew := len(svc.Demands) == 0 && j.now-svc.joined < registerTime
+		isNew := len(svc.Demands) == 0 && j.now-svc.registeredAt < registerTime
 		visit(key, isNew || slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.Last != nil }))
 	}
 	for key := range j.unknown {

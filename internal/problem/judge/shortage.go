@@ -10,12 +10,12 @@ type shortage struct {
 	size int
 	// first and last are the oldest and the newest loss.
 	first, last *Departure
-	// stayed is the longest uptime of a lost instance.
-	stayed int64
+	// longestUptime is the longest uptime of a lost instance.
+	longestUptime int64
 	// timedOut is true if one of the losses was not a closed connection.
 	timedOut bool
-	// counts is false if the instances were short jobs, whose end is no problem.
-	counts bool
+	// matters is false if the instances were short jobs, whose end is no problem.
+	matters bool
 }
 
 // isHalf reports whether at least two instances, and at least half of all, are lost.
@@ -23,12 +23,12 @@ func (s *shortage) isHalf() bool { return s.lost >= 2 && 2*s.lost >= s.size && s
 
 // shortage returns the shortage of an application. hasSuspect is true if its instances have failed with
 // a version.
-func (j *Judge) shortage(a *app, isHarmed bool) shortage {
-	s := shortage{size: a.up, counts: a.Longest >= jobTime || isHarmed || a.Incident != nil}
+func (j *Judge) shortage(a *app, hasSuspect bool) shortage {
+	s := shortage{size: a.up, matters: a.LongestUptime >= jobTime || hasSuspect || a.Incident != nil}
 	for _, inst := range a.Instances {
 		d := inst.Left
 		switch {
-		case inst.Up && inst.Tries >= loopingTries && inst.stay(j.now) < stayTime:
+		case inst.Up && inst.FailedStarts >= crashLoopStarts && inst.uptime(j.now) < youngTime:
 			s.lost++
 		case j.isCountedLoss(a, d):
 			if s.last == nil || d.At > s.last.At {
@@ -39,7 +39,7 @@ func (j *Judge) shortage(a *app, isHarmed bool) shortage {
 			}
 			s.lost++
 			s.size++
-			s.stayed = max(s.stayed, inst.stay(j.now))
+			s.longestUptime = max(s.longestUptime, inst.uptime(j.now))
 			s.timedOut = s.timedOut || d.How != Disconnected
 			if s.first == nil || d.At < s.first.At {
 				s.first = d
@@ -57,7 +57,7 @@ func (j *Judge) isCountedLoss(a *app, d *Departure) bool {
 	switch {
 	case d == nil || !d.IsLoss():
 		return false
-	case d.Failing && a.Longest < establishedTime:
+	case d.InCrashLoop && a.LongestUptime < establishedTime:
 		return false // jobs and tests deregister young too
 	}
 	return a.Incident != nil || !j.unsettled || !d.mayReturn()
@@ -76,7 +76,7 @@ func (j *Judge) firstLoss(a *app) (first int64) {
 // judgeSize returns the state of the whole application, or 0 if its size is no problem. If the brake
 // holds one of its services, the application is [Degraded] without waiting. Otherwise the end of the
 // warning about the brake would look like a recovery.
-func (j *Judge) judgeSize(a *app, s *shortage, isBraked bool) State {
+func (j *Judge) judgeSize(a *app, s *shortage, isHeld bool) State {
 	if !s.isHalf() {
 		a.ShortSince = 0
 		return 0
@@ -85,24 +85,24 @@ func (j *Judge) judgeSize(a *app, s *shortage, isBraked bool) State {
 		a.ShortSince = s.last.At
 	}
 	wasDegraded := a.Incident != nil && a.Incident.State == Degraded && !a.Incident.Recovering
-	hasLasted := j.now-max(a.ShortSince, a.Grew) >= waitTime
+	hasLasted := j.now-max(a.ShortSince, a.GrewAt) >= waitTime
 	switch {
-	case a.up == 0 && a.Longest >= establishedTime:
+	case a.up == 0 && a.LongestUptime >= establishedTime:
 		return Gone
-	case a.isAlarming(s) && (wasDegraded || isBraked || hasLasted):
+	case a.isAlarming(s) && (wasDegraded || isHeld || hasLasted):
 		return Degraded
 	}
 	return 0
 }
 
 // isAlarming reports whether a shortage is a warning if it lasts.
-func (a *app) isAlarming(s *shortage) bool { return s.isHalf() && s.counts && !a.isUsual(s) }
+func (a *app) isAlarming(s *shortage) bool { return s.isHalf() && s.matters && !a.isScaleDown(s) }
 
-// isUsual reports whether a shortage looks like the scaling down of an application that never
+// isScaleDown reports whether a shortage looks like the scaling down of an application that never
 // deregisters. A loss of more than two thirds never does, because a mistake would be too costly.
-func (a *app) isUsual(s *shortage) bool {
+func (a *app) isScaleDown(s *shortage) bool {
 	isLooping := s.lost > s.size-a.up
-	return a.Abrupt && 3*a.up >= s.size && !s.timedOut && !isLooping
+	return a.NeverDeregisters && 3*a.up >= s.size && !s.timedOut && !isLooping
 }
 
 // Shortage says that an application has lost half of its instances. That is not a problem yet, or the
@@ -117,5 +117,5 @@ type Shortage struct {
 }
 
 func (a *app) shortageNote(s shortage) Shortage {
-	return Shortage{App: a.Key, Services: a.servicesSince(s.first), Lost: s.lost, Size: s.size, Since: s.first.At, IsUsual: a.isUsual(&s)}
+	return Shortage{App: a.Key, Services: a.servicesSince(s.first), Lost: s.lost, Size: s.size, Since: s.first.At, IsUsual: a.isScaleDown(&s)}
 }

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// trialTime is how long after a fetch the departure of a client counts against the content.
-	trialTime = 2 * minute
-	// rolloutTrialTime replaces that time for the steps of a rollout.
-	rolloutTrialTime = hour
+	// blameWindow is how long after a fetch the departure of a client counts against the content.
+	blameWindow = 2 * minute
+	// rolloutBlameWindow replaces that time for the steps of a rollout.
+	rolloutBlameWindow = hour
 	// noticeTime is how long the server may need to notice that an instance has died.
 	noticeTime = 30 * second
 	// returnTime is how long a client may need to connect again.

@@ -8,23 +8,23 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// maxDiscredited limits the publications that are remembered as suspected.
-const maxDiscredited = 1000
+// maxSuspicions limits the publications that are remembered as suspected.
+const maxSuspicions = 1000
 
-// Trial identifies one content from the time at which it was published. The steps of a rollout and its
+// Publication identifies one content from the time at which it was published. The steps of a rollout and its
 // promotion are several versions, but one publication.
-type Trial struct {
+type Publication struct {
 	Key catalog.Key `json:"key"`
 	// Origin is the ID of the first of these versions.
 	Origin int64 `json:"origin"`
 }
 
-// Version is the newest version of a trial.
+// Version is the newest version of a publication.
 type Version struct {
-	Trial
+	Publication
 	Number int64  `json:"number"`
 	Gray   string `json:"gray,omitempty"`
-	// Published is when the trial began.
+	// Published is when the publication began.
 	Published int64 `json:"published"`
 	// RollbackTo is the number of the version to go back to, or 0.
 	RollbackTo int64 `json:"rollbackTo,omitempty"`
@@ -69,12 +69,14 @@ func originOf(c *catalog.Config, v *catalog.Version) *catalog.Version {
 	return origin
 }
 
-func trialOf(c *catalog.Config, v *catalog.Version) Trial { return Trial{c.Key, originOf(c, v).ID} }
+func publicationOf(c *catalog.Config, v *catalog.Version) Publication {
+	return Publication{c.Key, originOf(c, v).ID}
+}
 
 // describe returns a live version of c, with the version to go back to.
 func (j *Judge) describe(c *catalog.Config, v *catalog.Version) Version {
 	origin := originOf(c, v)
-	return Version{Trial: Trial{c.Key, origin.ID}, Number: v.Number, Gray: v.GrayName(), Published: origin.StoredAt(), RollbackTo: j.rollbackTarget(c, v)}
+	return Version{Publication: Publication{c.Key, origin.ID}, Number: v.Number, Gray: v.GrayName(), Published: origin.StoredAt(), RollbackTo: j.rollbackTarget(c, v)}
 }
 
 // LiveVersions returns the versions that clients of a configuration get now. c may be nil.
@@ -85,7 +87,7 @@ func (j *Judge) LiveVersions(c *catalog.Config) (versions []Version) {
 	return versions
 }
 
-// resolution returns the last resolution of the trial that v belongs to, or nil.
+// resolution returns the last resolution of the publication that v belongs to, or nil.
 func (m *Moment) resolution(c *catalog.Config, v *catalog.Version) *problem.Resolution {
 	for i, r := range slices.Backward(m.Resolutions) {
 		if r.Config == nil || c.Key != (catalog.Key{Namespace: r.Config.Namespace, Group: r.Config.Group, DataID: r.Config.DataID}) {
@@ -98,20 +100,20 @@ func (m *Moment) resolution(c *catalog.Config, v *catalog.Version) *problem.Reso
 	return nil
 }
 
-// Discredit records that a publication was suspected at a time. If there are too many, it forgets the
+// RecordSuspicion records that a publication was suspected at a time. If there are too many, it forgets the
 // oldest.
-func (j *Judge) Discredit(trial Trial, at int64) {
-	j.discredited[trial] = at
-	if len(j.discredited) <= maxDiscredited {
+func (j *Judge) RecordSuspicion(publication Publication, at int64) {
+	j.suspectedAt[publication] = at
+	if len(j.suspectedAt) <= maxSuspicions {
 		return
 	}
-	oldest := trial
-	for other, otherAt := range j.discredited {
-		if otherAt < j.discredited[oldest] {
+	oldest := publication
+	for other, otherAt := range j.suspectedAt {
+		if otherAt < j.suspectedAt[oldest] {
 			oldest = other
 		}
 	}
-	delete(j.discredited, oldest)
+	delete(j.suspectedAt, oldest)
 }
 
 // rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
@@ -126,7 +128,7 @@ func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	for i, old := range slices.Backward(normal) {
 		switch {
 		case old.Op == catalog.Deleted || rejected[old.MD5]:
-		case j.discredited[trialOf(c, old)] != 0:
+		case j.suspectedAt[publicationOf(c, old)] != 0:
 			rejected[old.MD5] = true
 		default:
 			return old.Number
