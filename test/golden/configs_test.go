@@ -33,31 +33,6 @@ func TestConfigs(t *testing.T) {
 	}
 }
 
-// allowKeptAttributes leaves out of the comparison what an update resets in Nacos and keeps here.
-// The rest of these cases stands.
-func allowKeptAttributes(c *Case) {
-	_, name, _ := strings.Cut(c.ID, "-")
-	if name != "attributes" && name != "history" {
-		return
-	}
-	for i := 3; i < len(c.Steps); i++ { // the steps after the first update
-		c.Steps[i].Ignore = append(c.Steps[i].Ignore, "type", "desc", "use", "effect", "schema", "c_desc", "c_use", "c_schema")
-	}
-}
-
-func readUploads(t *testing.T, dir string, c *Case) {
-	for _, s := range c.Steps {
-		if s.Upload == nil || s.Upload.File == "" {
-			continue
-		}
-		data, err := os.ReadFile(filepath.Join(dir, s.Upload.File))
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.Upload.Text = string(data)
-	}
-}
-
 func TestConfigsAuth(t *testing.T) {
 	t.Parallel()
 	url := servertest.New(t, withAdmin("nacos-pw-1")).URL()

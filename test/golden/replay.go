@@ -29,6 +29,8 @@ type Options struct {
 	// ShortWaits keeps waits of up to a second. Without it they are left out, since Rollcall
 	// applies a change before it answers.
 	ShortWaits bool
+	// Only selects the cases to replay; nil selects all. The others are not reported as skipped.
+	Only func(*Case) bool
 	// Prepare changes a case before it is replayed; may be nil.
 	Prepare func(*Case)
 }
@@ -53,6 +55,9 @@ func Replay(t *testing.T, baseURL string, root fs.FS, opts Options) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, c := range cases {
+		if opts.Only != nil && !opts.Only(&c) {
+			continue
+		}
 		if opts.Prepare != nil {
 			opts.Prepare(&c)
 		}

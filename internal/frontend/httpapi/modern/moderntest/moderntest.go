@@ -82,6 +82,9 @@ func (s *Server) Start(t testing.TB) *Server {
 	return s
 }
 
+// URL returns the address of a started server, without the context path.
+func (s *Server) URL() string { return s.url }
+
 // FakeServer replaces the parts of the server that the API calls. Tests set the values that it
 // returns and read the calls that it recorded.
 type FakeServer struct {
