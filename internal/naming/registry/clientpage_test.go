@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -35,5 +36,43 @@ func BenchmarkSmallClientPages(b *testing.B) {
 	s, ids := connectedStore(b, 100_000, 10)
 	for b.Loop() {
 		s.ClientPages(ids[:200], 0, 10)
+	}
+}
+
+func TestRegistrants(t *testing.T) {
+	w := newWorld(t)
+	for _, key := range []ServiceKey{{"dev", "g", "a"}, {"dev", "g", "b"}, {"dev", "h", "a"}, {"prod", "g", "a"}} {
+		id := ClientID(key.Namespace + key.Group + key.Name)
+		w.OpenClient(id)
+		w.registerIn(key, connection(id), port(1))
+	}
+	for in, want := range map[ServiceKey][]ClientID{
+		{"dev", "g", "a"}: {"devga"},
+		{"dev", "", "a"}:  {"devga", "devha"},
+		{"", "h", ""}:     {"devha"},
+		{"prod", "", ""}:  {"prodga"},
+	} {
+		if got := slices.Sorted(slices.Values(w.Registrants(in))); !slices.Equal(got, want) {
+			t.Errorf("%+v: got %v, want %v", in, got, want)
+		}
+	}
+}
+
+func TestPageOfAClientWithManyServices(t *testing.T) {
+	w := newWorld(t)
+	w.OpenClient("c")
+	const services = 2*listChunk + 1
+	name := func(n int) ServiceKey { return named(fmt.Sprintf("s%05d", n)) }
+	for n := range services {
+		w.registerIn(name(n), connection("c"), port(1))
+	}
+	pages := w.ClientPages([]ClientID{"c", "unknown"}, 1, services)
+	if len(pages[0].Instances) != services-1 || pages[1].Total != 0 {
+		t.Fatalf("got %d and %d instances", len(pages[0].Instances), pages[1].Total)
+	}
+	for n, got := range pages[0].Instances {
+		if got.Service != name(n+1) {
+			t.Fatalf("instance %d is in %v", n, got.Service)
+		}
 	}
 }

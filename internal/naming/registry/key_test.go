@@ -172,3 +172,17 @@ func TestCheckNames(t *testing.T) {
 		}
 	}
 }
+
+func TestBoundsOfProbes(t *testing.T) {
+	longest := strings.Repeat("é", maxProbeText)
+	for c, valid := range map[Cluster]bool{
+		{CheckPort: 1}: true, {CheckPort: 65535}: true, {CheckPort: 0}: false, {CheckPort: 65536}: false,
+		{CheckPort: 80, Checker: HealthCheck{Path: longest}}:       true,
+		{CheckPort: 80, Checker: HealthCheck{Path: longest + "x"}}: false,
+		{CheckPort: 80, Checker: HealthCheck{Headers: "a:b\r\n"}}:  false,
+	} {
+		if err := CheckProbe(&c); (err == nil) != valid {
+			t.Errorf("%.80v: got %v", c, err)
+		}
+	}
+}

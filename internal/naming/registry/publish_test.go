@@ -175,3 +175,37 @@ func TestOwnAndComputedIDs(t *testing.T) {
 		t.Errorf("ID %q after a registration without one", got.OwnID())
 	}
 }
+
+func TestPublishLeavesOtherServicesAndClients(t *testing.T) {
+	// The store searches the instances of the service or those of the connection, whichever are fewer.
+	for _, elsewhere := range []int32{1, 9} {
+		w := newWorld(t)
+		w.OpenClient("a")
+		w.OpenClient("b")
+		for n := range elsewhere {
+			w.registerIn(named("stock"), connection("a"), port(n+1))
+		}
+		w.publish("a", port(1), port(2))
+		w.publish("b", port(2), port(3), port(4))
+		if got := w.InstancesOf("a", orders()); len(got) != 2 {
+			t.Errorf("with %d elsewhere, the client has %v", elsewhere, got)
+		}
+		released := w.publish("a")
+		if len(released) != 2 || len(w.View(orders()).Instances) != 3 || len(w.View(named("stock")).Instances) != int(elsewhere) {
+			t.Errorf("with %d elsewhere: released %v, and left %+v", elsewhere, released, w.Counts())
+		}
+	}
+}
+
+func TestPublishRemovesMoreThanABatch(t *testing.T) {
+	w := newWorld(t)
+	w.OpenClient("a")
+	var keys []InstanceKey
+	for n := range int32(publishBatch + 2) {
+		keys = append(keys, port(n+1))
+	}
+	w.publish("a", keys...)
+	if released := w.publish("a", port(1)); len(released) != publishBatch+1 || w.Counts().Ephemeral != 1 {
+		t.Errorf("released %d, and left %+v", len(released), w.Counts())
+	}
+}

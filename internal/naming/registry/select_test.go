@@ -241,3 +241,23 @@ func TestExplainAgrees(t *testing.T) {
 		}
 	}
 }
+
+func TestLabelsThatTheConsumerLacksAreIgnored(t *testing.T) {
+	v := viewOf(ServiceInfo{Selector: Selector{Type: SelectorLabel, Labels: []string{"zone", "rack"}}}, "1 2")
+	v.Instances[0].Metadata = `{"rack":"1","zone":"a"}`
+	v.Instances[1].Metadata = `{"rack":"1","zone":"b"}`
+	labels := func(string) map[string]string { return map[string]string{"zone": "a", "rack": " "} }
+	for consumer, want := range map[string]string{"10.9.9.1": "1", "": "1 2"} {
+		if got := shown(Select(v, Query{ConsumerIP: consumer, Labels: labels})); got != want {
+			t.Errorf("consumer %q: got %q, want %q", consumer, got, want)
+		}
+	}
+}
+
+// With the threshold 1, a service is protected although all instances that count are healthy.
+func TestProtectionOfV2KeepsHealthyOnly(t *testing.T) {
+	v := viewOf(ServiceInfo{ProtectThreshold: 1, Set: true}, "1 2u")
+	if got := Select(v, Query{HealthyOnly: true, Policy: PolicyV2}); shown(got) != "1" || !got.Protected {
+		t.Errorf("got %q, protected: %v", shown(got), got.Protected)
+	}
+}

@@ -104,3 +104,36 @@ func TestSubscribersOutliveTheService(t *testing.T) {
 		t.Error("deleting the service removed the subscriber")
 	}
 }
+
+func TestSubscriptionKeepsItsFields(t *testing.T) {
+	w := newWorld(t)
+	w.advance(time.Minute)
+	for _, form := range []string{"", "legacy"} { // a client that is upgraded reads another form
+		sub := udpSubscriber("10.0.0.9:5000")
+		sub.App = "shop"
+		sub.Form = form
+		w.must(&Subscribe{Meta: w.meta(), Subscriber: sub})
+		got := w.Subscriber(orders(), sub.SubscriberKey)
+		if got.App != "shop" || got.Form != form || got.Since != w.now || got.LastSeen() != w.now.Lease {
+			t.Errorf("got %+v", got)
+		}
+	}
+}
+
+// onlyService is a permit for one service.
+type onlyService ServiceKey
+
+func (p onlyService) Allows(key ServiceKey) bool { return key == ServiceKey(p) }
+
+func TestRevokedSubscription(t *testing.T) {
+	sub := udpSubscriber("10.0.0.9:5000")
+	if sub.Revoked() {
+		t.Error("a subscription without a permit is revoked")
+	}
+	for _, key := range []ServiceKey{named("other"), orders()} {
+		sub.SetPermit(onlyService(key))
+		if got := sub.Revoked(); got != (key != orders()) {
+			t.Errorf("with a permit for %v: revoked is %v", key, got)
+		}
+	}
+}
