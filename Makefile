@@ -100,7 +100,7 @@ test-race: bin/gotest
 
 test-models: bin/gotest
 	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
-	@cd release && $(GOTEST) run -vet=off -timeout 30m -short ./...
+	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
 # These tests run last and alone, because starved servers miss
 # their timeouts. With the race detector, package socket uses other system calls than in a release.

@@ -10,7 +10,8 @@ require (
 	github.com/rollcall-registry/rollcall v0.0.0
 	github.com/spf13/cobra v1.10.2
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
-	golang.org/x/mod v0.41.0
+	golang.org/x/mod v0.42.0
+	golang.org/x/tools v0.52.0
 	k8s.io/api v0.36.8
 	sigs.k8s.io/yaml v1.6.0
 )

@@ -2,5 +2,5 @@
 
 package metrics
 
-// readMachine is not implemented on this system.
-func readMachine() (sample, bool) { return sample{}, false }
+// readHostLoad is not implemented on this system.
+func readHostLoad() (sample, bool) { return sample{}, false }

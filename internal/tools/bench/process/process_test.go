@@ -27,7 +27,7 @@ func TestRead(t *testing.T) {
 		t.Error("Read of a missing process succeeded")
 	}
 	if Hardware() == "" {
-		t.Error("Machine returned nothing")
+		t.Error("Hardware returned nothing")
 	}
 }
 
