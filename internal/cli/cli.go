@@ -125,16 +125,8 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 	root.SetIn(a.process.Stdin)
 	root.SetOut(a.process.Stdout)
 	root.SetErr(a.process.Stderr)
-	groups, err := commandGroups(&a.process)
-	if err != nil {
+	if err := addCommands(root, &a.process); err != nil {
 		return nil, err
-	}
-	for _, group := range groups {
-		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title + ":"})
-		for _, cmd := range group.commands {
-			cmd.GroupID = group.title
-			root.AddCommand(cmd)
-		}
 	}
 	root.SetHelpCommandGroupID(programGroup)
 	root.SetCompletionCommandGroupID(programGroup)

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/access"
@@ -18,79 +20,99 @@ import (
 // commandGroup is a section of `rollcall --help`.
 type commandGroup struct {
 	title    string
-	commands []*cobra.Command
+	commands builders
 }
+
+// builders has the functions that build commands, by the names of the commands.
+type builders map[string]func(*Process) *cobra.Command
 
 // programGroup also has the commands help and completion.
 const programGroup = "This program"
 
-// commandGroups returns all commands. A server gets only its own, because it would keep the others in memory.
-func commandGroups(p *Process) ([]commandGroup, error) {
-	server, err := serve.Command(p)
-	if err != nil {
-		return nil, err
+// addCommands adds the command that the first argument names, or else all commands. Building all takes longer than
+// most of them run, and a server would keep them in memory.
+func addCommands(root *cobra.Command, p *Process) (err error) {
+	groups := commandGroups(func(p *Process) (server *cobra.Command) {
+		server, err = serve.Command(p)
+		return server
+	})
+	isNamed := len(p.Args) > 0 && slices.ContainsFunc(groups, func(g commandGroup) bool { return g.commands[p.Args[0]] != nil })
+	for _, group := range groups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title + ":"})
+		for name, build := range group.commands {
+			if isNamed && name != p.Args[0] {
+				continue
+			}
+			cmd := build(p)
+			if err != nil {
+				return err
+			}
+			cmd.GroupID = group.title
+			root.AddCommand(cmd)
+		}
 	}
-	if len(p.Args) > 0 && p.Args[0] == server.Name() {
-		return []commandGroup{{programGroup, []*cobra.Command{server}}}, nil
-	}
+	return nil
+}
+
+func commandGroups(serveCommand func(*Process) *cobra.Command) []commandGroup {
 	return []commandGroup{
-		{"Run and check servers", []*cobra.Command{
-			server,
-			cluster.StatusCommand(p),
-			cluster.ProblemsCommand(p),
-			cluster.ReadyCommand(p),
-			cluster.DoctorCommand(p),
-			cluster.MembersCommand(p),
-			cluster.SettingsCommand(p),
-			sites.Command(p),
-			cluster.SwitchesCommand(p),
-			cluster.NotifyCommand(p),
-			bench.Command(p, versionText()),
+		{"Run and check servers", builders{
+			"serve":    serveCommand,
+			"status":   cluster.StatusCommand,
+			"problems": cluster.ProblemsCommand,
+			"ready":    cluster.ReadyCommand,
+			"doctor":   cluster.DoctorCommand,
+			"members":  cluster.MembersCommand,
+			"settings": cluster.SettingsCommand,
+			"sites":    sites.Command,
+			"switches": cluster.SwitchesCommand,
+			"notify":   cluster.NotifyCommand,
+			"bench":    func(p *Process) *cobra.Command { return bench.Command(p, versionText()) },
 		}},
-		{"Look at the registry", []*cobra.Command{
-			services.ApplicationsCommand(p),
-			services.ServicesCommand(p),
-			services.ServiceCommand(p),
-			services.ListCommand(p),
-			services.InstancesCommand(p),
-			services.WatchCommand(p),
-			services.WhyCommand(p),
-			services.HistoryCommand(p),
-			services.PastCommand(p),
-			services.ClientsCommand(p),
-			services.CallsCommand(p),
-			namespaces.Command(p),
+		{"Look at the registry", builders{
+			"applications": services.ApplicationsCommand,
+			"services":     services.ServicesCommand,
+			"service":      services.ServiceCommand,
+			"list":         services.ListCommand,
+			"instances":    services.InstancesCommand,
+			"watch":        services.WatchCommand,
+			"why":          services.WhyCommand,
+			"history":      services.HistoryCommand,
+			"past":         services.PastCommand,
+			"clients":      services.ClientsCommand,
+			"calls":        services.CallsCommand,
+			"namespaces":   namespaces.Command,
 		}},
-		{"Change instances", []*cobra.Command{
-			services.RegisterCommand(p),
-			services.DeregisterCommand(p),
-			services.DrainCommand(p),
-			services.UndrainCommand(p),
-			services.WeightCommand(p),
-			services.EnableCommand(p),
-			services.DisableCommand(p),
-			services.LabelCommand(p),
-			services.ResetCommand(p),
+		{"Change instances", builders{
+			"register":   services.RegisterCommand,
+			"deregister": services.DeregisterCommand,
+			"drain":      services.DrainCommand,
+			"undrain":    services.UndrainCommand,
+			"weight":     services.WeightCommand,
+			"enable":     services.EnableCommand,
+			"disable":    services.DisableCommand,
+			"label":      services.LabelCommand,
+			"reset":      services.ResetCommand,
 		}},
-		{"Configurations", []*cobra.Command{config.Command(p)}},
-		{"Access", []*cobra.Command{
-			access.LoginCommand(p),
-			access.LogoutCommand(p),
-			access.UsersCommand(p),
-			access.RolesCommand(p),
-			access.PermissionsCommand(p),
-			access.TokensCommand(p),
-			access.KeysCommand(p),
-			access.CertificatesCommand(p),
+		{"Configurations", builders{"config": config.Command}},
+		{"Access", builders{
+			"login":        access.LoginCommand,
+			"logout":       access.LogoutCommand,
+			"users":        access.UsersCommand,
+			"roles":        access.RolesCommand,
+			"permissions":  access.PermissionsCommand,
+			"tokens":       access.TokensCommand,
+			"keys":         access.KeysCommand,
+			"certificates": access.CertificatesCommand,
 		}},
-		{"Save and move data", []*cobra.Command{
-			backup.BackupCommand(p),
-			backup.ListCommand(p),
-			backup.RestoreCommand(p),
-			backup.ExportCommand(p),
-			migrate.ImportCommand(p),
-			migrate.MirrorCommand(p),
+		{"Save and move data", builders{
+			"backup":  backup.BackupCommand,
+			"backups": backup.ListCommand,
+			"restore": backup.RestoreCommand,
+			"export":  backup.ExportCommand,
+			"import":  migrate.ImportCommand,
+			"mirror":  migrate.MirrorCommand,
 		}},
-		{programGroup, []*cobra.Command{versionCommand()}},
-	}, nil
+		{programGroup, builders{"version": func(*Process) *cobra.Command { return versionCommand() }}},
+	}
 }

@@ -20,9 +20,8 @@ import (
 // StatusCommand returns `rollcall status`.
 func StatusCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
-		Use:     "status",
-		Aliases: []string{"problems"},
-		Short:   "Show the server, your login, the members, counts and problems",
+		Use:   "status",
+		Short: "Show the server, your login, the members, counts and problems",
 		Long: `Show which server the commands ask and as whom, the members of its cluster, how many
 services and instances it has, and the open problems. Users who may not read everything
 get the counts of one namespace. The exit code is 1 if the server is not ready or refuses
