@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,12 +19,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// TestScenarios runs the files in testdata on three members. testdata/README.md describes their steps.
+// TestScenarios runs the files in testdata, on a standalone server and on three members. With -short, each file runs
+// once, on as few servers as it needs. testdata/README.md describes the steps.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("there are no scenarios", err)
 	}
+	aboutMembers := regexp.MustCompile(`(?m)^ *(member|majority) | (member|knows)=`)
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file))+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
@@ -31,16 +34,26 @@ func TestScenarios(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			simulate(t, 3, func(r *rig) {
-				s := &scenario{rig: r, file: file, lines: strings.Split(string(text), "\n"), told: map[string]*told{}}
-				r.afterSecond = s.notify
-				s.run(0, len(s.lines))
-				s.line = len(s.lines) - 1
-				r.pass(3 * time.Minute)
-				s.wantSilence()
-			})
+			needsCluster := aboutMembers.Match(text)
+			if !needsCluster {
+				t.Run("standalone", func(t *testing.T) { runScenario(t, 1, file, string(text)) })
+			}
+			if needsCluster || !testing.Short() {
+				t.Run("cluster", func(t *testing.T) { runScenario(t, 3, file, string(text)) })
+			}
 		})
 	}
+}
+
+func runScenario(t *testing.T, members int, file, text string) {
+	simulate(t, members, func(r *rig) {
+		s := &scenario{rig: r, file: file, lines: strings.Split(text, "\n"), told: map[string]*told{}}
+		r.afterSecond = s.notify
+		s.run(0, len(s.lines))
+		s.line = len(s.lines) - 1
+		r.pass(3 * time.Minute)
+		s.wantSilence()
+	})
 }
 
 type scenario struct {
