@@ -19,9 +19,10 @@ import (
 const (
 	// callSettings is the path of the call that asks a member for its own values.
 	callSettings = "settings"
-	// askEvery separates two rounds of the leader, and hurry two rounds while its tasks wait for a record.
+	// askEvery is the time between two rounds of the leader.
 	askEvery = 2 * time.Second
-	hurry    = 200 * time.Millisecond
+	// hurry replaces that time while the tasks of the leader wait for the first record.
+	hurry = 200 * time.Millisecond
 	// patience is how long the first record waits for members that have not answered.
 	patience = 10 * time.Second
 )
@@ -46,8 +47,9 @@ type Log interface {
 type Deps struct {
 	State *State
 	Log   Log
-	// ID is that of this member. Others is nil on a standalone server.
-	ID     string
+	// ID identifies this member.
+	ID string
+	// Others is nil on a standalone server.
 	Others members.Cluster
 	// Expected is the number of members with which the cluster starts; 0 if it is not known.
 	Expected int
@@ -74,17 +76,17 @@ type Keeper struct {
 	found findings
 }
 
-// findings are the states that only an operator can end.
+// findings are what the leader cannot mend without an operator.
 type findings struct {
-	// missingTargets are in force, but no voter that could lead has them all.
+	// missingTargets are targets of notifications that are in force, but that the leader lacks.
 	missingTargets []string
-	// endsEncryption is true if no voter has recipients, while some are in force.
+	// endsEncryption is true if backups are encrypted, but no voter has recipients any more.
 	endsEncryption bool
 	// forgetsSite is true if no voter names the site, while a name is in force.
 	forgetsSite bool
 }
 
-// offer is what a member answers to [callSettings].
+// offer has the own values of a member. It is the answer to [callSettings].
 type offer struct {
 	Values Values `json:"values"`
 	// Serving is true if the member could do the tasks of a leader now.
@@ -112,7 +114,7 @@ func (k *Keeper) MayLead() bool {
 	return k.deps.Log.IsLeader() && (k.deps.Others == nil || k.deps.State.IsRecorded() || !k.canRecord())
 }
 
-// canRecord reports whether all members know the record.
+// canRecord reports whether all members can apply the command that stores the record.
 func (k *Keeper) canRecord() bool { return k.deps.Log.CheckCommand(commandRecord) == nil }
 
 // Start puts the values of a standalone server into force. Call it when the log is ready, before the
@@ -167,20 +169,14 @@ func (k *Keeper) round(ctx context.Context) {
 	}
 }
 
-// lead compares the values of the members with the record.
+// lead does one round of the leader: it puts new values into force, and lets another member lead if
+// that has more of the targets.
 func (k *Keeper) lead(ctx context.Context) findings {
-	r := k.deps.State.record.Load() // before the values, so that a change in between refuses the next one
+	// Read the record before the values. If it changes in between, the log refuses the proposal.
+	r := k.deps.State.record.Load()
 	offers := k.ask(ctx)
 	voters, complete := k.votersAmong(offers)
-	changes := Values{}
-	switch first := r.firstValues(valuesOf(offers), k.deps.State.local.Defaults); {
-	case len(first) == 0 && complete:
-		changes = r.agreedValues(valuesOf(voters), k.deps.State.local.Defaults)
-	case k.deps.Others == nil && len(k.deps.State.changes(r, r.with(first))) == 0:
-		// A standalone server that uses none of the settings needs no record.
-	case complete && len(offers) >= k.deps.Expected, time.Since(k.leadingSince) >= patience:
-		changes = first
-	}
+	changes := k.dueChanges(r, offers, voters, complete)
 	if len(changes) > 0 {
 		cause := command.Cause{Kind: command.CauseStart, Op: "settings"}
 		if err := k.propose(ctx, r.with(changes), cause); err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) {
@@ -196,7 +192,23 @@ func (k *Keeper) lead(ctx context.Context) findings {
 	}
 }
 
-// ask returns the offers of the members that answer, the own one first.
+// dueChanges returns the values that come into force now. complete is true if all voters have answered.
+func (k *Keeper) dueChanges(r *record, offers, voters []offer, complete bool) Values {
+	defaults := k.deps.State.local.Defaults
+	first := r.firstValues(valuesOf(offers), defaults)
+	allAnswered := complete && len(offers) >= k.deps.Expected
+	switch {
+	case len(first) == 0 && complete:
+		return r.agreedValues(valuesOf(voters), defaults)
+	case k.deps.Others == nil && len(k.deps.State.changes(r, r.with(first))) == 0:
+		return nil // a standalone server that uses none of the settings needs no record
+	case allAnswered || time.Since(k.leadingSince) >= patience:
+		return first
+	}
+	return nil
+}
+
+// ask returns the offers of the members that answer. This member's is the first.
 func (k *Keeper) ask(ctx context.Context) []offer {
 	offers := []offer{k.ownOffer()}
 	if k.deps.Others == nil {
@@ -211,7 +223,7 @@ func (k *Keeper) ask(ctx context.Context) []offer {
 	return offers
 }
 
-// votersAmong returns the offers of voters, and whether those of all voters are there.
+// votersAmong returns the offers that are from voters, and whether all voters have made one.
 func (k *Keeper) votersAmong(offers []offer) (voters []offer, complete bool) {
 	if k.deps.Others == nil {
 		return offers, true
@@ -228,8 +240,9 @@ func valuesOf(offers []offer) (list []Values) {
 	return list
 }
 
-// handOver lets the voter lead that has most of the targets in force. It returns the targets that this
-// member lacks, unless another member has taken over.
+// handOver passes the leadership to the voter that has most of the targets in force, if it has more
+// than this member. It returns the targets that this member lacks, or nil if it has passed the
+// leadership on.
 func (k *Keeper) handOver(r *record, voters []offer) (missing []string) {
 	missing = lacking(r.Values[Targets], k.deps.State.local.Own[Targets])
 	best := ""

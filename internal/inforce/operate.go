@@ -12,17 +12,15 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 )
-
-// This file has what operators see and do.
 
 // compared describes a setting with the value in force and another one.
 func (s *State) compared(name string, inForce, own []string) opsv1.Setting {
 	return opsv1.Setting{Name: name, InForce: s.local.Show(name, inForce), Own: s.local.Show(name, own), Differs: !same(inForce, own)}
 }
 
-// changes returns the settings in which next differs from before, or else from the defaults.
+// changes returns the settings in which next differs from before. A setting that before lacks is
+// compared with its default. In the result, InForce is the old value and Own the new one.
 func (s *State) changes(before, next *record) (list []opsv1.Setting) {
 	for _, name := range slices.Sorted(maps.Keys(next.Values)) {
 		old, recorded := before.Values[name]
@@ -66,9 +64,11 @@ func (k *Keeper) List() opsv1.Settings {
 	return list
 }
 
-// Apply puts the values of the member with an ID into force, or those of this member if id is empty. It
-// returns what has changed. Unless confirmed is set, it refuses to end backups, their encryption or a
-// target, and to change the links between sites. A confirmation also accepts what has ended before.
+// Apply puts the values of the member with an ID into force, or the values of this member if id is
+// empty. It returns what has changed.
+//
+// Without confirmed, it refuses to end backups, their encryption or a target, and to change the links
+// between sites. With confirmed, it also accepts backups or notifications that have ended earlier.
 func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause command.Cause) (opsv1.Settings, error) {
 	applied := opsv1.Settings{Recorded: true, Settings: []opsv1.Setting{}}
 	if err := k.deps.Log.CheckCommand(commandRecord); err != nil {
@@ -124,8 +124,8 @@ func unconfirmed(changes []opsv1.Setting) error {
 	return fmt.Errorf("%w: %s", ErrUnconfirmed, strings.Join(parts, "; "))
 }
 
-// valuesOfVoter returns the own values of a voter. The values of another member would not last, because
-// all voters may have the same others.
+// valuesOfVoter returns the own values of a voter. It refuses other members, because the voters could
+// agree on different values and would replace theirs in the next round.
 func (k *Keeper) valuesOfVoter(ctx context.Context, id string) (Values, error) {
 	if id == "" {
 		id = k.deps.ID
@@ -136,54 +136,4 @@ func (k *Keeper) valuesOfVoter(ctx context.Context, id string) (Values, error) {
 		return nil, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a voter that answers; `rollcall members` lists them", id)
 	}
 	return voters[i].Values, nil
-}
-
-// confirmCommand ends the problems that wait for an operator's decision. It has no --yes, so that it first
-// shows all that it would change: the member that answers may lack further settings.
-const confirmCommand = "rollcall settings apply"
-
-// Problems is a [problem.Source].
-func (k *Keeper) Problems() (list []problem.Problem) {
-	if !k.deps.Log.IsLeader() {
-		return nil
-	}
-	k.mu.Lock()
-	found := k.found
-	k.mu.Unlock()
-	r := k.deps.State.record.Load()
-	if missing := found.missingTargets; len(missing) > 0 {
-		list = append(list, problem.Problem{
-			Kind: opsv1.KindTargetMissing, Subject: Targets, Severity: problem.Critical,
-			Summary: problem.Textf("No notifications are sent to %s.", "没有通知发送到 %s。", strings.Join(missing, ", ")),
-			Cause:   problem.Textf("The leader lacks these targets, and no member that has all targets can take over.", "Leader 没有这些通知目标，也没有配置了全部目标的节点可以接替。"),
-			Advice:  problem.Textf("Give all members the same notify.targets.", "请为所有节点配置相同的 notify.targets。"),
-			Command: "rollcall members",
-		})
-	}
-	if found.endsEncryption && len(r.Values[Recipients]) > 0 {
-		list = append(list, problem.Problem{
-			Kind: opsv1.KindSettingsPending, Subject: Recipients, Severity: problem.Warning, Command: confirmCommand,
-			Summary: problem.Textf("backup-recipient is no longer set, but backups stay encrypted.", "backup-recipient 已不再设置，但备份仍然加密。"),
-			Advice:  problem.Textf("Set it again, or confirm the end of the encryption.", "请重新设置它，或确认停止加密。"),
-		})
-	}
-	if site := r.Values[Site]; found.forgetsSite && !same(site, k.deps.State.local.Defaults[Site]) {
-		list = append(list, problem.Problem{
-			Kind: opsv1.KindSettingsPending, Subject: Site, Severity: problem.Warning, Command: confirmCommand,
-			Summary: problem.Textf("site is no longer set, but the site keeps the name %s.", "site 已不再设置，但站点仍使用名称 %s。", k.deps.State.local.Show(Site, site)),
-			Advice:  problem.Textf("Set it again, or confirm the default name.", "请重新设置它，或确认使用默认名称。"),
-		})
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.Ended)) {
-		summary := problem.Textf("Scheduled backups have ended.", "定时备份已停止。")
-		if name == Targets {
-			summary = problem.Textf("Notifications have ended.", "通知已停止。")
-		}
-		list = append(list, problem.Problem{
-			Kind: opsv1.KindSettingsEnded, Subject: name, Severity: problem.Warning, Summary: summary, Command: confirmCommand,
-			Cause:  problem.Textf("%s was %s, and is no longer set.", "%s 原为 %s，现已不再设置。", name, k.deps.State.local.Show(name, r.Ended[name])),
-			Advice: problem.Textf("Set it again, or confirm that this is intended.", "请重新设置它，或确认这是有意的。"),
-		})
-	}
-	return list
 }

@@ -54,9 +54,9 @@ func (r *record) with(changes Values) *record {
 	return next
 }
 
-// firstValues returns values for the settings that r lacks. members has the own values of the members,
-// the leader's first. The most common value wins, but a default never wins over a value that a member
-// has set, because a default may be a forgotten flag.
+// firstValues returns values for the settings that r lacks. members has the own values of each member,
+// the leader's first. The most common value wins. A default counts only if no member has set a value,
+// because it may be a forgotten flag.
 func (r *record) firstValues(members []Values, defaults Values) Values {
 	first := Values{}
 	for name, unset := range defaults {
@@ -86,8 +86,8 @@ func count(members []Values, name string, value []string) (n int) {
 	return n
 }
 
-// agreedValues returns the new values that come into force by themselves. voters has the own values
-// of all voters.
+// agreedValues returns the new values on which all voters agree, except those that need a confirmation.
+// voters has the own values of each voter.
 func (r *record) agreedValues(voters []Values, defaults Values) Values {
 	agreed := Values{}
 	for name, value := range voters[0] {
@@ -101,7 +101,7 @@ func (r *record) agreedValues(voters []Values, defaults Values) Values {
 	if r.forgetsSite(voters, defaults) {
 		delete(agreed, Site)
 	}
-	// A new place waits for the recipients that some voters have given it.
+	// A new location waits while only some voters have recipients. It would get unencrypted backups.
 	staysPlain := len(r.Values[Recipients])+len(agreed[Recipients]) == 0
 	if staysPlain && len(agreed[BackupTo]) > 0 && count(voters, Recipients, nil) < len(voters) {
 		delete(agreed, BackupTo)
@@ -109,8 +109,9 @@ func (r *record) agreedValues(voters []Values, defaults Values) Values {
 	return agreed
 }
 
-// forgetsSite reports whether the site has a name of its own, and all voters have the default one. Backups
-// with that name would not be restored for this site.
+// forgetsSite reports whether the site has a name of its own, but all voters have the default name.
+// That change needs a confirmation, because backups under the default name would not be restored for
+// this site.
 func (r *record) forgetsSite(voters []Values, defaults Values) bool {
 	named := len(r.Values[Site]) > 0 && !same(r.Values[Site], defaults[Site])
 	return named && count(voters, Site, defaults[Site]) == len(voters)
@@ -118,7 +119,7 @@ func (r *record) forgetsSite(voters []Values, defaults Values) bool {
 
 // differing returns the sorted names of the settings whose own values are not in force.
 func (r *record) differing(own Values) (names []string) {
-	noBackups := len(own[BackupTo])+len(r.Values[BackupTo]) == 0 // the recipients stay for a later place
+	noBackups := len(own[BackupTo])+len(r.Values[BackupTo]) == 0 // the recipients then stay in force for a later location
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		value, recorded := r.Values[name]
 		if recorded && !same(value, own[name]) && !(name == Recipients && noBackups) {
@@ -128,7 +129,7 @@ func (r *record) differing(own Values) (names []string) {
 	return names
 }
 
-// lacking returns the items of want that have lacks.
+// lacking returns the items of want that are not in have.
 func lacking(want, have []string) []string {
 	return slices.DeleteFunc(slices.Clone(want), func(item string) bool { return slices.Contains(have, item) })
 }

@@ -31,7 +31,7 @@ type replacement struct {
 	LastBackup backupNumber `json:"lastBackup,omitzero"`
 }
 
-// errOvertaken refuses a replacement that rests on an earlier record.
+// errOvertaken refuses a replacement that was made from an earlier record.
 var errOvertaken = errors.New("the settings in force have changed at the same time; try again")
 
 // Local has what one member knows without the log.

@@ -34,9 +34,8 @@ func (c Config) Validate() error {
 // limits a service to about a tenth of the capacity for pushes.
 const costFactor = 10
 
-// nextWindow returns the merge window after a push that contained the changes of
-// several commands and took cost. last is the window before it, 0 if the service was
-// quiet.
+// nextWindow returns the merge window after a push that merged a number of commands and took cost. last
+// is the window before it; 0 if the service was quiet.
 func (c Config) nextWindow(last time.Duration, commands int, cost time.Duration) time.Duration {
 	next := last / 2
 	if commands > 1 {

@@ -11,19 +11,21 @@ import (
 
 // Sender delivers the state of a service to subscribers of one protocol.
 type Sender interface {
-	// Push sends the state of a service to subscribers of the sender's protocol. view is nil
-	// if the service does not exist. changed is the time of the first change in this push;
-	// zero if there is none (see [Pusher.Schedule]). removal is set if one of the changes tells
-	// subscribers to stop calling an instance.
+	// Push sends the state of a service to subscribers of the sender's protocol. view is nil if the
+	// service does not exist. changed is the time of the first change in this push; zero if there is
+	// none (see [Pusher.Schedule]). removal is set if one of the changes tells subscribers to stop
+	// calling an instance.
 	//
-	// It must not wait for subscribers: a newer state replaces the one that a slow subscriber
-	// has not taken yet. It may keep view and the subscribers, which are immutable, but not
-	// the slice. It returns how long the sender will be busy with its backlog; the merge
-	// window grows with it. Calls for the same service never overlap.
+	// Push must not wait for subscribers: a newer state replaces one that a slow subscriber has not
+	// taken yet. The sender may keep view and the subscribers, which are immutable, but not the slice.
+	// Calls for the same service never overlap.
+	//
+	// backlog is how long the sender will be busy. The merge window grows with it.
 	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) (backlog time.Duration)
 }
 
-// Store is the part of the registry that a [Pusher] reads. None of its methods may block.
+// Store is the part of the registry that a [Pusher] reads; see [registry.Store] for the methods. They
+// must not block, and their results are not changed.
 type Store interface {
 	View(registry.ServiceKey) *registry.View
 	HasSubscribers(registry.ServiceKey) bool
@@ -32,7 +34,7 @@ type Store interface {
 	Switches() *registry.Switches
 }
 
-// Clock returns the time on the same clock as the time stamps of commands.
+// Clock returns the time on the same clock as the time stamps of commands. Now must not block.
 type Clock interface {
 	Now() command.Instant
 }
@@ -40,8 +42,8 @@ type Clock interface {
 // Observer receives metrics of pushes. Its methods are called concurrently and must not
 // block.
 type Observer interface {
-	// Pushed is called for each push of a service: how many changes it merged (1 for a single
-	// one), how long the first of them waited, and whether the service has no instances now.
+	// Pushed is called for each push to all subscribers of a service. changes is the number of merged
+	// changes, waited is the age of the first one, and empty is set if the service has no instances.
 	Pushed(changes int, waited time.Duration, empty bool)
 }
 
@@ -138,10 +140,10 @@ func (p *Pusher) unsubscribed(key registry.ServiceKey) {
 	}
 }
 
-// Schedule pushes the state of a service to one subscriber after a delay. The state is
-// read when the delay is over. At most one such push is pending per subscription, the
-// earlier of two. It is dropped if the subscription has ended. changed is passed to the
-// sender; it is zero if no change caused the push. Schedule never blocks.
+// Schedule pushes the state of a service to one subscriber after a delay. The state is read when the
+// delay is over, and nothing is pushed if the subscription has ended by then. Of two scheduled pushes
+// to one subscriber, only the earlier stays. changed is passed to the sender; it is zero if no change
+// caused the push. Schedule never blocks.
 func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed command.Instant) {
 	a := &alarm{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
 	p.mu.Lock()

@@ -119,7 +119,7 @@ func (p *Pusher) send(j *job, subs []*registry.Subscriber) (cost time.Duration) 
 	var backlog time.Duration
 	for _, r := range p.routes {
 		// As in Nacos 1.x, changes of settings alone are not pushed over UDP (recorded:
-		// packets_by_cause), because those clients poll. gRPC clients do not.
+		// packets_by_cause). UDP clients get them with their next poll, but gRPC clients never poll.
 		if j.settings && r.Protocol == registry.ProtocolUDP {
 			continue
 		}
@@ -194,7 +194,7 @@ func (p *Pusher) drop(s *service) {
 	}
 }
 
-// drain pushes all remaining changes without waiting for merge windows. The workers have
+// drain pushes all remaining changes without waiting for merge windows. Call it when the workers have
 // ended.
 func (p *Pusher) drain() {
 	if !p.store.Switches().PushEnabled {

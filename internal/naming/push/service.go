@@ -10,32 +10,28 @@ import (
 // service is the push state of one service that has subscribers. The mutex of the [Pusher]
 // guards it.
 type service struct {
-	key registry.ServiceKey
-	// watched is set if the service has subscribers, or had some when last checked.
-	// joined counts the subscriptions that have begun. left is set if one has ended
-	// since the last check.
-	watched, left bool
-	joined        uint32
-	// busy is set while the service is in the queue or with a worker.
-	busy     bool
+	key     registry.ServiceKey
+	watched bool   // it has subscribers, or had some when last checked
+	joined  uint32 // the number of subscriptions that have begun
+	left    bool   // a subscription has ended since the last check
+
+	busy     bool // it is in the queue or with a worker
 	queuedAt time.Time
-	// changes counts the changes since the last push began, and commands the commands
-	// that made them. changed is the time of the first change, latest that of the last.
-	changes, commands int
-	changed, latest   command.Instant
-	// instances is set if at least one change affects an instance, not only the
-	// settings.
-	instances bool
-	// removal is set if at least one change is a removal; see isRemoval.
-	removal bool
-	// window ends the merge window after a push; nil if there is none. length is the
-	// length of the window, 0 for a quiet service.
-	window *alarm
-	length time.Duration
-	// scheduled are the pushes to single subscribers that wait for their time. due are
-	// those to be sent now.
-	scheduled map[registry.SubscriberKey]*alarm
-	due       []target
+
+	// What has happened since the last push began:
+	changes   int             // the number of changes
+	commands  int             // the number of commands that made them
+	changed   command.Instant // the time of the first change
+	latest    command.Instant // the time of the last change
+	instances bool            // a change affects an instance, and not only the settings
+	removal   bool            // a change is a removal; see isRemoval
+
+	window *alarm        // ends the merge window; nil outside of a window
+	length time.Duration // of the window; 0 for a quiet service
+
+	// Pushes to single subscribers:
+	scheduled map[registry.SubscriberKey]*alarm // they wait for their time
+	due       []target                          // they are to be sent now
 }
 
 // target is a subscriber to which a push is due.
@@ -108,21 +104,18 @@ func (s *service) alarmDue(a *alarm) {
 // job is one push of a service.
 type job struct {
 	service *service
-	// all is set for a push to all subscribers; otherwise only the targets are pushed
-	// to.
-	all bool
-	// settings is set if only settings of the service changed.
-	settings          bool
-	removal           bool // see service.removal
-	targets           []target
+	all     bool // push to all subscribers, and not only to the targets
+	targets []target
+
+	// Copies of the fields of the service when the job began:
 	changes, commands int
 	changed           command.Instant
-	// left is set if the worker must check whether the service still has subscribers.
-	// joined is the value of service.joined when the job began.
-	left   bool
-	joined uint32
-	// late is how long the service waited for a worker.
-	late time.Duration
+	removal           bool
+	left              bool
+	joined            uint32
+
+	settings bool          // only the settings of the service have changed
+	late     time.Duration // how long the service waited for a worker
 }
 
 // begin returns the pending pushes as a job and resets them. It must be called before

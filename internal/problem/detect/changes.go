@@ -17,8 +17,8 @@ func (m *Monitor) Emit(e *registry.Event) {
 		return
 	case e.Kind == registry.NamespaceRemoved:
 		c.Service.Namespace = strings.Clone(e.Detail)
-	case e.Kind == registry.ServiceRemoved && e.Cause.Kind == command.CauseRequest:
-	case e.Instance != nil && (e.Revision != 0 || e.Kind == registry.OwnerAdded):
+	case e.Kind == registry.ServiceRemoved && e.Cause.Kind == command.CauseRequest: // a user has deleted it
+	case e.Instance != nil && (e.Revision != 0 || e.Kind == registry.OwnerAdded): // an instance has changed
 	default:
 		return
 	}

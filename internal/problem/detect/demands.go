@@ -34,8 +34,8 @@ func (m *Monitor) collectDemands(now int64) {
 	}
 }
 
-// callers finds the best demand for each list of a service: the latest, and of those the one whose caller has
-// been there longest.
+// callers finds the best demand for each list of a service. That is the latest demand, or among equally
+// late ones that of the oldest caller.
 type callers struct {
 	judge *judge.Judge
 	now   command.Instant
@@ -56,7 +56,7 @@ func (c *callers) readSubscribers(service registry.ServiceKey, subscribers []*re
 			d.At -= (c.now.Lease - sub.LastSeen()).Milliseconds()
 		}
 		if !c.isBetter(&d) {
-			continue // most are not, and identifying a caller takes time
+			continue // true of most subscribers, and identifying a caller takes time
 		}
 		d.Caller.Connection = sub.Client.Hash()
 		if sub.Client == "" {

@@ -11,18 +11,21 @@ import (
 )
 
 const (
-	// demandEvery separates two looks at the callers of all services, and usesEvery two looks at all
-	// listeners. New subscribers, empty lists and new versions are looked at in each round.
+	// demandEvery is how often the callers of all services are read. New subscribers and the callers of
+	// empty lists are read in each round.
 	demandEvery = 30 * second
-	usesEvery   = 30 * second
-	// journalMemory is how long the other members can fetch a fact. maxJournal limits those that wait, and
-	// maxFacts those in one message.
+	// usesEvery is how often all listeners are read. The listeners of new versions are read in each round.
+	usesEvery = 30 * second
+	// journalMemory is how long the other members can fetch a fact.
 	journalMemory = 30 * second
-	maxJournal    = 100_000
-	maxFacts      = 5000
+	// maxJournal limits the facts that are kept for them.
+	maxJournal = 100_000
+	// maxFacts limits the facts in one message.
+	maxFacts = 5000
 )
 
-// Registry reads the services of this member. [naming.Core] implements it.
+// Registry reads the services of this member; see [naming.Core] for the methods. They do no I/O, and
+// must not call the monitor. The monitor does not change their results.
 type Registry interface {
 	Now() command.Instant
 	EachOwnership(func(registry.Ownership))
@@ -31,7 +34,9 @@ type Registry interface {
 	LastLookups(key registry.ServiceKey, visit func(clusters string, at int64, connection uint64))
 }
 
-// Configs reads the configurations of this member. [configs.Store] implements it.
+// Configs reads the configurations of this member; see [configs.Store] for the methods. They do no I/O,
+// and must not call the monitor. The monitor is the only caller of TakeListens, and the only reader of
+// Published.
 type Configs interface {
 	Peek(catalog.Key) *catalog.Config
 	TakeListens() []configs.ListenState
@@ -45,10 +50,10 @@ type fact struct {
 	Listen *judge.Listen `json:"listen,omitempty"`
 	Use    *judge.Use    `json:"use,omitempty"`
 
-	at int64
+	at int64 // when this member saw it; not sent
 }
 
-// learn gives a fact to the judge, and reports whether it was news.
+// learn gives a fact to the judge, and reports whether the other members need it.
 func (m *Monitor) learn(f fact) bool {
 	switch {
 	case f.Demand != nil:
@@ -62,7 +67,7 @@ func (m *Monitor) learn(f fact) bool {
 	return false
 }
 
-// observe records a fact of this member.
+// observe gives a fact of this member to the judge, and keeps it for the other members if they need it.
 func (m *Monitor) observe(f fact, now int64) {
 	if m.learn(f) && m.cfg.Members != nil {
 		f.at = now
@@ -78,7 +83,7 @@ type journal struct {
 
 func (j *journal) end() uint64 { return j.first + uint64(len(j.facts)) }
 
-// from returns the next facts from a number on, and the number after them.
+// from returns up to maxFacts facts, beginning with a number, and the number of the next fact.
 func (j *journal) from(number uint64) (facts []fact, next uint64) {
 	number = min(max(number, j.first), j.end())
 	facts = j.facts[number-j.first:]
@@ -100,7 +105,8 @@ func (m *Monitor) collect(now int64) {
 	m.judge.RecordAnswer(m.run, now)
 	for _, l := range m.cfg.Configs.TakeListens() {
 		m.observe(fact{Listen: &judge.Listen{
-			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, MD5: l.MD5, Since: l.Since, Changed: l.Changed, Left: l.Left, Moved: l.Moved,
+			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App,
+			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Left: l.Left, Moved: l.Moved,
 		}}, now)
 	}
 	m.collectDemands(now)

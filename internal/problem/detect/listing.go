@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// maxListed limits the services that the list names with a problem, and those with a note. Each round
-	// describes them all again.
+	// maxListed limits the services that the list names with a problem, and also the services with a
+	// note, because each round words them all again.
 	maxListed = 5000
 	// maxUnlistedNamespaces limits the size of [unlisted].
 	maxUnlistedNamespaces = 500
 )
 
-// unlisted counts the services without a place by namespace, because users see only the problems of
-// what they may read. Namespaces beyond the limit are counted under "".
+// unlisted counts the services that do not fit into the list. It counts by namespace, because users see
+// only the problems of what they may read. Namespaces beyond the limit are counted under "".
 type unlisted map[string]*unlistedServices
 
 type unlistedServices struct {
@@ -47,8 +47,9 @@ func (u unlisted) add(key registry.ServiceKey, severity problem.Severity) {
 	}
 }
 
-// share returns how many entries of each incident get a place in the list. Critical incidents are served before
-// the others. Among them the namespaces take turns, and each incident gets one place before any gets two.
+// share returns how many entries of each incident get a place in the list. Critical incidents come
+// first. Within one severity the namespaces take turns, and each incident gets one place before any
+// gets two.
 func share(incidents []*judge.Incident) map[*judge.Incident]int {
 	places := make(map[*judge.Incident]int, len(incidents))
 	free := maxListed
@@ -75,7 +76,7 @@ func share(incidents []*judge.Incident) map[*judge.Incident]int {
 	return places
 }
 
-// describe words what the judge has found.
+// describe turns the result of a round into problems and notes.
 func (m *Monitor) describe(r *judge.Result, now int64) (list []problem.Problem) {
 	places := share(r.Incidents)
 	leftOut := unlisted{}

@@ -9,17 +9,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/members"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
 
 const (
 	second = int64(1000)
-	// roundTime separates two rounds of judging, and two questions to the other members.
+	// roundTime is the time between two rounds of judging, and between two questions to the other
+	// members.
 	roundTime = time.Second
 	// listLife is how long a list is given to readers before it is computed again.
 	listLife = 200 * time.Millisecond
@@ -40,15 +39,15 @@ type Config struct {
 	OwnView problem.Source
 	// Silence returns the silence that covers a problem, or nil. It may be nil.
 	Silence func(*problem.Problem) *problem.Silence
-	// Resolutions returns those of the last day, oldest first. It may be nil.
+	// Resolutions returns the resolutions of the last day, oldest first. It may be nil.
 	Resolutions func() []problem.Resolution
 	// PrimaryOf says at which site a configuration can be changed, if it is a copy. It may be nil.
 	PrimaryOf func(*catalog.Config) (site, url string, copied bool)
-	// Members is nil on a standalone server. Otherwise HasLeader reports whether this member has contact with a
-	// leader.
-	Members   members.Cluster
+	// Members is nil on a standalone server.
+	Members members.Cluster
+	// HasLeader reports whether this member has contact with a leader. It is needed only with Members.
 	HasLeader func() bool
-	// Storage keeps the memory of the judge over a restart. It may be nil.
+	// Storage keeps the state of the judge over a restart. It may be nil.
 	Storage Storage
 	// ReconnectTime is how long clients may need to return after a restart or the loss of a member.
 	ReconnectTime time.Duration
@@ -56,24 +55,6 @@ type Config struct {
 	Now    func() int64
 	Logger *slog.Logger
 }
-
-// List has the open problems and notes of the cluster. It must not be changed.
-type List struct {
-	// Problems has the most severe first, and then the newest first.
-	Problems []problem.Problem
-	// Unanswered has the members whose problems may be missing.
-	Unanswered []opsv1.Unanswered
-	// Settled is false for the reconnect time after this server has started. A problem that was open
-	// before the start may still be missing then.
-	Settled bool
-	// Ends says why the problems of services and versions have ended lately, by their IDs.
-	Ends map[string]problem.End
-
-	byService map[registry.ServiceKey]*problem.Problem
-}
-
-// OfService returns the most severe problem of a service, or nil. It leaves out notes.
-func (l *List) OfService(key registry.ServiceKey) *problem.Problem { return l.byService[key] }
 
 // Monitor finds the open problems. It is safe for concurrent use.
 type Monitor struct {
@@ -92,27 +73,34 @@ type Monitor struct {
 	// restored is when this server started from a backup, or 0.
 	restored int64
 	lineage  lineage
-	// hadLeader is when this member last had a leader. copyAt is from when it should copy the memory of another
-	// member, or 0.
-	hadLeader, copyAt int64
+	// hadLeader is when this member last had a leader.
+	hadLeader int64
+	// copyAt is when this member should copy the state of another member's judge, or 0.
+	copyAt int64
 	// unsettledUntil is when the clients of a lost or restarted member have had their time to return.
 	unsettledUntil int64
-	// These say when the callers of all services, those of empty lists, and all listeners were last read.
-	demandsRead, urgentRead, usesRead int64
+	demandsRead    int64 // when the callers of all services were last read
+	urgentRead     int64 // when the callers of empty lists were last read
+	usesRead       int64 // when all listeners were last read
 
 	shared []problem.Problem // what the other members are told
 	list   *List
-	listed time.Time
+	listed time.Time      // when list was computed
 	ended  []endedProblem // see [Monitor.Ended]
-	// endsKey identifies the ends that list has, so that they need not be indexed in each round.
+	// endsKey identifies the ends in list by their number and their first and last time.
 	endsKey [3]int64
 }
 
 // New returns a monitor. It must get the events of the registry, through [Monitor.Emit].
 func New(cfg Config) *Monitor {
 	m := &Monitor{
-		cfg: cfg, log: cfg.Logger.With("component", "problems"), queue: changeQueue{full: make(chan struct{}, 1)}, run: rand.Text()[:12],
-		judge: judge.New(), peers: map[string]*peer{}, list: &List{},
+		cfg:   cfg,
+		log:   cfg.Logger.With("component", "problems"),
+		queue: changeQueue{full: make(chan struct{}, 1)},
+		run:   rand.Text()[:12],
+		judge: judge.New(),
+		peers: map[string]*peer{},
+		list:  &List{},
 	}
 	if cfg.Members != nil {
 		cfg.Members.Handle(callProblems, m.answer)
@@ -158,8 +146,9 @@ func (m *Monitor) start() {
 	m.lineage = lineage{Origin: cmp.Or(origin, now), Started: now, Since: now}
 	m.hadLeader = now
 	m.copyAt = now
-	if m.useJudge(loaded) || m.judge.Revision() != 0 || m.restored != 0 {
-		m.unsettle()
+	hasInstances := m.useJudge(loaded)
+	if hasInstances || m.judge.Revision() != 0 || m.restored != 0 {
+		m.unsettle() // this is a restart, so clients may be on their way back
 	}
 }
 
@@ -229,14 +218,19 @@ func (m *Monitor) round(now int64) judge.Result {
 }
 
 func (m *Monitor) moment(now int64) judge.Moment {
-	moment := judge.Moment{Now: now, Unsettled: now < m.unsettledUntil, Config: m.cfg.Configs.Peek, Braked: m.cfg.Registry.HeldServices()}
+	moment := judge.Moment{
+		Now:       now,
+		Unsettled: now < m.unsettledUntil,
+		Config:    m.cfg.Configs.Peek,
+		Braked:    m.cfg.Registry.HeldServices(),
+	}
 	if m.cfg.Resolutions != nil {
 		moment.Resolutions = m.cfg.Resolutions()
 	}
 	return moment
 }
 
-// ends returns [List.Ends].
+// ends returns [List.Ends]. It reuses the map of the last list if the ends have not changed.
 func (m *Monitor) ends(ends []judge.End) map[string]problem.End {
 	if len(ends) == 0 {
 		return nil
@@ -278,95 +272,4 @@ func (m *Monitor) sourceProblems() []problem.Problem {
 		}
 	}
 	return list
-}
-
-// newList keeps the first problem with each ID, and the times of those that were open before. It reuses
-// the memory of all, because a lost network can open a problem for every service.
-func (m *Monitor) newList(all []problem.Problem, now int64) *List {
-	before := make(map[string]*problem.Problem, len(m.list.Problems))
-	for i := range m.list.Problems {
-		before[m.list.Problems[i].ID()] = &m.list.Problems[i]
-	}
-	list := &List{
-		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.started >= m.cfg.ReconnectTime.Milliseconds(),
-		byService: map[registry.ServiceKey]*problem.Problem{},
-	}
-	seen := make(map[string]bool, len(all))
-	var opened []problem.Problem
-	for _, p := range all {
-		id := p.ID()
-		if seen[id] {
-			continue
-		}
-		seen[id] = true
-		p.Severity = cmp.Or(p.Severity, problem.Warning)
-		if old := before[id]; old != nil {
-			p.Opened = old.Opened
-			p.Since = cmp.Or(p.Since, old.Since)
-			delete(before, id)
-		} else {
-			p.Opened = time.Now()
-			p.Since = cmp.Or(p.Since, time.UnixMilli(now))
-			opened = append(opened, p)
-		}
-		m.markSilenced(&p)
-		list.Problems = append(list.Problems, p)
-	}
-	slices.SortFunc(list.Problems, func(a, b problem.Problem) int {
-		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), b.Since.Compare(a.Since), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Kind, b.Kind))
-	})
-	for i := range slices.Backward(list.Problems) {
-		if p := &list.Problems[i]; p.Service != nil && p.Severity != problem.Note {
-			list.byService[registry.ServiceKey{Namespace: p.Service.Namespace, Group: p.Service.Group, Name: p.Service.Name}] = p
-		}
-	}
-	m.logChanges(opened, before)
-	m.noteEnded(before, now)
-	return list
-}
-
-// markSilenced sets the silence of a problem, also for those who may not read its configuration.
-func (m *Monitor) markSilenced(p *problem.Problem) {
-	if m.cfg.Silence == nil {
-		return
-	}
-	p.Silence = cmp.Or(m.cfg.Silence(p), p.Silence)
-	if p.WithoutConfig != nil {
-		without := *p.WithoutConfig
-		without.Silence = p.Silence
-		p.WithoutConfig = &without
-	}
-}
-
-// rank orders problems by severity. A critical version comes first, because it may explain the rest.
-func rank(p *problem.Problem) int {
-	if p.Kind == opsv1.KindHarmfulVersion && p.Severity == problem.Critical {
-		return -1
-	}
-	return slices.Index([]problem.Severity{problem.Critical, problem.Warning, problem.Note}, p.Severity)
-}
-
-// logChanges logs the problems of services and configurations. Other components log their own.
-func (m *Monitor) logChanges(opened []problem.Problem, ended map[string]*problem.Problem) {
-	count := 0
-	admit := func(p *problem.Problem) bool {
-		if p.Severity == problem.Note || p.Namespace() == "" {
-			return false
-		}
-		count++
-		return count <= maxLogged
-	}
-	for i := range opened {
-		if p := &opened[i]; admit(p) {
-			m.log.Warn("a problem has opened", "kind", p.Kind, "subject", p.Subject, "reason", p.Cause.EN)
-		}
-	}
-	for _, p := range ended {
-		if admit(p) {
-			m.log.Info("a problem has ended", "kind", p.Kind, "subject", p.Subject)
-		}
-	}
-	if count > maxLogged {
-		m.log.Warn("more problems have opened or ended", "count", count-maxLogged)
-	}
 }

@@ -33,7 +33,7 @@ type releasedLoss struct {
 	judge.Departure
 }
 
-// releasedTrial has the tallies of a trial by the runs of members.
+// releasedTrial has the tallies of a publication by the runs of members.
 type releasedTrial struct {
 	ID      judge.Publication        `json:"id"`
 	Tallies map[string]releasedTally `json:"tallies"`
@@ -47,7 +47,7 @@ type releasedTally struct {
 	At       int64 `json:"at"`
 }
 
-// teach gives the outages and discredits to a judge.
+// teach gives the outages and suspicions to a judge.
 func (r *releasedReport) teach(j *judge.Judge) {
 	for _, o := range r.Outages {
 		last := o.Last.Departure
@@ -95,7 +95,7 @@ func (m *Monitor) reportToRelease(trials []judge.Publication, now int64) (r rele
 	return r
 }
 
-// askRelease returns the counts that members of the last release have of some trials.
+// askRelease returns the counts that members of the last release have of some publications.
 func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, trials []judge.Publication) map[judge.Publication]judge.Count {
 	var current []string
 	for i := range reports {

@@ -23,19 +23,20 @@ const (
 	callProblems = "problems"
 	// maxReportedProblems limits the problems of components in one report.
 	maxReportedProblems = 500
-	// tellPause separates two messages about the listeners of new versions.
+	// tellPause is the least time between two messages about the listeners of new versions.
 	tellPause = 200 * time.Millisecond
 )
 
 // question is what a member asks the others.
 type question struct {
-	// Next has the number of the first fact that is wanted of each run. It is nil only if an earlier release asks.
+	// Next has, for each run of a member, the number of the first fact that is wanted. It is nil only
+	// if an earlier release asks.
 	Next map[string]uint64 `json:"next"`
-	// Tell has facts of the member that asks, which wants none in return.
+	// Tell has facts of the member that asks. The answer then has no facts.
 	Tell []fact `json:"tell,omitempty"`
-	// Memory asks for the memory of the judge.
+	// Memory asks for the state of the judge.
 	Memory bool `json:"memory,omitempty"`
-	// Trials asks for the tallies of an earlier release.
+	// Trials asks for the tallies of publications, in the form of an earlier release.
 	Trials []judge.Publication `json:"trials,omitempty"`
 }
 
@@ -43,9 +44,9 @@ type question struct {
 type report struct {
 	// Run is new at each start of the member.
 	Run string `json:"run"`
-	// Problems are those of its components.
+	// Problems are those that the member's components report.
 	Problems []problem.Problem `json:"problems,omitempty"`
-	// Facts are followed by the one with the number Next.
+	// Facts are consecutive, and Next is the number of the fact after the last one.
 	Facts []fact `json:"facts,omitempty"`
 	Next  uint64 `json:"next,omitempty"`
 	// Lineage is zero if the member runs an earlier release.
@@ -61,7 +62,7 @@ type peer struct {
 	server   string
 	run      string
 	next     uint64 // the number of its first fact that is not known here
-	answered int64
+	answered int64  // when it last answered
 	failure  string // why the last question got no answer, or empty
 	problems []problem.Problem
 }
@@ -162,8 +163,8 @@ func (m *Monitor) askMembers(ctx context.Context) {
 	}
 }
 
-// tellListeners tells the other members at once who listens to a new version, until ctx ends. This member may
-// be lost a moment later, and they then know which clients to expect.
+// tellListeners tells the other members at once who listens to a new version, until ctx ends. If this
+// member is lost a moment later, the others know which clients to expect.
 func (m *Monitor) tellListeners(ctx context.Context) {
 	var told uint64
 	for {
@@ -186,7 +187,7 @@ func (m *Monitor) tellListeners(ctx context.Context) {
 	}
 }
 
-// record takes over the reports of all other members.
+// record applies the reports of all other members, and forgets the members that are not among them.
 func (m *Monitor) record(reports []memberReport) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -202,8 +203,10 @@ func (m *Monitor) record(reports []memberReport) {
 			m.adopt(p, &r.report)
 			continue
 		}
-		// A member of an older version never answers, but its error changes when it stops.
-		if isKnown && p.failure != r.Err.Error() && (p.failure != "" || p.run != "") {
+		// A new error means that the member may have stopped. That includes a member of an older
+		// version: it never answers, but its error changes when it stops.
+		wasSeen := isKnown && (p.failure != "" || p.run != "")
+		if wasSeen && p.failure != r.Err.Error() {
 			m.unsettle()
 		}
 		p.failure = r.Err.Error()
@@ -211,7 +214,7 @@ func (m *Monitor) record(reports []memberReport) {
 	m.peers = peers
 }
 
-// adopt takes over the report of a member.
+// adopt applies the report of one member.
 func (m *Monitor) adopt(p *peer, r *report) {
 	now := m.cfg.Now()
 	if p.run != r.Run {
@@ -239,8 +242,9 @@ func (m *Monitor) adopt(p *peer, r *report) {
 	p.next = max(p.next, r.Next)
 }
 
-// peerProblems returns the problems that the other members have reported. Those of a member that has
-// stopped answering stay until others have taken over its tasks, and its local ones until it returns.
+// peerProblems returns the problems that the other members have reported. If a member stops answering,
+// its problems stay for the reconnect time, in which others take over its tasks. Problems of the member
+// itself stay until it returns.
 func (m *Monitor) peerProblems(now int64) (list []problem.Problem) {
 	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
 		p := m.peers[id]

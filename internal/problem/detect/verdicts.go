@@ -14,11 +14,11 @@ import (
 // maxVerdictApps limits the applications that a verdict names.
 const maxVerdictApps = 20
 
-// Verdicts asks all members, and says what became of the clients of the versions of a configuration
-// that clients get now. It leaves out versions that no running client has changed to recently.
+// Verdicts asks all members, and says what became of the clients of each live version of a
+// configuration. It leaves out versions that no running client has changed to recently.
 //
-// For a key without a data ID, it returns the verdicts on those versions of the namespace that have
-// lost clients. An empty namespace then stands for all.
+// For a key without a data ID, it returns the verdicts on all versions in the namespace that have lost
+// clients. An empty namespace then stands for all.
 func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []opsv1.VersionVerdict) {
 	reports := m.askForFacts(ctx)
 	var live []judge.Version
@@ -98,4 +98,22 @@ func wireFailure(f *judge.Failure, app string) opsv1.ClientFailure {
 		}
 	}
 	return out
+}
+
+// KnownVerdicts returns the verdicts on all versions that have lost clients. Unlike [Monitor.Verdicts], it
+// does not wait for other members, whose reports are up to a second old.
+func (m *Monitor) KnownVerdicts() (verdicts []opsv1.VersionVerdict) {
+	m.mu.Lock()
+	if m.started == 0 {
+		m.mu.Unlock()
+		return nil
+	}
+	now := m.cfg.Now()
+	m.round(now)
+	tallies := m.judge.Tallies(catalog.Key{}, m.moment(now))
+	m.mu.Unlock()
+	for i := range tallies {
+		verdicts = append(verdicts, m.verdict(&tallies[i]))
+	}
+	return verdicts
 }

@@ -71,7 +71,7 @@ func addressesOf(s *judge.Suspect) (addresses []string) {
 	return slices.Compact(addresses)
 }
 
-// describeClients says whose the failed clients were, and where.
+// describeClients names the application and the addresses of the failed clients.
 func describeClients(s *judge.Suspect) (text problem.Text) {
 	if s.App != "" {
 		text = problem.Textf("The application is %s.", "所属应用为 %s。", s.App)
@@ -120,7 +120,7 @@ func (m *Monitor) primaryOf(key catalog.Key) (site, url string) {
 	return site, url
 }
 
-// wayBack returns the reference to a version, and the advice and the command that take it back.
+// wayBack returns the reference to a version, and the advice and the command that undo it.
 func (m *Monitor) wayBack(v *judge.Version) (ref *problem.Config, advice problem.Text, command string) {
 	ref = reference(v)
 	flags := slices.Clip(scopeFlags(ref.Namespace, ref.Group))
@@ -189,7 +189,8 @@ func (m *Monitor) linkVersions(in *judge.Incident, now int64) (link versionLink)
 	}
 	for i := range in.Changed {
 		v := &in.Changed[i]
-		add(v, problem.Textf("No instance has started well with version %d of %s.", "还没有实例使用 %[2]s 的版本 %[1]d 正常启动过。", v.Number, nameOf(v)), now-v.Published < adviceAge)
+		evidence := problem.Textf("No instance has started well with version %d of %s.", "还没有实例使用 %[2]s 的版本 %[1]d 正常启动过。", v.Number, nameOf(v))
+		add(v, evidence, now-v.Published < adviceAge)
 	}
 	return link
 }

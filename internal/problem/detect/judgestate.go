@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -16,39 +17,42 @@ import (
 )
 
 const (
-	// savePause separates two writes of the memory while instances come and go. idleSavePause does otherwise.
-	savePause     = 10 * time.Second
+	// savePause is the time between two saves while instances come and go.
+	savePause = 10 * time.Second
+	// idleSavePause is the time between two saves while no instance changes.
 	idleSavePause = time.Minute
-	// gapTime is how long a member must be without a leader to have missed events. catchUpTime is how long it
-	// then gets to apply the log.
-	gapTime     = 10 * second
+	// gapTime is how long a member must be without a leader to count as having missed events.
+	gapTime = 10 * second
+	// catchUpTime is how long such a member gets to apply the log before it copies a state.
 	catchUpTime = 3 * second
 )
 
-// Storage keeps one file.
+// Storage keeps one file. Its methods may block on the disk, and are never called concurrently.
 type Storage interface {
 	// Load returns what was saved last. The error is [fs.ErrNotExist] if nothing was.
 	Load() ([]byte, error)
+	// Save replaces the file. After an error, the former content must still be there.
 	Save([]byte) error
 }
 
-// lineage says how complete the memory of a judge is.
+// lineage says which time the state of a judge covers.
 type lineage struct {
-	// Origin is how far the memory reaches back. Started is when the member started, and Since is since when it
-	// has missed no events.
-	Origin  int64 `json:"origin"`
+	// Origin is how far the state reaches back.
+	Origin int64 `json:"origin"`
+	// Started is when the member started.
 	Started int64 `json:"started"`
-	Since   int64 `json:"since"`
+	// Since is the time from which the member has missed no events.
+	Since int64 `json:"since"`
 }
 
 func (l lineage) isZero() bool { return l == lineage{} }
 
-// isBetter reports whether a member with the lineage other should take the memory of one with l.
+// isBetter reports whether a member with the coverage other should copy the state of a member with l.
 func (l lineage) isBetter(other lineage) bool {
 	switch lead := other.Since - l.Since; {
 	case l.isZero():
 		return false
-	case lead > 60*second:
+	case lead > 60*second: // l has seen all events for much longer
 		return true
 	case l.Origin != other.Origin:
 		return l.Origin < other.Origin // one of them has started on an empty disk
@@ -66,7 +70,7 @@ type savedMemory struct {
 	releasedReport
 }
 
-// load returns the judge from before the start and the origin of its memory, or else a new judge and 0.
+// load returns the judge from before the start and the origin of its state, or else a new judge and 0.
 func (m *Monitor) load() (*judge.Judge, int64) {
 	if m.cfg.Storage == nil {
 		return judge.New(), 0
@@ -105,7 +109,7 @@ func decompress(data []byte) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// saveMemory writes the memory to the disk from time to time until ctx ends, and then once more.
+// saveMemory writes the state of the judge to the disk from time to time until ctx ends, and then once more.
 func (m *Monitor) saveMemory(ctx context.Context) {
 	ticker := time.NewTicker(savePause)
 	defer ticker.Stop()
@@ -119,7 +123,8 @@ func (m *Monitor) saveMemory(ctx context.Context) {
 		}
 		m.mu.Lock()
 		m.applyChanges()
-		isDue := m.judge.Revision() != revision || revision != 0 && (stopping || time.Since(savedAt) >= idleSavePause)
+		hasChanged := m.judge.Revision() != revision
+		isDue := hasChanged || revision != 0 && (stopping || time.Since(savedAt) >= idleSavePause)
 		revision = m.judge.Revision()
 		m.mu.Unlock()
 		if !isDue {
@@ -141,7 +146,7 @@ func (m *Monitor) save() error {
 }
 
 // encodeMemory returns the content of the file. Judging must not wait for the disk, so the whole content is
-// buffered. Uncompressed, it would be as large as the memory of the judge.
+// buffered. Uncompressed, it would be as large as the state of the judge.
 func (m *Monitor) encodeMemory() ([]byte, error) {
 	var file bytes.Buffer
 	w, err := gzip.NewWriterLevel(&file, gzip.BestSpeed)
@@ -172,7 +177,8 @@ func (m *Monitor) noteLeader(hasLeader bool, now int64) {
 	m.unsettle()
 }
 
-// copyMemory replaces the memory by that of another member, if this one has missed events that the other has seen.
+// copyMemory replaces the judge by a copy of another member's, if this member has missed events that
+// the other one has seen.
 func (m *Monitor) copyMemory(ctx context.Context, reports []memberReport) {
 	hasLeader := m.cfg.HasLeader()
 	m.mu.Lock()
@@ -182,28 +188,19 @@ func (m *Monitor) copyMemory(ctx context.Context, reports []memberReport) {
 	if !isDue {
 		return
 	}
+	if !slices.ContainsFunc(reports, func(r memberReport) bool { return r.Err == nil }) {
+		return
+	}
 	var source string
-	var others []string
-	isAnswered := false
 	for i := range reports {
-		r := &reports[i]
-		isAnswered = isAnswered || r.Err == nil
-		if r.Err == nil && r.Lineage.isBetter(best) {
+		if r := &reports[i]; r.Err == nil && r.Lineage.isBetter(best) {
 			best = r.Lineage
 			source = r.ID
 		}
 	}
-	for i := range reports {
-		if reports[i].ID != source {
-			others = append(others, reports[i].ID)
-		}
-	}
-	if !isAnswered {
-		return
-	}
 	var copied *judge.Judge
 	if source != "" {
-		copied = m.fetchMemory(ctx, others)
+		copied = m.fetchMemory(ctx, source, reports)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -214,8 +211,15 @@ func (m *Monitor) copyMemory(ctx context.Context, reports []memberReport) {
 	}
 }
 
-// fetchMemory asks the one member that is not among others for its memory. It returns nil after an error.
-func (m *Monitor) fetchMemory(ctx context.Context, others []string) *judge.Judge {
+// fetchMemory returns a copy of the judge of the member source, or nil after an error. reports has all
+// other members.
+func (m *Monitor) fetchMemory(ctx context.Context, source string, reports []memberReport) *judge.Judge {
+	var others []string
+	for i := range reports {
+		if reports[i].ID != source {
+			others = append(others, reports[i].ID)
+		}
+	}
 	for _, r := range m.ask(ctx, question{Next: map[string]uint64{}, Memory: true}, others...) {
 		err := r.Err
 		if err == nil {
@@ -231,7 +235,7 @@ func (m *Monitor) fetchMemory(ctx context.Context, others []string) *judge.Judge
 	return nil
 }
 
-// useJudge continues with another judge, and gives it what has happened since its memory was saved. It reports
+// useJudge continues with another judge, and gives it what has happened since its state was saved. It reports
 // whether the registry has instances.
 func (m *Monitor) useJudge(next *judge.Judge) (hasInstances bool) {
 	m.judge = next

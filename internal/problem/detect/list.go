@@ -1,0 +1,122 @@
+package detect
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+// List has the open problems and notes of the cluster. It must not be changed.
+type List struct {
+	// Problems has the most severe first, and then the newest first.
+	Problems []problem.Problem
+	// Unanswered has the members whose problems may be missing.
+	Unanswered []opsv1.Unanswered
+	// Settled is false for the reconnect time after this server has started. A problem that was open
+	// before the start may still be missing then.
+	Settled bool
+	// Ends says why the problems of services and versions have ended lately, by their IDs.
+	Ends map[string]problem.End
+
+	byService map[registry.ServiceKey]*problem.Problem
+}
+
+// OfService returns the most severe problem of a service, or nil. It leaves out notes.
+func (l *List) OfService(key registry.ServiceKey) *problem.Problem { return l.byService[key] }
+
+// newList returns a list with the first problem of each ID. Problems that were open before keep their
+// times. The list overwrites the slice all, to save memory: a lost network can open a problem for every
+// service.
+func (m *Monitor) newList(all []problem.Problem, now int64) *List {
+	before := make(map[string]*problem.Problem, len(m.list.Problems))
+	for i := range m.list.Problems {
+		before[m.list.Problems[i].ID()] = &m.list.Problems[i]
+	}
+	list := &List{
+		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.started >= m.cfg.ReconnectTime.Milliseconds(),
+		byService: map[registry.ServiceKey]*problem.Problem{},
+	}
+	seen := make(map[string]bool, len(all))
+	var opened []problem.Problem
+	for _, p := range all {
+		id := p.ID()
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
+		p.Severity = cmp.Or(p.Severity, problem.Warning)
+		if old := before[id]; old != nil {
+			p.Opened = old.Opened
+			p.Since = cmp.Or(p.Since, old.Since)
+			delete(before, id)
+		} else {
+			p.Opened = time.Now()
+			p.Since = cmp.Or(p.Since, time.UnixMilli(now))
+			opened = append(opened, p)
+		}
+		m.markSilenced(&p)
+		list.Problems = append(list.Problems, p)
+	}
+	slices.SortFunc(list.Problems, func(a, b problem.Problem) int {
+		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), b.Since.Compare(a.Since), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Kind, b.Kind))
+	})
+	for i := range slices.Backward(list.Problems) {
+		if p := &list.Problems[i]; p.Service != nil && p.Severity != problem.Note {
+			list.byService[registry.ServiceKey{Namespace: p.Service.Namespace, Group: p.Service.Group, Name: p.Service.Name}] = p
+		}
+	}
+	m.logChanges(opened, before)
+	m.noteEnded(before, now)
+	return list
+}
+
+// markSilenced sets the silence of a problem, and of its form for users who may not read its
+// configuration.
+func (m *Monitor) markSilenced(p *problem.Problem) {
+	if m.cfg.Silence == nil {
+		return
+	}
+	p.Silence = cmp.Or(m.cfg.Silence(p), p.Silence)
+	if p.WithoutConfig != nil {
+		without := *p.WithoutConfig
+		without.Silence = p.Silence
+		p.WithoutConfig = &without
+	}
+}
+
+// rank orders problems by severity. A critical version comes first, because it may explain the rest.
+func rank(p *problem.Problem) int {
+	if p.Kind == opsv1.KindHarmfulVersion && p.Severity == problem.Critical {
+		return -1
+	}
+	return slices.Index([]problem.Severity{problem.Critical, problem.Warning, problem.Note}, p.Severity)
+}
+
+// logChanges logs the problems of services and configurations. Other components log their own.
+func (m *Monitor) logChanges(opened []problem.Problem, ended map[string]*problem.Problem) {
+	count := 0
+	admit := func(p *problem.Problem) bool {
+		if p.Severity == problem.Note || p.Namespace() == "" {
+			return false
+		}
+		count++
+		return count <= maxLogged
+	}
+	for i := range opened {
+		if p := &opened[i]; admit(p) {
+			m.log.Warn("a problem has opened", "kind", p.Kind, "subject", p.Subject, "reason", p.Cause.EN)
+		}
+	}
+	for _, p := range ended {
+		if admit(p) {
+			m.log.Info("a problem has ended", "kind", p.Kind, "subject", p.Subject)
+		}
+	}
+	if count > maxLogged {
+		m.log.Warn("more problems have opened or ended", "count", count-maxLogged)
+	}
+}
