@@ -21,10 +21,10 @@ const (
 	callSettings = "settings"
 	// askEvery is the time between two rounds of the leader.
 	askEvery = 2 * time.Second
-	// hurry replaces that time while the tasks of the leader wait for the first record.
-	hurry = 200 * time.Millisecond
-	// patience is how long the first record waits for members that have not answered.
-	patience = 10 * time.Second
+	// askEveryAtStart replaces that time while the tasks of the leader wait for the first record.
+	askEveryAtStart = 200 * time.Millisecond
+	// firstRecordWait is how long the first record waits for members that have not answered.
+	firstRecordWait = 10 * time.Second
 )
 
 // Log is the replicated log.
@@ -133,7 +133,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		k.round(ctx)
 		pause := askEvery
 		if k.deps.Others != nil && !k.deps.State.IsRecorded() && k.canRecord() {
-			pause = hurry
+			pause = askEveryAtStart
 		}
 		if !sleep.For(ctx, pause) {
 			return nil
@@ -174,12 +174,12 @@ func (k *Keeper) round(ctx context.Context) {
 func (k *Keeper) lead(ctx context.Context) findings {
 	// Read the record before the values. If it changes in between, the log refuses the proposal.
 	r := k.deps.State.record.Load()
-	offers := k.ask(ctx)
+	offers := k.collectOffers(ctx)
 	voters, complete := k.votersAmong(offers)
 	changes := k.dueChanges(r, offers, voters, complete)
 	if len(changes) > 0 {
 		cause := command.Cause{Kind: command.CauseStart, Op: "settings"}
-		if err := k.propose(ctx, r.with(changes), cause); err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) {
+		if err := k.propose(ctx, r.with(changes), cause); err != nil && ctx.Err() == nil && !errors.Is(err, errConflict) {
 			k.log.Debug("the settings in force were not changed", "err", err) // the next round tries again
 		}
 		r = k.deps.State.record.Load()
@@ -187,7 +187,7 @@ func (k *Keeper) lead(ctx context.Context) findings {
 	encrypts := len(r.Values[BackupTo]) > 0 && len(r.Values[Recipients]) > 0
 	return findings{
 		missingTargets: k.handOver(r, voters),
-		endsEncryption: encrypts && complete && count(valuesOf(voters), Recipients, nil) == len(voters),
+		endsEncryption: encrypts && complete && countWith(valuesOf(voters), Recipients, nil) == len(voters),
 		forgetsSite:    complete && r.forgetsSite(valuesOf(voters), k.deps.State.local.Defaults),
 	}
 }
@@ -202,14 +202,14 @@ func (k *Keeper) dueChanges(r *record, offers, voters []offer, complete bool) Va
 		return r.agreedValues(valuesOf(voters), defaults)
 	case k.deps.Others == nil && len(k.deps.State.changes(r, r.with(first))) == 0:
 		return nil // a standalone server that uses none of the settings needs no record
-	case allAnswered || time.Since(k.leadingSince) >= patience:
+	case allAnswered || time.Since(k.leadingSince) >= firstRecordWait:
 		return first
 	}
 	return nil
 }
 
-// ask returns the offers of the members that answer. This member's is the first.
-func (k *Keeper) ask(ctx context.Context) []offer {
+// collectOffers returns the offers of the members that answer. This member's is the first.
+func (k *Keeper) collectOffers(ctx context.Context) []offer {
 	offers := []offer{k.ownOffer()}
 	if k.deps.Others == nil {
 		return offers

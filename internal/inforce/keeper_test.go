@@ -118,7 +118,7 @@ func (r *rig) expect(settings string, kinds ...string) {
 	for _, p := range leader.Problems() {
 		got = append(got, p.Kind)
 	}
-	if inForce := leader.deps.State.Values(); !maps.EqualFunc(inForce, values(settings), same) || !slices.Equal(got, kinds) {
+	if inForce := leader.deps.State.Values(); !maps.EqualFunc(inForce, values(settings), sameItems) || !slices.Equal(got, kinds) {
 		r.t.Errorf("%v is in force, with the problems %v; want %q with %v", inForce, got, settings, kinds)
 	}
 }
@@ -171,7 +171,7 @@ func TestFirstRecordPrefersSetValues(t *testing.T) {
 		if r.keepers[0].MayLead() {
 			t.Error("the leader acts before there is a record")
 		}
-		time.Sleep(patience)
+		time.Sleep(firstRecordWait)
 		r.expect(encrypted)
 		if !r.keepers[0].MayLead() {
 			t.Error("the leader does not act")
@@ -282,7 +282,7 @@ func FuzzState(f *testing.F) {
 			t.Fatal(err)
 		}
 		install()
-		if !maps.EqualFunc(other.Values(), state.Values(), same) {
+		if !maps.EqualFunc(other.Values(), state.Values(), sameItems) {
 			t.Errorf("%v became %v", state.Values(), other.Values())
 		}
 	})

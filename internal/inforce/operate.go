@@ -16,7 +16,7 @@ import (
 
 // compared describes a setting with the value in force and another one.
 func (s *State) compared(name string, inForce, own []string) opsv1.Setting {
-	return opsv1.Setting{Name: name, InForce: s.local.Show(name, inForce), Own: s.local.Show(name, own), Differs: !same(inForce, own)}
+	return opsv1.Setting{Name: name, InForce: s.local.Show(name, inForce), Own: s.local.Show(name, own), Differs: !sameItems(inForce, own)}
 }
 
 // changes returns the settings in which next differs from before. A setting that before lacks is
@@ -27,7 +27,7 @@ func (s *State) changes(before, next *record) (list []opsv1.Setting) {
 		if !recorded {
 			old = s.local.Defaults[name]
 		}
-		if !same(old, next.Values[name]) {
+		if !sameItems(old, next.Values[name]) {
 			list = append(list, s.compared(name, old, next.Values[name]))
 		}
 	}
@@ -96,7 +96,7 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 		return applied, fmt.Errorf("%w: %s is no longer set", ErrUnconfirmed, strings.Join(slices.Sorted(maps.Keys(before.Ended)), " and "))
 	}
 	err = k.propose(ctx, next, cause)
-	if errors.Is(err, errOvertaken) {
+	if errors.Is(err, errConflict) {
 		err = command.Refuse(command.Unavailable, "", "", "%v", err)
 	}
 	return applied, err
@@ -130,7 +130,7 @@ func (k *Keeper) valuesOfVoter(ctx context.Context, id string) (Values, error) {
 	if id == "" {
 		id = k.deps.ID
 	}
-	voters, _ := k.votersAmong(k.ask(ctx))
+	voters, _ := k.votersAmong(k.collectOffers(ctx))
 	i := slices.IndexFunc(voters, func(o offer) bool { return o.id == id })
 	if i < 0 {
 		return nil, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a voter that answers; `rollcall members` lists them", id)

@@ -38,7 +38,7 @@ func (k *Keeper) Problems() (list []problem.Problem) {
 			Advice:  problem.Textf("Set it again, or confirm the end of the encryption.", "请重新设置它，或确认停止加密。"),
 		})
 	}
-	if site := r.Values[Site]; found.forgetsSite && !same(site, k.deps.State.local.Defaults[Site]) {
+	if site := r.Values[Site]; found.forgetsSite && !sameItems(site, k.deps.State.local.Defaults[Site]) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindSettingsPending, Subject: Site, Severity: problem.Warning, Command: confirmCommand,
 			Summary: problem.Textf("site is no longer set, but the site keeps the name %s.", "site 已不再设置，但站点仍使用名称 %s。", k.deps.State.local.Show(Site, site)),

@@ -17,8 +17,8 @@ const (
 // modified once they are shared.
 type Values map[string][]string
 
-// same reports whether two values are equal. The order and repetition of items do not count.
-func same(a, b []string) bool {
+// sameItems reports whether two values are equal. The order and repetition of items do not count.
+func sameItems(a, b []string) bool {
 	return slices.Equal(slices.Compact(slices.Sorted(slices.Values(a))), slices.Compact(slices.Sorted(slices.Values(b))))
 }
 
@@ -48,7 +48,7 @@ func (r *record) with(changes Values) *record {
 			next.Ended[name] = r.Values[name]
 		}
 	}
-	if len(next.Values[Recipients]) > 0 || !same(next.Values[BackupTo], r.Values[BackupTo]) {
+	if len(next.Values[Recipients]) > 0 || !sameItems(next.Values[BackupTo], r.Values[BackupTo]) {
 		next.AllowPlain = false
 	}
 	return next
@@ -67,7 +67,7 @@ func (r *record) firstValues(members []Values, defaults Values) Values {
 		most := 0
 		for _, member := range members {
 			value, known := member[name]
-			if n := count(members, name, value); known && !same(value, unset) && n > most {
+			if n := countWith(members, name, value); known && !sameItems(value, unset) && n > most {
 				first[name] = value
 				most = n
 			}
@@ -76,10 +76,10 @@ func (r *record) firstValues(members []Values, defaults Values) Values {
 	return first
 }
 
-// count returns how many members have a value.
-func count(members []Values, name string, value []string) (n int) {
+// countWith returns how many members have a value.
+func countWith(members []Values, name string, value []string) (n int) {
 	for _, member := range members {
-		if own, known := member[name]; known && same(own, value) {
+		if own, known := member[name]; known && sameItems(own, value) {
 			n++
 		}
 	}
@@ -91,7 +91,7 @@ func count(members []Values, name string, value []string) (n int) {
 func (r *record) agreedValues(voters []Values, defaults Values) Values {
 	agreed := Values{}
 	for name, value := range voters[0] {
-		if count(voters, name, value) == len(voters) && !same(value, r.Values[name]) {
+		if countWith(voters, name, value) == len(voters) && !sameItems(value, r.Values[name]) {
 			agreed[name] = value
 		}
 	}
@@ -103,7 +103,7 @@ func (r *record) agreedValues(voters []Values, defaults Values) Values {
 	}
 	// A new location waits while only some voters have recipients. It would get unencrypted backups.
 	staysPlain := len(r.Values[Recipients])+len(agreed[Recipients]) == 0
-	if staysPlain && len(agreed[BackupTo]) > 0 && count(voters, Recipients, nil) < len(voters) {
+	if staysPlain && len(agreed[BackupTo]) > 0 && countWith(voters, Recipients, nil) < len(voters) {
 		delete(agreed, BackupTo)
 	}
 	return agreed
@@ -113,8 +113,8 @@ func (r *record) agreedValues(voters []Values, defaults Values) Values {
 // That change needs a confirmation, because backups under the default name would not be restored for
 // this site.
 func (r *record) forgetsSite(voters []Values, defaults Values) bool {
-	named := len(r.Values[Site]) > 0 && !same(r.Values[Site], defaults[Site])
-	return named && count(voters, Site, defaults[Site]) == len(voters)
+	named := len(r.Values[Site]) > 0 && !sameItems(r.Values[Site], defaults[Site])
+	return named && countWith(voters, Site, defaults[Site]) == len(voters)
 }
 
 // differing returns the sorted names of the settings whose own values are not in force.
@@ -122,7 +122,7 @@ func (r *record) differing(own Values) (names []string) {
 	noBackups := len(own[BackupTo])+len(r.Values[BackupTo]) == 0 // the recipients then stay in force for a later location
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		value, recorded := r.Values[name]
-		if recorded && !same(value, own[name]) && !(name == Recipients && noBackups) {
+		if recorded && !sameItems(value, own[name]) && !(name == Recipients && noBackups) {
 			names = append(names, name)
 		}
 	}

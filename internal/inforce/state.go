@@ -31,8 +31,8 @@ type replacement struct {
 	LastBackup backupNumber `json:"lastBackup,omitzero"`
 }
 
-// errOvertaken refuses a replacement that was made from an earlier record.
-var errOvertaken = errors.New("the settings in force have changed at the same time; try again")
+// errConflict refuses a replacement that was made from an earlier record.
+var errConflict = errors.New("the settings in force have changed at the same time; try again")
 
 // Local has what one member knows without the log.
 type Local struct {
@@ -100,7 +100,7 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	}
 	before := s.record.Load()
 	if c.Next.Revision != before.Revision+1 {
-		return command.Result{Err: errOvertaken}
+		return command.Result{Err: errConflict}
 	}
 	c.Next.LastBackup = before.LastBackup
 	s.install(&c.Next)

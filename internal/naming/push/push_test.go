@@ -259,8 +259,8 @@ func TestSchedule(t *testing.T) {
 		if calls[0].changed != changed || calls[0].revision == 0 {
 			t.Errorf("got %+v, want the view and the time of the change", calls[0])
 		}
-		if services, alarms := h.sizes(); services != 1 || alarms != 0 {
-			t.Errorf("the pusher holds %d services and %d alarms, want 1 and 0", services, alarms)
+		if services, wakeups := h.sizes(); services != 1 || wakeups != 0 {
+			t.Errorf("the pusher holds %d services and %d wakeups, want 1 and 0", services, wakeups)
 		}
 	})
 }
@@ -404,8 +404,8 @@ func TestNoChangeIsLost(t *testing.T) {
 					subscribed++
 				}
 			}
-			if services, alarms := h.sizes(); services != subscribed || alarms != 0 {
-				t.Errorf("seed %d: the pusher holds %d services and %d alarms, want %d and 0", seed, services, alarms, subscribed)
+			if services, wakeups := h.sizes(); services != subscribed || wakeups != 0 {
+				t.Errorf("seed %d: the pusher holds %d services and %d wakeups, want %d and 0", seed, services, wakeups, subscribed)
 			}
 		})
 	}
@@ -427,8 +427,8 @@ func TestServicesWithoutSubscribersAreForgotten(t *testing.T) {
 			h.apply(&registry.Unsubscribe{Meta: h.meta(), Service: service1(n), Subscriber: addr(0)})
 		}
 		time.Sleep(time.Second)
-		if services, alarms := h.sizes(); services != 0 || alarms != 0 {
-			t.Errorf("the pusher holds %d services and %d alarms, want none", services, alarms)
+		if services, wakeups := h.sizes(); services != 0 || wakeups != 0 {
+			t.Errorf("the pusher holds %d services and %d wakeups, want none", services, wakeups)
 		}
 		if n := h.pusher.Pending(); n != 0 {
 			t.Errorf("%d services pending, want 0", n)

@@ -70,8 +70,8 @@ type Pusher struct {
 	peak     int        // largest size of services since the map was created
 	pending  int        // services with changes that were not pushed
 	queue    []*service // services to push, each at most once
-	alarms   alarms
-	timer    *time.Timer // fires for the earliest alarm; nil unless Run runs
+	wakeups  wakeups
+	timer    *time.Timer // fires for the earliest wakeup; nil unless Run runs
 	armed    time.Time   // when timer fires; zero if it is stopped
 }
 
@@ -127,7 +127,7 @@ func (p *Pusher) subscribed(key registry.ServiceKey) {
 	defer p.mu.Unlock()
 	s := p.service(key)
 	s.watched = true
-	s.joined++
+	s.subscriptions++
 }
 
 // unsubscribed has a worker check whether the service still has subscribers.
@@ -135,7 +135,7 @@ func (p *Pusher) unsubscribed(key registry.ServiceKey) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if s := p.services[key]; s != nil {
-		s.left = true
+		s.unsubscribed = true
 		p.enqueue(s)
 	}
 }
@@ -145,7 +145,7 @@ func (p *Pusher) unsubscribed(key registry.ServiceKey) {
 // to one subscriber, only the earlier stays. changed is passed to the sender; it is zero if no change
 // caused the push. Schedule never blocks.
 func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed command.Instant) {
-	a := &alarm{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
+	a := &wakeup{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.service(sub.Service)
@@ -153,11 +153,11 @@ func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed
 		return
 	}
 	if s.scheduled == nil {
-		s.scheduled = map[registry.SubscriberKey]*alarm{}
+		s.scheduled = map[registry.SubscriberKey]*wakeup{}
 	}
 	a.service = s
 	s.scheduled[a.target] = a
-	p.setAlarm(a)
+	p.setWakeup(a)
 }
 
 // Pending returns the number of services that changed and were not pushed yet.
@@ -207,7 +207,7 @@ func (p *Pusher) enqueue(s *service) {
 const mapKept = 1024
 
 func (p *Pusher) forget(s *service) {
-	if p.services[s.key] != s { // already forgotten; only an alarm was left
+	if p.services[s.key] != s { // already forgotten; only a wakeup was left
 		return
 	}
 	delete(p.services, s.key)
@@ -217,19 +217,19 @@ func (p *Pusher) forget(s *service) {
 	}
 }
 
-func (p *Pusher) setAlarm(a *alarm) {
-	p.alarms.set(a)
+func (p *Pusher) setWakeup(a *wakeup) {
+	p.wakeups.set(a)
 	p.arm()
 }
 
-// arm sets the timer to the earliest alarm.
+// arm sets the timer to the earliest wakeup.
 func (p *Pusher) arm() {
 	if p.timer == nil {
 		return
 	}
 	var at time.Time
-	if len(p.alarms) > 0 {
-		at = p.alarms[0].at
+	if len(p.wakeups) > 0 {
+		at = p.wakeups[0].at
 	}
 	if at.Equal(p.armed) {
 		return

@@ -106,11 +106,11 @@ func (h *rig) subscribe(key registry.ServiceKey, sub registry.SubscriberKey, pro
 	return h.store.Subscriber(key, sub)
 }
 
-// sizes returns the number of services and alarms in the memory of the pusher.
-func (h *rig) sizes() (services, alarms int) {
+// sizes returns the number of services and wakeups in the memory of the pusher.
+func (h *rig) sizes() (services, wakeups int) {
 	h.pusher.mu.Lock()
 	defer h.pusher.mu.Unlock()
-	return len(h.pusher.services), len(h.pusher.alarms)
+	return len(h.pusher.services), len(h.pusher.wakeups)
 }
 
 func (h *rig) setSwitch(entry, value string) {

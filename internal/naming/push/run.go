@@ -62,8 +62,8 @@ func (p *Pusher) next() *service {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for a := p.alarms.due(now); a != nil; a = p.alarms.due(now) {
-		a.service.alarmDue(a)
+	for a := p.wakeups.due(now); a != nil; a = p.wakeups.due(now) {
+		a.service.wakeupDue(a)
 		p.enqueue(a.service)
 	}
 	p.arm()
@@ -100,7 +100,7 @@ func (p *Pusher) begin(s *service) job {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	j := s.begin(time.Now())
-	if j.all {
+	if j.toAll {
 		p.pending--
 	}
 	return j
@@ -112,19 +112,19 @@ func (p *Pusher) send(j *job, subs []*registry.Subscriber) (cost time.Duration) 
 	start := time.Now()
 	key := j.service.key
 	view := p.store.View(key)
-	if j.all {
-		waited := p.clock.Now().Lease - j.changed.Lease
+	if j.toAll {
+		waited := p.clock.Now().Lease - j.firstChange.Lease
 		p.observer.Pushed(j.changes, waited, view == nil || len(view.Instances) == 0)
 	}
 	var backlog time.Duration
 	for _, r := range p.routes {
 		// As in Nacos 1.x, changes of settings alone are not pushed over UDP (recorded:
 		// packets_by_cause). UDP clients get them with their next poll, but gRPC clients never poll.
-		if j.settings && r.Protocol == registry.ProtocolUDP {
+		if j.onlySettings && r.Protocol == registry.ProtocolUDP {
 			continue
 		}
-		if mine := ofProtocol(subs, r.Protocol); len(mine) > 0 {
-			backlog = max(backlog, r.Sender.Push(view, key, mine, j.changed, j.removal))
+		if selected := ofProtocol(subs, r.Protocol); len(selected) > 0 {
+			backlog = max(backlog, r.Sender.Push(view, key, selected, j.firstChange, j.removal))
 		}
 	}
 	return time.Since(start) + backlog
@@ -134,7 +134,7 @@ func (p *Pusher) send(j *job, subs []*registry.Subscriber) (cost time.Duration) 
 // later subscribers see the change in the answer to their first look-up.
 func (p *Pusher) subscribers(j *job) []*registry.Subscriber {
 	key := j.service.key
-	if j.all {
+	if j.toAll {
 		return p.store.Audience(key)
 	}
 	var subs []*registry.Subscriber
@@ -157,30 +157,30 @@ func ofProtocol(subs []*registry.Subscriber, protocol registry.Protocol) []*regi
 	if n == len(subs) {
 		return subs
 	}
-	mine := append([]*registry.Subscriber(nil), subs[:n]...)
+	selected := append([]*registry.Subscriber(nil), subs[:n]...)
 	for _, s := range subs[n:] {
 		if wanted(s) {
-			mine = append(mine, s)
+			selected = append(selected, s)
 		}
 	}
-	return mine
+	return selected
 }
 
 // startWindow ends a job. If it was a push to all subscribers, it starts the merge window of
 // the service.
 func (p *Pusher) startWindow(j *job, cost time.Duration) {
 	s := j.service
-	unwatched := (j.all || j.left) && !p.store.HasSubscribers(s.key)
+	unwatched := (j.toAll || j.unsubscribed) && !p.store.HasSubscribers(s.key)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.busy = false
-	if j.all {
-		s.length = p.cfg.nextWindow(s.length, j.commands, j.late+cost)
-		s.window = &alarm{at: time.Now().Add(s.length), service: s}
-		p.setAlarm(s.window)
+	if j.toAll {
+		s.windowLength = p.cfg.nextWindow(s.windowLength, j.commands, j.queueDelay+cost)
+		s.window = &wakeup{at: time.Now().Add(s.windowLength), service: s}
+		p.setWakeup(s.window)
 	}
 	// A subscription that began since HasSubscribers was called may have been missed.
-	if unwatched && s.joined == j.joined {
+	if unwatched && s.subscriptions == j.subscriptions {
 		s.watched = false
 		p.drop(s)
 	}
@@ -201,10 +201,10 @@ func (p *Pusher) drain() {
 		return
 	}
 	deadline := time.Now().Add(drainLimit)
-	left := p.abandonWindows()
-	for i, s := range left {
+	remaining := p.abandonWindows()
+	for i, s := range remaining {
 		if time.Now().After(deadline) {
-			p.log.Warn("stopped before every change was pushed", "count", len(left)-i)
+			p.log.Warn("stopped before every change was pushed", "count", len(remaining)-i)
 			return
 		}
 		p.push(s)
@@ -216,14 +216,14 @@ func (p *Pusher) abandonWindows() []*service {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.queue = nil
-	var left []*service
+	var remaining []*service
 	for _, s := range p.services {
 		s.window = nil
 		if s.actionable() {
 			s.busy = true
 			s.queuedAt = time.Now()
-			left = append(left, s)
+			remaining = append(remaining, s)
 		}
 	}
-	return left
+	return remaining
 }

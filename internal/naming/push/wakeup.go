@@ -8,9 +8,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// alarm is a timer of a service: the end of its merge window, or the time of a
+// wakeup is a timer of a service: the end of its merge window, or the time of a
 // scheduled push to one subscriber.
-type alarm struct {
+type wakeup struct {
 	at      time.Time
 	service *service
 	// target is set for scheduled pushes.
@@ -18,15 +18,15 @@ type alarm struct {
 	changed command.Instant
 }
 
-// alarms is a heap, the earliest first.
-type alarms []*alarm
+// wakeups is a heap, the earliest first.
+type wakeups []*wakeup
 
-func (a alarms) Len() int           { return len(a) }
-func (a alarms) Less(i, j int) bool { return a[i].at.Before(a[j].at) }
-func (a alarms) Swap(i, j int)      { a[i], a[j] = a[j], a[i] }
-func (a *alarms) Push(x any)        { *a = append(*a, x.(*alarm)) }
+func (a wakeups) Len() int           { return len(a) }
+func (a wakeups) Less(i, j int) bool { return a[i].at.Before(a[j].at) }
+func (a wakeups) Swap(i, j int)      { a[i], a[j] = a[j], a[i] }
+func (a *wakeups) Push(x any)        { *a = append(*a, x.(*wakeup)) }
 
-func (a *alarms) Pop() any {
+func (a *wakeups) Pop() any {
 	last := len(*a) - 1
 	x := (*a)[last]
 	(*a)[last] = nil
@@ -34,14 +34,14 @@ func (a *alarms) Pop() any {
 	return x
 }
 
-// set adds an alarm.
-func (a *alarms) set(x *alarm) { heap.Push(a, x) }
+// set adds a wakeup.
+func (a *wakeups) set(x *wakeup) { heap.Push(a, x) }
 
-// due removes and returns the earliest alarm that is not after now, or nil if there is
+// due removes and returns the earliest wakeup that is not after now, or nil if there is
 // none.
-func (a *alarms) due(now time.Time) *alarm {
+func (a *wakeups) due(now time.Time) *wakeup {
 	if len(*a) == 0 || (*a)[0].at.After(now) {
 		return nil
 	}
-	return heap.Pop(a).(*alarm)
+	return heap.Pop(a).(*wakeup)
 }

@@ -129,9 +129,9 @@ func (f *fleet) replace() {
 // judgeSecond does what the monitor does in one second, and returns the number of problems.
 func (f *fleet) judgeSecond() int {
 	f.now += second
-	f.monitor.listed = time.Time{}
+	f.monitor.listedAt = time.Time{}
 	if f.now/second%int64(savePause/time.Second) == 0 {
-		if _, err := f.monitor.encodeMemory(); err != nil {
+		if _, err := f.monitor.encodeState(); err != nil {
 			f.tb.Fatal(err)
 		}
 	}

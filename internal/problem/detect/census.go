@@ -43,7 +43,7 @@ func (m *Monitor) Describe(connection registry.ClientID, ip, named string) appli
 
 // catchUp gives the judge the waiting events, so that its answers agree with the registry.
 func (m *Monitor) catchUp() {
-	if m.started != 0 {
+	if m.startedAt != 0 {
 		m.applyChanges()
 	}
 }

@@ -19,7 +19,7 @@ func (m *Monitor) collectDemands(now int64) {
 		c.readSubscribers(key, m.cfg.Registry.Audience(key))
 		m.cfg.Registry.LastLookups(key, addLookup)
 		for _, d := range c.best {
-			m.observe(fact{Demand: &d}, now)
+			m.addOwnFact(fact{Demand: &d}, now)
 		}
 	}
 	for key := range m.queue.takeSubscribed() {

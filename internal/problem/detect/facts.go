@@ -16,10 +16,10 @@ const (
 	demandEvery = 30 * second
 	// usesEvery is how often all listeners are read. The listeners of new versions are read in each round.
 	usesEvery = 30 * second
-	// journalMemory is how long the other members can fetch a fact.
-	journalMemory = 30 * second
-	// maxJournal limits the facts that are kept for them.
-	maxJournal = 100_000
+	// factRetention is how long the other members can fetch a fact.
+	factRetention = 30 * second
+	// maxKeptFacts limits the facts that are kept for them.
+	maxKeptFacts = 100_000
 	// maxFacts limits the facts in one message.
 	maxFacts = 5000
 )
@@ -53,8 +53,8 @@ type fact struct {
 	at int64 // when this member saw it; not sent
 }
 
-// learn gives a fact to the judge, and reports whether the other members need it.
-func (m *Monitor) learn(f fact) bool {
+// applyFact gives a fact to the judge, and reports whether the other members need it.
+func (m *Monitor) applyFact(f fact) bool {
 	switch {
 	case f.Demand != nil:
 		return m.judge.RecordDemand(f.Demand)
@@ -67,32 +67,32 @@ func (m *Monitor) learn(f fact) bool {
 	return false
 }
 
-// observe gives a fact of this member to the judge, and keeps it for the other members if they need it.
-func (m *Monitor) observe(f fact, now int64) {
-	if m.learn(f) && m.cfg.Members != nil {
+// addOwnFact gives a fact of this member to the judge, and keeps it for the other members if they need it.
+func (m *Monitor) addOwnFact(f fact, now int64) {
+	if m.applyFact(f) && m.cfg.Members != nil {
 		f.at = now
-		m.journal.facts = append(m.journal.facts, f)
+		m.factLog.facts = append(m.factLog.facts, f)
 	}
 }
 
-// journal has the recent facts of this member. They are numbered from 0.
-type journal struct {
+// factLog has the recent facts of this member. They are numbered from 0.
+type factLog struct {
 	first uint64 // the number of facts[0]
 	facts []fact
 }
 
-func (j *journal) end() uint64 { return j.first + uint64(len(j.facts)) }
+func (j *factLog) end() uint64 { return j.first + uint64(len(j.facts)) }
 
 // from returns up to maxFacts facts, beginning with a number, and the number of the next fact.
-func (j *journal) from(number uint64) (facts []fact, next uint64) {
+func (j *factLog) from(number uint64) (facts []fact, next uint64) {
 	number = min(max(number, j.first), j.end())
 	facts = j.facts[number-j.first:]
 	facts = slices.Clone(facts[:min(len(facts), maxFacts)])
 	return facts, number + uint64(len(facts))
 }
 
-func (j *journal) trim(now int64) {
-	for len(j.facts) > maxJournal || len(j.facts) > 0 && now-j.facts[0].at > journalMemory {
+func (j *factLog) trim(now int64) {
+	for len(j.facts) > maxKeptFacts || len(j.facts) > 0 && now-j.facts[0].at > factRetention {
 		j.facts[0] = fact{}
 		j.facts = j.facts[1:]
 		j.first++
@@ -104,7 +104,7 @@ func (m *Monitor) collect(now int64) {
 	m.applyChanges()
 	m.judge.RecordAnswer(m.run, now)
 	for _, l := range m.cfg.Configs.TakeListens() {
-		m.observe(fact{Listen: &judge.Listen{
+		m.addOwnFact(fact{Listen: &judge.Listen{
 			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App,
 			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Left: l.Left, Moved: l.Moved,
 		}}, now)
@@ -113,7 +113,7 @@ func (m *Monitor) collect(now int64) {
 	if isDue(&m.usesRead, now, usesEvery) {
 		m.collectUses(now)
 	}
-	m.journal.trim(now)
+	m.factLog.trim(now)
 }
 
 // isSendable reports whether something that was last done at *last is due again, and if so sets *last.
@@ -136,7 +136,7 @@ func (m *Monitor) collectUses(now int64) {
 			return
 		}
 		for _, key := range keys {
-			m.observe(fact{Use: &judge.Use{App: app, Config: key, At: now}}, now)
+			m.addOwnFact(fact{Use: &judge.Use{App: app, Config: key, At: now}}, now)
 		}
 	})
 }

@@ -35,8 +35,8 @@ type Storage interface {
 	Save([]byte) error
 }
 
-// lineage says which time the state of a judge covers.
-type lineage struct {
+// coverage says which time the state of a judge covers.
+type coverage struct {
 	// Origin is how far the state reaches back.
 	Origin int64 `json:"origin"`
 	// Started is when the member started.
@@ -45,10 +45,10 @@ type lineage struct {
 	Since int64 `json:"since"`
 }
 
-func (l lineage) isZero() bool { return l == lineage{} }
+func (l coverage) isZero() bool { return l == coverage{} }
 
 // isBetter reports whether a member with the coverage other should copy the state of a member with l.
-func (l lineage) isBetter(other lineage) bool {
+func (l coverage) isBetter(other coverage) bool {
 	switch lead := other.Since - l.Since; {
 	case l.isZero():
 		return false
@@ -63,10 +63,10 @@ func (l lineage) isBetter(other lineage) bool {
 	return l.Started < other.Started
 }
 
-// savedMemory is the content of the file, which is compressed with gzip. Version 0.3.0 does not compress it.
-type savedMemory struct {
-	Origin int64           `json:"origin,omitempty"`
-	Memory json.RawMessage `json:"memory,omitempty"`
+// savedState is the content of the file, which is compressed with gzip. Version 0.3.0 does not compress it.
+type savedState struct {
+	Origin     int64           `json:"origin,omitempty"`
+	JudgeState json.RawMessage `json:"memory,omitempty"`
 	releasedReport
 }
 
@@ -75,7 +75,7 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 	if m.cfg.Storage == nil {
 		return judge.New(), 0
 	}
-	var saved savedMemory
+	var saved savedState
 	data, err := m.cfg.Storage.Load()
 	if err == nil {
 		data, err = decompress(data)
@@ -84,8 +84,8 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 		err = json.Unmarshal(data, &saved)
 	}
 	loaded := judge.New()
-	if err == nil && saved.Memory != nil {
-		loaded, err = judge.Load(saved.Memory)
+	if err == nil && saved.JudgeState != nil {
+		loaded, err = judge.Load(saved.JudgeState)
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -93,7 +93,7 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 		}
 		return judge.New(), 0
 	}
-	saved.teach(loaded)
+	saved.applyTo(loaded)
 	return loaded, saved.Origin
 }
 
@@ -109,8 +109,8 @@ func decompress(data []byte) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// saveMemory writes the state of the judge to the disk from time to time until ctx ends, and then once more.
-func (m *Monitor) saveMemory(ctx context.Context) {
+// keepSaving writes the state of the judge to the disk from time to time until ctx ends, and then once more.
+func (m *Monitor) keepSaving(ctx context.Context) {
 	ticker := time.NewTicker(savePause)
 	defer ticker.Stop()
 	var revision uint64
@@ -138,16 +138,16 @@ func (m *Monitor) saveMemory(ctx context.Context) {
 }
 
 func (m *Monitor) save() error {
-	data, err := m.encodeMemory()
+	data, err := m.encodeState()
 	if err != nil {
 		return err
 	}
 	return m.cfg.Storage.Save(data)
 }
 
-// encodeMemory returns the content of the file. Judging must not wait for the disk, so the whole content is
+// encodeState returns the content of the file. Judging must not wait for the disk, so the whole content is
 // buffered. Uncompressed, it would be as large as the state of the judge.
-func (m *Monitor) encodeMemory() ([]byte, error) {
+func (m *Monitor) encodeState() ([]byte, error) {
 	var file bytes.Buffer
 	w, err := gzip.NewWriterLevel(&file, gzip.BestSpeed)
 	if err != nil {
@@ -155,7 +155,7 @@ func (m *Monitor) encodeMemory() ([]byte, error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	fmt.Fprintf(w, `{"origin":%d,"memory":`, m.lineage.Origin)
+	fmt.Fprintf(w, `{"origin":%d,"memory":`, m.coverage.Origin)
 	if err := m.judge.Save(w); err != nil {
 		return nil, err
 	}
@@ -168,22 +168,22 @@ func (m *Monitor) encodeMemory() ([]byte, error) {
 func (m *Monitor) noteLeader(hasLeader bool, now int64) {
 	switch {
 	case hasLeader:
-		m.hadLeader = now
+		m.hadLeaderAt = now
 		return
-	case now-m.hadLeader > gapTime:
-		m.lineage.Since = now
+	case now-m.hadLeaderAt > gapTime:
+		m.coverage.Since = now
 		m.copyAt = now + catchUpTime
 	}
 	m.unsettle()
 }
 
-// copyMemory replaces the judge by a copy of another member's, if this member has missed events that
+// copyJudge replaces the judge by a copy of another member's, if this member has missed events that
 // the other one has seen.
-func (m *Monitor) copyMemory(ctx context.Context, reports []memberReport) {
+func (m *Monitor) copyJudge(ctx context.Context, reports []memberReport) {
 	hasLeader := m.cfg.HasLeader()
 	m.mu.Lock()
 	isDue := m.copyAt != 0 && m.cfg.Now() >= m.copyAt && hasLeader
-	best := m.lineage
+	best := m.coverage
 	m.mu.Unlock()
 	if !isDue {
 		return
@@ -193,38 +193,38 @@ func (m *Monitor) copyMemory(ctx context.Context, reports []memberReport) {
 	}
 	var source string
 	for i := range reports {
-		if r := &reports[i]; r.Err == nil && r.Lineage.isBetter(best) {
-			best = r.Lineage
+		if r := &reports[i]; r.Err == nil && r.Coverage.isBetter(best) {
+			best = r.Coverage
 			source = r.ID
 		}
 	}
 	var copied *judge.Judge
 	if source != "" {
-		copied = m.fetchMemory(ctx, source, reports)
+		copied = m.fetchJudge(ctx, source, reports)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.copyAt = 0
 	if copied != nil {
-		m.lineage.Origin = best.Origin
+		m.coverage.Origin = best.Origin
 		m.useJudge(copied)
 	}
 }
 
-// fetchMemory returns a copy of the judge of the member source, or nil after an error. reports has all
+// fetchJudge returns a copy of the judge of the member source, or nil after an error. reports has all
 // other members.
-func (m *Monitor) fetchMemory(ctx context.Context, source string, reports []memberReport) *judge.Judge {
+func (m *Monitor) fetchJudge(ctx context.Context, source string, reports []memberReport) *judge.Judge {
 	var others []string
 	for i := range reports {
 		if reports[i].ID != source {
 			others = append(others, reports[i].ID)
 		}
 	}
-	for _, r := range m.ask(ctx, question{Next: map[string]uint64{}, Memory: true}, others...) {
+	for _, r := range m.ask(ctx, question{Next: map[string]uint64{}, JudgeState: true}, others...) {
 		err := r.Err
 		if err == nil {
 			var copied *judge.Judge
-			if copied, err = judge.Load(r.Memory); err == nil {
+			if copied, err = judge.Load(r.JudgeState); err == nil {
 				return copied
 			}
 		}
@@ -241,15 +241,15 @@ func (m *Monitor) useJudge(next *judge.Judge) (hasInstances bool) {
 	m.judge = next
 	m.queue.drain(func(*judge.Change) {})
 	hasInstances = m.readInstances()
-	m.judge.NoteRestore(m.restored)
-	for _, f := range m.journal.facts {
-		m.learn(f)
+	m.judge.NoteRestore(m.restoredAt)
+	for _, f := range m.factLog.facts {
+		m.applyFact(f)
 	}
 	for _, p := range m.peers {
 		p.next = 0
 	}
 	m.demandsRead = 0
 	m.usesRead = 0
-	m.listed = time.Time{}
+	m.listedAt = time.Time{}
 	return hasInstances
 }

@@ -37,7 +37,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 		before[m.list.Problems[i].ID()] = &m.list.Problems[i]
 	}
 	list := &List{
-		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.started >= m.cfg.ReconnectTime.Milliseconds(),
+		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.startedAt >= m.cfg.ReconnectTime.Milliseconds(),
 		byService: map[registry.ServiceKey]*problem.Problem{},
 	}
 	seen := make(map[string]bool, len(all))

@@ -47,10 +47,10 @@ func (u unlisted) add(key registry.ServiceKey, severity problem.Severity) {
 	}
 }
 
-// share returns how many entries of each incident get a place in the list. Critical incidents come
+// allotPlaces returns how many entries of each incident get a place in the list. Critical incidents come
 // first. Within one severity the namespaces take turns, and each incident gets one place before any
 // gets two.
-func share(incidents []*judge.Incident) map[*judge.Incident]int {
+func allotPlaces(incidents []*judge.Incident) map[*judge.Incident]int {
 	places := make(map[*judge.Incident]int, len(incidents))
 	free := maxListed
 	for _, severity := range []problem.Severity{problem.Critical, problem.Warning} {
@@ -78,7 +78,7 @@ func share(incidents []*judge.Incident) map[*judge.Incident]int {
 
 // describe turns the result of a round into problems and notes.
 func (m *Monitor) describe(r *judge.Result, now int64) (list []problem.Problem) {
-	places := share(r.Incidents)
+	places := allotPlaces(r.Incidents)
 	leftOut := unlisted{}
 	for _, in := range r.Incidents {
 		for _, e := range in.Entries[places[in]:] {

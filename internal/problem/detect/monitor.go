@@ -20,8 +20,8 @@ const (
 	// roundTime is the time between two rounds of judging, and between two questions to the other
 	// members.
 	roundTime = time.Second
-	// listLife is how long a list is given to readers before it is computed again.
-	listLife = 200 * time.Millisecond
+	// listMaxAge is how long a list is given to readers before it is computed again.
+	listMaxAge = 200 * time.Millisecond
 	// settleSlack is added to the reconnect time, at whose end the remaining instances are removed.
 	settleSlack = 5 * second
 	// maxLogged limits the log lines about opened and ended problems in one round.
@@ -65,16 +65,16 @@ type Monitor struct {
 
 	// mu guards the remaining fields. The registry, the configurations, Silence, Resolutions and PrimaryOf are
 	// called with it, so they must not call the monitor.
-	mu      sync.Mutex
-	judge   *judge.Judge
-	journal journal
-	peers   map[string]*peer // by member ID
-	started int64            // 0 before Run
-	// restored is when this server started from a backup, or 0.
-	restored int64
-	lineage  lineage
-	// hadLeader is when this member last had a leader.
-	hadLeader int64
+	mu        sync.Mutex
+	judge     *judge.Judge
+	factLog   factLog
+	peers     map[string]*peer // by member ID
+	startedAt int64            // 0 before Run
+	// restoredAt is when this server started from a backup, or 0.
+	restoredAt int64
+	coverage   coverage
+	// hadLeaderAt is when this member last had a leader.
+	hadLeaderAt int64
 	// copyAt is when this member should copy the state of another member's judge, or 0.
 	copyAt int64
 	// unsettledUntil is when the clients of a lost or restarted member have had their time to return.
@@ -83,10 +83,10 @@ type Monitor struct {
 	urgentRead     int64 // when the callers of empty lists were last read
 	usesRead       int64 // when all listeners were last read
 
-	shared []problem.Problem // what the other members are told
-	list   *List
-	listed time.Time      // when list was computed
-	ended  []endedProblem // see [Monitor.Ended]
+	shared   []problem.Problem // what the other members are told
+	list     *List
+	listedAt time.Time      // when list was computed
+	ended    []endedProblem // see [Monitor.Ended]
 	// endsKey identifies the ends in list by their number and their first and last time.
 	endsKey [3]int64
 }
@@ -119,7 +119,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		tasks.Go(func() { m.tellListeners(ctx) })
 	}
 	if m.cfg.Storage != nil {
-		tasks.Go(func() { m.saveMemory(ctx) })
+		tasks.Go(func() { m.keepSaving(ctx) })
 	}
 	rounds := time.NewTicker(roundTime)
 	defer rounds.Stop()
@@ -142,12 +142,12 @@ func (m *Monitor) start() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.cfg.Now()
-	m.started = now
-	m.lineage = lineage{Origin: cmp.Or(origin, now), Started: now, Since: now}
-	m.hadLeader = now
+	m.startedAt = now
+	m.coverage = coverage{Origin: cmp.Or(origin, now), Started: now, Since: now}
+	m.hadLeaderAt = now
 	m.copyAt = now
 	hasInstances := m.useJudge(loaded)
-	if hasInstances || m.judge.Revision() != 0 || m.restored != 0 {
+	if hasInstances || m.judge.Revision() != 0 || m.restoredAt != 0 {
 		m.unsettle() // this is a restart, so clients may be on their way back
 	}
 }
@@ -157,8 +157,8 @@ func (m *Monitor) start() {
 func (m *Monitor) NoteRestore() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.restored = m.cfg.Now()
-	m.judge.NoteRestore(m.restored)
+	m.restoredAt = m.cfg.Now()
+	m.judge.NoteRestore(m.restoredAt)
 }
 
 // unsettle begins the time in which clients may be looking for a member.
@@ -171,7 +171,7 @@ func (m *Monitor) unsettle() {
 func (m *Monitor) List() *List {
 	m.mu.Lock()
 	list := m.list
-	isFresh := m.started == 0 || time.Since(m.listed) < listLife
+	isFresh := m.startedAt == 0 || time.Since(m.listedAt) < listMaxAge
 	m.mu.Unlock()
 	if isFresh {
 		return list
@@ -184,10 +184,10 @@ func (m *Monitor) List() *List {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.listed) < listLife {
+	if time.Since(m.listedAt) < listMaxAge {
 		return m.list
 	}
-	m.listed = time.Now()
+	m.listedAt = time.Now()
 	now := m.cfg.Now()
 	result := m.round(now)
 	judged := m.describe(&result, now)
@@ -205,7 +205,7 @@ func (m *Monitor) List() *List {
 func (m *Monitor) Invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.listed = time.Time{}
+	m.listedAt = time.Time{}
 }
 
 // round lets the judge apply its rules to the newest facts.
@@ -222,7 +222,7 @@ func (m *Monitor) moment(now int64) judge.Moment {
 		Now:       now,
 		Unsettled: now < m.unsettledUntil,
 		Config:    m.cfg.Configs.Peek,
-		Braked:    m.cfg.Registry.HeldServices(),
+		Held:      m.cfg.Registry.HeldServices(),
 	}
 	if m.cfg.Resolutions != nil {
 		moment.Resolutions = m.cfg.Resolutions()

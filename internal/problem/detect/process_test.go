@@ -303,7 +303,7 @@ func (p *process) tick() {
 	}
 }
 
-func (m *member) hasRestartedSince(t time.Time) bool { return m.monitor.started > t.UnixMilli() }
+func (m *member) hasRestartedSince(t time.Time) bool { return m.monitor.startedAt > t.UnixMilli() }
 
 // move connects the process to a member that runs, after its own has stopped.
 func (p *process) move() {

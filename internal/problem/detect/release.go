@@ -15,9 +15,9 @@ import (
 
 // releasedReport has the fields of that release's report that are still understood.
 type releasedReport struct {
-	Outages    []releasedOutage  `json:"outages,omitempty"`
-	Trials     []releasedTrial   `json:"trials,omitempty"`
-	Discredits []judge.Suspicion `json:"discredits,omitempty"`
+	Outages      []releasedOutage      `json:"outages,omitempty"`
+	Publications []releasedPublication `json:"trials,omitempty"`
+	Suspicions   []judge.Suspicion     `json:"discredits,omitempty"`
 }
 
 // releasedOutage is a service that has callers and no instance.
@@ -33,8 +33,8 @@ type releasedLoss struct {
 	judge.Departure
 }
 
-// releasedTrial has the tallies of a publication by the runs of members.
-type releasedTrial struct {
+// releasedPublication has the tallies of a publication by the runs of members.
+type releasedPublication struct {
 	ID      judge.Publication        `json:"id"`
 	Tallies map[string]releasedTally `json:"tallies"`
 }
@@ -47,8 +47,8 @@ type releasedTally struct {
 	At       int64 `json:"at"`
 }
 
-// teach gives the outages and suspicions to a judge.
-func (r *releasedReport) teach(j *judge.Judge) {
+// applyTo gives the outages and suspicions to a judge.
+func (r *releasedReport) applyTo(j *judge.Judge) {
 	for _, o := range r.Outages {
 		last := o.Last.Departure
 		last.How = o.Last.Kind
@@ -60,24 +60,24 @@ func (r *releasedReport) teach(j *judge.Judge) {
 		j.RecordOutage(o.Service, "", &last)
 		j.RecordDemand(&judge.Demand{Service: o.Service, At: o.Asked})
 	}
-	for _, d := range r.Discredits {
+	for _, d := range r.Suspicions {
 		j.RecordSuspicion(d.Publication, d.At)
 	}
 }
 
-// adoptFromRelease takes over a report of the last release, and returns the problems in it that this member does
+// applyReleasedReport takes over a report of the last release, and returns the problems in it that this member does
 // not judge by itself.
-func (m *Monitor) adoptFromRelease(r *report) []problem.Problem {
-	r.teach(m.judge)
+func (m *Monitor) applyReleasedReport(r *report) []problem.Problem {
+	r.applyTo(m.judge)
 	return slices.DeleteFunc(r.Problems, func(p problem.Problem) bool {
 		return p.Kind == opsv1.KindServiceDegraded || p.Kind == opsv1.KindServiceShrunk
 	})
 }
 
 // reportToRelease answers a member of the last release, which may be the leader that sends the notifications.
-func (m *Monitor) reportToRelease(trials []judge.Publication, now int64) (r releasedReport) {
-	for _, trial := range trials {
-		t := m.judge.TallyOfRun(trial, m.run, m.moment(now))
+func (m *Monitor) reportToRelease(publications []judge.Publication, now int64) (r releasedReport) {
+	for _, publication := range publications {
+		t := m.judge.TallyOfRun(publication, m.run, m.moment(now))
 		if t == nil {
 			continue
 		}
@@ -85,10 +85,10 @@ func (m *Monitor) reportToRelease(trials []judge.Publication, now int64) (r rele
 		for _, g := range t.Groups {
 			tally.LastLoss = max(tally.LastLoss, g.Failures[len(g.Failures)-1].At)
 		}
-		r.Trials = append(r.Trials, releasedTrial{ID: trial, Tallies: map[string]releasedTally{m.run: tally}})
+		r.Publications = append(r.Publications, releasedPublication{ID: publication, Tallies: map[string]releasedTally{m.run: tally}})
 	}
 	for i := range m.list.Problems {
-		if p := &m.list.Problems[i]; p.Kind == opsv1.KindServiceDown && !p.Recovering && len(trials) == 0 {
+		if p := &m.list.Problems[i]; p.Kind == opsv1.KindServiceDown && !p.Recovering && len(publications) == 0 {
 			r.Outages = append(r.Outages, releasedOutage{Service: registry.ServiceKey(*p.Service), Since: p.Since.UnixMilli(), Asked: now})
 		}
 	}
@@ -96,23 +96,23 @@ func (m *Monitor) reportToRelease(trials []judge.Publication, now int64) (r rele
 }
 
 // askRelease returns the counts that members of the last release have of some publications.
-func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, trials []judge.Publication) map[judge.Publication]judge.Count {
+func (m *Monitor) askRelease(ctx context.Context, reports []memberReport, publications []judge.Publication) map[judge.Publication]judge.Count {
 	var current []string
 	for i := range reports {
-		if r := &reports[i]; r.Err != nil || !r.Lineage.isZero() {
+		if r := &reports[i]; r.Err != nil || !r.Coverage.isZero() {
 			current = append(current, r.ID)
 		}
 	}
-	if len(current) == len(reports) || len(trials) == 0 {
+	if len(current) == len(reports) || len(publications) == 0 {
 		return nil
 	}
 	counts := map[judge.Publication]judge.Count{}
-	for _, r := range m.ask(ctx, question{Trials: trials}, current...) {
-		for _, trial := range r.Trials {
-			count := counts[trial.ID]
-			count.Fetched += trial.Tallies[r.Run].Fetched
-			count.Failed += trial.Tallies[r.Run].Failed
-			counts[trial.ID] = count
+	for _, r := range m.ask(ctx, question{Publications: publications}, current...) {
+		for _, publication := range r.Publications {
+			count := counts[publication.ID]
+			count.Fetched += publication.Tallies[r.Run].Fetched
+			count.Failed += publication.Tallies[r.Run].Failed
+			counts[publication.ID] = count
 		}
 	}
 	return counts

@@ -34,10 +34,10 @@ type question struct {
 	Next map[string]uint64 `json:"next"`
 	// Tell has facts of the member that asks. The answer then has no facts.
 	Tell []fact `json:"tell,omitempty"`
-	// Memory asks for the state of the judge.
-	Memory bool `json:"memory,omitempty"`
-	// Trials asks for the tallies of publications, in the form of an earlier release.
-	Trials []judge.Publication `json:"trials,omitempty"`
+	// JudgeState asks for the state of the judge.
+	JudgeState bool `json:"memory,omitempty"`
+	// Publications asks for the tallies of publications, in the form of an earlier release.
+	Publications []judge.Publication `json:"trials,omitempty"`
 }
 
 // report has what a member knows and the others may not.
@@ -49,9 +49,9 @@ type report struct {
 	// Facts are consecutive, and Next is the number of the fact after the last one.
 	Facts []fact `json:"facts,omitempty"`
 	Next  uint64 `json:"next,omitempty"`
-	// Lineage is zero if the member runs an earlier release.
-	Lineage lineage         `json:"lineage,omitzero"`
-	Memory  json.RawMessage `json:"memory,omitempty"`
+	// Coverage is zero if the member runs an earlier release.
+	Coverage   coverage        `json:"lineage,omitzero"`
+	JudgeState json.RawMessage `json:"memory,omitempty"`
 	// Restored is when the member started from a backup, or 0.
 	Restored int64 `json:"restored,omitempty"`
 	releasedReport
@@ -59,12 +59,12 @@ type report struct {
 
 // peer is what is known about another member.
 type peer struct {
-	server   string
-	run      string
-	next     uint64 // the number of its first fact that is not known here
-	answered int64  // when it last answered
-	failure  string // why the last question got no answer, or empty
-	problems []problem.Problem
+	server     string
+	run        string
+	next       uint64 // the number of its first fact that is not known here
+	answeredAt int64  // when it last answered
+	failure    string // why the last question got no answer, or empty
+	problems   []problem.Problem
 }
 
 // answer answers the question of another member's monitor.
@@ -85,27 +85,27 @@ var errStarting = errors.New("it is starting")
 func (m *Monitor) report(q *question) (r report, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.started == 0 {
+	if m.startedAt == 0 {
 		return report{}, errStarting
 	}
 	now := m.cfg.Now()
 	m.collect(now)
-	r = report{Run: m.run, Lineage: m.lineage, Restored: m.restored}
+	r = report{Run: m.run, Coverage: m.coverage, Restored: m.restoredAt}
 	switch {
 	case q.Tell != nil:
 		for _, f := range q.Tell {
-			m.learn(f)
+			m.applyFact(f)
 		}
-	case q.Memory:
-		var memory bytes.Buffer
-		err = m.judge.Save(&memory)
-		r.Memory = memory.Bytes()
+	case q.JudgeState:
+		var state bytes.Buffer
+		err = m.judge.Save(&state)
+		r.JudgeState = state.Bytes()
 	default:
 		r.Problems = m.shared[:min(len(m.shared), maxReportedProblems)]
 		if q.Next == nil {
-			r.releasedReport = m.reportToRelease(q.Trials, now)
+			r.releasedReport = m.reportToRelease(q.Publications, now)
 		} else {
-			r.Facts, r.Next = m.journal.from(q.Next[m.run])
+			r.Facts, r.Next = m.factLog.from(q.Next[m.run])
 		}
 	}
 	return r, err
@@ -143,7 +143,7 @@ func (m *Monitor) askForFacts(ctx context.Context) []memberReport {
 	m.mu.Unlock()
 	reports := m.ask(ctx, q)
 	if ctx.Err() == nil {
-		m.record(reports)
+		m.applyReports(reports)
 	}
 	return reports
 }
@@ -154,7 +154,7 @@ func (m *Monitor) askMembers(ctx context.Context) {
 	defer rounds.Stop()
 	for {
 		reports := m.askForFacts(ctx)
-		m.copyMemory(ctx, reports)
+		m.copyJudge(ctx, reports)
 		select {
 		case <-ctx.Done():
 			return
@@ -175,8 +175,8 @@ func (m *Monitor) tellListeners(ctx context.Context) {
 		}
 		m.mu.Lock()
 		m.collect(m.cfg.Now())
-		end := m.journal.end()
-		facts, _ := m.journal.from(max(told, end-min(end, maxFacts)))
+		end := m.factLog.end()
+		facts, _ := m.factLog.from(max(told, end-min(end, maxFacts)))
 		m.mu.Unlock()
 		told = end
 		facts = slices.DeleteFunc(facts, func(f fact) bool { return f.Listen == nil || m.cfg.Now()-f.at > second })
@@ -187,8 +187,8 @@ func (m *Monitor) tellListeners(ctx context.Context) {
 	}
 }
 
-// record applies the reports of all other members, and forgets the members that are not among them.
-func (m *Monitor) record(reports []memberReport) {
+// applyReports applies the reports of all other members, and forgets the members that are not among them.
+func (m *Monitor) applyReports(reports []memberReport) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.applyChanges()
@@ -200,7 +200,7 @@ func (m *Monitor) record(reports []memberReport) {
 		isKnown := p.server != ""
 		p.server = r.Server
 		if r.Err == nil {
-			m.adopt(p, &r.report)
+			m.applyReport(p, &r.report)
 			continue
 		}
 		// A new error means that the member may have stopped. That includes a member of an older
@@ -214,8 +214,8 @@ func (m *Monitor) record(reports []memberReport) {
 	m.peers = peers
 }
 
-// adopt applies the report of one member.
-func (m *Monitor) adopt(p *peer, r *report) {
+// applyReport applies the report of one member.
+func (m *Monitor) applyReport(p *peer, r *report) {
 	now := m.cfg.Now()
 	if p.run != r.Run {
 		if p.run != "" {
@@ -224,19 +224,19 @@ func (m *Monitor) adopt(p *peer, r *report) {
 		p.run = r.Run
 		p.next = 0
 	}
-	p.answered = now
+	p.answeredAt = now
 	p.failure = ""
 	p.problems = r.Problems
 	m.judge.RecordAnswer(r.Run, now)
 	m.judge.NoteRestore(r.Restored)
-	if r.Lineage.isZero() {
-		p.problems = m.adoptFromRelease(r)
+	if r.Coverage.isZero() {
+		p.problems = m.applyReleasedReport(r)
 		return
 	}
 	// Two questions may be under way at once, and an old fact must not replace a newer one.
 	for i, f := range r.Facts {
 		if number := r.Next - uint64(len(r.Facts)-i); number >= p.next {
-			m.learn(f)
+			m.applyFact(f)
 		}
 	}
 	p.next = max(p.next, r.Next)
@@ -249,7 +249,7 @@ func (m *Monitor) peerProblems(now int64) (list []problem.Problem) {
 	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
 		p := m.peers[id]
 		for _, reported := range p.problems {
-			if reported.Local || p.failure == "" || now-p.answered < m.cfg.ReconnectTime.Milliseconds() {
+			if reported.Local || p.failure == "" || now-p.answeredAt < m.cfg.ReconnectTime.Milliseconds() {
 				list = append(list, reported)
 			}
 		}

@@ -26,7 +26,7 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 		key = key.Canonical()
 	}
 	m.mu.Lock()
-	if m.started == 0 {
+	if m.startedAt == 0 {
 		m.mu.Unlock()
 		return nil
 	}
@@ -38,11 +38,11 @@ func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) (verdicts []ops
 	}
 	m.mu.Unlock()
 
-	var trials []judge.Publication
+	var publications []judge.Publication
 	for _, v := range live {
-		trials = append(trials, v.Publication)
+		publications = append(publications, v.Publication)
 	}
-	released := m.askRelease(ctx, reports, trials)
+	released := m.askRelease(ctx, reports, publications)
 	for _, v := range live {
 		count := released[v.Publication]
 		if count.Fetched == 0 {
@@ -104,7 +104,7 @@ func wireFailure(f *judge.Failure, app string) opsv1.ClientFailure {
 // does not wait for other members, whose reports are up to a second old.
 func (m *Monitor) KnownVerdicts() (verdicts []opsv1.VersionVerdict) {
 	m.mu.Lock()
-	if m.started == 0 {
+	if m.startedAt == 0 {
 		m.mu.Unlock()
 		return nil
 	}

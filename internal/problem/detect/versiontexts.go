@@ -45,7 +45,7 @@ func (m *Monitor) suspectProblem(s *judge.Suspect) problem.Problem {
 			s.Failed, s.Fetched, v.Number, nameOf(v))
 	}
 	p.Cause = problem.Join(m.describePublication(v), describeClients(s))
-	p.Config, p.Advice, p.Command = m.wayBack(v)
+	p.Config, p.Advice, p.Command = m.undoAdvice(v)
 	return p
 }
 
@@ -120,8 +120,8 @@ func (m *Monitor) primaryOf(key catalog.Key) (site, url string) {
 	return site, url
 }
 
-// wayBack returns the reference to a version, and the advice and the command that undo it.
-func (m *Monitor) wayBack(v *judge.Version) (ref *problem.Config, advice problem.Text, command string) {
+// undoAdvice returns the reference to a version, and the advice and the command that undo it.
+func (m *Monitor) undoAdvice(v *judge.Version) (ref *problem.Config, advice problem.Text, command string) {
 	ref = reference(v)
 	flags := slices.Clip(scopeFlags(ref.Namespace, ref.Group))
 	site, url := m.primaryOf(v.Key)
@@ -166,7 +166,7 @@ type versionLink struct {
 
 func (m *Monitor) linkVersions(in *judge.Incident, now int64) (link versionLink) {
 	add := func(v *judge.Version, evidence problem.Text, mayAdvise bool) {
-		ref, advice, command := m.wayBack(v)
+		ref, advice, command := m.undoAdvice(v)
 		if len(link.configs) == 0 && mayAdvise {
 			link.advice = advice
 			link.command = command

@@ -78,9 +78,9 @@ type Moment struct {
 	Unsettled bool
 	// Config returns a configuration, or nil if there is none.
 	Config func(catalog.Key) *catalog.Config
-	// Braked has the services whose silent instances the brake removes late, because so many fell
+	// Held has the services whose silent instances the brake removes late, because so many fell
 	// silent at once.
-	Braked []registry.ServiceKey
+	Held []registry.ServiceKey
 	// Resolutions has the problems that operators have resolved in the last day.
 	Resolutions []problem.Resolution
 }
@@ -114,7 +114,7 @@ func (j *Judge) Round(m Moment) Result {
 	}
 	suspects := j.judgeVersions(&m)
 	held := map[application.Key]bool{}
-	for _, key := range m.Braked {
+	for _, key := range m.Held {
 		held[j.ProviderOf(key)] = true
 	}
 
