@@ -202,6 +202,7 @@ func TestServe(t *testing.T) {
 	if code := s.wait(t); code != exitOK {
 		t.Errorf("exit code %d after SIGTERM:\n%s", code, s.stderr)
 	}
+	s.stderr.waitFor(t, `(?s)msg=stopping reason="signal terminated".*msg=stopped`)
 	if got := run(t, Process{}, "ready", "-s", ready[1]); got.code != exitFailed {
 		t.Errorf("something answers after the end: %+v", got)
 	}

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -134,10 +135,15 @@ func (s *serve) run(ctx context.Context) error {
 		run:     srv.Run,
 		ready:   srv.Ready(),
 		onReady: func() { s.announce(srv.Addrs()) },
+		onStop:  func(sig os.Signal) { s.log.Info("stopping", "reason", "signal "+sig.String()) },
 		reload:  func() { s.reload(srv) },
 		signals: s.process.Signals,
 	}
-	return supervised.wait(ctx)
+	if err := supervised.wait(ctx); err != nil {
+		return err
+	}
+	s.log.Info("stopped")
+	return nil
 }
 
 // warn logs which environment variables and files were ignored.

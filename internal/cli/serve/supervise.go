@@ -25,6 +25,8 @@ type supervision struct {
 	// ready is closed once the server answers; onReady is called then.
 	ready   <-chan struct{}
 	onReady func()
+	// onStop is called once, with the signal that stops the server.
+	onStop func(os.Signal)
 	// reload is called for each SIGHUP while the server runs.
 	reload  func()
 	signals <-chan os.Signal
@@ -60,6 +62,7 @@ func (s *supervision) wait(parent context.Context) error {
 			case overdue != nil:
 				return errors.New("a second signal ended the server before everything was flushed")
 			default:
+				s.onStop(sig)
 				stop(fmt.Errorf("signal %v", sig))
 				overdue = time.After(stopGrace)
 				asked = time.Now()

@@ -33,7 +33,7 @@ func newStage() *stage {
 	}
 	s.supervision = supervision{
 		run: s.serve, ready: s.ready, signals: s.signals,
-		onReady: func() { s.readies++ }, reload: func() { s.reloads++ },
+		onReady: func() { s.readies++ }, reload: func() { s.reloads++ }, onStop: func(os.Signal) {},
 	}
 	return s
 }
