@@ -1,12 +1,9 @@
 package configops
 
 import (
-	"errors"
-
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -32,9 +29,6 @@ func (a *API) rollbackToTime(x *httpd.Exchange) (any, error) {
 		Scope: configs.Scope{Namespace: p.scope(), Group: p.text("group")}, DataID: p.text("dataId"),
 		Since: to, Permissions: permissions{x.Caller().Rights()}, Confirmed: confirmed,
 	})
-	if errors.Is(err, configs.ErrUndoForbidden) {
-		return nil, opswire.NewRefusal(403, err)
-	}
 	if err != nil {
 		return nil, err
 	}

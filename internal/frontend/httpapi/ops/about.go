@@ -6,7 +6,7 @@ import (
 )
 
 // about answers GET /rollcall/v1/about.
-func (a *API) about(x *httpd.Exchange) {
+func (a *API) about(x *httpd.Exchange) (any, error) {
 	members := a.cfg.Members.List(x.Context()).Members
 	out := opsv1.About{Members: len(members), Leaderless: a.cfg.Members.Leaderless(), Namespaces: []opsv1.Namespace{}}
 	for i := range members {
@@ -25,5 +25,5 @@ func (a *API) about(x *httpd.Exchange) {
 			out.Namespaces = append(out.Namespaces, opsv1.Namespace{ID: n.ID, Name: n.Name, Description: n.Description, Listed: n.Listed})
 		}
 	}
-	a.answer(x, out)
+	return out, nil
 }

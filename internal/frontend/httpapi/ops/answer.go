@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"encoding/json"
 	"errors"
 	"strings"
 
@@ -12,16 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
-
-// answer answers with status 200 and v as JSON.
-func (a *API) answer(x *httpd.Exchange, v any) {
-	body, err := json.Marshal(v)
-	if err != nil {
-		a.fail(x, "write the answer", err)
-		return
-	}
-	x.JSON(200, body)
-}
 
 // unanswered returns a clause that names the members of a cluster that did not answer, or "".
 func unanswered(members []opsv1.Unanswered) string {
@@ -35,26 +24,21 @@ func unanswered(members []opsv1.Unanswered) string {
 	return "; these members did not answer: " + strings.Join(names, ", ")
 }
 
-// noService answers that a service does not exist, with the services of the same name in other
+// noService returns the refusal for a service that does not exist, with the services of the same name in other
 // groups and namespaces.
-func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) {
+func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) error {
 	r := opswire.NewRefusal(404, phrase.New("service-not-found", "there is no service %{name}s in namespace %{namespace}s", key.Grouped(), key.Namespace))
 	r.Body.Elsewhere = a.cfg.Inspector.For(x.Caller().Rights).Namesakes(key)
-	r.Send(x)
+	return r
 }
 
-// fail answers a request that failed with err. The text begins with action.
-func (a *API) fail(x *httpd.Exchange, action string, err error) {
-	r := *opswire.Explain(x, a.log, err)
-	r.Body.Error = action + ": " + r.Body.Error
-	r.Send(x)
-}
-
-// refuseChange is like [API.fail], but a refusal of the domain keeps its own text.
-func (a *API) refuseChange(x *httpd.Exchange, action string, err error) {
+// duringChange is like [opswire.During], but a refusal of the domain or of a parameter keeps its own text.
+func duringChange(action string, err error) error {
 	if refused, ok := errors.AsType[*command.Error](err); ok {
-		opswire.RefusalOf(refused).Send(x)
-		return
+		return refused
 	}
-	a.fail(x, action, err)
+	if _, ok := errors.AsType[*opswire.Refusal](err); ok {
+		return err
+	}
+	return opswire.During(action, err)
 }

@@ -88,7 +88,7 @@ func applications(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 func oneApplication(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	key := applicationKey(x.Params())
 	if key.Name == "" {
-		return nil, opswire.Refusef(400, "application: the name of the application is missing")
+		return nil, invalid("application: the name of the application is missing")
 	}
 	limit, err := opswire.Limit(x.Params(), defaultPage)
 	if err != nil {
@@ -128,7 +128,7 @@ func applicationChanges(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 func applicationTimeline(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	since, err := instant(x.Params(), "since", x.Received())
 	if err != nil {
-		return nil, opswire.NewRefusal(400, err)
+		return nil, err
 	}
 	if since.IsZero() {
 		since = x.Received().Add(-time.Hour)
@@ -178,7 +178,7 @@ func readAddressRequest(x *httpd.Exchange) (naming.AddressRequest, error) {
 		},
 	}
 	if !r.Action.IsValid() {
-		return r, opswire.Refusef(400, "action: %.64q is none of drain, undrain, disable and enable", r.Action)
+		return r, invalid("action: %.64q is none of drain, undrain, disable and enable", r.Action)
 	}
 	text := strings.TrimSpace(p.Optional("address", ""))
 	r.IP = strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
@@ -188,7 +188,7 @@ func readAddressRequest(x *httpd.Exchange) (naming.AddressRequest, error) {
 	host, digits, err := net.SplitHostPort(text)
 	port, portErr := strconv.ParseUint(digits, 10, 16)
 	if err != nil || portErr != nil || host == "" || port == 0 {
-		return r, opswire.Refusef(400, "address: %.64q is not an address; write 10.0.0.7 for a machine, or 10.0.0.7:8080 for a process", text)
+		return r, invalid("address: %.64q is not an address; write 10.0.0.7 for a machine, or 10.0.0.7:8080 for a process", text)
 	}
 	r.IP = host
 	r.Port = int32(port)

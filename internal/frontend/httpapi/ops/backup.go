@@ -37,44 +37,42 @@ type Backups interface {
 }
 
 // backupStatus answers GET /rollcall/v1/backups/status.
-func (a *API) backupStatus(x *httpd.Exchange) {
+func (a *API) backupStatus(x *httpd.Exchange) (any, error) {
 	compare, err := opswire.Boolean(x.Params(), "compare")
 	switch {
 	case err != nil:
-		opswire.NewRefusal(400, err).Send(x)
+		return nil, err
 	case compare:
-		a.answer(x, a.cfg.Backups.ComparedStatus(x.Context()))
+		return a.cfg.Backups.ComparedStatus(x.Context()), nil
 	default:
-		a.answer(x, a.cfg.Backups.Status())
+		return a.cfg.Backups.Status(), nil
 	}
 }
 
 // storedBackups answers GET /rollcall/v1/backups.
-func (a *API) storedBackups(x *httpd.Exchange) {
+func (a *API) storedBackups(x *httpd.Exchange) (any, error) {
 	verify, err := opswire.Boolean(x.Params(), "verify")
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	list, err := a.cfg.Backups.List(x.Context(), verify)
 	if err != nil {
-		opswire.NewRefusal(502, err).Send(x)
-		return
+		return nil, opswire.NewRefusal(502, err)
 	}
-	a.answer(x, list)
+	return list, nil
 }
 
 // backup answers GET /rollcall/v1/backup with a copy of the durable state. It ends with an end
 // mark, without which a restore refuses it as incomplete.
-func (a *API) backup(x *httpd.Exchange) {
-	a.sendState(x, "backup", "application/octet-stream", func(w io.Writer) error {
+func (a *API) backup(x *httpd.Exchange) (any, error) {
+	return nil, a.sendState(x, "backup", "application/octet-stream", func(w io.Writer) error {
 		_, err := a.cfg.Durable.Backup(w)
 		return err
 	})
 }
 
 // sendState answers with what write makes of the durable state.
-func (a *API) sendState(x *httpd.Exchange, action, contentType string, write func(io.Writer) error) {
+func (a *API) sendState(x *httpd.Exchange, action, contentType string, write func(io.Writer) error) error {
 	var memory int64
 	if a.cfg.Configs != nil {
 		memory = a.cfg.Configs.SnapshotMemory()
@@ -83,65 +81,60 @@ func (a *API) sendState(x *httpd.Exchange, action, contentType string, write fun
 	if err == nil {
 		err = x.Stream(contentType, write)
 	}
-	if err != nil {
-		a.fail(x, action, err)
-	}
+	return opswire.During(action, err)
 }
 
 // export answers GET /rollcall/v1/export with the durable state, one JSON object a line.
 // If it fails after it has begun, the connection is closed before the end of the body.
-func (a *API) export(x *httpd.Exchange) {
-	a.sendState(x, "export", "application/x-ndjson", a.cfg.Durable.Export)
+func (a *API) export(x *httpd.Exchange) (any, error) {
+	return nil, a.sendState(x, "export", "application/x-ndjson", a.cfg.Durable.Export)
 }
 
 // restore answers POST /rollcall/v1/restore, whose body is a backup.
-func (a *API) restore(x *httpd.Exchange) {
+func (a *API) restore(x *httpd.Exchange) (any, error) {
 	select {
 	case a.restoring <- struct{}{}:
 		defer func() { <-a.restoring }()
 	default:
-		opswire.Refuse(x, 409, "nothing was restored: another restore is running")
-		return
+		return nil, opswire.Refusef(409, "nothing was restored: another restore is running")
 	}
 	// The new state is in memory beside the old one until it is verified.
 	size, _ := strconv.ParseInt(x.Header("Content-Length"), 10, 64) // 0 if the length is unknown
 	if err := budget.Reserve(x.Context(), size); err != nil {
-		a.fail(x, "nothing was restored", err)
-		return
+		return nil, opswire.During("nothing was restored", err)
 	}
 	// The backup is decoded only after its end, so a body without a length reserves its memory then.
 	body := counted{r: x.BodyReader(), atEnd: func(n int64) error { return budget.Reserve(x.Context(), n) }}
 	info, err := a.restoreAndRecord(x, &body)
 	if err != nil {
-		a.refuseRestore(x, &body, err)
-		return
+		return nil, restoreFailure(&body, err)
 	}
 	a.log.Warn("durable state restored from a backup",
 		"made_at", time.UnixMilli(info.Time), "member", info.ID, "bytes", body.n, "address", x.Client().String())
-	a.answer(x, opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)})
+	return opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)}, nil
 }
 
-// refuseRestore answers a restore that has failed. A fault of the body comes first, because it causes the others.
-func (a *API) refuseRestore(x *httpd.Exchange, body *counted, err error) {
-	_, invalid := errors.AsType[*InvalidBackupError](err)
+// restoreFailure returns the error for a restore that has failed. A fault of the body comes first, because it
+// causes the others.
+func restoreFailure(body *counted, err error) error {
+	_, isInvalid := errors.AsType[*InvalidBackupError](err)
 	status, text, cut := httpd.BodyFault(err)
 	refusal, refused := errors.AsType[*command.Error](err)
 	switch {
 	case body.endErr != nil:
-		a.fail(x, "nothing was restored", body.endErr)
+		return opswire.During("nothing was restored", body.endErr)
 	case body.n == 0 && errors.Is(body.err, io.EOF):
-		opswire.Refuse(x, 400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
+		return opswire.Refusef(400, "nothing was restored: the body is empty; send a backup from GET /rollcall/v1/backup")
 	case cut:
-		opswire.Refuse(x, status, "nothing was restored: "+text)
-	case invalid:
-		opswire.Refuse(x, 400, "nothing was restored: "+err.Error())
+		return opswire.Refusef(status, "nothing was restored: %s", text)
+	case isInvalid:
+		return opswire.Refusef(400, "nothing was restored: %s", err.Error())
 	case errors.Is(err, ErrCluster):
-		opswire.Refuse(x, 409, "nothing was restored: "+err.Error())
+		return opswire.Refusef(409, "nothing was restored: %s", err.Error())
 	case refused:
-		opswire.Refuse(x, 500, "nothing was restored: "+refusal.Msg)
-	default:
-		a.fail(x, "restore", err)
+		return opswire.Refusef(500, "nothing was restored: %s", refusal.Msg)
 	}
+	return opswire.During("restore", err)
 }
 
 // restoreAndRecord restores a backup, and puts that into the history.

@@ -11,7 +11,7 @@ import (
 // calls answers GET /rollcall/v1/calls: which applications subscribe to which services.
 // Parameters: service and group for the callers and callees of one service; namespace, search,
 // offset, limit. Without a service and a namespace it covers all namespaces.
-func (a *API) calls(x *httpd.Exchange) {
+func (a *API) calls(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	q := inspect.CallsQuery{Service: service(p), Search: p.Optional("search", "")}
 	if q.Service.Name == "" {
@@ -22,13 +22,8 @@ func (a *API) calls(x *httpd.Exchange) {
 	q.Offset, q.Limit, err = window(p)
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Within(within(p)).Calls(x.Context(), &q)
-	if err != nil {
-		a.fail(x, "list the clients", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("list the clients", err)
 }

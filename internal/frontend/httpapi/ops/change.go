@@ -2,8 +2,6 @@ package ops
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -21,17 +19,16 @@ import (
 // JSON object whose entries are set, or removed if they are null. Without a parameter, its field
 // stays as it is. If an instance does not exist, none is changed. Metadata entries are removed
 // in a second step, which can fail after the first.
-func (a *API) changeInstances(x *httpd.Exchange) {
+func (a *API) changeInstances(x *httpd.Exchange) (any, error) {
 	p := x.Params()
-	key, targets, err := a.targets(p)
+	key, targets, err := readTargets(p)
 	var change naming.Change
 	var removed []string
 	if err == nil {
 		change, removed, err = readChange(p)
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	cause := cause(x, "change instances")
 	err = a.cfg.Naming.ChangeInstances(x.Context(), cause, key, change, targets)
@@ -44,22 +41,20 @@ func (a *API) changeInstances(x *httpd.Exchange) {
 			naming.Change{Metadata: registry.NewMetadata(entries), MetadataOp: naming.RemoveMetadata}, targets)
 	}
 	if err != nil {
-		a.refuseChange(x, "change the instances", err)
-		return
+		return nil, duringChange("change the instances", err)
 	}
-	a.answer(x, opsv1.InstancesChanged{
+	return opsv1.InstancesChanged{
 		Service:   opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
 		Instances: a.cfg.Inspector.InstanceStates(key, targets),
-	})
+	}, nil
 }
 
 // deregister answers DELETE /rollcall/v1/instances. Parameters: service, group, namespace,
 // and instance, once for each, see [instances].
-func (a *API) deregister(x *httpd.Exchange) {
-	key, targets, err := a.targets(x.Params())
+func (a *API) deregister(x *httpd.Exchange) (any, error) {
+	key, targets, err := readTargets(x.Params())
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out := opsv1.Deregistered{
 		Service:      opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
@@ -71,8 +66,7 @@ func (a *API) deregister(x *httpd.Exchange) {
 			continue // it expired or was deregistered meanwhile
 		}
 		if err != nil {
-			a.refuseChange(x, "deregister the instances", err)
-			return
+			return nil, duringChange("deregister the instances", err)
 		}
 		if name := opsv1.InstanceName(target); removed {
 			out.Deregistered = append(out.Deregistered, name)
@@ -80,14 +74,14 @@ func (a *API) deregister(x *httpd.Exchange) {
 			out.Kept = append(out.Kept, name)
 		}
 	}
-	a.answer(x, out)
+	return out, nil
 }
 
-// targets reads the service and the instances that a request changes.
-func (a *API) targets(p *httpd.Params) (registry.ServiceKey, []registry.InstanceKey, error) {
-	key := service(p)
-	if key.Name == "" {
-		return key, nil, errors.New("service: the name of the service is missing")
+// readTargets reads the service and the instances that a request changes.
+func readTargets(p *httpd.Params) (registry.ServiceKey, []registry.InstanceKey, error) {
+	key, err := requiredService(p)
+	if err != nil {
+		return key, nil, err
 	}
 	targets, err := instances(p)
 	return key, targets, err
@@ -111,15 +105,15 @@ func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
 		ip, digits, err := net.SplitHostPort(address)
 		port, portErr := strconv.ParseUint(digits, 10, 16)
 		if err != nil || portErr != nil || ip == "" {
-			return nil, fmt.Errorf("instance: %q is not an instance; write 10.0.0.7:8080, or 10.0.0.7:8080/CLUSTER", value)
+			return nil, invalid("instance: %q is not an instance; write 10.0.0.7:8080, or 10.0.0.7:8080/CLUSTER", value)
 		}
 		list = append(list, registry.InstanceKey{IP: strings.Clone(ip), Port: int32(port), Cluster: strings.Clone(cluster)})
 	}
 	if len(list) == 0 {
-		return nil, errors.New("instance: the instance is missing, such as 10.0.0.7:8080")
+		return nil, invalid("instance: the instance is missing, such as 10.0.0.7:8080")
 	}
 	if len(list) > maxTargets { // package httpd drops parameters beyond a slightly higher limit
-		return nil, fmt.Errorf("instance: a request takes at most %d instances; send the others in further requests", maxTargets)
+		return nil, invalid("instance: a request takes at most %d instances; send the others in further requests", maxTargets)
 	}
 	return list, nil
 }
@@ -130,7 +124,7 @@ func readChange(p *httpd.Params) (change naming.Change, removed []string, err er
 	if text := p.Optional("weight", ""); text != "" {
 		weight, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return change, nil, fmt.Errorf("weight: %q is not a number", text)
+			return change, nil, invalid("weight: %q is not a number", text)
 		}
 		change.Weight = &weight
 	}
@@ -150,7 +144,7 @@ func readChange(p *httpd.Params) (change naming.Change, removed []string, err er
 		change.MetadataOp = naming.MergeMetadata
 	}
 	if change.Weight == nil && change.Enabled == nil && len(set)+len(removed) == 0 {
-		return change, nil, errors.New("weight, enabled, metadata: nothing to change was sent")
+		return change, nil, invalid("weight, enabled, metadata: nothing to change was sent")
 	}
 	return change, removed, nil
 }
@@ -164,7 +158,7 @@ func entries(p *httpd.Params, name string) (set map[string]string, removed []str
 	}
 	var all map[string]*string
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
-		return nil, nil, fmt.Errorf(`%s: write a JSON object with strings as values, such as {"zone":"a","old":null}`, name)
+		return nil, nil, invalid(`%s: write a JSON object with strings as values, such as {"zone":"a","old":null}`, name)
 	}
 	set = map[string]string{}
 	for key, value := range all {

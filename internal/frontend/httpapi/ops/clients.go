@@ -2,7 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
@@ -15,7 +14,7 @@ import (
 // clients answers GET /rollcall/v1/clients. Parameters: sdk, version (2.5 matches every 2.5.x),
 // protocol (grpc, http or udp), search, service, group, namespace, within, offset, limit. Without a namespace it
 // lists the clients of all namespaces, or of the public one if a service is given.
-func (a *API) clients(x *httpd.Exchange) {
+func (a *API) clients(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	f, err := clientFilter(p)
 	var offset, limit int
@@ -24,15 +23,10 @@ func (a *API) clients(x *httpd.Exchange) {
 	}
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Within(within(p)).Clients(x.Context(), f, offset, limit)
-	if err != nil {
-		a.fail(x, "list the clients", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("list the clients", err)
 }
 
 func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
@@ -50,27 +44,26 @@ func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
 	case "", registry.ProtocolGRPC, naming.ProtocolHTTP, registry.ProtocolUDP:
 		return f, nil
 	default:
-		return f, fmt.Errorf("protocol: %q is none of grpc, http and udp", f.Protocol)
+		return f, invalid("protocol: %q is none of grpc, http and udp", f.Protocol)
 	}
 }
 
 // client answers GET /rollcall/v1/clients/{id}: one client with a page of its
 // instances and one of its subscriptions. Parameters: offset, limit.
-func (a *API) client(x *httpd.Exchange) {
+func (a *API) client(x *httpd.Exchange) (any, error) {
 	offset, limit, err := window(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	id := x.PathValue("id")
 	out, ok, err := in.Client(x.Context(), id, offset, limit)
 	switch {
 	case err != nil:
-		a.fail(x, "look at the clients", err)
+		return nil, opswire.During("look at the clients", err)
 	case !ok:
-		opswire.NewRefusal(404, phrase.New("client-not-found", "there is no client %{id}s%s", id, unanswered(out.Unanswered))).Send(x)
+		return nil, opswire.NewRefusal(404, phrase.New("client-not-found", "there is no client %{id}s%s", id, unanswered(out.Unanswered)))
 	default:
-		a.answer(x, out)
+		return out, nil
 	}
 }

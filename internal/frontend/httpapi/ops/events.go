@@ -2,7 +2,6 @@ package ops
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -32,20 +31,18 @@ var errRevoked = errors.New("the permission to follow the events was revoked")
 // cluster, ip, port, client and kind as for the history. The header Last-Event-ID, or the
 // parameter after, names the last change that the reader knows. In a cluster, the stream has
 // the changes of all members, unless local is true.
-func (a *API) events(x *httpd.Exchange) {
+func (a *API) events(x *httpd.Exchange) (any, error) {
 	f, err := readFollow(x)
 	var in *inspect.Inspector
 	if err == nil {
 		in, err = a.inspector(x)
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	leave, err := a.following.Join(x.Caller())
 	if err != nil {
-		opswire.NewRefusal(503, err).Send(x)
-		return
+		return nil, opswire.NewRefusal(503, err)
 	}
 	defer leave()
 	x.SetHeader("Cache-Control", "no-store")
@@ -66,8 +63,9 @@ func (a *API) events(x *httpd.Exchange) {
 		})
 	})
 	if err != nil && gone == nil {
-		a.fail(x, "follow the events", err)
+		return nil, opswire.During("follow the events", err)
 	}
+	return nil, nil
 }
 
 func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
@@ -82,13 +80,13 @@ func readFollow(x *httpd.Exchange) (inspect.Follow, error) {
 	}
 	if id := x.Header("Last-Event-ID"); id != "" {
 		if !readID(id, &f) {
-			return f, fmt.Errorf("Last-Event-ID: %q is not the ID of an event of this stream", id)
+			return f, invalid("Last-Event-ID: %q is not the ID of an event of this stream", id)
 		}
 		return f, nil
 	}
 	if after := p.Optional("after", ""); inspect.IsPosition(after) {
 		if !readID(after, &f) {
-			return f, fmt.Errorf("after: %q is not the ID of an event of this stream", after)
+			return f, invalid("after: %q is not the ID of an event of this stream", after)
 		}
 		return f, nil
 	}

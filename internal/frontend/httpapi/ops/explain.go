@@ -2,8 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
@@ -14,25 +12,19 @@ import (
 // explain answers GET /rollcall/v1/explain. Parameters: service, group and namespace;
 // clusters, healthyOnly and api (v1, v2, v3 or grpc) of the look-up to explain; ip,
 // port and cluster to ask about one instance; limit, the number of candidates.
-func (a *API) explain(x *httpd.Exchange) {
+func (a *API) explain(x *httpd.Exchange) (any, error) {
 	q, err := readQuestion(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Explain(x.Context(), q)
-	if err != nil {
-		a.fail(x, "read the history", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("read the history", err)
 }
 
-func readQuestion(p *httpd.Params) (inspect.Question, error) {
-	q := inspect.Question{Service: service(p)}
-	if q.Service.Name == "" {
-		return q, errors.New("service: the name of the service is missing")
+func readQuestion(p *httpd.Params) (q inspect.Question, err error) {
+	if q.Service, err = requiredService(p); err != nil {
+		return q, err
 	}
 	q.Query.Clusters = list(p, "clusters")
 	switch api := p.Optional("api", "v1"); api {
@@ -40,9 +32,8 @@ func readQuestion(p *httpd.Params) (inspect.Question, error) {
 	case "v2", "v3", "grpc":
 		q.Query.Policy = registry.PolicyV2
 	default:
-		return q, fmt.Errorf("api: %q is none of v1, v2, v3 and grpc", api)
+		return q, invalid("api: %q is none of v1, v2, v3 and grpc", api)
 	}
-	var err error
 	if q.Query.HealthyOnly, err = opswire.Boolean(p, "healthyOnly"); err != nil {
 		return q, err
 	}

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -20,28 +19,23 @@ import (
 //
 // A page can be short or empty although more pages follow: the last page is the one without
 // next.
-func (a *API) history(x *httpd.Exchange) {
+func (a *API) history(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	f, in, from, err := a.commonFilter(x)
 	if err == nil {
 		err = changeFilter(p, &f)
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.History(x.Context(), f, from)
-	if err != nil {
-		a.fail(x, "read the history", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("read the history", err)
 }
 
 // pushes answers GET /rollcall/v1/pushes. Parameters: subscriber (address:port), and
 // namespace, group, service, kind, since, until, order, limit and cursor as for the
 // history of changes.
-func (a *API) pushes(x *httpd.Exchange) {
+func (a *API) pushes(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	f, in, from, err := a.commonFilter(x)
 	if err == nil {
@@ -51,17 +45,16 @@ func (a *API) pushes(x *httpd.Exchange) {
 		f.Kinds, err = kinds(p, inspect.PushKinds())
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Pushes(x.Context(), f, from)
 	switch {
 	case errors.Is(err, inspect.ErrNoPushes):
-		opswire.NewRefusal(404, err).Send(x)
+		return nil, opswire.NewRefusal(404, err)
 	case err != nil:
-		a.fail(x, "read the history of pushes", err)
+		return nil, opswire.During("read the history of pushes", err)
 	default:
-		a.answer(x, out)
+		return out, nil
 	}
 }
 
@@ -116,7 +109,7 @@ func order(p *httpd.Params, f *history.Filter) (from inspect.Position, err error
 	var cursor int64
 	if text := p.Optional("cursor", ""); inspect.IsPosition(text) {
 		if from, err = inspect.ParsePosition(text); err != nil {
-			return from, fmt.Errorf("cursor: %w", err)
+			return from, invalid("cursor: %w", err)
 		}
 	} else if cursor, err = opswire.Number(p, "cursor", 1<<62); err != nil {
 		return from, err
@@ -128,7 +121,7 @@ func order(p *httpd.Params, f *history.Filter) (from inspect.Position, err error
 		f.OldestFirst = true
 		f.After = uint64(cursor)
 	default:
-		return from, fmt.Errorf("order: %q is neither newest nor oldest", order)
+		return from, invalid("order: %q is neither newest nor oldest", order)
 	}
 	return from, nil
 }
@@ -139,7 +132,7 @@ func kinds(p *httpd.Params, known []registry.EventKind) ([]registry.EventKind, e
 	for _, name := range list(p, "kind") {
 		kind := registry.EventKind(strings.ReplaceAll(name, "-", " "))
 		if !slices.Contains(known, kind) {
-			return nil, fmt.Errorf("kind: %q is none of %s", name, names(known))
+			return nil, invalid("kind: %q is none of %s", name, names(known))
 		}
 		chosen = append(chosen, kind)
 	}

@@ -28,23 +28,21 @@ type Members interface {
 }
 
 // members answers GET /rollcall/v1/members.
-func (a *API) members(x *httpd.Exchange) { a.answer(x, a.cfg.Members.List(x.Context())) }
+func (a *API) members(x *httpd.Exchange) (any, error) { return a.cfg.Members.List(x.Context()), nil }
 
 // removeMember answers DELETE /rollcall/v1/members/{id}.
-func (a *API) removeMember(x *httpd.Exchange) {
+func (a *API) removeMember(x *httpd.Exchange) (any, error) {
 	if err := a.cfg.Members.Remove(x.Context(), x.PathValue("id")); err != nil {
-		opswire.NewRefusal(409, err).Send(x)
-		return
+		return nil, opswire.NewRefusal(409, err)
 	}
-	a.answer(x, struct{}{})
+	return struct{}{}, nil
 }
 
 // drainMember answers POST /rollcall/v1/members/{id}/drain.
-func (a *API) drainMember(x *httpd.Exchange) {
+func (a *API) drainMember(x *httpd.Exchange) (any, error) {
 	drained, err := a.cfg.Members.Drain(x.Context(), x.PathValue("id"))
 	if err != nil {
-		opswire.NewRefusal(409, err).Send(x)
-		return
+		return nil, opswire.NewRefusal(409, err)
 	}
-	a.answer(x, drained)
+	return drained, nil
 }

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
@@ -18,88 +17,86 @@ const (
 )
 
 // namespaces answers GET /rollcall/v1/namespaces.
-func (a *API) namespaces(x *httpd.Exchange) { a.answer(x, a.cfg.Inspector.Namespaces()) }
+func (a *API) namespaces(x *httpd.Exchange) (any, error) { return a.cfg.Inspector.Namespaces(), nil }
 
 // createNamespace answers POST /rollcall/v1/namespaces. Parameters: id (chosen by the
 // server if absent), name (the ID if absent), description.
-func (a *API) createNamespace(x *httpd.Exchange) {
+func (a *API) createNamespace(x *httpd.Exchange) (any, error) {
 	id, _ := x.Params().Copy("id")
 	id = cmp.Or(id, values.NewNamespaceID())
 	if err := registry.CheckNamespace(id); err != nil {
-		a.refuseChange(x, "create the namespace", err)
-		return
+		return nil, duringChange("create the namespace", err)
 	}
-	if n, ok := a.namespaceForm(x, id); ok {
-		a.changedNamespaces(x, "create the namespace", a.cfg.Naming.CreateNamespace(x.Context(), cause(x, "create namespace"), n))
+	n, err := readNamespace(x.Params(), id)
+	if err != nil {
+		return nil, err
 	}
+	if err := a.cfg.Naming.CreateNamespace(x.Context(), cause(x, "create namespace"), n); err != nil {
+		return nil, duringChange("create the namespace", err)
+	}
+	return a.namespaces(x)
 }
 
 // updateNamespace answers PUT /rollcall/v1/namespaces/{id}. Parameters: name, description.
-func (a *API) updateNamespace(x *httpd.Exchange) {
-	if n, ok := a.namespaceForm(x, x.PathValue("id")); ok {
-		a.changedNamespaces(x, "change the namespace", a.cfg.Naming.UpdateNamespace(x.Context(), cause(x, "update namespace"), n))
+func (a *API) updateNamespace(x *httpd.Exchange) (any, error) {
+	n, err := readNamespace(x.Params(), x.PathValue("id"))
+	if err != nil {
+		return nil, err
 	}
+	if err := a.cfg.Naming.UpdateNamespace(x.Context(), cause(x, "update namespace"), n); err != nil {
+		return nil, duringChange("change the namespace", err)
+	}
+	return a.namespaces(x)
 }
 
 // deleteNamespace answers DELETE /rollcall/v1/namespaces/{id}.
-func (a *API) deleteNamespace(x *httpd.Exchange) {
+func (a *API) deleteNamespace(x *httpd.Exchange) (any, error) {
+	id := x.PathValue("id")
 	if a.cfg.Configs != nil {
-		if err := a.cfg.Configs.CheckNamespaceDeletion(x.Context(), x.PathValue("id")); err != nil {
-			a.refuseChange(x, "delete the namespace", err)
-			return
+		if err := a.cfg.Configs.CheckNamespaceDeletion(x.Context(), id); err != nil {
+			return nil, duringChange("delete the namespace", err)
 		}
 	}
-	a.changedNamespaces(x, "delete the namespace", a.cfg.Naming.DeleteNamespace(x.Context(), cause(x, "delete namespace"), x.PathValue("id")))
+	if err := a.cfg.Naming.DeleteNamespace(x.Context(), cause(x, "delete namespace"), id); err != nil {
+		return nil, duringChange("delete the namespace", err)
+	}
+	return a.namespaces(x)
 }
 
-// namespaceForm reads the parameters name and description. If they are not valid, it answers the
-// request and returns false.
-func (a *API) namespaceForm(x *httpd.Exchange, id string) (n registry.Namespace, ok bool) {
-	name, _ := x.Params().Copy("name")
-	n = registry.Namespace{ID: id, Name: cmp.Or(name, id)}
+// readNamespace reads the parameters name and description.
+func readNamespace(p *httpd.Params, id string) (registry.Namespace, error) {
+	name, _ := p.Copy("name")
+	n := registry.Namespace{ID: id, Name: cmp.Or(name, id)}
 	err := values.CheckNamespaceName("name", n.Name)
-	if description, sent := x.Params().Copy("description"); sent && err == nil {
+	if description, sent := p.Copy("description"); sent && err == nil {
 		n.Description = &description
 		err = values.CheckNamespaceDesc("description", description)
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return n, false
+		return n, opswire.NewRefusal(400, err)
 	}
-	return n, true
-}
-
-// changedNamespaces answers a request that has changed a namespace: with the new list of
-// namespaces, or with err.
-func (a *API) changedNamespaces(x *httpd.Exchange, action string, err error) {
-	if err != nil {
-		a.refuseChange(x, action, err)
-		return
-	}
-	a.namespaces(x)
+	return n, nil
 }
 
 // switches answers GET /rollcall/v1/switches.
-func (a *API) switches(x *httpd.Exchange) { a.answer(x, a.cfg.Naming.Switches()) }
+func (a *API) switches(x *httpd.Exchange) (any, error) { return a.cfg.Naming.Switches(), nil }
 
 // setSwitch answers PUT /rollcall/v1/switches/{name}. Parameter: value.
-func (a *API) setSwitch(x *httpd.Exchange) {
+func (a *API) setSwitch(x *httpd.Exchange) (any, error) {
 	name := x.PathValue("name")
 	value, _ := x.Params().Copy("value")
 	entry, value := switchEntry(name, value)
 	if registry.IsFlag(entry) { // the core follows Nacos, which takes almost any text for false
 		on, err := textvalue.ParseSwitch(value)
 		if err != nil {
-			opswire.Refuse(x, 400, fmt.Sprintf("value: %q %v", value, err))
-			return
+			return nil, invalid("value: %q %v", value, err)
 		}
 		value = strconv.FormatBool(on)
 	}
 	if err := a.cfg.Naming.SetSwitch(x.Context(), cause(x, "set switch"), entry, value, false); err != nil {
-		a.refuseChange(x, "set the switch", err)
-		return
+		return nil, duringChange("set the switch", err)
 	}
-	a.switches(x)
+	return a.switches(x)
 }
 
 // switchEntry converts a switch from its name in [API.switches] to the name and the value format

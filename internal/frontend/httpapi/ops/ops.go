@@ -108,52 +108,55 @@ func sameOrigin(h httpd.Handler) httpd.Handler {
 	}
 }
 
+// reply returns the handler of a route that answers with the result of h.
+func (a *API) reply(h opswire.Handler) httpd.Handler { return opswire.Reply(a.log, h) }
+
 func (a *API) routes() []httpd.Route {
 	return []httpd.Route{
-		listOf(groupTarget, "/services", a.services),
-		on(serviceTarget, httpd.Get(base+"/instances", httpd.Naming, a.instances)),
-		on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.instanceCounts)),
-		listOf(groupTarget, "/addresses", a.addresses),
-		httpd.Get(base+"/problems", httpd.LoggedIn, a.problems),
-		httpd.Change("POST", base+"/notify/test", resourceNotify, a.testNotifications),
-		httpd.Get(base+"/about", httpd.LoggedIn, a.about),
-		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.changeInstances)),
-		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.deregister)),
-		on(serviceTarget, httpd.Get(base+"/service", httpd.Naming, a.settings)),
+		listOf(groupTarget, "/services", a.reply(a.services)),
+		on(serviceTarget, httpd.Get(base+"/instances", httpd.Naming, a.reply(a.instances))),
+		on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.reply(a.instanceCounts))),
+		listOf(groupTarget, "/addresses", a.reply(a.addresses)),
+		httpd.Get(base+"/problems", httpd.LoggedIn, a.reply(a.problems)),
+		httpd.Change("POST", base+"/notify/test", resourceNotify, a.reply(a.testNotifications)),
+		httpd.Get(base+"/about", httpd.LoggedIn, a.reply(a.about)),
+		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.reply(a.changeInstances))),
+		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.reply(a.deregister))),
+		on(serviceTarget, httpd.Get(base+"/service", httpd.Naming, a.reply(a.settings))),
 		on(serviceTarget, httpd.Change("POST", base+"/service", httpd.Naming, a.changeService("create service", a.createService))),
 		on(serviceTarget, httpd.Change("PATCH", base+"/service", httpd.Naming, a.changeService("update service", a.updateService))),
 		on(serviceTarget, httpd.Change("DELETE", base+"/service", httpd.Naming, a.changeService("delete service", a.deleteService))),
 		on(serviceTarget, httpd.Change("PATCH", base+"/cluster", httpd.Naming, a.changeService("update cluster", a.updateCluster))),
-		on(serviceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.subscribers)),
-		listOf(everything, "/overview", a.overview),
-		on(serviceTarget, httpd.Change("DELETE", base+"/override", httpd.Naming, a.endOverride)),
-		listOf(withinTarget, "/clients", a.clients),
-		listOf(everything, "/clients/{id}", a.client),
-		listOf(withinTarget, "/calls", a.calls),
-		on(everything, httpd.Get(base+"/members", httpd.Naming, a.members)),
-		httpd.Change("DELETE", base+"/members/{id}", resourceMembers, a.removeMember),
-		httpd.Change("POST", base+"/members/{id}/drain", resourceMembers, a.drainMember),
-		httpd.Get(base+"/settings", resourceMembers, a.settingsInForce),
+		on(serviceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.reply(a.subscribers))),
+		listOf(everything, "/overview", a.reply(a.overview)),
+		on(serviceTarget, httpd.Change("DELETE", base+"/override", httpd.Naming, a.reply(a.endOverride))),
+		listOf(withinTarget, "/clients", a.reply(a.clients)),
+		listOf(everything, "/clients/{id}", a.reply(a.client)),
+		listOf(withinTarget, "/calls", a.reply(a.calls)),
+		on(everything, httpd.Get(base+"/members", httpd.Naming, a.reply(a.members))),
+		httpd.Change("DELETE", base+"/members/{id}", resourceMembers, a.reply(a.removeMember)),
+		httpd.Change("POST", base+"/members/{id}/drain", resourceMembers, a.reply(a.drainMember)),
+		httpd.Get(base+"/settings", resourceMembers, a.reply(a.settingsInForce)),
 		httpd.Change("POST", base+"/settings/apply", resourceMembers, opswire.Serve(a.log, a.applySettings)),
-		listOf(historyTarget, "/history", a.history),
-		listOf(historyTarget, "/past", a.past),
-		listOf(historyTarget, "/events", sameOrigin(a.events)),
-		listOf(historyTarget, "/pushes", a.pushes),
-		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.explain)),
-		httpd.Get(base+"/namespaces", resourceNamespaces, a.namespaces),
-		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.createNamespace),
-		httpd.Change("PUT", base+"/namespaces/{id}", resourceNamespaces, a.updateNamespace),
-		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.deleteNamespace),
-		httpd.Get(base+"/switches", resourceSwitches, a.switches),
-		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.setSwitch),
+		listOf(historyTarget, "/history", a.reply(a.history)),
+		listOf(historyTarget, "/past", a.reply(a.past)),
+		listOf(historyTarget, "/events", sameOrigin(a.reply(a.events))),
+		listOf(historyTarget, "/pushes", a.reply(a.pushes)),
+		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.reply(a.explain))),
+		httpd.Get(base+"/namespaces", resourceNamespaces, a.reply(a.namespaces)),
+		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.reply(a.createNamespace)),
+		httpd.Change("PUT", base+"/namespaces/{id}", resourceNamespaces, a.reply(a.updateNamespace)),
+		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.reply(a.deleteNamespace)),
+		httpd.Get(base+"/switches", resourceSwitches, a.reply(a.switches)),
+		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.reply(a.setSwitch)),
 		openAPIRoute(),
-		httpd.Get(base+"/backup", httpd.Secrets, a.backup),
-		httpd.Get(base+"/backups", resourceExport, a.storedBackups),
-		on(everything, httpd.Get(base+"/backups/status", httpd.Naming, a.backupStatus)),
-		httpd.Get(base+"/export", resourceExport, a.export),
+		httpd.Get(base+"/backup", httpd.Secrets, a.reply(a.backup)),
+		httpd.Get(base+"/backups", resourceExport, a.reply(a.storedBackups)),
+		on(everything, httpd.Get(base+"/backups/status", httpd.Naming, a.reply(a.backupStatus))),
+		httpd.Get(base+"/export", resourceExport, a.reply(a.export)),
 		{
 			Methods: []string{"POST"}, Path: base + "/restore", Resource: httpd.Secrets, Action: httpd.Write,
-			Handler: a.restore, MaxBodyBytes: maxBackup,
+			Handler: a.reply(a.restore), MaxBodyBytes: maxBackup,
 		},
 	}
 }
@@ -167,8 +170,8 @@ func (a *API) StatusRoutes() []httpd.Route {
 		// The probes of Spring Boot, which Kubernetes manifests for Nacos use.
 		httpd.Get("/actuator/health/liveness", httpd.Open, a.livez),
 		httpd.Get("/actuator/health/readiness", httpd.Open, a.readyz),
-		httpd.Get("/metrics", httpd.Open, a.metrics),
-		httpd.Get("/actuator/prometheus", httpd.Open, a.metrics),
+		httpd.Get("/metrics", httpd.Open, a.reply(a.metrics)),
+		httpd.Get("/actuator/prometheus", httpd.Open, a.reply(a.metrics)),
 	}
 }
 
@@ -201,12 +204,12 @@ func (a *API) readyz(x *httpd.Exchange) {
 	}
 }
 
-func (a *API) metrics(x *httpd.Exchange) {
+func (a *API) metrics(x *httpd.Exchange) (any, error) {
 	var body bytes.Buffer
 	contentType, err := a.cfg.Metrics(&body)
 	if err != nil {
-		a.fail(x, "write metrics", err)
-		return
+		return nil, opswire.During("write metrics", err)
 	}
 	x.Answer(200, contentType, body.Bytes())
+	return nil, nil
 }

@@ -12,31 +12,29 @@ import (
 
 // endOverride answers DELETE /rollcall/v1/override. Parameters: service, group, namespace, ip,
 // port and cluster. The instance has the values again that its client registered.
-func (a *API) endOverride(x *httpd.Exchange) {
+func (a *API) endOverride(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	key := service(p)
 	target := registry.InstanceKey{IP: p.Optional("ip", ""), Cluster: p.Optional("cluster", registry.DefaultCluster)}
 	if key.Name == "" || target.IP == "" {
-		opswire.Refuse(x, 400, "service, ip: the service or the address of the instance is missing")
-		return
+		return nil, invalid("service, ip: the service or the address of the instance is missing")
 	}
 	var err error
 	if target.Port, err = port(p); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	cause := cause(x, "end override")
 	ended, err := a.cfg.Naming.EndOverride(x.Context(), cause, key, target)
 	switch {
 	case err != nil:
-		a.fail(x, "end the override", err)
+		return nil, opswire.During("end the override", err)
 	case !ended:
-		opswire.Refuse(x, 404, "nothing is overridden of "+net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))+" in cluster "+target.Cluster+" of "+
-			key.Grouped()+", namespace "+key.Namespace)
+		address := net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))
+		return nil, opswire.Refusef(404, "nothing is overridden of %s in cluster %s of %s, namespace %s", address, target.Cluster, key.Grouped(), key.Namespace)
 	default:
-		a.answer(x, opsv1.OverrideEnded{
+		return opsv1.OverrideEnded{
 			Service: opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
 			IP:      target.IP, Port: target.Port, Cluster: target.Cluster,
-		})
+		}, nil
 	}
 }

@@ -1,8 +1,8 @@
 package ops
 
 import (
-	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +11,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
+
+// invalid returns the refusal for a parameter that is missing or not valid. All functions of this package that
+// read parameters return refusals, so handlers pass their errors on.
+func invalid(format string, args ...any) error { return opswire.Refusef(400, format, args...) }
 
 // service reads the parameters service, which may be group@@service, group and namespace.
 // Without a service the group is empty unless it was sent.
@@ -26,6 +30,15 @@ func service(p *httpd.Params) registry.ServiceKey {
 	return registry.ServiceKey{
 		Namespace: registry.NamespaceID(p.Optional("namespace", "")), Group: group, Name: name,
 	}
+}
+
+// requiredService is [service] for requests that must name one.
+func requiredService(p *httpd.Params) (registry.ServiceKey, error) {
+	key := service(p)
+	if key.Name == "" {
+		return key, invalid("service: the name of the service is missing")
+	}
+	return key, nil
 }
 
 // selection reads service, group and namespace as a filter, in which an empty field matches all
@@ -77,7 +90,7 @@ func instant(p *httpd.Params, name string, now time.Time) (time.Time, error) {
 	}
 	t, err := textvalue.ParseTime(text, now)
 	if err != nil {
-		return t, fmt.Errorf("%s: %q %w", name, text, err)
+		return t, invalid("%s: %q %w", name, text, err)
 	}
 	return t, nil
 }
@@ -90,7 +103,16 @@ func endpoint(p *httpd.Params, name string) (netip.AddrPort, error) {
 	}
 	addr, err := netip.ParseAddrPort(text)
 	if err != nil {
-		return addr, fmt.Errorf("%s: %q is not an address with a port; write 10.0.0.7:4444 or [::1]:4444", name, text)
+		return addr, invalid("%s: %q is not an address with a port; write 10.0.0.7:4444 or [::1]:4444", name, text)
 	}
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
+}
+
+// oneOf reads a parameter that has one of several values. The first is the default.
+func oneOf(p *httpd.Params, name string, values ...string) (string, error) {
+	value := p.Optional(name, values[0])
+	if !slices.Contains(values, value) {
+		return "", invalid("%s: %q is none of %s", name, value, strings.Join(values, ", "))
+	}
+	return value, nil
 }

@@ -14,26 +14,20 @@ import (
 // different (only what has changed), offset, limit. Without a service and a namespace it covers
 // all namespaces. A member of a cluster answers with the histories of all members
 // where its own is incomplete, unless local is true.
-func (a *API) past(x *httpd.Exchange) {
+func (a *API) past(x *httpd.Exchange) (any, error) {
 	q, err := readPast(x)
 	var in *inspect.Inspector
 	if err == nil {
 		in, err = a.inspector(x)
 	}
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Past(x.Context(), &q)
 	if refused, ok := errors.AsType[*inspect.PastError](err); ok {
-		opswire.NewRefusal(400, fmt.Errorf("%w%s", refused, unanswered(out.Unanswered))).Send(x)
-		return
+		return nil, opswire.NewRefusal(400, fmt.Errorf("%w%s", refused, unanswered(out.Unanswered)))
 	}
-	if err != nil {
-		a.fail(x, "read the history", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("read the history", err)
 }
 
 func readPast(x *httpd.Exchange) (q inspect.PastQuery, err error) {
@@ -47,7 +41,7 @@ func readPast(x *httpd.Exchange) (q inspect.PastQuery, err error) {
 		return q, err
 	}
 	if q.At.IsZero() {
-		return q, errors.New("at: the time is missing, such as 1h for an hour ago")
+		return q, invalid("at: the time is missing, such as 1h for an hour ago")
 	}
 	if q.Different, err = opswire.Boolean(p, "different"); err != nil {
 		return q, err

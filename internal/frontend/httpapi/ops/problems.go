@@ -6,13 +6,12 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 // problems answers GET /rollcall/v1/problems. Parameters: namespace, service, group, kind (a list), limit.
-func (a *API) problems(x *httpd.Exchange) {
+func (a *API) problems(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	q := inspect.ProblemQuery{Namespace: p.Optional("namespace", ""), Service: service(p), Kinds: list(p, "kind")}
 	if q.Namespace == "*" {
@@ -22,10 +21,9 @@ func (a *API) problems(x *httpd.Exchange) {
 	_, q.Limit, err = window(p)
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
-	a.answer(x, in.Problems(q))
+	return in.Problems(q), nil
 }
 
 // resourceNotify is the resource of test messages, which only administrators may send.
@@ -38,13 +36,12 @@ type Notifier interface {
 }
 
 // testNotifications answers POST /rollcall/v1/notify/test. Parameter: target.
-func (a *API) testNotifications(x *httpd.Exchange) {
+func (a *API) testNotifications(x *httpd.Exchange) (any, error) {
 	target := strings.Clone(x.Params().Optional("target", ""))
 	user := cmp.Or(x.User(), x.Client().String())
 	results, err := a.cfg.Notifier.Test(x.Context(), target, strings.Clone(user))
 	if err != nil {
-		opswire.Explain(x, a.log, err).Send(x)
-		return
+		return nil, err
 	}
-	a.answer(x, opsv1.NotifyTest{Results: results})
+	return opsv1.NotifyTest{Results: results}, nil
 }

@@ -2,9 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
@@ -12,10 +9,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// The default and the largest number of entries on a page of a list.
-const (
-	defaultPage = 1000
-)
+// defaultPage is the number of entries on a page of a list without the parameter limit.
+const defaultPage = 1000
 
 // inspector returns the inspector that answers a request with what its caller may read: for the
 // whole cluster or, with local=true, for this server only.
@@ -30,34 +25,28 @@ func (a *API) inspector(x *httpd.Exchange) (*inspect.Inspector, error) {
 
 // services answers GET /rollcall/v1/services. Parameters: namespace (* for all), group
 // (all when absent), search, problems, order, reverse, offset, limit; see [inspect.ServiceQuery].
-func (a *API) services(x *httpd.Exchange) {
+func (a *API) services(x *httpd.Exchange) (any, error) {
 	p := x.Params()
-	offset, limit, err := window(p)
+	q := inspect.ServiceQuery{Namespace: listedNamespace(p), Group: p.Optional("group", ""), Search: p.Optional("search", "")}
+	var err error
+	if q.Offset, q.Limit, err = window(p); err != nil {
+		return nil, err
+	}
+	q.Order, err = oneOf(p, "order", inspect.ByName, inspect.ByInstances, inspect.ByProblems, inspect.BySubscribers, inspect.ByChange)
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
-	q := inspect.ServiceQuery{
-		Namespace: listedNamespace(p), Group: p.Optional("group", ""), Search: p.Optional("search", ""),
-		Order: p.Optional("order", inspect.ByName), Offset: offset, Limit: limit,
+	if q.Problems, err = opswire.Boolean(p, "problems"); err != nil {
+		return nil, err
 	}
-	if orders := serviceOrders(); !slices.Contains(orders, q.Order) {
-		opswire.Refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
-		return
+	if q.Reverse, err = opswire.Boolean(p, "reverse"); err != nil {
+		return nil, err
 	}
-	var reverseErr error
-	q.Problems, err = opswire.Boolean(p, "problems")
-	q.Reverse, reverseErr = opswire.Boolean(p, "reverse")
-	in, localErr := a.inspector(x)
-	if err = cmp.Or(err, reverseErr, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+	in, err := a.inspector(x)
+	if err != nil {
+		return nil, err
 	}
-	a.answer(x, in.Services(x.Context(), &q))
-}
-
-func serviceOrders() []string {
-	return []string{inspect.ByName, inspect.ByInstances, inspect.ByProblems, inspect.BySubscribers, inspect.ByChange}
+	return in.Services(x.Context(), &q), nil
 }
 
 // listedNamespace returns the namespace whose services are listed; empty for all.
@@ -70,65 +59,58 @@ func listedNamespace(p *httpd.Params) string {
 
 // subscribers answers GET /rollcall/v1/subscribers. Parameters: service, group,
 // namespace, offset, limit.
-func (a *API) subscribers(x *httpd.Exchange) {
-	key := service(x.Params())
-	if key.Name == "" {
-		opswire.Refuse(x, 400, "service: the name of the service is missing")
-		return
+func (a *API) subscribers(x *httpd.Exchange) (any, error) {
+	key, err := requiredService(x.Params())
+	if err != nil {
+		return nil, err
 	}
 	offset, limit, err := window(x.Params())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
 	out, err := in.Subscribers(x.Context(), key, offset, limit)
-	if err != nil {
-		a.fail(x, "read the history of pushes", err)
-		return
-	}
-	a.answer(x, out)
+	return out, opswire.During("read the history of pushes", err)
 }
 
 // overview answers GET /rollcall/v1/overview.
-func (a *API) overview(x *httpd.Exchange) {
+func (a *API) overview(x *httpd.Exchange) (any, error) {
 	in, err := a.inspector(x)
 	if err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+		return nil, err
 	}
-	a.answer(x, in.Overview(x.Context()))
+	return in.Overview(x.Context()), nil
 }
 
 // instances answers GET /rollcall/v1/instances. Parameters: service, group,
 // namespace, cluster (all when absent), search, problems, order, reverse, offset, limit; see
 // [inspect.InstanceQuery].
-func (a *API) instances(x *httpd.Exchange) {
-	p := x.Params()
-	key := service(p)
-	if key.Name == "" {
-		opswire.Refuse(x, 400, "service: the name of the service is missing")
-		return
-	}
-	q := inspect.InstanceQuery{Cluster: p.Optional("cluster", ""), Search: p.Optional("search", ""), Order: p.Optional("order", inspect.ByAddress)}
-	if orders := []string{inspect.ByAddress, inspect.ByProblems, inspect.ByWeight}; !slices.Contains(orders, q.Order) {
-		opswire.Refuse(x, 400, fmt.Sprintf("order: %q is none of %s", q.Order, strings.Join(orders, ", ")))
-		return
-	}
-	var err, reverseErr error
-	q.Reverse, reverseErr = opswire.Boolean(p, "reverse")
-	if q.Offset, q.Limit, err = window(p); err == nil {
-		q.Problems, err = opswire.Boolean(p, "problems")
-	}
+func (a *API) instances(x *httpd.Exchange) (any, error) {
+	key, keyErr := requiredService(x.Params())
+	q, queryErr := readInstanceQuery(x.Params())
 	in, localErr := a.inspector(x)
-	if err = cmp.Or(err, reverseErr, localErr); err != nil {
-		opswire.NewRefusal(400, err).Send(x)
-		return
+	if err := cmp.Or(keyErr, queryErr, localErr); err != nil {
+		return nil, err
 	}
 	out, ok := in.Instances(x.Context(), key, q)
 	if !ok {
-		a.noService(x, key)
-		return
+		return nil, a.noService(x, key)
 	}
-	a.answer(x, out)
+	return out, nil
+}
+
+func readInstanceQuery(p *httpd.Params) (q inspect.InstanceQuery, err error) {
+	q.Cluster = p.Optional("cluster", "")
+	q.Search = p.Optional("search", "")
+	if q.Order, err = oneOf(p, "order", inspect.ByAddress, inspect.ByProblems, inspect.ByWeight); err != nil {
+		return q, err
+	}
+	if q.Offset, q.Limit, err = window(p); err != nil {
+		return q, err
+	}
+	if q.Problems, err = opswire.Boolean(p, "problems"); err != nil {
+		return q, err
+	}
+	q.Reverse, err = opswire.Boolean(p, "reverse")
+	return q, err
 }

@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -14,51 +12,39 @@ import (
 )
 
 // settings answers GET /rollcall/v1/service. Parameters: service, group, namespace.
-func (a *API) settings(x *httpd.Exchange) {
-	key := service(x.Params())
-	if key.Name == "" {
-		opswire.Refuse(x, 400, "service: the name of the service is missing")
-		return
+func (a *API) settings(x *httpd.Exchange) (any, error) {
+	key, err := requiredService(x.Params())
+	if err != nil {
+		return nil, err
 	}
-	a.answerSettings(x, key)
+	return a.settingsOf(x, key)
 }
 
-func (a *API) answerSettings(x *httpd.Exchange, key registry.ServiceKey) {
+func (a *API) settingsOf(x *httpd.Exchange, key registry.ServiceKey) (any, error) {
 	out, ok := a.cfg.Inspector.Settings(key)
 	if !ok {
-		a.noService(x, key)
-		return
+		return nil, a.noService(x, key)
 	}
-	a.answer(x, out)
+	return out, nil
 }
 
 // changeService returns a handler that changes a service, and answers with its new settings.
 func (a *API) changeService(action string, change func(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error) httpd.Handler {
-	return func(x *httpd.Exchange) {
-		key := service(x.Params()).Clone()
-		if key.Name == "" {
-			opswire.Refuse(x, 400, "service: the name of the service is missing")
-			return
-		}
-		err := change(x, cause(x, action), key)
-		if bad, ok := errors.AsType[*paramError](err); ok {
-			opswire.NewRefusal(400, bad).Send(x)
-			return
-		}
+	return a.reply(func(x *httpd.Exchange) (any, error) {
+		key, err := requiredService(x.Params())
 		if err != nil {
-			a.refuseChange(x, action, err)
-			return
+			return nil, err
+		}
+		key = key.Clone()
+		if err := change(x, cause(x, action), key); err != nil {
+			return nil, duringChange(action, err)
 		}
 		if x.Method() == "DELETE" {
-			a.answer(x, opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name})
-			return
+			return opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name}, nil
 		}
-		a.answerSettings(x, key)
-	}
+		return a.settingsOf(x, key)
+	})
 }
-
-// paramError reports a parameter that is missing or not valid.
-type paramError struct{ error }
 
 // createService answers POST /rollcall/v1/service with the parameters of updateService.
 func (a *API) createService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
@@ -101,7 +87,7 @@ func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
 	if text := p.Optional("protectThreshold", ""); text != "" {
 		share, err := strconv.ParseFloat(text, 32)
 		if err != nil || !(share >= 0 && share <= 1) {
-			return nil, &paramError{fmt.Errorf("protectThreshold: %q is no share from 0 to 1", text)}
+			return nil, invalid("protectThreshold: %q is no share from 0 to 1", text)
 		}
 		changes = append(changes, func(i *registry.ServiceInfo) { i.ProtectThreshold = float32(share) })
 	}
@@ -119,7 +105,7 @@ func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
 	if p.Optional("disabled", "") != "" {
 		disabled, err := opswire.Boolean(p, "disabled")
 		if err != nil {
-			return nil, &paramError{err}
+			return nil, err
 		}
 		changes = append(changes, func(i *registry.ServiceInfo) { i.Disabled = disabled })
 	}
@@ -140,7 +126,7 @@ func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
 func readMerge(p *httpd.Params) (func(registry.Metadata) registry.Metadata, error) {
 	set, removed, err := entries(p, "metadata")
 	if err != nil {
-		return nil, &paramError{err}
+		return nil, err
 	}
 	return func(m registry.Metadata) registry.Metadata {
 		return m.With(registry.NewMetadata(set)).Without(removed...)
@@ -154,7 +140,7 @@ func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry
 	p := x.Params()
 	name, _ := p.Copy("cluster")
 	if name == "" {
-		return &paramError{errors.New("cluster: the name of the cluster is missing")}
+		return invalid("cluster: the name of the cluster is missing")
 	}
 	merge, err := readMerge(p)
 	if err != nil {
@@ -162,7 +148,7 @@ func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry
 	}
 	probe, err := readProbe(p)
 	if err != nil {
-		return &paramError{err}
+		return err
 	}
 	return a.cfg.Naming.SetCluster(x.Context(), cause, key, name, func(c *registry.Cluster) {
 		probe(c)
@@ -175,7 +161,7 @@ func readProbe(p *httpd.Params) (func(*registry.Cluster), error) {
 	switch kind {
 	case "", registry.CheckTCP, registry.CheckHTTP, registry.CheckNone:
 	default:
-		return nil, fmt.Errorf("probe: %q is none of tcp, http and none", strings.ToLower(string(kind)))
+		return nil, invalid("probe: %q is none of tcp, http and none", strings.ToLower(string(kind)))
 	}
 	port, err := port(p)
 	if err != nil {

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"errors"
 	"strconv"
 	"strings"
 
@@ -53,13 +52,10 @@ func (a *API) silence(x *httpd.Exchange) (any, error) {
 func (a *API) endSilence(x *httpd.Exchange) (any, error) {
 	id, err := strconv.ParseInt(x.PathValue("id"), 10, 64)
 	if err != nil {
-		return nil, opswire.Refusef(400, "id: %.64q is not the number of a silence", x.PathValue("id"))
+		return nil, invalid("id: %.64q is not the number of a silence", x.PathValue("id"))
 	}
 	user := triageUser(x, "end silence")
 	err = a.cfg.Triage.EndSilence(x.Context(), user, id)
-	if errors.Is(err, triage.ErrNoSilence) {
-		return nil, opswire.NewRefusal(404, err)
-	}
 	return a.cfg.Triage.Silences(user), err
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"time"
 
@@ -13,7 +12,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -96,11 +97,11 @@ func RefusalOf(err error) *Refusal {
 		r.RetryAfter = refused.RetryAfter
 		return r
 	}
-	if _, ok := errors.AsType[*configs.ForbiddenError](err); ok || errors.Is(err, configs.ErrPruneForbidden) {
+	if _, ok := errors.AsType[*configs.ForbiddenError](err); ok {
 		return NewRefusal(403, err)
 	}
-	if errors.Is(err, httpd.ErrBodyTooLarge) {
-		return NewRefusal(413, err)
+	if status := statusOfSentinel(err); status != 0 {
+		return NewRefusal(status, err)
 	}
 	if refused, ok := errors.AsType[*command.Error](err); ok {
 		return NewRefusal(statusOfCode(refused.Code), refused)
@@ -109,6 +110,21 @@ func RefusalOf(err error) *Refusal {
 		return NewRefusal(503, phrase.New("interrupted", "the server is stopping, or the request took too long; try again"))
 	}
 	return nil
+}
+
+// statusOfSentinel returns the status for the errors that callers recognize with [errors.Is], or 0.
+func statusOfSentinel(err error) int {
+	switch {
+	case errors.Is(err, configs.ErrPruneForbidden), errors.Is(err, configs.ErrUndoForbidden):
+		return 403
+	case errors.Is(err, triage.ErrNoSilence):
+		return 404
+	case errors.Is(err, inforce.ErrUnconfirmed):
+		return 409
+	case errors.Is(err, httpd.ErrBodyTooLarge):
+		return 413
+	}
+	return 0
 }
 
 func statusOfCode(code command.Code) int {
@@ -146,36 +162,5 @@ func StatusOfReason(reason auth.Reason) int {
 		return 503
 	default:
 		return 400
-	}
-}
-
-// Explain returns the answer to a request that failed with err. It logs an internal error, and returns
-// status 500 for it.
-func Explain(x *httpd.Exchange, log *slog.Logger, err error) *Refusal {
-	if r := RefusalOf(err); r != nil {
-		return r
-	}
-	x.LogInternalError(log, err)
-	return NewRefusal(500, phrase.New("internal", "the request failed; the server's log says why"))
-}
-
-// Handler returns the answer to a request, or nil if it has answered itself.
-type Handler func(x *httpd.Exchange) (any, error)
-
-// Serve returns a handler that answers with the result of h. It refuses requests from web pages of other
-// origins: a browser sends them with the user's credentials, even if the page cannot read the answer.
-func Serve(log *slog.Logger, h Handler) httpd.Handler {
-	return func(x *httpd.Exchange) {
-		if err := x.CheckOrigin(); err != nil {
-			Refuse(x, 403, err.Error())
-			return
-		}
-		x.SetHeader("Cache-Control", "no-store") // answers have contents, tokens and other secrets
-		switch answer, err := h(x); {
-		case err != nil:
-			Explain(x, log, err).Send(x)
-		case answer != nil:
-			Answer(x, 200, answer)
-		}
 	}
 }

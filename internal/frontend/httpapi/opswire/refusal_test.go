@@ -10,7 +10,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -36,6 +38,9 @@ func TestRefusalOf(t *testing.T) {
 		{"expired", auth.Refusal(auth.TokenExpired, "the reason"), 401, "the reason"},
 		{"no user", auth.Refusal(auth.NotFound, "the reason"), 404, "the reason"},
 		{"prune", configs.ErrPruneForbidden, 403, configs.ErrPruneForbidden.Error()},
+		{"undo", configs.ErrUndoForbidden, 403, configs.ErrUndoForbidden.Error()},
+		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},
+		{"unconfirmed", inforce.ErrUnconfirmed, 409, inforce.ErrUnconfirmed.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
 		{"cancelled", fmt.Errorf("read: %w", context.Canceled), 503, "the server is stopping, or the request took too long; try again"},
 	}
