@@ -28,6 +28,9 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	if err := c.admitSlot(&s); err != nil {
 		return nil, err
 	}
+	if err := c.admitBatch(&s); err != nil {
+		return nil, err
+	}
 	cmd := &registry.Publish{
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
@@ -76,6 +79,27 @@ func (c *Core) admitSlot(s *Slot) error {
 		if err := c.admitReplacement(s.Service, &s.Instances[n]); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// admitBatch checks that all instances that a slot adds fit within limits.instances.
+func (c *Core) admitBatch(s *Slot) error {
+	if c.cfg.InstanceLimit <= 0 || len(s.Instances) <= 1 {
+		return nil // admitSlot has checked the room for one
+	}
+	added := 0
+	for n := range s.Instances {
+		if !c.store.Presence(s.Service, s.Instances[n].Key()).Instance {
+			added++
+		}
+	}
+	added = min(added, len(s.Instances)-len(c.store.InstancesOf(s.Client, s.Service))) // the replaced ones make room
+	counts := c.store.Counts()
+	total := int(counts.Ephemeral + counts.Persistent)
+	if added > 0 && total+added > c.cfg.InstanceLimit {
+		return command.Refuse(command.LimitExceeded, "", "",
+			"the server has %d instances, and %d more would exceed the %d of limits.instances", total, added, c.cfg.InstanceLimit)
 	}
 	return nil
 }

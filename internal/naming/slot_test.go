@@ -177,3 +177,25 @@ func TestAbsentRevision(t *testing.T) {
 		t.Errorf("the new revision %d is not above the absent revision %d", r.store.View(orders).Revision, gone)
 	}
 }
+
+func TestBatchStaysWithinTheLimitOfInstances(t *testing.T) {
+	r := newRig(t)
+	r.cfg.InstanceLimit = 4
+	publish := func(client registry.ClientID, ports ...int32) error {
+		r.Open(client)
+		s := Slot{Service: orders, Client: client}
+		for _, port := range ports {
+			s.Instances = append(s.Instances, registration(key("10.0.0.1", port, "DEFAULT")).Instance)
+		}
+		_, err := r.Publish(t.Context(), testCause, s)
+		return err
+	}
+	r.refused("five on an empty server", publish("c1", 1, 2, 3, 4, 5), command.LimitExceeded)
+	r.must(publish("c1", 1, 2, 3))
+	r.must(publish("c1", 4, 5, 6)) // the replaced ones make room
+	r.refused("two more", publish("c2", 4, 5, 6, 7, 8), command.LimitExceeded)
+	r.must(publish("c2", 4, 5, 6, 7)) // a client that has reconnected adds only one
+	if got := r.Counts().Ephemeral; got != 4 {
+		t.Errorf("the server has %d instances", got)
+	}
+}
