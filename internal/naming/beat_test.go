@@ -146,3 +146,26 @@ func TestBeatReplacesACopy(t *testing.T) {
 		t.Errorf("the client's registration is %+v", r.instance(orders, k))
 	}
 }
+
+func TestAnswerToABeat(t *testing.T) {
+	r := newRig(t)
+	usual, own := key("10.0.0.1", 80, "DEFAULT"), key("10.0.0.2", 80, "DEFAULT")
+	r.register(registration(usual))
+	if got := r.lightBeat(usual); got != (BeatAnswer{Known: true, Interval: 5 * time.Second, Light: true, Unnamed: true}) {
+		t.Errorf("with the defaults: got %+v", got)
+	}
+	r.Introduce(orders, usual, "Nacos-Java-Client:v1.4.8")
+	r.must(r.SetSwitch(t.Context(), testCause, "clientBeatInterval", "7000", false))
+	r.must(r.SetSwitch(t.Context(), testCause, "lightBeatEnabled", "false", false))
+	if got := r.lightBeat(usual); got != (BeatAnswer{Known: true, Interval: 7 * time.Second}) {
+		t.Errorf("with other switches: got %+v", got)
+	}
+	for _, step := range []string{"the beat that registers", "a later beat"} {
+		got, err := r.Beat(t.Context(), testCause, orders, own, func() (Registration, error) {
+			return registration(own, described(`{"preserved.heart.beat.interval":"2000"}`)), nil
+		})
+		if err != nil || got.Interval != 2*time.Second {
+			t.Errorf("%s: got %+v, %v", step, got, err)
+		}
+	}
+}

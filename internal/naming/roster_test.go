@@ -322,3 +322,29 @@ func BenchmarkRosterConnections(b *testing.B) {
 		}
 	}
 }
+
+func TestRosterSearch(t *testing.T) {
+	_, roster := fleet(t)
+	roster.connected.(connected)[0].App = "Shop"
+	roster.connected.(connected)[1].IP = "192.168.0.6"
+	for search, want := range map[string]string{"shop": "java", "192.168.": "idle", ":40000": "idle", "0.2:8": "10.0.0.2:80", "absent": ""} {
+		ids, err := roster.IDs(t.Context(), ClientFilter{Search: search})
+		if got := names.Replace(strings.Join(ids, " ")); got != want || err != nil {
+			t.Errorf("%q: got %q, %v; want %q", search, got, err, want)
+		}
+	}
+}
+
+// The list of a cluster is made of the IDs from all members.
+func TestRosterOfSeveralMembers(t *testing.T) {
+	r, roster := fleet(t)
+	all, err := roster.IDs(t.Context(), ClientFilter{})
+	r.must(err)
+	if got := MergeClientIDs(all[2:], all[:4]); !slices.Equal(got, all) {
+		t.Errorf("merged %q, want %q", got, all)
+	}
+	found, err := roster.Find(t.Context(), []string{all[3], "unknown", all[0]}, 1)
+	if err != nil || len(found) != 2 || found[0].ID != all[0] || found[1].ID != all[3] {
+		t.Errorf("found %+v, %v", found, err)
+	}
+}

@@ -495,3 +495,51 @@ func TestEmitNeverBlocks(t *testing.T) {
 		t.Errorf("%d services are noted after the end", n)
 	}
 }
+
+// A probe may use up all its timeouts, and a slow answer is still an answer.
+func TestSlowProbesThatCount(t *testing.T) {
+	cfg := DefaultConfig()
+	for kind, longest := range map[registry.CheckType]time.Duration{
+		registry.CheckTCP:   2 * cfg.ProbeTimeout,
+		registry.CheckHTTP:  2 * (cfg.ProbeTimeout + cfg.AnswerTimeout),
+		registry.CheckMySQL: 2 * (cfg.ProbeTimeout + 2*cfg.AnswerTimeout),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newField(t)
+			r := persistent("orders", 1)
+			apply(t, f.store, r)
+			apply(t, f.store, checkType(r.Service, kind))
+			const at = "10.0.0.1:8080"
+			f.answer(at, down)
+			f.slow(at, longest)
+			defer f.run()()
+			time.Sleep(5 * time.Minute)
+			afterFailures := f.healthy(r.Service, r.Instance.Key())
+			f.answer(at, answers)
+			f.slow(at, longest+time.Second)
+			time.Sleep(5 * time.Minute)
+			if afterAnswers := f.healthy(r.Service, r.Instance.Key()); afterFailures || !afterAnswers {
+				t.Errorf("%s: healthy is %v after slow failures, and %v after slow answers", kind, afterFailures, afterAnswers)
+			}
+		})
+	}
+}
+
+func TestNewSettingsDiscardEarlierFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newField(t)
+		r := persistent("orders", 1)
+		apply(t, f.store, r)
+		const at = "10.0.0.1:8080"
+		f.answer(at, down)
+		defer f.run()()
+		for f.checker.Checks(registry.CheckTCP) < 2 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		apply(t, f.store, checkType(r.Service, registry.CheckHTTP))
+		f.wait(r, false)
+		if n := f.checker.Checks(registry.CheckHTTP); n != 3 {
+			t.Errorf("unhealthy after %d probes with the new settings, want 3", n)
+		}
+	})
+}

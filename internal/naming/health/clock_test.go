@@ -221,3 +221,30 @@ func TestAgesIncludePauses(t *testing.T) {
 		t.Errorf("a moment during the first pause has the lease time %v, want 11s", lease)
 	}
 }
+
+func TestWallTimeOfACluster(t *testing.T) {
+	c, m, _ := testClock(t)
+	m.run(c, time.Second)
+	if got := c.Offset(); got != 0 {
+		t.Errorf("a standalone server has the offset %v", got)
+	}
+	agreed := m.wall.Load() - 60_000
+	c.SetWall(agreed)
+	m.run(c, time.Second)
+	m.wall.Add(3_600_000) // a step of the machine's clock
+	if got, offset := c.Now().Wall, c.Offset(); got != agreed+1000 || offset != -61*time.Minute {
+		t.Errorf("%d ms have passed, and the offset is %v", got-agreed, offset)
+	}
+}
+
+func TestPauseCountsBeforeItIsNoticed(t *testing.T) {
+	c, m, _ := testClock(t)
+	m.pass(maxGap)
+	if c.Paused() {
+		t.Error("a late tick is a pause")
+	}
+	m.pass(1)
+	if !c.Paused() {
+		t.Error("a pause counts only after the next tick")
+	}
+}

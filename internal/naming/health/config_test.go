@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/settings"
 )
@@ -29,6 +30,25 @@ func TestValidateReportsAllFaults(t *testing.T) {
 	} {
 		if !strings.Contains(err.Error(), key+":") {
 			t.Errorf("no word of %s in: %v", key, err)
+		}
+	}
+}
+
+func TestBoundsOfSettings(t *testing.T) {
+	for setting, tt := range map[string]struct {
+		least, most int64
+		set         func(*Config, int64)
+	}{
+		"probe-concurrency": {1, 4096, func(c *Config, n int64) { c.ProbeConcurrency = int(n) }},
+		"probe-rate":        {1, 100_000, func(c *Config, n int64) { c.ProbeRate = int(n) }},
+		"probe-timeout":     {int64(10 * time.Millisecond), int64(time.Minute), func(c *Config, n int64) { c.ProbeTimeout = time.Duration(n) }},
+	} {
+		for n, valid := range map[int64]bool{tt.least - 1: false, tt.least: true, tt.most: true, tt.most + 1: false} {
+			c := DefaultConfig()
+			tt.set(&c, n)
+			if err := c.Validate(); (err == nil) != valid {
+				t.Errorf("%s of %d: got %v", setting, n, err)
+			}
 		}
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/health/probe"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
@@ -86,4 +88,27 @@ func place(r *registry.Register, at net.Addr) {
 func eventually(t *testing.T, met func() bool) {
 	t.Helper()
 	waittest.Within(t, 5*time.Minute, "the condition is met", met)
+}
+
+func TestAddressRangesReachTheProber(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	r := persistent("orders", 0)
+	place(r, listener.Addr())
+	instance := &target{key: r.Instance.Key(), cluster: registry.NewCluster(registry.DefaultCluster)}
+	own := []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	other := []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")}
+	for _, tt := range []struct {
+		allow, deny []netip.Prefix
+		want        probe.Outcome
+	}{{own, other, probe.Up}, {other, nil, probe.Denied}, {nil, own, probe.Denied}} {
+		cfg := Config{ProbeTimeout: time.Minute, ProbeAllow: tt.allow, ProbeDeny: tt.deny}
+		checker := NewChecker(cfg, nil, nil, nil, slog.New(slog.DiscardHandler))
+		if got := checker.Prober.Probe(t.Context(), instance.probeTarget()); got.Outcome != tt.want {
+			t.Errorf("allow %v, deny %v: got %+v, want %v", tt.allow, tt.deny, got, tt.want)
+		}
+	}
 }

@@ -459,3 +459,68 @@ func TestConfig(t *testing.T) {
 		}
 	}
 }
+
+// Clients of 1.x poll, and those of gRPC do not.
+func TestSettingsArePushedOnlyOverGRPC(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRig(t, DefaultConfig())
+		udp, grpc := &recorder{}, &recorder{}
+		key := service1(0)
+		h.subscribe(key, addr(0), registry.ProtocolUDP)
+		h.subscribe(key, addr(1), registry.ProtocolGRPC)
+		go func() {
+			_ = h.pusher.Run(t.Context(), Route{registry.ProtocolUDP, udp}, Route{registry.ProtocolGRPC, grpc})
+		}()
+		expect := func(step string, overUDP, overGRPC int) {
+			t.Helper()
+			synctest.Wait()
+			if len(udp.all()) != overUDP || len(grpc.all()) != overGRPC {
+				t.Errorf("%s: %d pushes over UDP and %d over gRPC, want %d and %d", step, len(udp.all()), len(grpc.all()), overUDP, overGRPC)
+			}
+		}
+		h.register(key, 1, 1)
+		time.Sleep(time.Minute)
+		before, beforeGRPC := len(udp.all()), len(grpc.all())
+		h.apply(&registry.ChangeService{Meta: h.meta(), Service: key})
+		expect("a service", before, beforeGRPC+1)
+		time.Sleep(time.Minute)
+		h.apply(&registry.ChangeCluster{Meta: h.meta(), Service: key, Cluster: "c"})
+		expect("a cluster", before, beforeGRPC+2)
+		h.register(key, 2, 1)
+		h.apply(&registry.ChangeService{Meta: h.meta(), Service: key})
+		time.Sleep(time.Minute)
+		expect("an instance and a service in one window", before+1, beforeGRPC+3)
+	})
+}
+
+// Senders measure the delay of a push from this time.
+func TestPushCarriesTheTimeOfItsFirstChange(t *testing.T) {
+	bubble(t, func(t *testing.T, h *rig, r *recorder) {
+		var times []command.Instant
+		for port := range int32(3) {
+			times = append(times, h.clock.Now())
+			h.register(service1(0), port+1, 1)
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		if calls := r.all(); len(calls) != 2 || calls[0].changed != times[0] || calls[1].changed != times[1] {
+			t.Errorf("got %+v for changes at %v", calls, times)
+		}
+	})
+}
+
+func TestNoLastPushWhilePushesAreDisabled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRig(t, DefaultConfig())
+		r := &recorder{}
+		h.udp = r
+		h.subscribe(service1(0), addr(0), registry.ProtocolUDP)
+		h.setSwitch("pushEnabled", "false")
+		stop := h.run()
+		h.register(service1(0), 1, 1)
+		stop()
+		if got := r.all(); len(got) != 0 {
+			t.Errorf("pushed %+v", got)
+		}
+	})
+}

@@ -1,0 +1,88 @@
+package naming
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+func disabled(i *registry.Instance) { i.Enabled = false }
+
+func unhealthy(i *registry.Instance) { i.Healthy = false }
+
+// registerIn registers an instance in a service, which is written as namespace/name.
+func (r *rig) registerIn(service string, reg Registration) {
+	r.t.Helper()
+	reg.Service.Namespace, reg.Service.Name, _ = strings.Cut(service, "/")
+	r.register(reg)
+}
+
+// planText returns the steps of a plan, with ! for the last available instances, and its counts.
+func planText(p AddressPlan) string {
+	var text strings.Builder
+	for _, step := range p.Steps {
+		fmt.Fprintf(&text, "%s/%s:%d%s ", step.Service.Namespace, step.Service.Name, step.Instance.Port, map[bool]string{true: "!"}[step.IsLast])
+	}
+	return fmt.Sprintf("%semptied %d unchanged %d forbidden %d", &text, p.EmptiedServices(), p.Unchanged, p.Forbidden)
+}
+
+func anyService(registry.ServiceKey) bool { return true }
+
+func TestPlanAddress(t *testing.T) {
+	r := newRig(t)
+	here := func(port int32, change ...func(*registry.Instance)) Registration {
+		return registration(key("FD00::1", port, "DEFAULT"), change...)
+	}
+	r.registerIn("public/shared", here(80))
+	r.registerIn("public/shared", here(80, persistent)) // a second owner
+	r.registerIn("public/shared", registration(key("10.0.0.2", 80, "DEFAULT")))
+	r.registerIn("public/sole", here(81))
+	r.registerIn("public/sole", here(80))
+	r.registerIn("public/sole", registration(key("10.0.0.2", 80, "DEFAULT"), unhealthy))
+	r.registerIn("public/consumers:Orders", here(80))
+	r.registerIn("dev/ill", here(82, unhealthy))
+	r.registerIn("dev/idle", here(83, weighing(0), disabled))
+	onlyDev := func(k registry.ServiceKey) bool { return k.Namespace == "dev" }
+	const all = "dev/ill:82 public/shared:80 public/sole:80! public/sole:81! emptied 1 unchanged 1 forbidden 0"
+	for _, tt := range []struct {
+		request AddressRequest
+		want    string
+	}{
+		{AddressRequest{Action: Drain, MayChange: anyService}, all},
+		{AddressRequest{Action: Disable, MayChange: anyService}, all},
+		{AddressRequest{Action: Drain, Port: 80, MayChange: anyService}, "public/shared:80 public/sole:80 emptied 0 unchanged 0 forbidden 0"},
+		{AddressRequest{Action: Drain, Namespace: "dev", MayChange: anyService}, "dev/ill:82 emptied 0 unchanged 1 forbidden 0"},
+		{AddressRequest{Action: Drain, MayChange: onlyDev}, "dev/ill:82 emptied 0 unchanged 1 forbidden 3"},
+		{AddressRequest{Action: Undrain, MayChange: anyService}, "emptied 0 unchanged 5 forbidden 0"}, // the client has chosen the weight 0
+		{AddressRequest{Action: Enable, MayChange: anyService}, "emptied 0 unchanged 5 forbidden 0"},
+	} {
+		tt.request.IP = "fd00:0::1"
+		if got := planText(r.PlanAddress(tt.request)); got != tt.want {
+			t.Errorf("%+v:\n got %s\nwant %s", tt.request, got, tt.want)
+		}
+	}
+}
+
+func TestChangeAddressAndUndoIt(t *testing.T) {
+	r := newRig(t)
+	k := key("10.0.0.1", 80, "DEFAULT")
+	r.register(registration(k, weighing(3)))
+	for _, step := range []struct {
+		action  AddressAction
+		weight  float64
+		enabled bool
+	}{{Drain, 0, true}, {Disable, 0, false}, {Undrain, 3, false}, {Enable, 3, true}} {
+		plan := r.PlanAddress(AddressRequest{Action: step.action, IP: k.IP, MayChange: anyService})
+		r.must(r.ChangeAddress(t.Context(), testCause, &plan))
+		r.shows(string(step.action), k, step.weight, step.enabled, "{}")
+		if !IsAddressOp(step.action.Op()) || IsAddressOp(string(step.action)) {
+			t.Errorf("IsAddressOp is wrong for %q", step.action.Op())
+		}
+	}
+	r.overridden("at the end", k, false)
+	if IsAddressOp("delete" + addressOp) {
+		t.Error("an unknown action is valid")
+	}
+}
