@@ -9,7 +9,9 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -201,6 +203,22 @@ func FuzzReadBackup(f *testing.F) {
 		_, size, err := readBackup(bytes.NewReader(raw), &state)
 		if err == nil && size != int64(state.Len()) {
 			t.Fatalf("size %d of %d bytes", size, state.Len())
+		}
+	})
+}
+
+func TestRestoreNeedsTheFormerStateToBeSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := simulatedConfig(t)
+		cfg.BeforeRestore = func() error { return syscall.ENOSPC }
+		r := start(t, cfg)
+		var backup bytes.Buffer
+		if _, err := r.Backup(&backup); err != nil {
+			t.Fatal(err)
+		}
+		r.propose(t, "x")
+		if _, err := r.Restore(&backup); !errors.Is(err, syscall.ENOSPC) || r.state.count("x") != 1 {
+			t.Errorf("Restore = %v with the state %v, want the error of BeforeRestore and no change", err, r.state.seen)
 		}
 	})
 }

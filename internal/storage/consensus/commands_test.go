@@ -51,3 +51,21 @@ func TestRollingUpgrade(t *testing.T) {
 		c.agree("new", 1)
 	})
 }
+
+func TestOnlyPresentMembersHoldBackACommand(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		member  Member
+		refused bool
+	}{
+		{"an old member", Member{Commands: []string{"old"}}, true},
+		{"a removed one", Member{Commands: []string{"old"}, Removed: true}, false},
+		{"one that names no commands", Member{}, false},
+	} {
+		l := Log{fsm: &raftFSM{}}
+		l.fsm.members.set(tt.member)
+		if err := l.CheckCommand("new"); (err != nil) != tt.refused {
+			t.Errorf("with %s: CheckCommand = %v", tt.name, err)
+		}
+	}
+}

@@ -105,3 +105,34 @@ func TestSyncSeesAcknowledgedChanges(t *testing.T) {
 		c.net.HealAll()
 	})
 }
+
+func TestDecisionErrorsTellWhetherItMayTakeEffect(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		term := leader.LeaderTerm()
+		if own := followers[0].LeaderTerm(); own != 0 {
+			t.Errorf("a follower leads in term %d", own)
+		}
+		if p := followers[0].ProposeAsLeader(t.Context(), term, []byte("refused"))[0]; !errors.Is(p.Err, ErrDeposed) {
+			t.Errorf("a decision of a follower = %+v, want ErrDeposed", p)
+		}
+		if p := leader.ProposeAsLeader(t.Context(), term, []byte("refused"), make([]byte, MaxCommand+1))[0]; !errors.Is(p.Err, ErrTooLarge) {
+			t.Errorf("a decision with a command above MaxCommand = %+v, want ErrTooLarge", p)
+		}
+		c.isolate(leader)
+		for _, step := range []struct {
+			command   string
+			uncertain bool
+		}{{"appended", true}, {"refused", false}} { // the second waits for the first
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			err := leader.ProposeAsLeader(ctx, term, []byte(step.command))[0].Err
+			cancel()
+			if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrUncertain) != step.uncertain {
+				t.Errorf("the %s decision fails with %v, want a timeout that is uncertain: %v", step.command, err, step.uncertain)
+			}
+		}
+		c.net.HealAll()
+		c.agree("appended", 1)
+		c.agree("refused", 0)
+	})
+}

@@ -65,3 +65,27 @@ func TestOtherVersionsAreNotCompared(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberDiffersUnlessMostAgreeWithIt(t *testing.T) {
+	own := digest{Index: 7, Format: 1, Sum: 1}
+	other := digest{Index: 7, Format: 1, Sum: 2}
+	for _, tt := range []struct {
+		name   string
+		others []digest
+		want   bool
+	}{
+		{"all agree", []digest{own, own}, false},
+		{"one of three differs", []digest{own, other}, false},
+		{"both others differ", []digest{other, other}, true},
+		{"the only other one differs", []digest{other}, true},
+		{"the others are at another entry", []digest{{Index: 6, Format: 1}, {Index: 8, Format: 1}}, false},
+	} {
+		c := cluster{cfg: Config{ID: "self"}, heard: map[string]memberReport{"self": {digest: own}}}
+		for i, d := range tt.others {
+			c.heard[fmt.Sprint(i)] = memberReport{digest: d}
+		}
+		if got := c.differs(own); got != tt.want {
+			t.Errorf("%s: the member differs: %v", tt.name, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,4 +51,40 @@ func TestOneObjectionHoldsAllFounders(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A restore at the start replaces the data of a log that counts as new.
+func TestOnlyALogThatNeverHadDataIsNew(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		check := func(what string, cfg Config, want bool) {
+			t.Helper()
+			if isNew, err := IsNew(cfg.Dir); isNew != want || err != nil {
+				t.Errorf("%s: IsNew = %v, %v, want %v", what, isNew, err, want)
+			}
+		}
+		removeMark := func(cfg Config) {
+			t.Helper()
+			if err := os.Remove(markOf(cfg.Dir)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		waiting := c.config("b", at("absent"))
+		check("no directory", waiting, true)
+		m := c.start(waiting)
+		time.Sleep(time.Second)
+		_ = m.stop()
+		check("a server that has waited for others", waiting, true)
+
+		member := c.crashedSole()
+		check("a member", member, false)
+		removeMark(member)
+		check("a member without its mark", member, false)
+
+		standalone := testConfig(t)
+		standalone.Simulated = true
+		_ = start(t, standalone).stop()
+		check("a standalone server", standalone, false)
+		removeMark(standalone)
+		check("a standalone server without its mark", standalone, false)
+	})
 }

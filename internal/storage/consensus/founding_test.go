@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
@@ -119,5 +120,109 @@ func TestWipedFoundersAwaitStoppedSurvivors(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.agree("x", 1)
+	})
+}
+
+func TestTooFewFoundersStartNoCluster(t *testing.T) {
+	for name, tt := range map[string]struct {
+		expect map[string]int
+		join   []string
+	}{
+		"one is missing":         {map[string]int{"a": 3, "b": 3}, []string{at("a"), at("b"), at("c")}},
+		"one is listed twice":    {map[string]int{"a": 3, "b": 3}, []string{at("a"), at("b"), at("b")}},
+		"one expects five":       {map[string]int{"a": 3, "b": 3, "c": 5}, []string{at("a"), at("b"), at("c")}},
+		"they only want to join": {map[string]int{"a": 0, "b": 1}, []string{at("a"), at("b")}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, c *trio) {
+				for id, expect := range tt.expect {
+					cfg := c.config(id, tt.join...)
+					cfg.Cluster.Expect = expect
+					c.start(cfg)
+				}
+				time.Sleep(3 * time.Second)
+				for id, m := range c.members {
+					if voters := m.Voters(); len(voters) > 0 {
+						t.Errorf("%s has started a cluster with the voters %v", id, voters)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestFoundersAgreeOnTheSeeder(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		founders []meeting
+		seeder   string
+		waits    bool
+	}{
+		{"no data", []meeting{{ID: "a"}, {ID: "b"}}, "", false},
+		{"several have data", []meeting{{ID: "a"}, {ID: "b", Seed: true}, {ID: "c", Seed: true}}, "b", false},
+		{"one has begun", []meeting{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Seeding: true}}, "b", false},
+		{"the seeder overrules an objection", []meeting{{ID: "a", Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "b", false},
+		{"only another one could load data", []meeting{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "a", true},
+	} {
+		c := cluster{cfg: Config{ID: "a", Cluster: &ClusterConfig{}}}
+		if seeder, waits := seederOf(tt.founders), c.objects(tt.founders); seeder != tt.seeder || waits != tt.waits {
+			t.Errorf("%s: the seeder is %q and the founders wait: %v; want %q and %v", tt.name, seeder, waits, tt.seeder, tt.waits)
+		}
+	}
+}
+
+func TestSeederRestoresBeforeOthersJoin(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		standalone := testConfig(t)
+		standalone.Simulated = true
+		source := start(t, standalone)
+		source.propose(t, "saved")
+		var backup bytes.Buffer
+		if _, err := source.Backup(&backup); err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range []string{"a", "b", "c"} {
+			cfg := c.config(id, at("a"), at("b"), at("c"))
+			cfg.Cluster.Expect = 3
+			cfg.Cluster.Seed = id != "a"
+			c.start(cfg)
+		}
+		seeder := c.members["b"]
+		until(t, "the seeder is ready", seeder.isReady)
+		time.Sleep(2 * time.Second)
+		seeder.propose(t, "replaced")
+		if !seeder.IsSeeder() || len(seeder.Members()) != 1 || c.members["a"].ClusterID() != "" {
+			t.Fatalf("before the restore, the members are %+v and a belongs to %q; want only the seeder", seeder.Members(), c.members["a"].ClusterID())
+		}
+		if _, err := seeder.Restore(&backup); err != nil || len(seeder.Members()) != 1 {
+			t.Fatalf("Restore = %v with the members %+v, want the seeder", err, seeder.Members())
+		}
+		if err := seeder.OpenCluster(); err != nil {
+			t.Fatal(err)
+		}
+		for id, m := range c.members {
+			until(t, id+" is ready", m.isReady)
+			if m.state.count("saved") != 1 || m.state.total() != 1 || m.IsSeeder() {
+				t.Errorf("%s has %v and may restore again: %v; want only the backup", id, m.state.seen, m.IsSeeder())
+			}
+		}
+		seeder.propose(t, "later")
+		c.agree("later", 1)
+	})
+}
+
+func TestNobodyJoinsBeforeTheClusterIsOpen(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		first := c.start(c.config("a"))
+		until(t, "the first member is ready", first.isReady)
+		second := c.start(c.config("b", at("a")))
+		time.Sleep(3 * time.Second)
+		if second.isReady() || len(first.Members()) != 1 {
+			t.Errorf("the members are %+v, want only the first", first.Members())
+		}
+		if err := first.OpenCluster(); err != nil {
+			t.Fatal(err)
+		}
+		until(t, "the second member is ready", second.isReady)
 	})
 }

@@ -73,3 +73,82 @@ func TestSnapshotWithOwnBatchAnswersItsCaller(t *testing.T) {
 		}
 	})
 }
+
+// clusterEntry returns an entry with the first batch of a sender.
+func clusterEntry(index uint64, millis int64, sender string, commands ...[]byte) *raft.Log {
+	data := encodeBatch(batchHead{member: sender, epoch: 1, seq: 1}, commands)
+	return &raft.Log{Index: index, Term: 1, Data: data, Extensions: extensionsOf(kindBatch, millis)}
+}
+
+// A member that skipped an entry would have other data than the rest.
+func TestNothingIsAppliedAfterAnUnreadableEntry(t *testing.T) {
+	for name, entry := range map[string]*raft.Log{
+		"an unknown command": clusterEntry(2, 1, "b", []byte("new"), []byte("later")),
+		"an unknown kind":    {Index: 2, Extensions: extensionsOf('z', 1)},
+		"a truncated batch":  {Index: 2, Data: []byte{9}, Extensions: extensionsOf(kindBatch, 1)},
+		"a damaged member":   {Index: 2, Data: []byte("{"), Extensions: extensionsOf(kindMember, 1)},
+	} {
+		state := newCounts()
+		state.unreadable = "new"
+		var problem Problem
+		m := &raftFSM{fsm: state, fatal: func(p Problem) { problem = p }}
+		m.Apply(clusterEntry(1, 1, "a", []byte("earlier")))
+		m.Apply(entry)
+		m.Apply(clusterEntry(3, 1, "c", []byte("later")))
+		if problem.Kind != ProblemApply || state.total() != 1 || m.applied.Load() != 1 {
+			t.Errorf("%s: the problem is %+v, and the state has %v up to entry %d; want a stop after entry 1", name, problem, state.seen, m.applied.Load())
+		}
+		if _, err := m.Snapshot(); err == nil {
+			t.Errorf("%s: a snapshot would replace the entries that were not applied", name)
+		}
+	}
+}
+
+func TestLogClockFollowsEntriesAndSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &raftFSM{fsm: newCounts()}
+		m.Apply(&raft.Log{Index: 1, Data: []byte(`{"id":"a"}`), Extensions: extensionsOf(kindMember, 4000)})
+		if now := m.clock.known(); now != 4000 {
+			t.Errorf("after the entry of a member, the time is %d, want 4000", now)
+		}
+		m.Apply(clusterEntry(2, 5000, "a"))
+		snapshot, err := m.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var saved bytes.Buffer
+		restored := &raftFSM{fsm: newCounts()}
+		if err := errors.Join(snapshot.(captured)(&saved), restored.restore(&saved)); err != nil {
+			t.Fatal(err)
+		}
+		if now := restored.clock.known(); now != 5000 {
+			t.Errorf("after a batch and a snapshot, the time is %d, want 5000", now)
+		}
+	})
+}
+
+func TestUnreadableCommandStopsARunningMember(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		old := followers[0]
+		old.state.mu.Lock()
+		old.state.unreadable = "new"
+		old.state.mu.Unlock()
+		leader.propose(t, "new")
+		wantError(t, "Run", old.endedSoon(t), "cannot be applied")
+		if p := problemOf(leader, old); p.Kind != ProblemApply {
+			t.Errorf("the leader shows the problem %+v, want the reason for the stop", p)
+		}
+	})
+}
+
+// endedSoon is like [running.ended], but fails the test if Run goes on for a minute.
+func (r *running) endedSoon(t *testing.T) error {
+	t.Helper()
+	select {
+	case <-r.end:
+	case <-time.After(time.Minute):
+		t.Fatalf("member %s still runs", r.cfg.ID)
+	}
+	return r.err
+}

@@ -150,3 +150,44 @@ func TestAbsentEntry(t *testing.T) {
 		t.Errorf("GetLog of an absent entry = %v", err)
 	}
 }
+
+// The log has the entries 1 to 10. Those up to 6 are committed, and the older snapshot ends at 3.
+func TestDeleteRangeKeepsEntriesThatAreNeeded(t *testing.T) {
+	for _, tt := range []struct {
+		name                string
+		first, last         uint64
+		applied, atStart    uint64
+		wantFirst, wantLast uint64
+		contradicted        bool
+	}{
+		{"uncommitted entries", 7, 10, 6, 0, 1, 6, false},
+		{"an applied entry", 6, 10, 6, 0, 1, 10, true},
+		{"an entry that was applied before the start", 6, 10, 0, 6, 1, 10, true},
+		{"entries after the older snapshot", 1, 6, 6, 0, 4, 10, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var applied atomic.Uint64
+			applied.Store(tt.applied)
+			s, err := openLogStore(Config{Dir: t.TempDir(), Simulated: true}, newDiskHealth(), &applied)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.close()
+			contradicted := false
+			s.contradicted = func() { contradicted = true }
+			s.committed = tt.atStart
+			s.covered = func() (uint64, error) { return 3, nil }
+			if err := s.StoreLogs(entries(1, 10, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if err := s.DeleteRange(tt.first, tt.last); (err != nil) != tt.contradicted || contradicted != tt.contradicted {
+				t.Errorf("DeleteRange = %v, and the member stops: %v; want %v", err, contradicted, tt.contradicted)
+			}
+			first, _ := s.FirstIndex()
+			last, _ := s.LastIndex()
+			if first != tt.wantFirst || last != tt.wantLast {
+				t.Errorf("the log has the entries %d to %d, want %d to %d", first, last, tt.wantFirst, tt.wantLast)
+			}
+		})
+	}
+}

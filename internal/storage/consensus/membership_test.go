@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -130,6 +131,60 @@ func TestNewServerDoesNotReplaceARunningMember(t *testing.T) {
 		time.Sleep(2 * silentAfter)
 		if voters := slices.Sorted(slices.Values(leader.Voters())); !slices.Equal(voters, []string{"a", "b", "c"}) || len(leader.Members()) != 3 {
 			t.Errorf("the voters are %v and the roles %q, want a, b and c as before", voters, leader.roles())
+		}
+	})
+}
+
+func TestRemovalCountsOnlyVotersThatRun(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c", "d", "e")
+		until(t, "the observer is ready", c.start(c.config("f", at(leader.cfg.ID))).isReady)
+		c.halt(followers[0], followers[1])
+		time.Sleep(silentAfter)
+		if err := leader.RemoveMember(t.Context(), followers[2].cfg.ID); !errors.Is(err, ErrUnsafe) {
+			t.Fatalf("a removal that leaves two of four voters = %v, want ErrUnsafe", err)
+		}
+		if err := leader.RemoveMember(t.Context(), "f"); err != nil {
+			t.Errorf("the removal of the observer = %v, want success", err)
+		}
+		if err := leader.RemoveMember(t.Context(), followers[0].cfg.ID); err != nil {
+			t.Errorf("a removal that leaves three of four voters = %v, want success", err)
+		}
+	})
+}
+
+// A second voter that lacks the data would stop all commits.
+func TestOnlyAnObserverThatKeepsUpIsPromoted(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader := c.start(c.config("a"))
+		until(t, "the first member is ready", leader.isReady)
+		observer := Member{ID: "b", Epoch: 1, Address: at("b")}
+		if err := leader.cluster.place(observer); err != nil {
+			t.Fatal(err)
+		}
+		for _, tt := range []struct {
+			name    string
+			reports int
+			behind  uint64
+			problem ProblemKind
+			silence time.Duration
+		}{
+			{name: "too few reports", reports: reportsOnTime},
+			{name: "an entry behind", reports: 2 * reportsOnTime, behind: 1},
+			{name: "still copying", reports: 2 * reportsOnTime, problem: ProblemCopying},
+			{name: "silent since", reports: 2 * reportsOnTime, silence: silentAfter},
+		} {
+			observer.Epoch++
+			unlock := leader.cluster.lockMembership()
+			for range tt.reports {
+				leader.cluster.hear(report{Member: observer, Applied: leader.Stats().Applied - tt.behind, Problem: Problem{Kind: tt.problem}})
+			}
+			time.Sleep(tt.silence)
+			unlock()
+			time.Sleep(2 * tendEvery)
+			if voters := leader.Voters(); len(voters) != 1 {
+				t.Fatalf("%s: the voters are %v, want only the leader", tt.name, voters)
+			}
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
@@ -290,5 +291,54 @@ func TestBurstsOfLargeCommands(t *testing.T) {
 		c.halt(m)
 		until(t, "the member is ready after a crash", c.start(crashed).isReady)
 		c.agree(string(part), 60)
+	})
+}
+
+func TestOnlyLastingFailuresAreAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f failures
+		for i, step := range []struct {
+			after      time.Duration
+			fail, want ProblemKind
+		}{
+			{0, ProblemLink, ""},
+			{lastingAfter, ProblemLink, ProblemLink},
+			{recurWithin, "", ProblemLink},
+			{time.Second, "", ""},
+			{0, ProblemLink, ""},
+			{lastingAfter, ProblemJoin, ""},
+			{lastingAfter, ProblemJoin, ProblemJoin},
+		} {
+			time.Sleep(step.after)
+			if step.fail != "" {
+				f.add(Problem{Kind: step.fail})
+			}
+			if got := f.lasting().Kind; got != step.want {
+				t.Errorf("step %d: the problem is %q, want %q", i, got, step.want)
+			}
+		}
+	})
+}
+
+// Reads rely on IsLate long before a member counts as stalled.
+func TestMemberThatDoesNotApplyIsLateAndThenStalled(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		m := followers[0]
+		var stuck atomic.Bool
+		stuck.Store(true)
+		defer stuck.Store(false)
+		m.state.beforeApply.Store(new(hangWhile(&stuck)))
+		leader.propose(t, "x")
+		time.Sleep(3 * watchEvery)
+		if !m.IsLate() || m.Stalled() != nil || m.Leader() == "" {
+			t.Errorf("after 3 s: IsLate = %v, Stalled = %v, Leader = %q; want a late member with a leader", m.IsLate(), m.Stalled(), m.Leader())
+		}
+		time.Sleep(maxDelayedChecks * watchEvery)
+		if err := m.Stalled(); !errors.Is(err, ErrStalled) {
+			t.Errorf("Stalled = %v, want ErrStalled", err)
+		}
+		stuck.Store(false)
+		until(t, "the member is current again", func() bool { return !m.IsLate() && m.Stalled() == nil })
 	})
 }

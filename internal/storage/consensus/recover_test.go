@@ -3,8 +3,12 @@ package consensus
 import (
 	"log/slog"
 	"regexp"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // recoverUneven keeps three of five voters, of which only the last has the acknowledged change "x".
@@ -75,4 +79,41 @@ func TestRecoverAgainWithoutAMemberThatDoesNotStart(t *testing.T) {
 		c.start(kept[2])
 		c.agree("x", 1)
 	})
+}
+
+// The most complete member answers the others, but cannot ask them for their votes.
+func TestRecoveredMembersDoNotOutvoteTheMostCompleteOne(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		kept := c.recoverUneven()
+		restore := c.net.Drop(func(from, _ string) bool { return from == at(kept[2].ID) })
+		for _, cfg := range kept {
+			c.start(cfg)
+		}
+		time.Sleep(10 * time.Second)
+		if leader := c.members[kept[0].ID].Leader(); leader != "" {
+			t.Errorf("%s leads without the change of another member", leader)
+		}
+		restore()
+		c.agree("x", 1)
+	})
+}
+
+func TestRecoverRefusesDirectoriesWithoutACluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := simulatedConfig(t)
+		logger := slog.New(slog.DiscardHandler)
+		wantError(t, "Recover without data", Recover(cfg, newCounts(), []string{cfg.ID}, logger), "holds no data")
+		if err := start(t, cfg).stop(); err != nil {
+			t.Fatal(err)
+		}
+		wantError(t, "Recover of a standalone server", Recover(cfg, newCounts(), []string{cfg.ID}, logger), "standalone")
+	})
+}
+
+func TestRecoverMakesKeptObserversVoters(t *testing.T) {
+	present := []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c", Suffrage: raft.Nonvoter}}
+	want := []raft.Server{{ID: "a"}, {ID: "c"}}
+	if next, err := reduce(present, []string{"c", "a"}); err != nil || !slices.Equal(next, want) {
+		t.Errorf("the members are %+v (%v), want %+v", next, err, want)
+	}
 }

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -109,4 +110,16 @@ func TestLargeEntriesOnSlowLink(t *testing.T) {
 			t.Errorf("the term went from %d to %d", term, now)
 		}
 	})
+}
+
+func TestSplitMessageLinksItsParts(t *testing.T) {
+	all := append(entries(5, 6, 2), entries(7, 8, 3)...)
+	m := &raft.AppendEntriesRequest{Term: 4, PrevLogEntry: 4, PrevLogTerm: 1, Entries: all}
+	part, rest := splitMessage(m, 2*len(all[0].Data))
+	if part.PrevLogEntry != 4 || part.PrevLogTerm != 1 || !slices.Equal(part.Entries, all[:2]) {
+		t.Errorf("the first part is %+v, want the entries 5 and 6 after 4 of term 1", part)
+	}
+	if rest == nil || rest.Term != 4 || rest.PrevLogEntry != 6 || rest.PrevLogTerm != 2 || !slices.Equal(rest.Entries, all[2:]) {
+		t.Errorf("the rest is %+v, want the entries 7 and 8 after 6 of term 2", rest)
+	}
 }

@@ -1,0 +1,86 @@
+package consensus
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// The follower still gets the log, because the leader opens those connections.
+func TestDelayedBatchTakesADetourAndKeepsItsTime(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		m := followers[0]
+		term := leader.LeaderTerm()
+		defer c.net.Drop(func(from, to string) bool { return from == at(m.cfg.ID) && to == at(leader.cfg.ID) })()
+		proposed := m.Time()
+		m.propose(t, "x")
+		if leader.LeaderTerm() != term || m.Time()-proposed < 1000 {
+			t.Fatalf("the command took %d ms, and the term went from %d to %d; want a delay without an election", m.Time()-proposed, term, leader.LeaderTerm())
+		}
+		if late := m.state.at.Load() - proposed; late < -100 || late > 100 {
+			t.Errorf("the command is dated %d ms after it was proposed", late)
+		}
+	})
+}
+
+func TestBatchIsForwardedAndAppendedOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		batch := encodeBatch(batchHead{member: "other", epoch: 1, seq: 1}, [][]byte{[]byte("x")})
+		for _, tt := range []struct {
+			name     string
+			to       *running
+			parcel   []byte
+			accepted bool
+			entries  uint64
+		}{
+			{"a forwarded batch at a follower", followers[0], appendParcel(final, 0, batch), false, 0},
+			{"no batch", leader, nil, false, 0},
+			{"a truncated batch", leader, appendParcel(final, 0, batch[:len(batch)-1]), false, 0},
+			{"a batch at a follower", followers[0], appendParcel(passOn, 0, batch), true, 1},
+			{"a copy at the leader", leader, appendParcel(final, 0, batch), true, 0},
+		} {
+			before := leader.Stats().Last
+			_, err := followers[1].Call(t.Context(), tt.to.cfg.ID, callPropose, tt.parcel)
+			time.Sleep(commitTimeout)
+			if entries := leader.Stats().Last - before; (err == nil) != tt.accepted || entries != tt.entries {
+				t.Errorf("%s: got %v and %d entries, want accepted = %v and %d", tt.name, err, entries, tt.accepted, tt.entries)
+			}
+		}
+		c.agree("x", 1)
+		if err := followers[0].cluster.accept(encodeBatch(batchHead{member: "other", epoch: 1, seq: 2}, nil), 0); !errors.Is(err, errNotLeader) {
+			t.Errorf("a member that no longer leads answers its own batch with %v", err)
+		}
+	})
+}
+
+func TestRelayIsForgottenWithoutReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c cluster
+		leader := leadership{"b", 2}
+		c.relay.Store(&relay{leadership: leader, at: time.Now()})
+		time.Sleep(relayTime - time.Millisecond)
+		if got := c.leadership(); got != leader {
+			t.Errorf("the leader is %+v, want that of the relay", got)
+		}
+		time.Sleep(time.Millisecond)
+		if got := c.leadership(); got != (leadership{}) {
+			t.Errorf("the leader is %+v, want none", got)
+		}
+	})
+}
+
+func TestMemberIsCalledAtItsLatestAddress(t *testing.T) {
+	for epoch, want := range map[uint64]string{1: "recorded:1", 2: "announced:1", 3: "announced:1"} {
+		c := cluster{fsm: &raftFSM{}}
+		c.fsm.members.set(Member{ID: "b", Epoch: 2, Address: "recorded:1"})
+		c.book.set(peer.Identity{ID: "b", Epoch: epoch, Address: "announced:1"})
+		if got, err := c.locate("b"); got != want || err != nil {
+			t.Errorf("after an announcement of start %d: locate = %q, %v, want %q", epoch, got, err, want)
+		}
+	}
+}
