@@ -287,7 +287,7 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	if info == nil {
 		return nil
 	}
-	if info.index > m.applied.Load() {
+	if at := m.position(); info.follows(at.Index, at.Term) {
 		m.advance(info.index, info.term)
 	}
 	m.restoreErr = m.logs.replaceBy(*info)

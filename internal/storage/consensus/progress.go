@@ -127,6 +127,11 @@ func (c *cluster) contradicts(r *report) bool {
 	if r.AppliedTerm == 0 || r.Term > term || r.ID == c.cfg.ID {
 		return false
 	}
+	// [Recover] also applies entries that were never committed. The first leader after it has all
+	// committed entries of the kept members, so its snapshot may replace the others.
+	if r.Recovered && c.self.Load().Recovered != 0 {
+		return false
+	}
 	differs := r.Applied > c.raft.Load().LastIndex()
 	if entry := new(raft.Log); !differs && c.fsm.logs.GetLog(r.Applied, entry) == nil {
 		differs = entry.Term != r.AppliedTerm

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -115,5 +116,45 @@ func TestRecoverMakesKeptObserversVoters(t *testing.T) {
 	want := []raft.Server{{ID: "a"}, {ID: "c"}}
 	if next, err := reduce(present, []string{"c", "a"}); err != nil || !slices.Equal(next, want) {
 		t.Errorf("the members are %+v (%v), want %+v", next, err, want)
+	}
+}
+
+// Recover applies all entries, because it cannot know which ones were committed. A former leader may
+// have more of them than the member that has gone on with its successor.
+func TestRecoveredFormerLeaderGivesUpUncommittedEntries(t *testing.T) {
+	for _, uncommitted := range []int{1, 2, 3, 50} {
+		t.Run(fmt.Sprint("uncommitted=", uncommitted), func(t *testing.T) {
+			bubble(t, func(t *testing.T, c *trio) {
+				old, followers := c.formVoters("a", "b", "c")
+				c.isolate(old)
+				for i := range uncommitted {
+					batch := encodeBatch(batchHead{member: "other", epoch: 1, seq: uint64(i + 1)}, [][]byte{[]byte("uncommitted")})
+					if err := old.cluster.accept(batch, 0); err != nil {
+						t.Fatal(err)
+					}
+				}
+				followers[0].propose(t, "acknowledged")
+				c.halt(old, followers[0], followers[1])
+				c.net.HealAll()
+				c.recover(old.cfg, followers[0].cfg)
+				c.start(followers[0].cfg)
+				for restarts := range uint64(2) {
+					m := c.start(old.cfg)
+					until(t, "the former leader is ready", m.isReady)
+					m.propose(t, "later")
+					c.agree("later", restarts+1)
+					c.agree("acknowledged", 1)
+					c.agree("uncommitted", 0)
+					time.Sleep(2 * reportEvery)
+					if p := m.Problem(); p.Kind != "" {
+						t.Fatalf("the former leader has the problem %+v", p)
+					}
+					if older, err := m.node.snaps.older(); err != nil || older >= m.Stats().SnapshotIndex {
+						t.Errorf("the snapshot up to entry %d would replace a damaged one up to entry %d (%v)", older, m.Stats().SnapshotIndex, err)
+					}
+					c.halt(m)
+				}
+			})
+		})
 	}
 }

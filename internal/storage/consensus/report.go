@@ -39,6 +39,8 @@ type report struct {
 	Time        int64   `json:"time,omitempty"` // on the member's [logClock]
 	Problem     Problem `json:"problem,omitzero"`
 	Digest      digest  `json:"digest,omitzero"`
+	// Recovered is set while the member has only what [Recover] has applied.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // reportAnswer is the leader's answer.
@@ -132,6 +134,7 @@ func (c *cluster) report() report {
 		Problem: c.problem(),
 	}
 	r.Digest, _ = c.digests.get()
+	r.Recovered = at.Index != 0 && at.Index == c.self.Load().Recovered
 	if info := c.info.Load(); info != nil {
 		r.Info = *info
 	}

@@ -20,6 +20,7 @@ func TestLeaderNoticesEntriesThatItLacks(t *testing.T) {
 			{"the last entry", report{Applied: last, AppliedTerm: term, Term: term}, false},
 			{"an entry after it", report{Applied: last + 1, AppliedTerm: term, Term: term}, true},
 			{"another entry in its place", report{Applied: last, AppliedTerm: term - 1, Term: term}, true},
+			{"an entry after it in a recovery without the leader", report{Applied: last + 1, AppliedTerm: term, Term: term, Recovered: true}, true},
 			{"an entry of a later leader", report{Applied: last + 1, AppliedTerm: term + 1, Term: term + 1}, false},
 			{"an earlier version, which sends no terms", report{Applied: last}, false},
 		} {

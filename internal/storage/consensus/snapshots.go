@@ -137,10 +137,23 @@ func (s *snapshotStore) older() (uint64, error) {
 func (s *snapshotStore) finished(info *snapshotInfo) {
 	for {
 		last := s.last.Load()
-		if last != nil && last.index >= info.index || s.last.CompareAndSwap(last, info) {
+		if last != nil && !info.follows(last.index, last.term) {
 			return
 		}
+		if !s.last.CompareAndSwap(last, info) {
+			continue
+		}
+		if last != nil && last.index >= info.index {
+			s.removeOlder() // it has uncommitted entries, and must not stand in for this one
+		}
+		return
 	}
+}
+
+// follows reports whether the snapshot ends after an entry. The term comes first, as in the library:
+// after [Recover], a former leader may have more entries than the snapshot that replaces them.
+func (s *snapshotInfo) follows(index, term uint64) bool {
+	return s.term > term || s.term == term && s.index > index
 }
 
 // Create implements [raft.SnapshotStore].
