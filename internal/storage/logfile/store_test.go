@@ -2,6 +2,7 @@ package logfile
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -69,5 +70,35 @@ func TestFailedWriteIsDeleted(t *testing.T) {
 		if err := s.Get(i, &got); err != nil {
 			t.Fatalf("entry %d: %v", i, err)
 		}
+	}
+}
+
+func TestDamagedEntryIsNotReturned(t *testing.T) {
+	s := openTestLog(t)
+	sound := entries(1, 1, 1)[0]
+	sound.Extensions = seal(sound, []byte("12345678kind"))
+	for name, change := range map[string]func(*raft.Log){
+		"data":       func(e *raft.Log) { e.Data = []byte("other") },
+		"type":       func(e *raft.Log) { e.Type = raft.LogNoop },
+		"extensions": func(e *raft.Log) { e.Extensions = append(slices.Clone(e.Extensions), '!') },
+	} {
+		entry := *sound
+		change(&entry)
+		if err := s.file.write([]raft.Log{entry}); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Get(1, &entry); err == nil {
+			t.Errorf("an entry with other %s is returned", name)
+		}
+	}
+}
+
+func TestFailedWriteIsRemembered(t *testing.T) {
+	s := openTestLog(t)
+	if err := s.file.close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Append(entries(11, 12, 1)); err == nil || s.stale != 11 {
+		t.Errorf("Append = %v, and the next write deletes the entries from %d on; want an error and 11", err, s.stale)
 	}
 }
