@@ -121,3 +121,52 @@ func FuzzRestore(f *testing.F) {
 		}
 	})
 }
+
+// layered is a domain whose snapshot has more than its backup, and that more than members compare.
+type layered struct {
+	lines
+	finished func()
+}
+
+func (*layered) Backup() func(io.Writer) error { return (&lines{text: "\"backup\"\n"}).Snapshot() }
+func (*layered) Comparable() func(io.Writer) error {
+	return (&lines{text: "\"compared\"\n"}).Snapshot()
+}
+func (l *layered) FinishRestore() { l.finished() }
+
+func TestEachCopyHasItsOwnPartOfTheState(t *testing.T) {
+	table := newTable("", "", "")
+	table[0].EmptyBackup = "null\n"
+	table[2].FSM = &layered{lines: lines{text: "\"snapshot\"\n"}}
+	snapshot, _ := table.Snapshot()
+	backup, _ := table.Backup()
+	for want, write := range map[string]func(io.Writer) error{
+		"\"snapshot\"\n":                    snapshot,
+		"{\"accounts\":null}\n\"backup\"\n": backup,
+		"\"compared\"\n":                    table.Comparable(),
+	} {
+		var got strings.Builder
+		if err := write(&got); err != nil || got.String() != want {
+			t.Errorf("wrote %q, %v; want %q", &got, err, want)
+		}
+	}
+}
+
+func TestDomainsAreInstalledTogether(t *testing.T) {
+	table := newTable("", "old\n", "old\n")
+	last := table[2].FSM.(*lines)
+	var seen string
+	first := &layered{finished: func() { seen = last.text }}
+	table[0].FSM = first
+	if _, err := table.Restore(strings.NewReader("{\"accounts\":1}\n{\"configs\":2")); err == nil || first.text != "" {
+		t.Errorf("Restore of a damaged section = %v, and the domain before it has %q", err, first.text)
+	}
+	install, err := table.Restore(strings.NewReader("{\"accounts\":1}\n3\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	install()
+	if seen != "3\n" {
+		t.Errorf("the first domain finishes its restore while the last has %q", seen)
+	}
+}
