@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"sync/atomic"
@@ -171,6 +172,65 @@ func TestSilentConnectionsAreReplaced(t *testing.T) {
 		}
 		if _, err := p.call("work", "", lateTime); err != nil {
 			t.Errorf("Call = %v, want an answer over a new connection", err)
+		}
+	})
+}
+
+// The time limit of the handshake must end with it, and only then.
+func TestOnlyConnectionsWithoutHandshakeTimeOut(t *testing.T) {
+	slow := func(ctx context.Context, _ Identity, _ []byte) ([]byte, error) {
+		time.Sleep(2 * handshakeTime)
+		return nil, ctx.Err()
+	}
+	withPair(t, slow, func(t *testing.T, p *pair) {
+		if _, err := p.call("work", "", time.Minute); err != nil {
+			t.Errorf("a long call = %v", err)
+		}
+		silent, err := p.Dial(t.Context(), "b:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Close()
+		_ = silent.SetDeadline(time.Now().Add(handshakeTime + time.Second)) // never fails
+		if _, err := silent.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("a connection without a hello reads %v, want its end", err)
+		}
+	})
+}
+
+func TestHandshakesAreLimitedAndFreeTheirSlots(t *testing.T) {
+	withPair(t, slowEcho, func(t *testing.T, p *pair) {
+		for range maxHandshakes {
+			conn, err := p.Dial(t.Context(), "b:1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			synctest.Wait()
+		}
+		if _, err := p.call("ping", "", time.Second); err == nil {
+			t.Error("a handshake above the limit succeeds")
+		}
+		time.Sleep(handshakeTime + time.Second)
+		if _, err := p.call("ping", "", time.Second); err != nil {
+			t.Errorf("a call after the handshakes have timed out = %v", err)
+		}
+	})
+}
+
+func TestDialOfASilentServerIsNoRefusal(t *testing.T) {
+	withPair(t, slowEcho, func(t *testing.T, p *pair) {
+		silent, err := p.net.Host("c:1").Listen(t.Context(), "c:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		_, err = p.a.Dial(ctx, "c:1", callStream)
+		if _, refused := errors.AsType[*HandshakeError](err); err == nil || refused || time.Since(began) != handshakeTime {
+			t.Errorf("Dial = %v after %v, want a failure of the network after %v", err, time.Since(began), handshakeTime)
 		}
 	})
 }

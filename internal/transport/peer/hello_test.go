@@ -1,10 +1,13 @@
 package peer
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 )
 
@@ -70,5 +73,20 @@ func TestLongAnswerIsNotTruncated(t *testing.T) {
 	b := admitting(t, "b", admitAll)
 	if answer, err := admitting(t, "a", admitAll).Call(t.Context(), b.Addr().String(), "large", nil); err == nil {
 		t.Errorf("Call returns %d bytes, want an error", len(answer))
+	}
+}
+
+func TestVersionsAreComparedInBothDirections(t *testing.T) {
+	if err := compatible(&hello{Oldest: 2, Newest: 3}, &hello{Oldest: 1, Newest: 1}); err == nil {
+		t.Error("a member accepts one whose versions are all too old")
+	}
+}
+
+func TestHelloWithoutIDOrAboveTheLimitIsRefused(t *testing.T) {
+	for _, text := range []string{`{"epoch":1}`, `{"id":"` + strings.Repeat("a", maxHello) + `"}`} {
+		message := append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...)
+		if _, err := readHello(bytes.NewReader(message)); err == nil {
+			t.Errorf("the hello %.20s is accepted", text)
+		}
 	}
 }

@@ -2,7 +2,13 @@ package peer
 
 import (
 	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/tls"
 	"errors"
+	"io"
+	"net"
+	"sync"
 	"testing"
 )
 
@@ -26,5 +32,72 @@ func TestFallbackSecret(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", name, err, tt.want)
 			}
 		}
+	}
+}
+
+// A member that has two secrets must not accept one that is empty or short.
+func TestShortFallbackIsNoSecret(t *testing.T) {
+	a := member(t, Identity{ID: "a"}, &Security{Secret: secret, Fallback: secret[:MinSecret-1]})
+	b := member(t, Identity{ID: "b"}, &Security{Secret: bytes.Repeat([]byte("o"), MinSecret), Fallback: secret[:MinSecret-1]})
+	if _, err := b.Call(t.Context(), a.Addr().String(), "echo", nil); !errors.Is(err, ErrSecret) {
+		t.Errorf("Call = %v, want ErrSecret", err)
+	}
+	if err := (&Security{Secret: secret[:MinSecret-1]}).Validate(); err == nil {
+		t.Error("a secret below the minimum length is accepted")
+	}
+}
+
+func TestSecretAndCertificateAreBothChecked(t *testing.T) {
+	issue, roots := authority(t)
+	foreign, _ := authority(t)
+	a := member(t, Identity{ID: "a"}, &Security{Secret: secret, Certificate: issue(), Roots: roots})
+	for name, tt := range map[string]struct {
+		other    Security
+		accepted bool
+	}{
+		"both":            {Security{Secret: secret, Certificate: issue(), Roots: roots}, true},
+		"another secret":  {Security{Secret: bytes.Repeat([]byte("o"), MinSecret), Certificate: issue(), Roots: roots}, false},
+		"another CA":      {Security{Secret: secret, Certificate: foreign(), Roots: roots}, false},
+		"only the secret": {Security{Secret: secret}, false},
+	} {
+		b := member(t, Identity{ID: "b"}, &tt.other)
+		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
+			if _, err := pair[0].Call(t.Context(), pair[1].Addr().String(), "echo", nil); (err == nil) != tt.accepted {
+				t.Errorf("%s: Call = %v, want success: %v", name, err, tt.accepted)
+			}
+		}
+	}
+}
+
+// proofOfNewSession returns what a dialer with the secret sends after the TLS handshake.
+func proofOfNewSession(t *testing.T, g *guard) (sent [32]byte, session tls.ConnectionState) {
+	t.Helper()
+	near, far := net.Pipe()
+	var dialing sync.WaitGroup
+	defer dialing.Wait()
+	defer far.Close()
+	dialing.Go(func() { _, _ = g.secure(near, true, g.secrets) }) // fails without an answer
+	conn := tls.Server(far, g.config)
+	if _, err := io.ReadFull(conn, sent[:]); err != nil {
+		t.Fatal(err)
+	}
+	return sent, conn.ConnectionState()
+}
+
+// Otherwise a server between two members could pass their proofs on. Released members compute the same.
+func TestProofIsBoundToItsSession(t *testing.T) {
+	g, err := newGuard(&Security{Secret: secret})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sent, session := proofOfNewSession(t, g)
+	material, err := session.ExportKeyingMaterial("EXPORTER-rollcall-member", nil, sha256.Size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := hmac.New(sha256.New, secret)
+	want.Write(append([]byte("rollcall dialer"), material...))
+	if !bytes.Equal(sent[:], want.Sum(nil)) {
+		t.Errorf("the proof is %x, want the HMAC of the role and the session", sent)
 	}
 }
