@@ -95,3 +95,18 @@ func TestHasClient(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncOthersWaitsUntilTheyHaveTheChange(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		heal := c.network.Drop(func(from, to string) bool { return from == c.leader.id+":1" && to == c.second.id+":1" })
+		time.AfterFunc(300*time.Millisecond, heal)
+		c.first.publishAs("client")
+		if c.second.lists() {
+			t.Fatal("the change has arrived over a broken link")
+		}
+		c.first.SyncOthers(t.Context())
+		if !c.second.lists() {
+			t.Error("a member lacks the change")
+		}
+	})
+}

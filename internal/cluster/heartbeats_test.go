@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,5 +95,51 @@ func TestMoreLeasesThanOneQuestion(t *testing.T) {
 		if asked, renewed := leader.Questions(); asked != count || renewed != count {
 			t.Errorf("the leader has asked for %d leases and renewed %d, want all %d", asked, renewed, count)
 		}
+	})
+}
+
+// The leader learns of the heartbeat so late that it still remembers that the lease was overdue.
+func TestHeartbeatRestartsTheLimitOfDelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		m := c.members[1]
+		c.register(registry.Owner{})
+		c.members[2].state = frozen
+		c.run(50*time.Second, nil)
+		m.state = portClosed
+		m.beat(javaAgent)
+		healthy, _ := c.run(2*time.Minute, func(elapsed time.Duration) {
+			if elapsed >= 9*time.Second {
+				m.state = working
+			}
+		})
+		expectSeconds(t, "healthy", healthy, 80)
+	})
+}
+
+func TestLeaderOfTheFirstReleaseGetsOnlyAges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		m := c.members[1]
+		c.register(registry.Owner{})
+		time.Sleep(2 * time.Second)
+		m.restart()
+		instance := ordersInstance()
+		known := registry.Lease{Service: ordersKey(), Instance: instance.Key().Identity()}
+		body, _ := json.Marshal(map[string]any{"leases": []registry.Lease{known, {}}})
+		if answer, err := m.tasks.answerHeard(t.Context(), body); err != nil || string(answer) != "[2000,-1]" {
+			t.Errorf("the answer is %s, %v; want the age since the log was read, and none for an unknown lease", answer, err)
+		}
+	})
+}
+
+func TestHeartbeatAtMemberOfTheFirstReleaseCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		m := c.members[2]
+		m.state = released
+		c.register(registry.Owner{})
+		healthy, _ := c.run(time.Minute, func(time.Duration) { m.beat(goAgent) })
+		expectSeconds(t, "healthy", healthy, 60)
 	})
 }

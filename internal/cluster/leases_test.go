@@ -40,6 +40,10 @@ type trio struct {
 	logged  bytes.Buffer
 	// dropping makes the log refuse all proposals.
 	dropping bool
+	// elections is added to the term of the leader.
+	elections uint64
+	// declared has the states of lost members that the log has got, in order.
+	declared []registry.RunState
 }
 
 // trioMember implements [Peers].
@@ -92,7 +96,7 @@ func (m *trioMember) LeaderTerm() uint64 {
 	if m.leader != m.number {
 		return 0
 	}
-	return 1
+	return 1 + m.elections
 }
 
 func (m *trioMember) Members() (list []Member) {
@@ -146,6 +150,11 @@ var errDropped = errors.New("the log has dropped the proposal")
 func (c *trio) Propose(_ context.Context, _ uint64, commands []registry.Command) error {
 	if c.dropping {
 		return errDropped
+	}
+	for _, cmd := range commands {
+		if lost, ok := cmd.(*registry.MemberLost); ok {
+			c.declared = append(c.declared, lost.State)
+		}
 	}
 	for _, m := range c.members {
 		for _, cmd := range commands {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -148,5 +149,68 @@ func TestTimeWithoutReportsIsNoSilence(t *testing.T) {
 		healthy, listed := c.run(time.Minute, nil)
 		expectSeconds(t, "healthy", healthy, 15)
 		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
+func (c *trio) wantDeclared(when string, want ...registry.RunState) {
+	c.t.Helper()
+	if !slices.Equal(c.declared, want) {
+		c.t.Errorf("%s: the leader has declared the states %v, want %v", when, c.declared, want)
+	}
+	c.declared = nil
+}
+
+// The machine goes after the process, so that it no longer refuses connections.
+func TestStatesOfLostMemberAreDeclaredOnceAndInOrder(t *testing.T) {
+	withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.run(awayAfter-time.Second, nil)
+		c.wantDeclared("at first")
+		c.run(3*time.Second, nil)
+		c.wantDeclared("when clients may take over", registry.RunAway)
+		c.run(stoppedAfter-awayAfter, nil)
+		c.wantDeclared("when clients should have reconnected", registry.RunSilent)
+		m.state = frozen
+		c.run(time.Minute, nil)
+		c.wantDeclared("in the end", registry.RunLost)
+	})
+}
+
+// Under another leader, the member may have returned and registered its instances again.
+func TestStateIsDeclaredAgainInANewTerm(t *testing.T) {
+	withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.run(stoppedAfter+2*time.Second, nil)
+		c.wantDeclared("in the first term", registry.RunAway, registry.RunSilent)
+		c.elections++
+		c.run(awayAfter-time.Second, nil)
+		c.wantDeclared("while members find the leader")
+		c.run(3*time.Second, nil)
+		c.wantDeclared("in the next term", registry.RunSilent)
+	})
+}
+
+// The leader has not noticed yet that it lacks a majority, or most members reach it only one way.
+func TestClientsStayWhileMostVotersAreSilent(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.members[1].state = killed
+		healthy, _ := c.run(2*time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 120)
+	})
+}
+
+func TestLeaderDoesNotDeclareItselfLost(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		c.leader = m.number
+		for range 60 { // its own reports are missing
+			c.members[0].seen = time.Now()
+			c.members[1].seen = time.Now()
+			if err := m.tasks.Expire(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		c.wantDeclared("after a minute")
 	})
 }

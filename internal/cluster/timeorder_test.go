@@ -81,3 +81,49 @@ func TestFirstLeaderWaitsForFounders(t *testing.T) {
 		})
 	}
 }
+
+func TestAdoptedTimeAllowsForTheWayOfTheAnswer(t *testing.T) {
+	const own = 1_000_000
+	for _, tt := range []struct {
+		name         string
+		trip         time.Duration
+		leader, want int64
+	}{
+		{"another time", 100 * time.Millisecond, own + 5000, own + 5050},
+		{"a difference that the delay explains", 100 * time.Millisecond, own - 100, own},
+		{"a small difference", 0, own - timeSlack.Milliseconds(), own},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := &stoppedClock{wall: own}
+			s := &TimeSync{Clock: clock, Peers: &remoteLeader{wall: func() int64 {
+				time.Sleep(tt.trip)
+				return tt.leader
+			}}}
+			if !s.Follow(t.Context()) || clock.wall != tt.want {
+				t.Errorf("%s: the time is %d, want %d", tt.name, clock.wall, tt.want)
+			}
+		})
+	}
+}
+
+// SDKs would ignore the lists of a cluster whose machines were all set back.
+func TestStartingLeaderPassesTheLatestRevision(t *testing.T) {
+	const machines, revision = 1_000_000, 9_000_000
+	clock := &stoppedClock{wall: machines}
+	peers := &lateFounders{remoteLeader: remoteLeader{wall: func() int64 { return machines }}}
+	s := &TimeSync{Clock: clock, Peers: peers, HighestRevision: func() int64 { return revision }}
+	s.Start(t.Context())
+	if clock.wall < revision {
+		t.Errorf("the time is %d, want at least %d", clock.wall, revision)
+	}
+}
+
+func TestLeaderSetsTheTimeBackInSteps(t *testing.T) {
+	const machines, ahead = 1_000_000, 9_000_000
+	clock := &stoppedClock{wall: ahead}
+	s := &TimeSync{Clock: clock, Peers: &lateFounders{remoteLeader: remoteLeader{wall: func() int64 { return machines }}}}
+	s.followMajority(t.Context())
+	if want := ahead - maxSetBack.Milliseconds(); clock.wall != want {
+		t.Errorf("the time is %d, want %d", clock.wall, want)
+	}
+}
