@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
+	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
 // WithEnvironment sets the function that provides the environment variables of AWS, for backups in a
@@ -44,30 +44,23 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 		store.Close()
 	}
 	return backups.NewScheduler(backups.Deps{
-		State: backupState{c.taskLog(), c.domains}, Settings: c.inForce.ofBackups, Others: c.others(),
+		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Numbers: c.keeper,
+		Settings: c.inForce.ofBackups, Others: c.others(),
 		DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.log,
 	}), nil
 }
 
-// backupState implements [backups.State] with the log.
-type backupState struct {
-	taskLog
+// backupData implements [backups.Data] with the log.
+type backupData struct {
+	*state.Log
 	domains domains
 }
 
-// Origin implements [backups.State].
-func (b backupState) Origin() backups.Origin { return backups.Origin(b.FirstRestore()) }
+// Origin implements [backups.Data].
+func (b backupData) Origin() backups.Origin { return backups.Origin(b.FirstRestore()) }
 
-// LastBackup implements [backups.State].
-func (b backupState) LastBackup() (to string, number int64) { return b.domains.inForce.LastBackup() }
-
-// NoteBackup implements [backups.State].
-func (b backupState) NoteBackup(ctx context.Context, to string, number int64) error {
-	return b.keeper.NoteBackup(ctx, to, number)
-}
-
-// Backup implements [backups.State].
-func (b backupState) Backup(w io.Writer) (digest string, contents opsv1.BackupContents, err error) {
+// Backup implements [backups.Data].
+func (b backupData) Backup(w io.Writer) (digest string, contents opsv1.BackupContents, err error) {
 	digest, err = b.BackupWithDigest(w, func() {
 		contents = opsv1.BackupContents{
 			Configs:    b.domains.configState.Usage().Configs,

@@ -139,13 +139,25 @@ func (s *Server) operatorMembers(c *components) ops.Members {
 	if c.node != nil {
 		return c.node
 	}
+	return s.standalone(c)
+}
+
+// operatorSelf returns this member as the probes show it.
+func (s *Server) operatorSelf(c *components) ops.Self {
+	if c.node != nil {
+		return c.node
+	}
+	return s.standalone(c)
+}
+
+func (s *Server) standalone(c *components) cluster.Standalone {
 	return cluster.Standalone{Membership: c.members, Version: s.version, Auth: s.cfg.Auth.Enabled, Clients: c.grpc.Count}
 }
 
 func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
 		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Configs: c.configs,
-		Durable: durableData{c.log}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c),
+		Durable: durableData{c.log}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c), Self: s.operatorSelf(c),
 		Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.log,
 	})
 }
@@ -162,7 +174,7 @@ func newInspector(c *components) *inspect.Inspector {
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
 		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
 		ApplicationOf: c.clientNames().ApplicationOf,
-		Memory:        c.problems, Configs: c.configs,
+		Monitor:       c.problems, Configs: c.configs,
 		Others:  c.others(),
 		Members: func() int { return len(c.members.Members()) },
 		Self:    func() inspect.PeerName { return inspect.PeerName{ID: c.dir.ID(), Server: c.members.Self().Address()} },

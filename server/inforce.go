@@ -61,7 +61,7 @@ func (s *settingsInForce) namedSite() string {
 // newKeeper returns the keeper of the settings in force.
 func (s *Server) newKeeper(c *base, others members.Cluster) *inforce.Keeper {
 	return inforce.NewKeeper(inforce.Deps{
-		State: c.inForce.State, Log: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
+		State: c.inForce.State, Log: c.log, Leadership: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
 		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
 	})
 }

@@ -25,7 +25,7 @@ func (s *Server) startStatusPort(ctx context.Context, group *taskGroup, c *compo
 	}
 	siteReadiness := s.siteReadiness(c)
 	ready := func() error { return cmp.Or(s.whyEmpty(), siteReadiness()) }
-	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: ready, Members: s.operatorMembers(c), Metrics: metrics, Log: s.log})
+	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: ready, Self: s.operatorSelf(c), Metrics: metrics, Log: s.log})
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,9 @@ import (
 
 // watcher is a [Watch] of any type.
 type watcher interface {
+	// update gives the watch a new state of its configuration.
 	update(Config)
+	// closeChanges closes the channel of the watch. No update may follow.
 	closeChanges()
 }
 

@@ -17,7 +17,8 @@ type Log interface {
 	// Propose returns Value and Err of the [command.Result] when the command is stored and
 	// applied, or why it cannot be stored. If ctx ends first, the command may still take effect.
 	Propose(ctx context.Context, data []byte) (any, error)
-	// CheckCommand returns nil if all members of the cluster can apply commands of a name.
+	// CheckCommand returns nil if all members of the cluster can apply commands of a name. It must not
+	// block.
 	CheckCommand(name string) error
 	// SyncOthers waits until the other members that answer have applied all commands.
 	SyncOthers(ctx context.Context)

@@ -116,7 +116,7 @@ func (l listing) newest(cluster string) (newest entry, found bool) {
 type manifest struct {
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"` // of the stored file
-	// Digest identifies the state in the backup; see [State].
+	// Digest identifies the state in the backup; see [Data].
 	Digest       string               `json:"digest"`
 	Site         string               `json:"site,omitempty"`
 	Recipients   []string             `json:"recipients,omitempty"`

@@ -32,7 +32,7 @@ func (s *Scheduler) lastNumberPath() string { return filepath.Join(s.deps.DataDi
 // readLastNumber returns the zero value if no number is noted.
 func (s *Scheduler) readLastNumber() (last lastNumber) {
 	if s.deps.Others != nil {
-		last.To, last.Number = s.state.LastBackup()
+		last.To, last.Number = s.deps.Numbers.LastBackup()
 		return last
 	}
 	text, err := os.ReadFile(s.lastNumberPath())
@@ -45,7 +45,7 @@ func (s *Scheduler) readLastNumber() (last lastNumber) {
 // noteNumber stores the highest number that the backups in a place may have.
 func (s *Scheduler) noteNumber(ctx context.Context, p *place, number int64) error {
 	if s.deps.Others != nil {
-		return s.state.NoteBackup(ctx, p.To, number)
+		return s.deps.Numbers.NoteBackup(ctx, p.To, number)
 	}
 	last := lastNumber{To: p.To, Number: number}
 	if last == s.readLastNumber() {
@@ -77,7 +77,7 @@ func (s *Scheduler) forgetNumber() {
 
 // checkNumber returns an error if l, the listing of the location to, has a later backup than the noted one.
 func (s *Scheduler) checkNumber(ctx context.Context, to string, l listing) error {
-	newest, found := l.newest(s.state.ClusterID())
+	newest, found := l.newest(s.deps.Log.ClusterID())
 	last := s.readLastNumber()
 	if !found || last.To != to || newest.number <= last.Number {
 		return nil
@@ -88,7 +88,7 @@ func (s *Scheduler) checkNumber(ctx context.Context, to string, l listing) error
 			ErrOldData, newest.time.Format(timeFormat), s.lastNumberPath())
 	}
 	// This member may only be behind its cluster.
-	if err := s.state.Sync(ctx); err != nil {
+	if err := s.deps.Log.Sync(ctx); err != nil {
 		return err
 	}
 	last = s.readLastNumber()

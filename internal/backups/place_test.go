@@ -196,7 +196,7 @@ func TestSurvey(t *testing.T) {
 					m.settings.Site = l.site
 					m.data = l.data
 					m.origin = Origin{Cluster: l.from, Time: time.Now()}
-					m.scheduler.state = withDigest{m}
+					m.scheduler.deps.Data = withDigest{m}
 					m.start(t).stop()
 					pass(time.Minute)
 				}

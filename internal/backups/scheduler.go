@@ -16,26 +16,38 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// State is the durable state of a server.
-type State interface {
+// Data is the durable state of a server. Its methods are called concurrently.
+type Data interface {
+	// Origin returns where the data came from, if this server restored it at its first start. It
+	// must not block.
+	Origin() Origin
+	// Digest returns a text that changes if and only if the data needs a new backup. It may take as long
+	// as a backup.
+	Digest() (string, error)
+	// Backup writes a backup to w, and describes the data in it. It blocks as long as w does. After an
+	// error, the output is incomplete.
+	Backup(w io.Writer) (digest string, contents opsv1.BackupContents, err error)
+}
+
+// Log is the replicated log. Only Sync may block.
+type Log interface {
 	// ClusterID identifies the cluster, or the standalone server.
 	ClusterID() string
-	// Origin returns where the data came from, if this server restored it at its first start.
-	Origin() Origin
 	// IsLeader reports whether this server is standalone, or leads its cluster.
 	IsLeader() bool
 	// HasLeader reports whether this server is standalone, or has contact with a leader.
 	HasLeader() bool
-	// Sync blocks until this server has all acknowledged changes.
+	// Sync waits until this server has all acknowledged changes. It returns an error if it cannot
+	// confirm that before ctx ends.
 	Sync(ctx context.Context) error
-	// Digest returns a text that changes if and only if the state needs a new backup.
-	Digest() (string, error)
-	// Backup writes a backup, and describes the state in it.
-	Backup(w io.Writer) (digest string, contents opsv1.BackupContents, err error)
-	// LastBackup returns what the log of a cluster has from NoteBackup, or zero values.
+}
+
+// Numbers keeps the number of a cluster's last backup in its log.
+type Numbers interface {
+	// LastBackup returns what NoteBackup has stored, or zero values. It must not block.
 	LastBackup() (to string, number int64)
-	// NoteBackup stores in the log of a cluster that the backups in a location may have numbers up to
-	// number. It never lowers the number of a location.
+	// NoteBackup stores that the backups in a location may have numbers up to number, and waits for the
+	// commit or the end of ctx. It never lowers the number of a location.
 	NoteBackup(ctx context.Context, to string, number int64) error
 }
 
@@ -59,7 +71,9 @@ func retryPauses() backoff.Policy { return backoff.Policy{First: firstRetry, Max
 
 // Deps connect a [Scheduler] to the rest of the server.
 type Deps struct {
-	State State
+	Data    Data
+	Log     Log
+	Numbers Numbers
 	// Settings returns the settings in force. It must not block.
 	Settings func() Settings
 	// Others is nil on a standalone server.
@@ -75,7 +89,6 @@ type Deps struct {
 // status. Pauses use the monotonic clock, so a clock that jumps neither delays nor hastens a backup.
 type Scheduler struct {
 	deps      Deps
-	state     State
 	open      func(to string) (location.Store, error)
 	now       func() time.Time // gives backups their time
 	log       *slog.Logger
@@ -103,7 +116,7 @@ type Scheduler struct {
 // NewScheduler returns a scheduler. It does no I/O.
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
-		deps: deps, state: deps.State, now: time.Now, log: deps.Logger.With("component", "backups"),
+		deps: deps, now: time.Now, log: deps.Logger.With("component", "backups"),
 		open:      func(to string) (location.Store, error) { return location.Open(to, deps.Getenv) },
 		comparing: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 	}
@@ -151,7 +164,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 // step does what is due, and returns the pause before the next step.
 func (s *Scheduler) step(ctx context.Context) time.Duration {
 	p := s.currentPlace()
-	if leading := s.state.IsLeader(); leading != s.leading || p != s.stepped {
+	if leading := s.deps.Log.IsLeader(); leading != s.leading || p != s.stepped {
 		s.startOver(p, leading)
 	}
 	if p.store == nil {
@@ -163,12 +176,12 @@ func (s *Scheduler) step(ctx context.Context) time.Duration {
 		return pause
 	}
 	began := time.Now()
-	digest, err := s.state.Digest()
+	digest, err := s.deps.Data.Digest()
 	pause = min(max(pause, checkShare*time.Since(began)), p.Interval)
 	if err == nil {
 		err = s.lead(ctx, p, digest)
 	}
-	if err != nil && ctx.Err() == nil && s.state.IsLeader() {
+	if err != nil && ctx.Err() == nil && s.deps.Log.IsLeader() {
 		s.fail(p, err)
 	}
 	if untilWrite := time.Until(s.nextWrite); untilWrite > 0 {
@@ -216,7 +229,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 		}
 		s.isCurrent = true
 	}
-	if err := s.noteNumber(ctx, p, l.lastNumbers[s.state.ClusterID()]); err != nil {
+	if err := s.noteNumber(ctx, p, l.lastNumbers[s.deps.Log.ClusterID()]); err != nil {
 		return err
 	}
 	last, origin, err := s.findLast(ctx, p, l, digest)
@@ -240,16 +253,16 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 // addBackup writes the backup that follows those of a listing, and removes old ones. began is when the location
 // was listed.
 func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin Origin, began time.Time) error {
-	if err := s.state.Sync(ctx); err != nil {
+	if err := s.deps.Log.Sync(ctx); err != nil {
 		return err
 	}
 	if s.currentPlace() != p { // a new leader has only now applied the latest settings
 		return nil
 	}
-	if err := p.checkEncryption(l, s.state.ClusterID(), origin); err != nil {
+	if err := p.checkEncryption(l, s.deps.Log.ClusterID(), origin); err != nil {
 		return err
 	}
-	number := s.nextNumber(p, l.lastNumbers[s.state.ClusterID()])
+	number := s.nextNumber(p, l.lastNumbers[s.deps.Log.ClusterID()])
 	if err := s.noteNumber(ctx, p, number); err != nil {
 		return err
 	}
@@ -273,7 +286,7 @@ func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin O
 // findLast returns this cluster's newest intact backup, and the origin for the next one. The digest of
 // the result is empty if a new backup is needed even without a change. digest is that of the state.
 func (s *Scheduler) findLast(ctx context.Context, p *place, l listing, digest string) (last lastBackup, origin Origin, err error) {
-	cluster := s.state.ClusterID()
+	cluster := s.deps.Log.ClusterID()
 	successors, err := readSuccessors(ctx, p.store, l)
 	if err != nil { // the files of other clusters must not stop the backups of this one
 		s.log.Debug("a manifest cannot be read", "err", err)

@@ -23,7 +23,7 @@ import (
 
 const interval = 5 * time.Minute
 
-// member is a [State] whose data is a text, and a [location.Store] with faults.
+// member is a server whose data is a text. It is also a [location.Store] with faults.
 type member struct {
 	location.Store
 	scheduler *Scheduler
@@ -51,7 +51,8 @@ func newMember(t *testing.T, dir, cluster string, recipients ...string) *member 
 	m.dataDir = t.TempDir()
 	m.settings = Settings{Config: Config{To: dir, Interval: interval, Recipients: recipients}, Site: "main"}
 	s := NewScheduler(Deps{
-		State: m, Settings: func() Settings { return locked(m, &m.settings) }, Others: peers{member: m}, DataDir: m.dataDir,
+		Data: m, Log: m, Numbers: m,
+		Settings: func() Settings { return locked(m, &m.settings) }, Others: peers{member: m}, DataDir: m.dataDir,
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	m.scheduler = s

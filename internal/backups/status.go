@@ -95,7 +95,7 @@ func (s *Scheduler) Answer(context.Context, []byte) ([]byte, error) {
 
 // origin returns where the data came from, if the cluster began with a restore.
 func (s *Scheduler) origin() Origin {
-	return cmp.Or(s.state.Origin(), s.currentProgress().Origin)
+	return cmp.Or(s.deps.Data.Origin(), s.currentProgress().Origin)
 }
 
 // askTimeout limits a call to the leader.
@@ -175,7 +175,7 @@ func (s *Scheduler) Status() opsv1.BackupStatus {
 		status.ErrorCode = phrase.Decode[opsv1.Phrase](p.FailureCode)
 	case at.isOld(p):
 		status.State = opsv1.BackupsOld
-	case !p.Known || status.Last == nil || !s.state.HasLeader():
+	case !p.Known || status.Last == nil || !s.deps.Log.HasLeader():
 		status.State = opsv1.BackupsUnknown
 	default:
 		status.State = opsv1.BackupsOK
@@ -247,10 +247,10 @@ const checkTimeout = 5 * time.Second
 func (s *Scheduler) currentDigest(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := s.state.Sync(ctx); err != nil {
+	if err := s.deps.Log.Sync(ctx); err != nil {
 		return "", err
 	}
-	return s.state.Digest()
+	return s.deps.Data.Digest()
 }
 
 // isOld reports whether a change has waited for two intervals.
@@ -271,7 +271,7 @@ func (s *Scheduler) Problems() []problem.Problem {
 	}
 	p := s.currentProgress()
 	where := at.store.String()
-	if !s.state.IsLeader() {
+	if !s.deps.Log.IsLeader() {
 		return s.followerProblems(where, p)
 	}
 	if p.OldData {

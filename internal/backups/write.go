@@ -18,7 +18,7 @@ import (
 // write makes a backup with the given number, checks it, and completes it with its manifest.
 func (s *Scheduler) write(ctx context.Context, p *place, number int64, origin Origin) (entry, manifest, error) {
 	made := s.now().UTC().Truncate(time.Millisecond)
-	e := entry{backupID: backupID{time: made, cluster: s.state.ClusterID(), number: number}, suffix: p.suffix()}
+	e := entry{backupID: backupID{time: made, cluster: s.deps.Log.ClusterID(), number: number}, suffix: p.suffix()}
 	m, err := s.writeFiles(ctx, p, e, origin)
 	if err != nil {
 		// Repeated attempts must not fill the location. If this fails too, the file goes after the next
@@ -43,7 +43,7 @@ func (s *Scheduler) writeFiles(ctx context.Context, p *place, e entry, origin Or
 	var size byteCounter
 	err := p.store.Put(ctx, e.file(), func(file io.Writer) error {
 		return p.recipients.Encrypt(io.MultiWriter(file, hash, &size), func(plain io.Writer) (err error) {
-			m.Digest, m.Contents, err = s.state.Backup(newPacedWriter(plain))
+			m.Digest, m.Contents, err = s.deps.Data.Backup(newPacedWriter(plain))
 			return err
 		})
 	})

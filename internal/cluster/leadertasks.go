@@ -23,13 +23,14 @@ const (
 	maxStall = time.Second
 )
 
-// Peers gives access to the other members and the log.
+// Peers gives access to the other members and the log. Only Call and Propose may block.
 type Peers interface {
 	// LeaderTerm returns the term in which this member leads; 0 if it is not the leader.
 	LeaderTerm() uint64
 	// Members returns all members of the cluster, this one included.
 	Members() []Member
-	// Call sends a request to another member and returns its answer.
+	// Call sends a request to another member, and waits for its answer or the end of ctx. After an
+	// error, the member may or may not have got the request.
 	Call(ctx context.Context, id, path string, body []byte) ([]byte, error)
 	// Propose blocks until the commands are applied on this member or ctx ends. They are dropped if
 	// this member no longer leads in the given term.
@@ -49,7 +50,8 @@ type Member struct {
 	Impaired bool
 }
 
-// Clock has the time of the leases, which leaves out the pauses of this member.
+// Clock has the time of the leases, which leaves out the pauses of this member. Its methods must not
+// block.
 type Clock interface {
 	Now() command.Instant
 	// Age returns the time since a lease time, pauses included. Ago is its inverse.

@@ -15,13 +15,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
-// Clients are the gRPC clients of this member.
+// Clients are the gRPC clients of this member. Only HandOver may block; it returns when its context
+// ends.
 type Clients interface {
 	// Connections returns the open connections.
 	Connections() []naming.Connection
-	// Count returns their number.
+	// Count returns the number of open connections.
 	Count() int
-	// Away returns those of the clients that have not reconnected to this member.
+	// Away returns the given clients that have not reconnected to this member.
 	Away([]registry.ClientID) []registry.ClientID
 	// HandOver asks the clients to connect to other members, and returns how many it asked.
 	HandOver(context.Context, Handover) (asked int)

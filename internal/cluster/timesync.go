@@ -47,7 +47,7 @@ const (
 	warnOffset = 5 * time.Second
 )
 
-// WallClock is the clock of a member.
+// WallClock is the clock of a member. Its methods must not block.
 type WallClock interface {
 	Clock
 	// SetWall sets the wall time and makes it independent of the machine's clock.

@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members"
 )
 
-// Log is the replicated log.
+// Log is the replicated log. Only Propose and Sync may block; they return when ctx ends.
 type Log interface {
 	// Propose stores a command, waits until it is applied, and returns Value and Err of its
 	// [command.Result]. If it cannot be stored, the error has the code Unavailable.

@@ -13,7 +13,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// Permissions says what the author of a [Submission] may do with a key.
+// Permissions says what the author of a [Submission] may do with a key. Its methods are called for each
+// key, and must not block.
 type Permissions interface {
 	MayRead(catalog.Key) bool
 	MayWrite(catalog.Key) bool

@@ -27,26 +27,34 @@ const (
 	firstRecordWait = 10 * time.Second
 )
 
-// Log is the replicated log.
-type Log interface {
-	// IsLeader reports whether this server is standalone or the leader of its cluster.
+// Leadership says who leads the cluster.
+type Leadership interface {
+	// IsLeader reports whether this server is standalone or the leader of its cluster. It must not block.
 	IsLeader() bool
-	// Voters returns the IDs of the members that can become the leader.
+	// Voters returns the IDs of the members that can become the leader. It does no I/O.
 	Voters() []string
-	// HandOverTo makes a voter the leader.
+	// HandOverTo makes a voter the leader, and waits for the result. It fails if this member does not lead.
 	HandOverTo(id string) error
+}
+
+// Log is the replicated log. CheckCommand must not block.
+type Log interface {
 	// CheckCommand returns an error if a member does not know the command with that name.
 	CheckCommand(name string) error
-	// Sync waits until this member has applied all acknowledged commands.
+	// Sync waits until this member has applied all acknowledged commands. It returns an error if it
+	// cannot confirm that before ctx ends.
 	Sync(context.Context) error
-	// Propose stores a command and waits until it is applied.
+	// Propose stores a command and waits until it is applied. It returns Value and Err of its
+	// [command.Result], or why it cannot be stored. If ctx ends first, the command may still take
+	// effect.
 	Propose(ctx context.Context, data []byte) (any, error)
 }
 
 // Deps connect a [Keeper] to the rest of the server.
 type Deps struct {
-	State *State
-	Log   Log
+	State      *State
+	Log        Log
+	Leadership Leadership
 	// ID identifies this member.
 	ID string
 	// Others is nil on a standalone server.
@@ -111,7 +119,7 @@ func (k *Keeper) ownOffer() offer {
 // MayLead reports whether this server does the tasks of the leader. The leader of a new cluster waits
 // for the first record, because its own values may lack a flag.
 func (k *Keeper) MayLead() bool {
-	return k.deps.Log.IsLeader() && (k.deps.Others == nil || k.deps.State.IsRecorded() || !k.canRecord())
+	return k.deps.Leadership.IsLeader() && (k.deps.Others == nil || k.deps.State.IsRecorded() || !k.canRecord())
 }
 
 // canRecord reports whether all members can apply the command that stores the record.
@@ -144,7 +152,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 // round does the work that is due.
 func (k *Keeper) round(ctx context.Context) {
 	var found findings
-	if k.deps.Log.IsLeader() && k.canRecord() {
+	if k.deps.Leadership.IsLeader() && k.canRecord() {
 		if k.leadingSince.IsZero() {
 			k.leadingSince = time.Now()
 		}
@@ -228,7 +236,7 @@ func (k *Keeper) votersAmong(offers []offer) (voters []offer, complete bool) {
 	if k.deps.Others == nil {
 		return offers, true
 	}
-	ids := k.deps.Log.Voters()
+	ids := k.deps.Leadership.Voters()
 	voters = slices.DeleteFunc(slices.Clone(offers), func(o offer) bool { return !slices.Contains(ids, o.id) })
 	return voters, len(voters) > 0 && len(voters) == len(ids)
 }
@@ -257,7 +265,7 @@ func (k *Keeper) handOver(r *record, voters []offer) (missing []string) {
 		return missing
 	}
 	k.log.Warn("this member lacks targets of notifications, and hands the leadership over", "target", missing, "member", best)
-	if err := k.deps.Log.HandOverTo(best); err != nil { // each attempt delays the changes of clients
+	if err := k.deps.Leadership.HandOverTo(best); err != nil { // each attempt delays the changes of clients
 		k.log.Warn("the leadership was not handed over", "err", err)
 		k.handOverPause = backoff.Policy{First: askEvery, Max: time.Minute}.Next(k.handOverPause)
 		k.nextHandOver = time.Now().Add(k.handOverPause)

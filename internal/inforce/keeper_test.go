@@ -97,7 +97,8 @@ func (r *rig) start(i int, settings string) {
 	for _, entry := range r.entries {
 		state.Apply(entry, 0, 0)
 	}
-	deps := Deps{State: state, Log: memberLog{r, i}, ID: fmt.Sprint(i), Now: func() int64 { return 0 }, Logger: slog.New(slog.DiscardHandler)}
+	log := memberLog{r, i}
+	deps := Deps{State: state, Log: log, Leadership: log, ID: fmt.Sprint(i), Now: func() int64 { return 0 }, Logger: slog.New(slog.DiscardHandler)}
 	if len(r.peers) > 1 {
 		deps.Others = r.peers[i]
 	}

@@ -34,6 +34,9 @@ func (s *State) LastBackup() (to string, number int64) {
 	return last.To, last.Number
 }
 
+// LastBackup is [State.LastBackup].
+func (k *Keeper) LastBackup() (to string, number int64) { return k.deps.State.LastBackup() }
+
 // ForgetLastBackup leaves the number out of later snapshots. It is for the recovery of a cluster, in which
 // the operator accepts that the remaining members lack changes. Call it before the log is read.
 func (s *State) ForgetLastBackup() { s.forgetsBackup = true }

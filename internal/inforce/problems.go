@@ -15,7 +15,7 @@ const confirmCommand = "rollcall settings apply"
 
 // Problems is a [problem.Source].
 func (k *Keeper) Problems() (list []problem.Problem) {
-	if !k.deps.Log.IsLeader() {
+	if !k.deps.Leadership.IsLeader() {
 		return nil
 	}
 	k.mu.Lock()

@@ -26,7 +26,8 @@ type Config struct {
 // ten thousand clients with a hundred services each.
 func DefaultConfig() Config { return Config{MetadataLimit: 64 << 10, SubscriptionLimit: 1_000_000} }
 
-// Clock returns the time of a command. Servers use health.Clock.
+// Clock returns the time of a command. Servers use health.Clock. Now is called for each request,
+// concurrently, and must not block.
 type Clock interface {
 	Now() command.Instant
 }

@@ -15,7 +15,8 @@ import (
 // ProtocolHTTP is the protocol of clients that register over HTTP.
 const ProtocolHTTP registry.Protocol = "http"
 
-// Connected lists the gRPC connections. grpcapi.API implements it.
+// Connected lists the gRPC connections. grpcapi.API implements it. Its methods return copies, and do
+// not wait for clients.
 type Connected interface {
 	// Connections returns all connections of clients, in a stable order.
 	Connections() []Connection

@@ -18,25 +18,29 @@ import (
 // cleanEvery separates two looks for the progress of targets that are no longer in the settings.
 const cleanEvery = 10 * time.Minute
 
-// Log is the replicated log.
+// Log is the replicated log. Only Sync and Propose may block.
 type Log interface {
 	// IsLeader reports whether this server is standalone or the leader of its cluster.
 	IsLeader() bool
 	// HasLeader reports whether this server is standalone or has contact with a leader.
 	HasLeader() bool
-	// Sync waits until this member has applied all acknowledged commands.
+	// Sync waits until this member has applied all acknowledged commands. It returns an error if it
+	// cannot confirm that before ctx ends.
 	Sync(context.Context) error
 	// CheckCommand returns an error if a member does not know the command with that name.
 	CheckCommand(name string) error
-	// Propose stores a command and waits until it is applied.
+	// Propose stores a command and waits until it is applied. It returns Value and Err of its
+	// [command.Result], or why it cannot be stored. If ctx ends first, the command may still take
+	// effect.
 	Propose(ctx context.Context, data []byte) (any, error)
 }
 
-// Versions reads the history of configurations.
+// Versions reads the history of configurations from the memory of this member. Its methods do no I/O.
 type Versions interface {
 	// LastID returns the highest ID of a version.
 	LastID() int64
-	// Owner returns the configuration that has a version with this ID or ConfigID, or nil.
+	// Owner returns the configuration that has a version with this ID or ConfigID, or nil. The result
+	// must not be changed. An error means that this member is behind, and may get the version later.
 	Owner(id int64) (*catalog.Config, error)
 }
 

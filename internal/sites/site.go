@@ -14,7 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members"
 )
 
-// Log is the replicated log.
+// Log is the replicated log. Only Propose and Sync may block; they return when ctx ends.
 type Log interface {
 	// Propose stores a command, waits until it is applied, and returns Value and Err of its
 	// [command.Result]. If it cannot be stored, the error has the code Unavailable.
@@ -23,8 +23,6 @@ type Log interface {
 	Sync(ctx context.Context) error
 	// IsLeader reports whether this server is standalone or the leader of its cluster.
 	IsLeader() bool
-	// IsClustered reports whether the server is a member of a cluster.
-	IsClustered() bool
 	// CheckCommand returns an error if a member cannot apply the command with that name.
 	CheckCommand(name string) error
 	// ClusterID identifies the cluster, or the standalone server.
@@ -91,7 +89,7 @@ const syncTimeout = 3 * time.Second
 
 // currentRecord returns the record after this member has applied all acknowledged commands.
 func (s *Site) currentRecord(ctx context.Context) (*record, error) {
-	if s.deps.Log.IsClustered() {
+	if s.deps.Members != nil {
 		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 		defer cancel()
 		if err := s.deps.Log.Sync(ctx); err != nil {

@@ -59,6 +59,7 @@ func Conflict(server string) error {
 // Transport sends requests to any of the servers. Its errors are of type [*wire.Error], or those of
 // the context. It is safe for concurrent use, except that only one Listen may run at a time.
 type Transport interface {
+	// Get, Publish and Delete wait for the answer of a server, or until ctx ends.
 	Get(ctx context.Context, key Key) (Content, error)
 	Publish(ctx context.Context, key Key, p Publication) error
 	Delete(ctx context.Context, key Key) error

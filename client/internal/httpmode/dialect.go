@@ -2,7 +2,8 @@ package httpmode
 
 import "github.com/rollcall-registry/rollcall/client/internal/wire"
 
-// dialect implements the paths and formats of one generation of servers.
+// dialect implements the paths and formats of one generation of servers. Its methods only build
+// requests and read answers; they do no I/O.
 type dialect interface {
 	// name returns the name of a service in lists and UDP packets.
 	name(s wire.Service) string

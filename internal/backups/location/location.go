@@ -11,14 +11,15 @@ import (
 	"time"
 )
 
-// Store is a folder, or a prefix in a bucket. Names have no slash.
+// Store is a folder, or a prefix in a bucket. Names have no slash. The methods with a context do I/O;
+// in a folder, a disk that hangs can block them beyond the end of the context.
 type Store interface {
 	// List returns the files whose names begin with prefix, in any order. For a folder that does not exist
 	// but that Put would create, the error wraps [ErrNoFolder].
 	List(ctx context.Context, prefix string) ([]File, error)
 	// Put stores the output of write. The file appears complete or not at all.
 	Put(ctx context.Context, name string, write func(io.Writer) error) error
-	// Get opens a file.
+	// Get opens a file. The caller must close it.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	// Remove deletes a file. It succeeds if the file does not exist.
 	Remove(ctx context.Context, name string) error

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Registry is the source of the answers.
+// Registry is the source of the answers. Its methods are called concurrently, and do no I/O.
 type Registry interface {
 	// Lookup returns the instances of a service. view is nil if it does not exist.
 	Lookup(registry.ServiceKey, registry.Query) (view *registry.View, sel registry.Selection, err error)

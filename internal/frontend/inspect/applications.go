@@ -170,12 +170,6 @@ func programVersion(i *registry.Instance) string {
 	return shorten(version)
 }
 
-// Configs reads the configurations and their listeners; [configs.Store] is one.
-type Configs interface {
-	Peek(catalog.Key) *catalog.Config
-	Report(context.Context, configs.ListenQuery) configs.Report
-}
-
 // hostsOf returns the addresses that the listeners of an application may state, each with the IP address of its
 // instance. It adds the addresses that connections state to the survey; see [ClientNames].
 func (in *Inspector) hostsOf(s *survey, a *surveyedApp) map[string]string {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -50,9 +51,10 @@ type Config struct {
 	Problems func() *detect.List
 	// ApplicationOf returns the application of a client; may be nil.
 	ApplicationOf func(connection registry.ClientID, ip, named string) (string, application.Basis)
-	// Memory and Configs complete the answers about applications; both may be nil.
-	Memory  Memory
-	Configs Configs
+	// Monitor knows the applications and instances that have left the registry; may be nil.
+	Monitor *detect.Monitor
+	// Configs adds configurations and listeners to the answers about applications; may be nil.
+	Configs *configs.Store
 	// Others reaches the other members of the cluster; nil on a standalone server.
 	Others members.Cluster
 	// Self returns this member of the cluster; nil on a standalone server.

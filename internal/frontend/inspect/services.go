@@ -127,10 +127,10 @@ func (in *Inspector) summaries(keys []registry.ServiceKey) []opsv1.ServiceSummar
 }
 
 func (in *Inspector) missingByService() map[registry.ServiceKey]int {
-	if in.cfg.Memory == nil {
+	if in.cfg.Monitor == nil {
 		return nil
 	}
-	return in.cfg.Memory.MissingByService()
+	return in.cfg.Monitor.MissingByService()
 }
 
 func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, problems *detect.List, missing int) opsv1.ServiceSummary {

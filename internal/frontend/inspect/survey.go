@@ -12,13 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 )
 
-// Memory has what the registry has forgotten; [detect.Monitor] is one.
-type Memory interface {
-	Census() []detect.Remembered
-	MissingByService() map[registry.ServiceKey]int
-	Ended() []problem.Problem
-}
-
 // survey is the registry at one moment, grouped by application. It is made for one answer. It has the
 // applications that the user may not read too, because their clients must not be taken for others.
 type survey struct {
@@ -106,8 +99,8 @@ func (in *Inspector) survey(ctx context.Context) (*survey, error) {
 		s.add(&o, o.Instance != last)
 		last = o.Instance
 	})
-	if in.cfg.Memory != nil {
-		s.remember(in.cfg.Memory.Census())
+	if in.cfg.Monitor != nil {
+		s.remember(in.cfg.Monitor.Census())
 	}
 	return s, nil
 }

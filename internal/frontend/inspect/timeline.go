@@ -319,8 +319,8 @@ func addEarlier(points []opsv1.TimelinePoint, p opsv1.TimelinePoint, step int64)
 // problemMarks returns the beginnings of the open and the ended problems in a scope.
 func (in *Inspector) problemMarks(sc *scope, from int64) (marks []opsv1.TimelineMark) {
 	var ended []problem.Problem
-	if in.cfg.Memory != nil {
-		ended = in.cfg.Memory.Ended()
+	if in.cfg.Monitor != nil {
+		ended = in.cfg.Monitor.Ended()
 	}
 	slices.Reverse(ended)
 	type beginning struct {

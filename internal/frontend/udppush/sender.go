@@ -31,17 +31,7 @@ const (
 	UnknownAck = "unknown_ack" // late, repeated, or with an unknown number or sender
 )
 
-// Store is the part of the registry that a [Sender] uses.
-type Store interface {
-	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
-	ExpireSubscribers(at command.Instant, ttl time.Duration)
-	Switches() *registry.Switches
-	// Floor returns a revision that is not lower than the last one of any deleted
-	// service.
-	Floor() int64
-}
-
-// Clock reads the time by which commands are stamped.
+// Clock reads the time by which commands are stamped. Now must not block.
 type Clock interface {
 	Now() command.Instant
 }
@@ -67,7 +57,7 @@ type Payload func(view *registry.View, key registry.ServiceKey, sub *registry.Su
 
 // Deps are the dependencies of a [Sender]. All but History and NeedPermit are required.
 type Deps struct {
-	Store   Store
+	Store   *registry.Store
 	Clock   Clock
 	Payload Payload
 	// Later pushes the current state of a service to one subscriber after a delay. It
@@ -82,8 +72,8 @@ type Deps struct {
 	NeedPermit bool
 }
 
-// datagrams is the part of a UDP socket that a [Sender] uses. A closed one returns
-// net.ErrClosed.
+// datagrams is the part of a [net.UDPConn] that a [Sender] uses. Close must end a blocked read. After
+// that, the methods return net.ErrClosed.
 type datagrams interface {
 	ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err error)
 	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)

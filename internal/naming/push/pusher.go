@@ -24,16 +24,6 @@ type Sender interface {
 	Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) (backlog time.Duration)
 }
 
-// Store is the part of the registry that a [Pusher] reads; see [registry.Store] for the methods. They
-// must not block, and their results are not changed.
-type Store interface {
-	View(registry.ServiceKey) *registry.View
-	HasSubscribers(registry.ServiceKey) bool
-	Audience(registry.ServiceKey) []*registry.Subscriber
-	Subscriber(registry.ServiceKey, registry.SubscriberKey) *registry.Subscriber
-	Switches() *registry.Switches
-}
-
 // Clock returns the time on the same clock as the time stamps of commands. Now must not block.
 type Clock interface {
 	Now() command.Instant
@@ -55,7 +45,7 @@ type Observer interface {
 // subscribers with a scheduled push.
 type Pusher struct {
 	cfg      Config
-	store    Store
+	store    *registry.Store
 	clock    Clock
 	observer Observer
 	log      *slog.Logger
@@ -82,7 +72,7 @@ type Route struct {
 }
 
 // New returns a pusher. Senders need its Schedule method, so they are passed to [Pusher.Run].
-func New(cfg Config, store Store, clock Clock, observer Observer, logger *slog.Logger) *Pusher {
+func New(cfg Config, store *registry.Store, clock Clock, observer Observer, logger *slog.Logger) *Pusher {
 	return &Pusher{
 		cfg: cfg, store: store, clock: clock, observer: observer,
 		log:      logger.With("component", "push"),

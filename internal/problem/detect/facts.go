@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
@@ -32,16 +31,6 @@ type Registry interface {
 	HeldServices() []registry.ServiceKey
 	Audience(registry.ServiceKey) []*registry.Subscriber
 	LastLookups(key registry.ServiceKey, visit func(clusters string, at int64, connection uint64))
-}
-
-// Configs reads the configurations of this member; see [configs.Store] for the methods. They do no I/O,
-// and must not call the monitor. The monitor is the only caller of TakeListens, and the only reader of
-// Published.
-type Configs interface {
-	Peek(catalog.Key) *catalog.Config
-	TakeListens() []configs.ListenState
-	Published() <-chan struct{}
-	EachListener(func(address, app string, keys []catalog.Key))
 }
 
 // fact is something that only one member can see. One of its fields is set.

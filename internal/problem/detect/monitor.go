@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -31,7 +32,8 @@ const (
 // Config connects a [Monitor] to the rest of the server.
 type Config struct {
 	Registry Registry
-	Configs  Configs
+	// Configs has the listeners. Only the monitor may call its TakeListens and read its Published.
+	Configs *configs.Store
 	// Source reports the problems of other components. The other members are told of them.
 	Source problem.Source
 	// OwnView reports the problems that each member judges for itself, such as which members are

@@ -30,9 +30,12 @@ const (
 
 // Log is the replicated log.
 type Log interface {
-	// Propose stores a command and waits until it is applied.
+	// Propose stores a command and waits until it is applied. It returns Value and Err of its
+	// [command.Result], or why it cannot be stored. If ctx ends first, the command may still take
+	// effect.
 	Propose(ctx context.Context, data []byte) (any, error)
-	// Sync waits until this member has applied all acknowledged commands.
+	// Sync waits until this member has applied all acknowledged commands. It returns an error if it
+	// cannot confirm that before ctx ends.
 	Sync(context.Context) error
 }
 

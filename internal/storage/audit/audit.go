@@ -29,7 +29,7 @@ const (
 	fetchInterval = 20 * time.Millisecond
 )
 
-// Clock returns the time of a note.
+// Clock returns the time of a note. Now must not block.
 type Clock interface {
 	Now() command.Instant
 }

@@ -11,20 +11,35 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// Admin is a registry as its administrators see it. Look-ups and pushes leave out disabled
-// instances, so only the admin API tells a disabled instance from a removed one. [*admin.Server]
-// implements it.
+// Admin is a registry as its administrators see it. [*admin.Server] implements it, and describes the
+// methods. They are called concurrently, and wait for the server or the end of ctx. [admin.Refused]
+// tells a refusal from other errors.
 type Admin interface {
+	Reader
+	Writer
+	Overrider
+}
+
+// Reader lists what a registry has. Look-ups and pushes leave out disabled instances, so only these
+// calls tell a disabled instance from a removed one.
+type Reader interface {
 	Namespaces(ctx context.Context) ([]admin.Namespace, error)
 	Counts(ctx context.Context, namespace string) (map[rollcall.Service]int, error)
 	Instances(ctx context.Context, s rollcall.Service) ([]rollcall.Instance, error)
+	// NeverHad reports whether the registry can show that nobody has removed the instance from it.
+	NeverHad(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
+}
+
+// Writer changes instances. After an error, the change may still have been made.
+type Writer interface {
 	Register(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Update(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Deregister(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	Beat(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
-	// NeverHad reports whether the registry can show that nobody has removed the instance from it.
-	NeverHad(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
-	// Only Rollcall has the following calls.
+}
+
+// Overrider reads and changes the overrides of instances, which only Rollcall has.
+type Overrider interface {
 	Override(ctx context.Context, s rollcall.Service, i rollcall.Instance, o admin.Override) error
 	EndOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 	HasOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
@@ -245,7 +260,7 @@ func (p *pair) hides(side, count int) bool {
 
 // OtherNamespaces returns the namespaces that have instances and are not mirrored, as far as the
 // user may read them.
-func OtherNamespaces(ctx context.Context, api Admin, cfg Config) (others []string, err error) {
+func OtherNamespaces(ctx context.Context, api Reader, cfg Config) (others []string, err error) {
 	all, err := api.Namespaces(ctx)
 	for _, n := range all {
 		if slices.Contains(cfg.namespaces(), n.ID) {

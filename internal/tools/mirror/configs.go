@@ -14,13 +14,20 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// ConfigStore is a server with configurations. [*admin.Server] implements it.
-type ConfigStore interface {
+// ConfigLister finds the configurations of a server.
+type ConfigLister interface {
 	Namespaces(ctx context.Context) ([]admin.Namespace, error)
 	Configs(ctx context.Context, namespaces []string, unlisted bool) ([]admin.Listed, error)
 	CountConfigs(ctx context.Context, namespace string) (int, error)
+}
+
+// ConfigStore is a server with configurations. [*admin.Server] implements it, and describes the
+// methods. They are called concurrently, and wait for the server or the end of ctx.
+type ConfigStore interface {
+	ConfigLister
 	Config(ctx context.Context, key admin.Listed, hint admin.Config) (admin.Config, error)
 	History(ctx context.Context, key admin.Key) ([]admin.Version, error)
+	// Write makes changes. After an error, some of them may have been made.
 	Write(ctx context.Context, changes ...admin.Change) error
 }
 
@@ -214,7 +221,7 @@ func (l *lister) poll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 }
 
 // count lists the namespaces of a side in which the number of configurations has changed.
-func (l *lister) count(ctx context.Context, m *Configs, side int, store ConfigStore) error {
+func (l *lister) count(ctx context.Context, m *Configs, side int, store ConfigLister) error {
 	for namespace, before := range l.counts[side] {
 		n, err := store.CountConfigs(ctx, namespace)
 		if err != nil {

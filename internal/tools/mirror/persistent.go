@@ -131,7 +131,7 @@ func (r *record) describeDifference(m *Mirror) (problem string, side int) {
 	return "this persistent instance was changed on one side while the mirror was not connected (" + difference + "); give the wrong side the right values", 1
 }
 
-func (w *write) send(ctx context.Context, api Admin, service rollcall.Service) error {
+func (w *write) send(ctx context.Context, api Writer, service rollcall.Service) error {
 	switch w.kind {
 	case deregister:
 		return api.Deregister(ctx, service, w.instance)

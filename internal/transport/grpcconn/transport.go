@@ -133,6 +133,7 @@ type Message struct {
 
 // Reserver is the transport's end of [Message.Reserve].
 type Reserver interface {
+	// Reserve must not block; see [Message.Reserve] for its arguments and result.
 	Reserve(size int, reads bool) bool
 }
 

@@ -29,6 +29,7 @@ const (
 
 // Network opens connections. Servers use [TCP]; tests use a simulated network.
 type Network interface {
+	// Listen opens a listener, which the caller must close.
 	Listen(ctx context.Context, address string) (net.Listener, error)
 	// Dial returns when the connection is open or ctx has ended.
 	Dial(ctx context.Context, address string) (net.Conn, error)
@@ -36,6 +37,7 @@ type Network interface {
 
 // Resolver is a [Network] on which a name can stand for several hosts.
 type Resolver interface {
+	// LookupHost returns the addresses of a name. It blocks until it has them or ctx ends.
 	LookupHost(ctx context.Context, name string) ([]string, error)
 }
 

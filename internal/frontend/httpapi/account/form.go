@@ -7,12 +7,17 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// form writes answers in the format of one generation of Nacos.
+// form writes answers in the format of one generation of Nacos. Each method writes the whole answer.
 type form interface {
+	// done reports success with a message.
 	done(x *httpd.Exchange, message string)
+	// data reports success with v as JSON.
 	data(x *httpd.Exchange, v any)
+	// refuse reports that the request is refused.
 	refuse(x *httpd.Exchange, why string)
+	// refuseParam reports a missing or invalid parameter.
 	refuseParam(x *httpd.Exchange, err *httpd.ParamError)
+	// refuseLogin reports a failed login.
 	refuseLogin(x *httpd.Exchange, e *auth.Error)
 }
 

@@ -49,7 +49,8 @@ type API struct {
 	following streams.Quota // readers of the event stream
 }
 
-// Reach says which sites get a configuration.
+// Reach says which sites get a configuration. Its methods answer from memory, and do not ask other
+// sites.
 type Reach interface {
 	// OnlyHere reports whether this site has a key for itself.
 	OnlyHere(catalog.Key) bool

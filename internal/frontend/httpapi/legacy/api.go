@@ -29,7 +29,7 @@ type Deps struct {
 	Log     *slog.Logger
 }
 
-// Members lists the servers of this registry.
+// Members lists the servers of this registry. Its methods answer from memory, and must not block.
 type Members interface {
 	// Self returns this server.
 	Self() naming.Member

@@ -40,7 +40,7 @@ type Deps struct {
 	Log  *slog.Logger
 }
 
-// Members lists the servers of this registry.
+// Members lists the servers of this registry. Its methods answer from memory, and must not block.
 type Members interface {
 	// Self returns this server.
 	Self() naming.Member
@@ -48,7 +48,7 @@ type Members interface {
 	Members() []naming.Member
 }
 
-// Connections are the gRPC connections of this server.
+// Connections are the gRPC connections of this server. Only Reset may block.
 type Connections interface {
 	// Connections returns all of them, sorted by ID.
 	Connections() []naming.Connection

@@ -47,7 +47,7 @@ func (a *API) ConnectionsByID() map[registry.ClientID]ConnectionJSON {
 
 // Balancer counts and moves the gRPC connections of the members of a cluster.
 type Balancer interface {
-	// Loads returns the loads of the members that answer.
+	// Loads asks all members, and returns the loads of those that answer before ctx ends.
 	Loads(ctx context.Context) []ServerLoad
 	// Balance evens out the connections, in the background.
 	Balance()

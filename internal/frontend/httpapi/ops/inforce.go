@@ -12,7 +12,10 @@ import (
 
 // ClusterSettings are the settings in force for the tasks of the leader; see package inforce.
 type ClusterSettings interface {
+	// List returns all settings. It does no I/O.
 	List() opsv1.Settings
+	// Apply puts the values of a member into force, and waits for the commit or the end of ctx. The
+	// error wraps [inforce.ErrUnconfirmed] if the change needs confirmed.
 	Apply(ctx context.Context, member string, confirmed bool, cause command.Cause) (opsv1.Settings, error)
 }
 

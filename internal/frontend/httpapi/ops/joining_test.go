@@ -13,7 +13,7 @@ import (
 
 // member is a member of a cluster that only answers probes.
 type member struct {
-	ops.Members
+	ops.Self
 	isReady bool
 }
 
@@ -33,7 +33,7 @@ func TestStateHeader(t *testing.T) {
 		return start(ops.NewJoiningServer(httpd.DefaultConfig(), func() error { return why }, nil, log))
 	}
 	running := func(m member) string {
-		return start(ops.NewStatusServer(httpd.DefaultConfig(), ops.Config{Ready: func() error { return nil }, Members: m, Log: log}))
+		return start(ops.NewStatusServer(httpd.DefaultConfig(), ops.Config{Ready: func() error { return nil }, Self: m, Log: log}))
 	}
 	tests := []struct {
 		name, method, url string

@@ -21,7 +21,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Durable is the store of persistent data.
+// Durable is the store of persistent data. Its methods block as long as the reader or writer does, and
+// do not keep them.
 type Durable interface {
 	// Backup writes a checked copy of the durable state.
 	Backup(w io.Writer) (opsv1.BackupInfo, error)
@@ -41,6 +42,7 @@ type Config struct {
 	Backups   Backups
 	Settings  ClusterSettings
 	Members   Members
+	Self      Self
 	Triage    *triage.Desk
 	Notifier  Notifier
 	// Restored, if set, records a restore and the configurations that it has changed. It needs Configs.
@@ -187,9 +189,9 @@ func (a *API) readyz(x *httpd.Exchange) {
 	}
 	ready := true
 	warning := ""
-	if a.cfg.Members != nil {
-		ready, warning = a.cfg.Members.Readiness()
-		if _, strict := x.Params().Get("strict"); strict && !a.cfg.Members.IsCurrent() {
+	if a.cfg.Self != nil {
+		ready, warning = a.cfg.Self.Readiness()
+		if _, strict := x.Params().Get("strict"); strict && !a.cfg.Self.IsCurrent() {
 			ready = false
 		}
 	}

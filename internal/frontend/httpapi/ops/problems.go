@@ -31,7 +31,9 @@ const resourceNotify httpd.Resource = "rollcall/notify"
 
 // Notifier sends notifications.
 type Notifier interface {
-	// Test makes the leader send a message to the named target, or to all.
+	// Test makes the leader send a message to the named target, or to all if target is empty. It waits
+	// for their answers or the end of ctx. The failure of a target is in its result; errors are of type
+	// [command.Error].
 	Test(ctx context.Context, target, user string) ([]opsv1.NotifyResult, error)
 }
 

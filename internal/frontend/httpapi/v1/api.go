@@ -36,7 +36,7 @@ type Deps struct {
 	Log    *slog.Logger
 }
 
-// PushCounter counts UDP packets.
+// PushCounter counts UDP packets. Its methods must not block.
 type PushCounter interface {
 	// PushState returns the counts since the start, and up to maxUnacked packets that
 	// wait for an acknowledgement.
@@ -53,7 +53,7 @@ type PushState struct {
 
 // ProbeTimer measures how long the health checks of clusters take.
 type ProbeTimer interface {
-	// ProbeTime returns the times of one cluster, which need not exist.
+	// ProbeTime returns the times of one cluster, which need not exist. It must not block.
 	ProbeTime(key registry.ServiceKey, cluster string) ProbeTime
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Members lists the servers of this registry.
+// Members lists the servers of this registry. Its methods answer from memory, and must not block.
 type Members interface {
 	// Self returns this server.
 	Self() naming.Member

@@ -50,6 +50,7 @@ type Figure struct {
 
 // Figured is a workload with additional figures, which are read after Verify.
 type Figured interface {
+	// Figures returns the figures. It does no I/O.
 	Figures() []Figure
 }
 
