@@ -1,6 +1,8 @@
 package grpcapi
 
 import (
+	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -163,5 +165,94 @@ func TestConfigSignature(t *testing.T) {
 				t.Errorf("signed %q: %v, want code %d", signed, got, want)
 			}
 		}
+	})
+}
+
+// SDKs decide by code and text whether to log in again or to wait.
+func TestCredentialsAndTheirRefusals(t *testing.T) {
+	guarded(t, func(t *testing.T, r *rig, g *guard) {
+		g.Grant("alice", "r *")
+		time.Sleep(auth.DefaultConfig().TokenTTL + time.Minute)
+		valid := g.Login("alice")
+		newer, _ := r.newer()
+		older, _ := r.join()
+		query := func(c *connection, headers map[string]string) string {
+			got := c.callAs(t.Context(), grpcv2.Head{Headers: headers}, grpcv2.ServiceQuery, inOrders(""))
+			message, _ := got.body["message"].(string)
+			return fmt.Sprint(got.code(), " ", message)
+		}
+		for _, tt := range []struct {
+			headers      map[string]string
+			older, newer string
+		}{
+			{map[string]string{"Authorization": "Bearer " + valid}, "0 ", "0 "},
+			{map[string]string{"username": "alice", "password": authtest.Password}, "0 ", "0 "},
+			{map[string]string{"Authorization": "Other " + valid}, "403 user not found!", "403 Code: 401, Message: User not found! Please check user exist or password is right!."},
+			{map[string]string{"accessToken": "invalid"}, "403 token invalid!", "403 Code: 401, Message: token invalid!."},
+			{map[string]string{"accessToken": g.token}, "403 token expired!", "403 Code: 401, Message: token expired!."},
+			{map[string]string{"accessToken": g.AddUser("bob")}, "403 authorization failed!", "403 Code: 403, Message: authorization failed!."},
+		} {
+			expect(t, "a client of 2.x", query(older, tt.headers), tt.older)
+			expect(t, "a client of 3.x", query(newer, tt.headers), tt.newer)
+		}
+		var last string
+		for n := range 11 {
+			last = query(older, map[string]string{"username": "bob", "password": fmt.Sprint("wrong", n)})
+		}
+		if !strings.HasPrefix(last, fmt.Sprint(grpcv2.CodeOverThreshold)) {
+			t.Errorf("after many wrong passwords: %s", last)
+		}
+
+		stranger, _ := r.join()
+		expect(t, "a user", fmt.Sprint(newer.session.User()), "bobfalse")
+		expect(t, "a stranger", fmt.Sprint(stranger.session.User()), "true")
+	})
+}
+
+func TestLimitOfRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reason := ""
+		r := newRig(t, func(d *Deps) { d.Limit = func(netip.Addr) string { return reason } })
+		c, _ := r.join()
+		c.register(1)
+		reason = "too many requests"
+		if got := c.register(2); got.code() != grpcv2.CodeOverThreshold || got.body["message"] != reason || r.listed() != "1" {
+			t.Errorf("got %v, and %q are listed", got, r.listed())
+		}
+		if got := c.call(grpcv2.HealthCheck, "{}"); got.code() != 0 { // otherwise the client would reconnect
+			t.Errorf("got %v", got)
+		}
+	})
+}
+
+// The server skips the check of a client whose rights have not changed, which must not hide other users.
+func TestRevocationOnAConnectionOfTwoUsers(t *testing.T) {
+	guarded(t, func(t *testing.T, r *rig, g *guard) {
+		g.Grant("alice", "r *")
+		bob := g.AddUser("bob", "rw *")
+		c, s := r.join()
+		wait := func() {
+			for range recheckInterval/time.Second + 1 {
+				time.Sleep(time.Second)
+				c.call(grpcv2.HealthCheck, "{}")
+				s.ackAll()
+			}
+		}
+		c.callAs(t.Context(), withToken(bob), grpcv2.SubscribeService, `{"namespace":"public","groupName":"g","serviceName":"stock","subscribe":true}`)
+		wait()
+		c.callAs(t.Context(), withToken(g.token), grpcv2.SubscribeService, inOrders(`,"subscribe":true`))
+		g.Revoke("alice", "r *")
+		wait()
+		if got := g.LastRefusal(); !strings.Contains(got, "alice") || !strings.Contains(got, "orders") {
+			t.Errorf("operators are told %q", got)
+		}
+		c.callAs(t.Context(), withToken(bob), grpcv2.InstanceType, requestsWithRights[0].body)
+		waitForPushes()
+		s.none("without the permission")
+
+		c.callAs(t.Context(), withToken(bob), grpcv2.SubscribeService, inOrders(`,"subscribe":true`))
+		c.callAs(t.Context(), withToken(bob), grpcv2.InstanceType, inOrders(`,"type":"deregisterInstance"`))
+		waitForPushes()
+		s.one(grpcv2.NotifySubscriber) // the subscription is bob's now
 	})
 }

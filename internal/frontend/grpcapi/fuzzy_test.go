@@ -243,3 +243,58 @@ func TestFuzzyWatchOfNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestPatternsAreAnchored(t *testing.T) {
+	for item, want := range map[string]bool{"order*": true, "*items": true, "*order": false, "items*": false, "order": false} {
+		if got := matchItem(item, "order-items"); got != want {
+			t.Errorf("%q matches: %v", item, got)
+		}
+	}
+}
+
+func TestCancelEndsOnlyOneWatch(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		const pattern = "public>>g>>s*"
+		provider, _ := r.join()
+		provider.inhabit("s0", true)
+		provider.inhabit("s0", false) // an empty service is no match
+		provider.inhabit("t0", true)
+		leaving, left := r.newer()
+		staying, stays := r.newer()
+		for _, c := range []*connection{leaving, staying} {
+			c.watchFuzzily(pattern, grpcv2.Watch, true)
+		}
+		for _, s := range []*stream{left, stays} {
+			if got := s.one(grpcv2.FuzzyWatchSync); got.told() != "FINISH_FUZZY_WATCH_INIT_NOTIFY 1/1 " || got.body["groupKeyPattern"] != pattern {
+				t.Errorf("got %v", got)
+			} else {
+				s.ack(got)
+			}
+		}
+		leaving.watchFuzzily(pattern, grpcv2.CancelWatch, false)
+		leaving.watchFuzzily("public>>g>>unknown", grpcv2.CancelWatch, false)
+		provider.inhabit("s1", true)
+		expect(t, "the client that stays", fmt.Sprint(stays.tell()), "[ADD_SERVICE public@@g@@s1]")
+		expect(t, "the other one", fmt.Sprint(left.tell()), "[]")
+
+		for n := range maxPatterns + 1 { // cancelled patterns do not count
+			text := fmt.Sprint("public>>g>>x", n)
+			expect(t, text, fmt.Sprint(leaving.watchFuzzily(text, grpcv2.Watch, true).code()), "0")
+			leaving.watchFuzzily(text, grpcv2.CancelWatch, false)
+		}
+	})
+}
+
+func TestCancelWatchOfConfigurations(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c := r.java()
+		c.watchConfigs("n>>g>>a*")
+		c.fuzzyNews()
+		r.set("n/g/a1", "x")
+		expect(t, "before", c.fuzzyNews(), "CONFIG_CHANGED a1+g+n")
+		got := c.call(grpcv2.ConfigFuzzyWatch, `{"groupKeyPattern":"n>>g>>a*","watchType":"`+grpcv2.CancelWatch+`"}`)
+		expect(t, "answer", got.kind, grpcv2.ConfigFuzzyWatchResponse)
+		r.set("n/g/a2", "x")
+		expect(t, "after", c.fuzzyNews(), "")
+	})
+}

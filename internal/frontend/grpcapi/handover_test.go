@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -240,5 +241,20 @@ func TestInstancesStayWhileTheirClientMovesLate(t *testing.T) {
 		if r.listed() != "" {
 			t.Error("the instance of a client that has not returned was not removed")
 		}
+	})
+}
+
+func TestHandOverOfSelectedClients(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		chosen, asked := r.join()
+		_, spared := r.join()
+		r.connect() // it has not registered
+		if got := r.Count(); got != 2 {
+			t.Errorf("counted %d clients", got)
+		}
+		go r.HandOver(t.Context(), Handover{PerSecond: 10, Select: func(c *naming.Connection) bool { return c.ID == chosen.id() }})
+		time.Sleep(time.Second)
+		asked.ack(asked.one(grpcv2.ConnectReset))
+		spared.none("it was not selected")
 	})
 }

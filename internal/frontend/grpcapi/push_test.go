@@ -419,3 +419,83 @@ func TestTooLargeForTheClient(t *testing.T) {
 		}
 	})
 }
+
+func TestPausesBetweenRepeatsStartAnew(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		for port := range 2 {
+			for _, pause := range []time.Duration{retryDelay, 2 * retryDelay} {
+				s.ackAs(s.one(grpcv2.NotifySubscriber), 500)
+				time.Sleep(pause * 9 / 10)
+				s.none("before the pause has ended")
+				time.Sleep(pause * 2 / 10)
+			}
+			s.ack(s.one(grpcv2.NotifySubscriber))
+			c.register(port + 1)
+			waitForPushes()
+		}
+	})
+}
+
+func TestAnswerToAnOlderPushSettlesNothing(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		older := s.one(grpcv2.NotifySubscriber)
+		c.register(1)
+		waitForPushes()
+		s.one(grpcv2.NotifySubscriber) // it gets no answer
+		s.ack(older)
+		sub := r.store.Subscribers(orders)[0]
+		if _, waiting := r.Waiting(sub); !waiting {
+			t.Error("the newer push counts as acknowledged")
+		}
+		time.Sleep(ackTimeout + tick + retryDelay)
+		s.ack(s.one(grpcv2.NotifySubscriber))
+		if got, want := sub.Receipt().Revision, r.store.View(orders).Revision; got != want {
+			t.Errorf("the client has acknowledged revision %d, want %d", got, want)
+		}
+		time.Sleep(time.Second)
+		if _, e := r.history.count(registry.PushAcknowledged); e.Service != orders || e.At.Wall == 0 || e.Took < ackTimeout {
+			t.Errorf("the history has %+v", e)
+		}
+	})
+}
+
+func TestUnsubscribeDropsAWaitingPush(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		s.ack(s.one(grpcv2.NotifySubscriber))
+		s.stick(true)
+		c.register(1)
+		waitForPushes()
+		c.subscribe(false, "")
+		s.stick(false)
+		waitForPushes()
+		s.none("after the subscription")
+		if n := len(c.session.(*client).services.watches); n != 0 {
+			t.Errorf("the client keeps %d watches", n)
+		}
+	})
+}
+
+func TestAnswerToABatchComesBeforeItsPush(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		s.ack(s.one(grpcv2.NotifySubscriber))
+		c.holdBack = true
+		c.call(grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"10.1.1.1","port":1}]`))
+		waitForPushes()
+		s.none("before the answer is written")
+		c.write()
+		waitForPushes()
+		s.one(grpcv2.NotifySubscriber)
+	})
+}
