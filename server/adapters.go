@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
@@ -33,6 +34,18 @@ func (c *cores) others() members.Cluster {
 	}
 	return c.members
 }
+
+// room implements configs.Room.
+type room struct {
+	budget *budget.Budget
+	log    *state.Log
+}
+
+// CheckMemory implements configs.Room.
+func (r room) CheckMemory() error { return r.budget.CheckGrowth() }
+
+// CheckDisk implements configs.Room.
+func (r room) CheckDisk(size, snapshotSize int64) error { return r.log.CheckRoom(size, snapshotSize) }
 
 // accountLog implements auth.Log.
 type accountLog struct {

@@ -242,15 +242,13 @@ func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membersh
 		Logger:      s.log,
 		CheckSyntax: syntax.Check,
 		SyntaxCost:  syntax.Cost,
-		CheckMemory: h.budget.CheckGrowth,
-		CheckDisk:   log.CheckRoom,
 		Fetched:     d.audit.ConfigFetched,
 	}
 	if log.IsClustered() {
 		opts.Members = members
 		opts.Cluster = members
 	}
-	return configs.New(d.configState, log, opts)
+	return configs.New(d.configState, log, room{h.budget, log}, opts)
 }
 
 func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, checker *health.Checker) *cluster.Node {

@@ -78,15 +78,10 @@ func (s *Store) CheckCopyRoom(size int64) error {
 	if size <= smallWrite {
 		return nil
 	}
-	if s.opts.CheckMemory != nil {
-		if err := s.opts.CheckMemory(); err != nil {
-			return err
-		}
+	if err := s.room.CheckMemory(); err != nil {
+		return err
 	}
-	if s.opts.CheckDisk == nil {
-		return nil
-	}
-	return s.opts.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size)
+	return s.room.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size)
 }
 
 // AwaitCopy says which keys the site still expects from its primary site; nil means none. For these

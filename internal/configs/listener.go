@@ -156,10 +156,7 @@ func (l *Listener) checkRoom() error {
 	if l.store.table.quota() >= cfg.MaxListens {
 		return command.Refuse(command.LimitExceeded, "", "", "the server has reached its limit of %d listened configurations (configs.max-listens)", cfg.MaxListens)
 	}
-	if check := l.store.opts.CheckMemory; check != nil {
-		return check()
-	}
-	return nil
+	return l.store.room.CheckMemory()
 }
 
 // wanted returns the MD5 of the version that the client of an entry gets.

@@ -84,15 +84,10 @@ func (s *Store) checkRoom(changes []catalog.Change, size int64) error {
 	if !slices.ContainsFunc(changes, grows) {
 		return nil
 	}
-	if s.opts.CheckMemory != nil {
-		if err := s.opts.CheckMemory(); err != nil {
-			return err
-		}
+	if err := s.room.CheckMemory(); err != nil {
+		return err
 	}
-	if s.opts.CheckDisk == nil {
-		return nil
-	}
-	return s.opts.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size+catalog.SnapshotGrowth(changes))
+	return s.room.CheckDisk(size, s.catalog.Usage().SnapshotBytes+size+catalog.SnapshotGrowth(changes))
 }
 
 // A namespace that uses at most 1/smallShare of a limit may grow until all namespaces together exceed

@@ -57,17 +57,19 @@ func TestLongNamesAndAttributesCount(t *testing.T) {
 	wantWrite(t, store, long(3), "")
 }
 
+// room has an error for each resource that is full.
+type room map[string]error
+
+func (r room) CheckMemory() error         { return r["memory"] }
+func (r room) CheckDisk(_, _ int64) error { return r["disk"] }
+
 func TestFullServerKeepsAWayOut(t *testing.T) {
 	for _, resource := range []string{"memory", "disk"} {
-		var full error
-		opts := configs.Options{CheckMemory: func() error { return full }}
-		if resource == "disk" {
-			opts = configs.Options{CheckDisk: func(_, _ int64) error { return full }}
-		}
-		store, _ := configstest.Start(t, configs.DefaultConfig(), opts)
+		full := room{}
+		store, _ := configstest.StartIn(t, full, configs.DefaultConfig(), configs.Options{})
 		key := publishIn("dev", "a", 1).Key
 		wantWrite(t, store, publishIn("dev", "a", 1), "")
-		full = errors.New(resource + " is full")
+		full[resource] = errors.New(resource + " is full")
 		wantWrite(t, store, publishIn("dev", "b", 1), "is full")
 		wantWrite(t, store, publishIn("dev", "a", 100_000), "is full")
 		wantWrite(t, store, publishIn("dev", "a", 2), "")

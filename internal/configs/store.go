@@ -29,6 +29,24 @@ type Log interface {
 	CheckCommand(name string) error
 }
 
+// Room tells whether the server can take more data. Its errors are sent to clients.
+type Room interface {
+	// CheckMemory returns an error if the memory has no room for more data. It must not block.
+	CheckMemory() error
+	// CheckDisk returns an error if the disk has no room for a write of size bytes after which a
+	// snapshot has snapshotSize bytes.
+	CheckDisk(size, snapshotSize int64) error
+}
+
+// Unlimited is a [Room] that is never full, for tests.
+type Unlimited struct{}
+
+// CheckMemory implements [Room].
+func (Unlimited) CheckMemory() error { return nil }
+
+// CheckDisk implements [Room].
+func (Unlimited) CheckDisk(_, _ int64) error { return nil }
+
 // Options connect a [Store] to the rest of the server. All fields may be nil.
 type Options struct {
 	// CheckSyntax returns an error if content does not parse as the type, or as the ending of
@@ -37,11 +55,6 @@ type Options struct {
 	CheckSyntax func(typ, dataID, content string) error
 	// SyntaxCost returns what CheckSyntax needs for its arguments.
 	SyntaxCost func(typ, dataID, content string) budget.Cost
-	// CheckMemory returns an error if the memory has no room for more data. It must not block.
-	CheckMemory func() error
-	// CheckDisk returns an error if the disk has no room for a write of size bytes after which a
-	// snapshot has snapshotSize bytes.
-	CheckDisk func(size, snapshotSize int64) error
 	// Fetched is told when an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)
@@ -58,6 +71,7 @@ type Store struct {
 	*State
 	opts Options
 	log  Log
+	room Room
 	seed maphash.Seed
 
 	behind  atomic.Bool   // sync has failed and not worked since
@@ -70,7 +84,7 @@ type Store struct {
 }
 
 // New returns the store for a state. The log must apply its commands to that state.
-func New(state *State, log Log, opts Options) *Store {
+func New(state *State, log Log, room Room, opts Options) *Store {
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
@@ -78,7 +92,10 @@ func New(state *State, log Log, opts Options) *Store {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	opts.Logger = opts.Logger.With("component", "configs")
-	s := &Store{State: state, opts: opts, log: log, seed: maphash.MakeSeed(), resync: make(chan struct{}, 1), staging: make(chan struct{}, 1)}
+	s := &Store{
+		State: state, opts: opts, log: log, room: room, seed: maphash.MakeSeed(),
+		resync: make(chan struct{}, 1), staging: make(chan struct{}, 1),
+	}
 	if opts.Members != nil {
 		opts.Members.Handle(callListeners, s.answerReport)
 	}

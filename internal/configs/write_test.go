@@ -16,7 +16,7 @@ import (
 )
 
 func TestChecks(t *testing.T) {
-	store := configs.New(configs.NewState(configs.DefaultConfig()), nil, configs.Options{})
+	store := configs.New(configs.NewState(configs.DefaultConfig()), nil, configs.Unlimited{}, configs.Options{})
 	long := func(n int) *string { return new(strings.Repeat("商", n)) }
 	for _, test := range []struct {
 		change catalog.Change
@@ -110,7 +110,7 @@ func (l slowLog) Propose(_ context.Context, data []byte) (any, error) {
 func TestLargeWriteIsUncertainOnlyIfItMayTakeEffect(t *testing.T) {
 	for _, slow := range []string{"config/part", "config/commit"} {
 		state := configs.NewState(configs.DefaultConfig())
-		store := configs.New(state, slowLog{state: state, slow: slow}, configs.Options{})
+		store := configs.New(state, slowLog{state: state, slow: slow}, configs.Unlimited{}, configs.Options{})
 		_, err := store.WriteOne(t.Context(), catalog.Change{Key: key("a"), Content: strings.Repeat("x", 1<<20)}, catalog.Author{})
 		if refusal, ok := errors.AsType[*command.Error](err); !ok || refusal.Uncertain != store.Peek(key("a")).Exists() {
 			t.Errorf("slow %s: got %#v", slow, err)

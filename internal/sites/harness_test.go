@@ -181,7 +181,7 @@ func (m *machine) boot(options ...option) {
 		log.apply(entry)
 	}
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil)).With("host", m.host)
-	p := &process{log: log, store: configs.New(d.Configs, log, configs.Options{}), accounts: auth.NewAccounts(d.Accounts, log, time.Now)}
+	p := &process{log: log, store: configs.New(d.Configs, log, configs.Unlimited{}, configs.Options{}), accounts: auth.NewAccounts(d.Accounts, log, time.Now)}
 	p.core = naming.New(naming.DefaultConfig(), d.Registry, log, wallClock{}, namingHost{state: state}, logger)
 	client := &Client{http: &http.Client{Transport: m.net}}
 	p.site = New(Deps{State: state, Log: log, Configs: p.store, Client: client, Now: time.Now, Logger: logger})

@@ -55,7 +55,7 @@ func open(t *testing.T, path string) *durable {
 		t.Fatal(err)
 	}
 	store := registry.NewStore(registry.DefaultConfig(), noSink{})
-	configStore := configs.New(configs.NewState(configs.DefaultConfig()), nil, configs.Options{}) // only read
+	configStore := configs.New(configs.NewState(configs.DefaultConfig()), nil, configs.Unlimited{}, configs.Options{}) // only read
 	table := state.Table{{Section: "configs", Prefix: catalog.CommandPrefix, FSM: configStore.State}, {FSM: naming.NewStateMachine(store, fixedClock{})}}
 	log, err := consensus.New(consensus.DefaultConfig(dir.Path("raft"), dir.ID()), table, logger)
 	if err != nil {

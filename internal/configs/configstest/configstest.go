@@ -28,8 +28,13 @@ type Log struct {
 
 // Start returns a store that runs until the test ends, and its log.
 func Start(t testing.TB, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
+	return StartIn(t, configs.Unlimited{}, cfg, opts)
+}
+
+// StartIn is [Start] for a server that may be full.
+func StartIn(t testing.TB, room configs.Room, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
 	log := &Log{state: configs.NewState(cfg)}
-	store := configs.New(log.state, log, opts)
+	store := configs.New(log.state, log, room, opts)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = store.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

@@ -69,7 +69,7 @@ func newSite(t *testing.T, name string, primary *site) *site {
 		}
 		return domains.Configs.Apply(data, index, at)
 	}}
-	s.configs = configs.New(domains.Configs, log, configs.Options{})
+	s.configs = configs.New(domains.Configs, log, configs.Unlimited{}, configs.Options{})
 	client, err := sites.NewClient(cfg, dialPrimary)
 	s.must(err)
 	logger := slog.New(slog.DiscardHandler)
