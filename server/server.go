@@ -278,7 +278,7 @@ func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	// Writers to the disk stop last, so that they store what the others do while they stop.
 	add(c.pushes != nil, "history of pushes", c.pushes.Run)
 	add(always, "disk watch", func(ctx context.Context) error {
-		c.dir.WatchSpace(ctx, datadir.SpaceInterval, datadir.SpaceFloor, func(datadir.Space, bool) {})
+		c.dir.WatchSpace(ctx, datadir.SpaceInterval, datadir.SpaceFloor)
 		return nil
 	})
 	add(c.users.required != nil, "sessions of company accounts", func(ctx context.Context) error {

@@ -23,6 +23,8 @@ var (
 	ErrUncertain = errors.New("it is not known whether the change was stored")
 	// ErrClosed is returned when Run has ended or is ending.
 	ErrClosed = errors.New("the log of persistent data is closed")
+
+	errStandalone = errors.New("this server is not a member of a cluster")
 	// ErrTooLarge is returned for a command larger than [MaxCommand].
 	ErrTooLarge = fmt.Errorf("a command holds at most %d bytes", MaxCommand)
 )

@@ -131,7 +131,7 @@ func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []
 	defer leave()
 	c := l.runningCluster()
 	if c == nil {
-		return failAll(len(commands), errors.New("this server is not a member of a cluster"))
+		return failAll(len(commands), errStandalone)
 	}
 	if !slices.ContainsFunc(commands, func(command []byte) bool { return c.checkKnown(command) != nil }) {
 		return propose(c, commands)

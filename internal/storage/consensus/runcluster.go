@@ -402,7 +402,7 @@ func (l *Log) Handle(path string, h peer.Handler) {
 func (l *Log) Call(ctx context.Context, member, path string, body []byte) ([]byte, error) {
 	c := l.runningCluster()
 	if c == nil {
-		return nil, errors.New("this server is not a member of a cluster")
+		return nil, errStandalone
 	}
 	address, err := c.locate(member)
 	if err != nil {
@@ -416,7 +416,7 @@ func (l *Log) Call(ctx context.Context, member, path string, body []byte) ([]byt
 func (l *Log) RemoveMember(ctx context.Context, id string) error {
 	c := l.runningCluster()
 	if c == nil {
-		return errors.New("this server is not a member of a cluster")
+		return errStandalone
 	}
 	return c.removeMember(ctx, id)
 }

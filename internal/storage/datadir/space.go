@@ -58,10 +58,9 @@ func (d *Dir) location() string {
 	return d.path
 }
 
-// WatchSpace reads the free space at once and then every interval until ctx ends, and
-// passes each result to notify, on the caller's goroutine. low is true from when less than
-// floor bytes are free until a quarter more than floor is free. It logs when low changes.
-func (d *Dir) WatchSpace(ctx context.Context, interval time.Duration, floor uint64, notify func(s Space, low bool)) {
+// WatchSpace reads the free space at once and then every interval until ctx ends, for [Dir.LastSpace].
+// It logs when less than floor bytes are free, and when a quarter more than floor is free again.
+func (d *Dir) WatchSpace(ctx context.Context, interval time.Duration, floor uint64) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	var low, failing bool
@@ -70,7 +69,6 @@ func (d *Dir) WatchSpace(ctx context.Context, interval time.Duration, floor uint
 		switch {
 		case err == nil:
 			low = d.spaceLow(s, floor, low)
-			notify(s, low)
 		case !failing:
 			d.log.Warn("cannot read the free disk space", "err", err)
 		}

@@ -46,22 +46,18 @@ func TestWatchSpaceMeasuresAtOnceAndThenEachInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &Dir{path: path, log: quiet()}
 		ctx, cancel := context.WithCancel(t.Context())
-		calls := 0
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			d.WatchSpace(ctx, time.Minute, 1, func(s Space, low bool) {
-				calls++
-				if low || s.Total == 0 {
-					t.Errorf("notified of %+v, low %v", s, low)
-				}
-			})
-		}()
-		time.Sleep(2*time.Minute + time.Second)
-		cancel()
-		<-done
-		if calls != 3 {
-			t.Errorf("%d measurements in two minutes, want 3", calls)
+		defer cancel()
+		go d.WatchSpace(ctx, time.Minute, 1)
+		for i, step := range []struct {
+			after    time.Duration
+			measured bool
+		}{{0, true}, {59 * time.Second, false}, {time.Second, true}, {time.Minute, true}} {
+			time.Sleep(step.after)
+			synctest.Wait()
+			if s, known := d.LastSpace(); known != step.measured || known && s.Total == 0 {
+				t.Errorf("step %d: LastSpace = %+v, %t; want a measurement: %t", i, s, known, step.measured)
+			}
+			d.lastSpace.Store(nil)
 		}
 	})
 }
