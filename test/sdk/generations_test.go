@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -10,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // generation is a proxy that offers only the paths that a generation of Nacos servers has.
@@ -85,7 +88,7 @@ func TestGenerations(t *testing.T) {
 				t.Errorf("a new service has %d instances", w.Snapshot().Len())
 			}
 			in := rollcall.NewInstance("10.0.0.7", 8080, rollcall.Weighted(0.5), rollcall.Tagged("a", "b c&d"))
-			r, err := provider.Register(within(t), orders, in, rollcall.WithHeartbeat(200*time.Millisecond, 5*time.Second, 6*time.Second))
+			r, err := provider.Register(within(t), orders, in, rollcall.WithHeartbeat(200*time.Millisecond, 5*time.Minute, 10*time.Minute))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -96,13 +99,9 @@ func TestGenerations(t *testing.T) {
 			if g.asked(test.list) == 0 {
 				t.Errorf("no request %s: %v", test.list, g.paths)
 			}
-			// heartbeats keep the instance registered for longer than its deletion timeout
-			alive := time.Now()
-			for time.Since(alive) < 7*time.Second {
-				if s, err := consumer.Lookup(within(t), orders); err != nil || s.Len() != 1 || !s.At(0).Healthy {
-					t.Fatalf("after %v: %v, %v", time.Since(alive), s, err)
-				}
-				time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the test needs real time to pass
+			awaitHeartbeats(t, server, 3)
+			if s, err := consumer.Lookup(within(t), orders); err != nil || s.Len() != 1 || !s.At(0).Healthy {
+				t.Fatalf("after the heartbeats: %v, %v", s, err)
 			}
 			names := 0
 			for s, err := range consumer.Services(within(t), rollcall.ServiceQuery{}) {
@@ -120,4 +119,37 @@ func TestGenerations(t *testing.T) {
 			see(t, w, "no instance", count(0))
 		})
 	}
+}
+
+// awaitHeartbeats waits until the server has renewed the only instance of orders n times.
+func awaitHeartbeats(t *testing.T, server *servertest.Server, n int) {
+	t.Helper()
+	var last int64
+	waittest.Within(t, patience, "the server takes the heartbeats", func() bool {
+		age := heartbeatAge(t, server)
+		if age < last {
+			n--
+		}
+		last = age
+		return n == 0
+	})
+}
+
+// heartbeatAge returns the milliseconds since the server has renewed the only instance of orders.
+func heartbeatAge(t *testing.T, server *servertest.Server) int64 {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL()+"/rollcall/v1/instances?service=orders", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var list opsv1.Instances
+	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil || len(list.Instances) != 1 || list.Instances[0].SinceBeat == nil {
+		t.Fatalf("the server lists %+v (%v), want one instance with heartbeats", list, err)
+	}
+	return *list.Instances[0].SinceBeat
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
@@ -196,9 +195,8 @@ func TestInvalidDatagrams(t *testing.T) {
 		for n := 0; ctx.Err() == nil; n++ {
 			before := ignored()
 			stranger.send(r.reach("127.0.0.1"), invalidAcks[n%len(invalidAcks)])
-			for ctx.Err() == nil && ignored() == before { // a full buffer would lose the acknowledgements
-				time.Sleep(10 * time.Microsecond)
-			}
+			// A full buffer would lose the acknowledgements.
+			waittest.Becomes(func() bool { return ctx.Err() != nil || ignored() != before })
 		}
 	})
 	r.subscribe("svc", c.addr(), javaAgent, "")

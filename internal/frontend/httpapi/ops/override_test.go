@@ -56,8 +56,9 @@ func TestOverride(t *testing.T) {
 func TestOverrideOfExpiredInstance(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.register("serviceName=orders", "ip=10.0.0.1", "port=80", brief)
+	r.register("serviceName=orders", "ip=10.0.0.1", "port=80")
 	r.v1("PUT", "/instance", "serviceName=orders", "ip=10.0.0.1", "port=80", "weight=5")
+	r.register("serviceName=orders", "ip=10.0.0.1", "port=80", brief) // only now, so that it cannot expire before the override
 	question := []string{"service=orders", "ip=10.0.0.1", "port=80"}
 	waittest.Until(t, "the instance expires", func() bool {
 		return len(ask[opsv1.Explanation](r, "explain", question...).Candidates) == 0
