@@ -166,6 +166,7 @@ func (c *trio) agree(cmd string, want uint64) {
 }
 
 func TestClusterOverRealSockets(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, nil)
 	c.form()
 	for id, m := range c.members {
@@ -523,6 +524,7 @@ func TestRemoveMember(t *testing.T) {
 // TestStandaloneServerBecomesFirstMember starts a cluster with the data of a
 // standalone server.
 func TestStandaloneServerBecomesFirstMember(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, nil)
 	cfg := c.config("a")
 	alone := cfg

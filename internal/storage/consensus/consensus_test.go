@@ -337,6 +337,7 @@ func TestStopWhileProposing(t *testing.T) {
 
 // TestLogSizeIsBounded writes the same keys repeatedly.
 func TestLogSizeIsBounded(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t)
 	cfg.SnapshotEvery = 100
 	r := start(t, cfg)
@@ -362,6 +363,7 @@ func TestLogSizeIsBounded(t *testing.T) {
 
 // TestAutomaticSnapshot waits for a snapshot that is due.
 func TestAutomaticSnapshot(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t)
 	cfg.SnapshotEvery = 50
 	r := start(t, cfg)
@@ -376,6 +378,7 @@ func TestAutomaticSnapshot(t *testing.T) {
 }
 
 func TestLargeCommandsAreCompacted(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(t)
 		cfg.Simulated = true

@@ -70,6 +70,7 @@ func crashChild(dir, round string) int {
 // TestKillLosesNoAcknowledgedCommand kills a server ten times while it writes. After
 // each kill, every acknowledged command must be in the log.
 func TestKillLosesNoAcknowledgedCommand(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t)
 	acked := map[string]bool{}
 	for round := range 10 {

@@ -97,6 +97,7 @@ func oldMark(t *testing.T, cfg Config) {
 }
 
 func TestDamage(t *testing.T) {
+	t.Parallel()
 	sound, all := damageable(t)
 	log := func(cfg Config) string { return filepath.Join(cfg.Dir, logfile.Name) }
 	tests := []struct {
@@ -232,6 +233,7 @@ func removeEntry(t *testing.T, path string, which func(last uint64) uint64) {
 // TestChangedBytesAreDetected changes single bytes all over the log file. The log must
 // then either hold all commands or refuse to start.
 func TestChangedBytesAreDetected(t *testing.T) {
+	t.Parallel()
 	sound, all := damageable(t)
 	raw, err := os.ReadFile(filepath.Join(sound.Dir, logfile.Name))
 	if err != nil {

@@ -73,6 +73,7 @@ func proposeUntilFull(t *testing.T, r *running, prefix string) (acked []string, 
 }
 
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	mount := mountTmpfs(t, "4m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)
@@ -184,6 +185,7 @@ func TestReadOnlyDisk(t *testing.T) {
 // leader. The log must serve its data, refuse changes, and accept them again when
 // there is space.
 func TestStartOnFullDisk(t *testing.T) {
+	t.Parallel()
 	mount := mountTmpfs(t, "4m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)

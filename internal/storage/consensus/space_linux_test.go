@@ -11,6 +11,7 @@ import (
 // TestFullStoreKeepsWorking grows a state for as long as CheckRoom allows, and then goes on with
 // commands that add nothing. Together they are several times as large as the disk.
 func TestFullStoreKeepsWorking(t *testing.T) {
+	t.Parallel()
 	const size = 256 << 10
 	mount := mountTmpfs(t, "48m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
