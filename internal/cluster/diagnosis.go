@@ -192,6 +192,9 @@ func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (_ opsv1.MemberPro
 // settingDifferences describes the settings of a member that differ from those of most others, or
 // from those in force.
 func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
+	if d.allHave(own.Compared) {
+		return own.lastingDifferences()
+	}
 	for _, name := range slices.Sorted(maps.Keys(own.Compared)) {
 		usual, known := d.usual(func(s *status) (string, bool) {
 			value, has := s.Compared[name]
@@ -202,6 +205,16 @@ func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
 		}
 	}
 	return append(list, own.lastingDifferences()...)
+}
+
+// allHave reports whether all running members have the given settings.
+func (d *diagnosis) allHave(settings map[string]string) bool {
+	for _, c := range d.contacts {
+		if c.answers() && !maps.Equal(c.status.Compared, settings) {
+			return false
+		}
+	}
+	return true
 }
 
 // usual returns the value that most running members have; of several, the one that sorts last. ok is
