@@ -52,8 +52,8 @@ JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 # with one thread for each package.
 test check test-race test-models test-processes golden arch: export GOFLAGS += '-gcflags=all=-dwarf=false -c=1'
 
-# The tag makes password hashes cheap, and GOGC spares the compiler a sixth of its time.
-QUICK := -vet=off -tags cheaphash
+# The tags make password hashes cheap and the programs smaller. GOGC spares the compiler a sixth of its time.
+QUICK := -vet=off -tags cheaphash,grpcnotrace
 
 test: bin/gotest ## run the quick tests, which need only Go
 	@rm -f $(RECORD)

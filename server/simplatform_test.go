@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -16,6 +17,7 @@ type simulation struct {
 }
 
 func (s *simulation) prepare(_ context.Context, c *components) ([]registry.Sink, error) {
+	c.hostLoad = new(metrics.HostLoad) // the real machine is not part of the simulation
 	s.adapt(c)
 	return []registry.Sink{s.sink}, nil
 }

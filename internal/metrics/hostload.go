@@ -16,8 +16,8 @@ type Load struct {
 	Memory float64
 }
 
-// HostLoad reads the load of the machine. On systems without /proc all values are 0. It is safe
-// for concurrent use.
+// HostLoad reads the load of the machine. On systems without /proc all values are 0, as they are
+// for the zero HostLoad. It is safe for concurrent use.
 type HostLoad struct {
 	mu   sync.Mutex
 	read func() (sample, bool)
@@ -45,7 +45,7 @@ func (m *HostLoad) Load() Load {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	if !m.at.IsZero() && now.Sub(m.at) < loadAge {
+	if m.read == nil || !m.at.IsZero() && now.Sub(m.at) < loadAge {
 		return m.load
 	}
 	s, ok := m.read()
