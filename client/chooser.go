@@ -81,7 +81,7 @@ func (h *chooser) stopHTTP() {
 	h.http = nil
 }
 
-// step looks at both transports and returns when to do so again at the latest.
+// step looks at both transports and returns the latest time for the next step.
 func (h *chooser) step(ctx context.Context) time.Duration {
 	if h.grpc != nil && h.grpc.up() != nil {
 		return h.withGRPC(ctx)

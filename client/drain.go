@@ -33,8 +33,8 @@ func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
 	return err
 }
 
-// overrideWeight makes the server list the instance with weight 0 if it does not do so by
-// itself within limit. restore undoes the change.
+// overrideWeight makes the server list the instance with weight 0 if that has not happened by itself
+// within limit. restore undoes the change.
 func (r *Registration) overrideWeight(ctx context.Context, limit time.Duration) (restore func()) {
 	c := r.client
 	l := c.link.Load()

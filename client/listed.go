@@ -87,9 +87,9 @@ func (r *reading) inPlace() listed {
 	return listed{instances, r.before.positions}
 }
 
-// sorted sorts instances. If several have the same key, it keeps the last one that is no copy
-// of `rollcall mirror`, or else the last one: Nacos lists an instance twice that its client and a
-// mirror have registered.
+// sorted sorts instances. If several have the same key, it keeps the last one, and prefers an original
+// to a copy by `rollcall mirror`. Nacos lists an instance twice if both its client and a mirror have
+// registered it.
 func sorted(came []*Instance) listed {
 	order := make([]int32, len(came))
 	for n := range order {

@@ -127,9 +127,9 @@ func without(list, other []Service) (rest []Service) {
 // lives until it is closed, independently of ctx.
 //
 // Nacos 3.x and Rollcall push changes. Other servers are queried every 5 s; see
-// [WithServiceCount] for a shorter time. On those, a
-// pattern for the group needs the list of all groups, which Nacos returns only to users of
-// its console. If the server refuses the list, the updates have an Err.
+// [WithServiceCount] for a shorter time. On such servers, a pattern for the group needs the list of all
+// groups, which Nacos returns only to users of its console. If the server refuses the list, the updates
+// have an Err.
 func (c *Client) WatchServices(ctx context.Context, p Pattern, options ...ServicesOption) (*ServiceWatch, error) {
 	var cfg servicesConfig
 	faults := applyEach(options, func(o ServicesOption) { o.applyServices(&cfg) })
@@ -332,7 +332,7 @@ func (p *pattern) have() []wire.Service {
 // 20 s for 10,000 services. It applies to watches that count services.
 const pollPause = 2 * time.Millisecond
 
-// poll queries the list and publishes it. If counts is true, it does so only when the list is
+// poll queries the list and publishes it. If counts is true, it queries only when the list is
 // older than the usual period or the number of services has changed.
 func (p *pattern) poll(ctx context.Context, counts bool) error {
 	if counts {

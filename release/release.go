@@ -13,7 +13,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// allPlatforms are those that releases are built for, as GOOS/GOARCH.
+// allPlatforms lists the platforms of a release, as GOOS/GOARCH.
 var allPlatforms = []string{
 	"darwin/amd64", "darwin/arm64", "linux/amd64", "linux/arm64", "windows/amd64", "windows/arm64",
 }
@@ -127,7 +127,7 @@ func (r *release) compile(ctx context.Context, platform string) (string, error) 
 	return program, err
 }
 
-// buildTags are those of `make build`.
+// buildTags are the same as in `make build`.
 const buildTags = "grpcnotrace"
 
 // target is the environment in which the go command works for a platform. Settings of the

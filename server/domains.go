@@ -18,8 +18,8 @@ import (
 // domains holds the state of each domain, and the table that connects them to the log.
 type domains struct {
 	table state.Table
-	// events gets the changes of the registry, and audit those of the other domains. Both drop them
-	// until the log has been replayed.
+	// events gets the changes of the registry. audit gets the changes of the other domains. Both drop
+	// changes until the log has been replayed.
 	events       *naming.EventRelay
 	audit        *audit.Recorder
 	store        *registry.Store

@@ -100,7 +100,7 @@ func (r *reader) hex4() rune {
 }
 
 // appendString appends s as a JSON string. Invalid UTF-8 becomes a replacement
-// character. Only characters that JSON requires to be escaped are.
+// character. It escapes only the characters for which JSON requires that.
 func appendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	from := 0

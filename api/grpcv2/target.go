@@ -8,7 +8,7 @@ type Target struct {
 	Pattern string // of a NamingFuzzyWatchRequest
 	// Tenant, ConfigGroup and DataID name the configuration of a request.
 	Tenant, ConfigGroup, DataID string
-	// Headers are those that SDKs repeat in the body; nil if there are none.
+	// Headers has the headers that SDKs repeat in the body; nil if there are none.
 	Headers map[string]string
 }
 

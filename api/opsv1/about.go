@@ -15,7 +15,7 @@ type About struct {
 	Problems        int  `json:"problems"`
 	Critical        int  `json:"critical,omitempty"`
 	ProblemsUnknown bool `json:"problemsUnknown,omitempty"`
-	// Namespaces are those in which the caller has a permission, without their counts.
+	// Namespaces lists the namespaces in which the caller has a permission, without counts.
 	Namespaces []Namespace `json:"namespaces"`
 }
 

@@ -36,7 +36,7 @@ type ApplicationSize struct {
 
 // Applications is the answer of GET /rollcall/v1/applications.
 type Applications struct {
-	// Applications has those with problems first.
+	// Applications lists the applications with problems first.
 	Applications []ApplicationSummary `json:"applications"`
 	Total        int                  `json:"total"` // on all pages
 	// Size counts the instances on all pages.
@@ -51,7 +51,7 @@ type Application struct {
 	Summary ApplicationSummary `json:"summary"`
 	// Problems has its open problem and its notes.
 	Problems []Incident `json:"problems"`
-	// Instances has those that get no traffic first.
+	// Instances lists the instances that get no traffic first.
 	Instances []ApplicationInstance `json:"instances"`
 	Services  []ServiceSummary      `json:"services"`
 	// Callers subscribe to its services, and Callees provide the services that it subscribes to.
@@ -116,12 +116,13 @@ type ApplicationListener struct {
 	Gray    string `json:"gray,omitempty"`
 }
 
-// ApplicationMap is the answer of GET /rollcall/v1/applications/map. If not all applications fit, it has
-// the neighbourhood of the selected one, or else of those with problems.
+// ApplicationMap is the answer of GET /rollcall/v1/applications/map. If not all applications fit, the
+// map has the neighbourhood of the selected application, or else of the applications with problems.
 type ApplicationMap struct {
 	Applications []MappedApplication `json:"applications"`
 	Calls        []ApplicationCall   `json:"calls"`
-	// Total counts the applications before the limit was applied, and Affected those of them with a distance.
+	// Total counts the applications before the limit was applied. Affected counts the ones among them
+	// that have a distance.
 	Total      int          `json:"total"`
 	Affected   int          `json:"affected"`
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
@@ -130,8 +131,8 @@ type ApplicationMap struct {
 // MappedApplication is one box of a map.
 type MappedApplication struct {
 	ApplicationSummary
-	// Distance is 1 if it calls the selected application, 2 if it calls one of those callers, and so on. Without
-	// a selection, the applications that are down take that place.
+	// Distance is 1 for a caller of the selected application, 2 for a caller of such a caller, and so
+	// on. Without a selection, it is counted from the applications that are down.
 	Distance int `json:"distance,omitempty"`
 }
 
@@ -191,10 +192,10 @@ type TimelineMark struct {
 
 // AddressChange is the answer of POST /rollcall/v1/address/{action}.
 type AddressChange struct {
-	// Instances are those that the action has changed, or would change in a dry run.
+	// Instances lists the instances that the action has changed, or would change in a dry run.
 	Instances []AddressInstance `json:"instances"`
-	// Unchanged counts the instances at the address that need no change. Forbidden counts those that stay as
-	// they are because the user may not change them.
+	// Unchanged counts the instances at the address that need no change. Forbidden counts the instances
+	// that the user may not change.
 	Unchanged int  `json:"unchanged"`
 	Forbidden int  `json:"forbidden,omitempty"`
 	DryRun    bool `json:"dryRun,omitempty"`

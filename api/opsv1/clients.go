@@ -23,8 +23,9 @@ type Client struct {
 	SDK     string `json:"sdk,omitempty"`
 	Version string `json:"version,omitempty"`
 	Agent   string `json:"agent,omitempty"`
-	// Application is that of a gRPC client: the one that it has registered, or else the one that it names, or else
-	// the only one with an instance at its address.
+	// Application is set for a gRPC client. It is the application that the client has registered, or
+	// else the name that the client states, or else the only application with an instance at its
+	// address.
 	Application string `json:"application,omitempty"`
 	// The following fields are as a gRPC client reports them: its own address, its application,
 	// the module of the SDK that connected, the namespace, and all its labels.

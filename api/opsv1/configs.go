@@ -316,7 +316,7 @@ type ConfigListener struct {
 	Looping bool `json:"looping,omitempty"`
 }
 
-// ConfigCount counts listeners, and those of them that hold the content that they get.
+// ConfigCount counts listeners, and how many of them are up to date.
 type ConfigCount struct {
 	Total   int `json:"total"`
 	Current int `json:"current"`
@@ -327,7 +327,7 @@ type ConfigStatus struct {
 	// Config is the configuration without contents. It is missing if the key has no versions, and
 	// in a list of listeners of several keys.
 	Config *Config `json:"config,omitempty"`
-	// Listeners has those that are behind or loop first. It may have fewer than Total.
+	// Listeners begins with the listeners that are behind or loop. It may have fewer than Total.
 	Listeners []ConfigListener `json:"listeners"`
 	ConfigCount
 	// Apps has the counts for each application, and Releases for each gray release. The empty name

@@ -9,10 +9,10 @@ type Past struct {
 	// Lost is the number of changes since At that the history could not record. They are
 	// missing from the answer.
 	Lost uint64 `json:"lost,omitempty"`
-	// Services are those that the request selects, with Total on all pages.
+	// Services is one page of the selected services. Total counts all pages.
 	Services []PastService `json:"services"`
 	Total    int           `json:"total"`
-	// Instances are those of the service in the request, with TotalInstances on all pages.
+	// Instances is one page of the instances of the requested service. TotalInstances counts all pages.
 	Instances      []PastInstance `json:"instances,omitempty"`
 	TotalInstances int            `json:"totalInstances,omitempty"`
 	// Unanswered are the members of a cluster whose histories were needed but could not be

@@ -103,8 +103,9 @@ type VersionVerdict struct {
 	// of one application have failed, until clients keep running with it. It is harmful if it is the suspected
 	// cause of an open problem. If it is neither, and clients are missing, the state is unknown.
 	State string `json:"state"`
-	// Fetched counts the clients that changed to this content. Failed counts those of them that stopped
-	// listening or lost their instance within 2 minutes, unless an operator stopped it.
+	// Fetched counts the clients that changed to this content. Failed says how many of them stopped
+	// listening or lost their instance within 2 minutes. An instance that an operator stopped does not
+	// count.
 	Fetched int `json:"fetched"`
 	Failed  int `json:"failed"`
 	// Missing counts the clients of lost members that have not come back. Fetched includes them, and Failed
@@ -112,7 +113,7 @@ type VersionVerdict struct {
 	Missing int `json:"missing,omitempty"`
 	// Listening counts the clients that have the content now, including those that started with it.
 	Listening int `json:"listening"`
-	// Others counts the listeners that did not fetch the content, and OthersFailed those of them that
+	// Others counts the listeners that did not fetch the content. OthersFailed says how many of them
 	// went away or failed.
 	Others       int `json:"others"`
 	OthersFailed int `json:"othersFailed"`

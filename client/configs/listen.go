@@ -25,8 +25,8 @@ type entry struct {
 	watches map[watcher]Config // with the version that each has received
 }
 
-// knownMD5 returns the checksum that all watches have. If they disagree, or one has a version from the
-// disk cache, it returns one that no content has, so that the key is read again.
+// knownMD5 returns the checksum that all watches have. If they disagree, or a watch has a version from
+// the disk cache, it returns a checksum that matches no content, so that the key is read again.
 func (e *entry) knownMD5() (md5 string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Key identifies an application. Its size is the number of its addresses, so a Dubbo process with 19
-// interfaces is one instance of it.
+// Key identifies an application. An application has one instance for each address, so a Dubbo process
+// with 19 interfaces counts once.
 type Key struct {
 	Namespace string `json:"namespace"`
 	Group     string `json:"group"`

@@ -99,8 +99,8 @@ type Guard struct {
 
 	nacos  *nacosTokens
 	tokens *cache[session]
-	// These are sets of the results of [Guard.fingerprint]: for passwords, and for the addresses
-	// from which they have worked.
+	// Sets of results of [Guard.fingerprint]: one for passwords, and one for the addresses from which a
+	// password has worked.
 	rightPasswords, wrongPasswords, familiar *cache[struct{}]
 
 	key            [32]byte // random key of the fingerprints

@@ -18,8 +18,8 @@ var ErrSeveralClusters = errors.New("has backups of several clusters")
 // timeFormat is how messages show the time of a backup. The flags for times accept it.
 const timeFormat = "2006-01-02T15:04:05.000Z"
 
-// readSuccessors returns, for each cluster, the clusters that have replaced it: they were restored from
-// one of its backups, and it has made no backup since.
+// readSuccessors returns, for each cluster, the clusters that have replaced it. Such a successor was
+// restored from a backup of the cluster, which has made no backup since.
 func readSuccessors(ctx context.Context, store location.Store, l listing) (map[string][]string, error) {
 	successors := map[string][]string{}
 	if len(l.clusters) < 2 {

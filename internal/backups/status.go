@@ -18,13 +18,13 @@ import (
 // callBackups is the path of the call with which a member asks the leader about its backups.
 const callBackups = "backups"
 
-// progress is what the leader knows about the backups. Followers copy it, to show it and to continue
-// from it when they become the leader.
+// progress is what the leader knows about the backups. Followers keep a copy for their status, and for
+// the case that they become the leader.
 type progress struct {
 	// Known is false until the location has been listed.
 	Known bool       `json:"known"`
 	Last  lastBackup `json:"last"`
-	// Failure is the error of the latest attempt, and RemovalFailure that of removing old backups.
+	// Failure is the error of the latest attempt. RemovalFailure is the error of removing old backups.
 	Failure            string      `json:"failure,omitempty"`
 	FailureCode        phrase.Code `json:"failureCode,omitempty"`
 	RemovalFailure     string      `json:"removalFailure,omitempty"`

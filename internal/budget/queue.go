@@ -9,8 +9,8 @@ import (
 const (
 	// maxWait is how long a request waits for its turn.
 	maxWait = 20 * time.Second
-	// maxWaiters limits the requests that wait for one kind of memory, and maxClientWaiters those
-	// of one client.
+	// maxWaiters limits the requests that wait for one kind of memory. maxClientWaiters is the limit
+	// for one client.
 	maxWaiters       = 2048
 	maxClientWaiters = 512
 )
@@ -18,7 +18,7 @@ const (
 // waiter is a request that waits for memory.
 type waiter struct {
 	client    string
-	own, more int64 // the bytes that it has, and those that it waits for
+	own, more int64 // the bytes that it has or waits for
 	// patient is set for an answer that has begun. It is never refused, because its client would get
 	// only a part.
 	patient  bool

@@ -160,9 +160,9 @@ func (t *Transfer) Stop() {
 // promptBytes is the size up to which the server finds the credentials in a request without delay.
 const promptBytes = 1 << 20
 
-// Arrived is [Transfer.Stop] for a request that is complete. Unless the request is very large, it stops
-// counting as that of a stranger: SDKs send their credentials within long polls and listens, and
-// thousands of them do so at once after a restart.
+// Arrived is [Transfer.Stop] for a request that is complete. Unless the request is very large, it no
+// longer counts as the request of a stranger. SDKs put their credentials into the body of long polls
+// and listens, and thousands of these arrive at once after a restart.
 func (t *Transfer) Arrived() {
 	t.Stop()
 	if t == nil || !t.client.Stranger {

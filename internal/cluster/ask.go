@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// answerTime is how long a member has to answer, and silentTime how long one that no
+	// answerTime is how long a member has to answer. The shorter silentTime applies to a member that no
 	// longer reports to the leader, so that a dead member hardly delays an answer.
 	answerTime = 2 * time.Second
 	silentTime = 300 * time.Millisecond

@@ -57,8 +57,8 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 	if electing > voters/2 {
 		return true // they may have elected a leader since they answered
 	}
-	// A leader that is behind only commits slowly, and then nobody has newer data. But it may have been
-	// replaced without knowing it, so it relies on what the others say.
+	// If a leader is behind, it merely commits slowly, and nobody has newer data. But a leader may not
+	// know that it was replaced, so the answers of the other members decide.
 	return otherIsCurrent || leaderExists && !leads || recentlySilent && silentVoters > voters/2
 }
 

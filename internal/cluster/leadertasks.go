@@ -143,7 +143,7 @@ func (t *LeaderTasks) noteCall(lease time.Duration) {
 }
 
 // Questions returns for how many silent instances the leader has asked the other members for
-// heartbeats, and for how many of these one had received a recent one.
+// heartbeats, and for how many of them a member had a recent heartbeat.
 func (t *LeaderTasks) Questions() (asked, renewed int64) { return t.asked.Load(), t.renewed.Load() }
 
 // lastSeen returns when a member last reported, but at least the time at which this

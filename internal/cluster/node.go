@@ -54,7 +54,7 @@ type Deps struct {
 	ReassignProbes func()
 	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
 	ReconnectTime time.Duration
-	// Version is that of the program, and Auth is true if clients must log in.
+	// Version is the version of the program. Auth is true if clients must log in.
 	Version string
 	Auth    bool
 	// HostStats returns the current state of this machine.

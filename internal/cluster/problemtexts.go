@@ -30,7 +30,8 @@ func joinClauses(clauses []problem.Text) problem.Text {
 }
 
 // asMemberProblem converts a problem with the log. The English texts of most kinds include the
-// remedy. They come from other members, so the Chinese ones explain the kind and quote them.
+// remedy. These texts come from other members, so the Chinese text explains the kind and quotes the
+// English one.
 func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
 	if p.Kind == consensus.ProblemDisk {
 		return memberProblem(string(p.Kind),

@@ -22,8 +22,8 @@ const (
 )
 
 const (
-	// syncEvery is how often members compare their clocks. They also do so after a change of the
-	// leader or a failed attempt, which they notice after syncRetry.
+	// syncEvery is how often members compare their clocks. After a change of the leader or a failed
+	// attempt, they compare them again within syncRetry.
 	syncEvery = 10 * time.Second
 	syncRetry = time.Second
 	// timeTimeout limits [callTime]. A slow answer would tell little about the time.

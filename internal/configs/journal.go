@@ -24,8 +24,8 @@ type ListenState struct {
 	Listener uint64
 	// Address and App are those of [catalog.Client].
 	Address, App string
-	// MD5 is that of the content that the client has, and Since is when it got that, in milliseconds. Changed
-	// is true if the client was running before.
+	// MD5 identifies the content that the client has. Since is when the client got it, in milliseconds.
+	// Changed is true if the client was running before.
 	MD5     catalog.MD5
 	Since   int64
 	Changed bool

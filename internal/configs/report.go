@@ -23,7 +23,7 @@ const (
 	reportSyncWait = time.Second
 )
 
-// Count counts listens, and those of them whose client has the content that it gets.
+// Count counts listens, and how many of them are up to date.
 type Count struct {
 	Total   int `json:"total"`
 	Current int `json:"current"`
@@ -33,7 +33,7 @@ func (c Count) plus(o Count) Count { return Count{c.Total + o.Total, c.Current +
 
 // Report describes the listens on all members.
 type Report struct {
-	// ListenStatuses has those that loop or are behind first. It may have fewer than Total.
+	// ListenStatuses begins with the listens that loop or are behind. It may have fewer than Total.
 	ListenStatuses []ListenStatus `json:"holders"`
 	Count
 	// Apps and Releases split the count by ListenStatus.App and ListenStatus.Gray.

@@ -25,8 +25,8 @@ type Query struct {
 	App, Source string
 	// Tags and Types match if any of their entries does.
 	Tags, Types []string
-	// GrayOnly and Deleted add the keys without a normal version: those that have a gray
-	// release, and those that have only a history. [catalog.Config.LastWithContent] is matched.
+	// GrayOnly adds the keys that have a gray release but no normal version. Deleted adds the keys that
+	// have only a history. [catalog.Config.LastWithContent] is matched.
 	GrayOnly, Deleted bool
 	// Filter is asked about each configuration that the other fields select, before Content is
 	// compared. Front-ends check permissions with it.

@@ -20,8 +20,8 @@ type ListenStatus struct {
 	Program  string `json:"program,omitempty"`
 	GRPC     bool   `json:"grpc,omitempty"`
 
-	// MD5 is that of the content that the client has, and empty if it has none. Since is when
-	// this member first saw it there, in milliseconds.
+	// MD5 identifies the content that the client has; empty if it has none. Since is when this member
+	// first saw that content at the client, in milliseconds.
 	MD5   string `json:"md5,omitempty"`
 	Since int64  `json:"since"`
 	// Version is the number of the version with that content. It is 0 if the client has none,

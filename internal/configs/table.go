@@ -114,7 +114,7 @@ func (t *table) add(l *Listener, key catalog.Key) *entry {
 	return e
 }
 
-// remove removes an entry from its listener and its topic, and the topic if it has no other.
+// remove removes an entry from its listener and its topic. A topic without entries is removed too.
 func (t *table) remove(e *entry) {
 	t.noteDeparture(e)
 	t.setReports(e, 0)

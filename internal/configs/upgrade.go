@@ -12,8 +12,9 @@ import (
 func (s *Store) hasOldMember() bool { return s.log.CheckCommand(catalog.RevisedWrite) != nil }
 
 // makeLegacy turns w into a write that old members can apply. The log then does not enforce the
-// present rules, so makeLegacy applies them to the state of this member: it returns their refusal,
-// and copies the data keys that they keep. A concurrent write can slip between that and the log.
+// present rules, so makeLegacy applies them to the state of this member: it returns an error if the
+// rules refuse w, and copies the data keys that the rules keep. A concurrent write can come between
+// this check and the commit.
 func (s *Store) makeLegacy(ctx context.Context, w *catalog.Write) error {
 	if w.Adopt {
 		return command.Refuse(command.Unavailable, "adopt", "", "configurations can be adopted only when all members run the new version; `rollcall members` shows their versions")

@@ -55,7 +55,8 @@ type AddressRequest struct {
 type AddressPlan struct {
 	// Steps are ordered by service.
 	Steps []AddressStep
-	// Unchanged counts the instances that need no change, and Forbidden those that the user may not change.
+	// Unchanged counts the instances that need no change. Forbidden counts the instances that the user
+	// may not change.
 	Unchanged, Forbidden int
 }
 

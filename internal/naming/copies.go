@@ -40,7 +40,7 @@ func dropSiteMark(i *registry.Instance) {
 }
 
 // PublishCopies replaces the copies that a client registers of a service, and marks each with its entry in sites.
-// Unlike [Core.Publish], it leaves local instances their room: it gives the service no kind, ends no
+// Unlike [Core.Publish], it never restricts local instances: it gives the service no kind, ends no
 // other registration, and keeps a tenth of limits.instances free.
 func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, sites []string, s Slot) error {
 	for n := range s.Instances {

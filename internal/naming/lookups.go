@@ -32,7 +32,7 @@ type lookupSlot struct {
 	connection atomic.Uint64
 }
 
-// These limit recentLookups.clusters.
+// Limits of recentLookups.clusters.
 const (
 	maxChoices        = 10_000
 	maxServiceChoices = 8
@@ -87,8 +87,8 @@ func (r *recentLookups) addChoice(hash uint64, clusters string) {
 }
 
 // NoteLookup records that an application has asked for the instances of a service without subscribing.
-// clusters has those that it names, separated by commas. app is the name of the application, and connection
-// that of a gRPC client; both may be empty. It keeps no memory of its arguments.
+// clusters has the requested clusters, separated by commas. app names the application, and connection
+// identifies a gRPC client; both may be empty. The arguments may be request memory.
 func (c *Core) NoteLookup(key registry.ServiceKey, clusters, app string, connection registry.ClientID) {
 	if app == problem.ToolApp {
 		return

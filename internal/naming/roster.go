@@ -64,7 +64,7 @@ type Client struct {
 	// Since is when the client connected or subscribed, Seen when it was last active, in
 	// milliseconds since the epoch; 0 when not known.
 	Since, Seen int64
-	// Namespaces are those of its instances and subscriptions, sorted.
+	// Namespaces has the namespaces of its instances and subscriptions, sorted.
 	Namespaces []string
 	// Registered and Subscribed are the numbers of its instances and subscriptions.
 	// Publications and Subscriptions are one page of them, sorted by service.
@@ -174,7 +174,7 @@ func (r *Roster) IDs(ctx context.Context, f ClientFilter) ([]string, error) {
 	return ids, nil
 }
 
-// Find returns those of the named clients that are here, each with at most perClient
+// Find returns the named clients that this member has, each with at most perClient
 // publications and as many subscriptions. It takes as long as [Roster.List].
 func (r *Roster) Find(ctx context.Context, ids []string, perClient int) ([]Client, error) {
 	wanted := make(map[clientKey]bool, len(ids))

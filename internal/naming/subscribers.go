@@ -28,9 +28,9 @@ func (q *SubscriberQuery) matches(key registry.ServiceKey) bool {
 }
 
 // Subscribers returns subscribers of this server or, with aggregate, of all members of the
-// cluster that answer within a few seconds. Those that a list would show alike are returned
-// once, as in Nacos: gRPC clients of one version and application at one address, and the
-// subscriptions of one client to several clusters.
+// cluster that answer within a few seconds. As in Nacos, subscribers that would look alike in a list
+// are returned once: gRPC clients of one version and application at one address, and the subscriptions
+// of one client to several clusters.
 func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate bool) []*registry.Subscriber {
 	d := subscriberSet{seen: map[subscriberRow]bool{}}
 	d.add(c.ownSubscribers(&q))

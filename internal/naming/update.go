@@ -189,7 +189,7 @@ func (c *Core) change(ctx context.Context, cause command.Cause, key registry.Ser
 	return c.propose(ctx, &registry.ChangeOverride{Meta: c.meta(cause), Service: key, Entries: entries})
 }
 
-// UpdateMetadata changes the metadata of those instances of a service for which
+// UpdateMetadata changes the metadata of the instances of a service for which
 // match is true, and returns them as they were before.
 func (c *Core) UpdateMetadata(ctx context.Context, cause command.Cause, key registry.ServiceKey, op MetadataOp, m registry.Metadata, match func(*registry.Instance) bool) ([]*registry.Instance, error) {
 	view := c.store.View(key)

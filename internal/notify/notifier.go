@@ -59,7 +59,7 @@ type Deps struct {
 	InForce func() []string
 	// Site returns the name of this site for messages, or "" for a cluster that has no name. It may be nil.
 	Site func() string
-	// Self returns the address of this member for clients, and ConsoleURL that of its console.
+	// Self returns the address of this member for clients. ConsoleURL returns the address of its console.
 	Self, ConsoleURL func() string
 	// Transport makes the requests. If it is nil, they use the proxy of the environment.
 	Transport http.RoundTripper

@@ -40,7 +40,7 @@ type planner struct {
 	composer composer
 	progress *progress
 	now      time.Time
-	// leading is since when this member is the leader.
+	// leading is when this member became the leader.
 	leading time.Time
 	// shouldGather is set if a digest would soon have more problems.
 	shouldGather bool

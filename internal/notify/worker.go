@@ -42,14 +42,14 @@ type worker struct {
 	deps *Deps
 	log  *slog.Logger
 
-	// progress is nil unless this member is the leader. saved is what the log has of it, restores the
-	// count of the state when it was read, and leading the time of that.
+	// progress is nil unless this member is the leader. saved is the progress in the log. restores is
+	// the state's count of restores when progress was read, and leading is the time of that read.
 	progress, saved   *progress
 	restores          int
 	leading, nextSave time.Time
 	outbox            *outbox
-	// unlogged has the openings that this member has sent as the leader, and that the log lacks. following
-	// is since when it has followed another leader.
+	// unlogged has the openings that this member has sent as the leader, and that the log lacks.
+	// following is when it began to follow another leader.
 	unlogged  *progress
 	following time.Time
 	// alone is the progress of the message that this member has no leader. It is not in the log.

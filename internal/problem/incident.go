@@ -60,8 +60,8 @@ func urgency(p *Problem) int {
 }
 
 // Incidents groups entries, and returns the most urgent incident first. Within one severity the
-// namespaces take turns, so that many failures in one namespace do not hide those of another. Otherwise
-// the order of the entries is kept.
+// namespaces take turns, so that many failures in one namespace do not hide the failures in another.
+// Otherwise the order of the entries is kept.
 func Incidents(entries []*Problem) []Incident {
 	var incidents []Incident
 	index := map[string]int{}

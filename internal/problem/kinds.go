@@ -11,7 +11,7 @@ import (
 type Kind struct {
 	// Name is the value of [Problem.Kind].
 	Name string
-	// Severities are those that the kind can have, the usual one first.
+	// Severities lists the possible severities, the usual one first.
 	Severities []Severity
 	// Alert is the rule of deploy/prometheus/alerts.yaml that selects the kind. It is empty for a note,
 	// and if a rule reads another metric instead.

@@ -64,7 +64,8 @@ type Problem struct {
 	Config  *Config  `json:"config,omitempty"`
 	// OtherConfigs are further versions that Cause names.
 	OtherConfigs []Config `json:"-"`
-	// WithoutConfig is the problem as those see it who may read Service but not all of these versions.
+	// WithoutConfig is the form of the problem for users who may read Service but not all of these
+	// versions.
 	WithoutConfig *Problem `json:"-"`
 
 	// Application is the name of the application that provides Service, or that Config has harmed.

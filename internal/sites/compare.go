@@ -17,7 +17,7 @@ const maxDifferences = 1000
 // comparison is the work on one reply.
 type comparison struct {
 	site *Site
-	// record is the state to which the reply is compared, and have the position of the request.
+	// record is the state to which the reply is compared. have is the position in the request.
 	record   *record
 	have     Position
 	selected selection

@@ -21,7 +21,7 @@ type contact struct {
 	WithAccounts bool     `json:"withAccounts,omitempty"`
 	// Cluster is [Request.Cluster].
 	Cluster string `json:"cluster,omitempty"`
-	// At is the time of the request, and Current when the follower last had all changes. First is the time
+	// At is the time of the request. Current is when the follower last had all changes. First is the time
 	// of the first known request.
 	At      time.Time `json:"at"`
 	Current time.Time `json:"current,omitzero"`

@@ -37,7 +37,7 @@ type link struct {
 	// confirmation changes the stamp. Leaders of earlier releases report only the epoch.
 	WaitsWith string `json:"waitsWith,omitempty"`
 	Stamp     string `json:"stamp,omitempty"`
-	// Contact is when the site last answered, and Current when this one last had all its changes.
+	// Contact is when the site last answered. Current is when this site last had all changes of that one.
 	Contact time.Time `json:"contact,omitzero"`
 	Current time.Time `json:"current,omitzero"`
 }
@@ -74,7 +74,7 @@ func (s *Site) Run(ctx context.Context) error {
 // leaderTask has the memory of [Site.Run].
 type leaderTask struct {
 	site *Site
-	// role is that of the last step.
+	// role is the role in the last step.
 	role role
 	// The rest is dropped when the leader or the role changes.
 	puller

@@ -42,7 +42,7 @@ type record struct {
 	// Primary and URL identify the site that a follower follows. The name is empty before the first copy.
 	Primary string `json:"primary,omitempty"`
 	URL     string `json:"url,omitempty"`
-	// Position is what the follower has copied, and CopiedAt when it last did, in milliseconds.
+	// Position is what the follower has copied. CopiedAt is the time of the last copy, in milliseconds.
 	Position Position `json:"position,omitzero"`
 	CopiedAt int64    `json:"copiedAt,omitempty"`
 	// Stopped says why the follower did not copy the changes of a primary that answered. CurrentAt is when

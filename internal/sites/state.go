@@ -44,7 +44,8 @@ type State struct {
 	// handover is set while a snapshot is installed. It belongs to the goroutine that applies commands.
 	handover *handover
 
-	// recordChanged wakes those who wait for another record, and dataChanged the followers that wait for data.
+	// recordChanged wakes the goroutines that wait for another record. dataChanged wakes the followers
+	// that wait for data.
 	recordChanged, dataChanged broadcast
 
 	mu     sync.Mutex // guards the staged copy
@@ -122,7 +123,7 @@ func (s *State) stage(p *part, payload []byte) error {
 	return nil
 }
 
-// takeParts ends the upload, and returns its parts if they are those of c.
+// takeParts ends the upload, and returns its parts if they belong to c.
 func (s *State) takeParts(c *change) (parts []io.Reader, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

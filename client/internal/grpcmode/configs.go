@@ -33,7 +33,7 @@ type Configs struct {
 	dialing chan struct{} // capacity 1: guards conn
 	conn    *conn
 
-	// These are used by Listen alone.
+	// Only Listen uses the following fields.
 	listening *conn
 	listened  map[configwire.Key]string
 }

@@ -104,9 +104,8 @@ func (s *session) fuzzy(message *grpcv2.FuzzySync) {
 	}
 }
 
-// patternsOf returns the patterns that a message concerns: those with the given text or, if
-// it is empty, those that match the change. The lists of patterns are never changed in
-// place.
+// patternsOf returns the patterns that a message concerns. It selects them by their text or, if text is
+// empty, by matching them against the change. The lists of patterns are never changed in place.
 func (s *session) patternsOf(text string, change *wire.ServicesChange) []wire.Pattern {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,8 +12,7 @@ import (
 // publication is the set of instances of a service that a session has published. Only the
 // running call of Publish for the service uses it.
 type publication struct {
-	// instances has those that the server may have, including those of calls whose result is
-	// unknown.
+	// instances has all instances that the server may have, also from calls whose result is unknown.
 	instances map[wire.Key]publishedInstance
 }
 
@@ -105,7 +104,7 @@ func (s *session) publish(ctx context.Context, service wire.Service, instances [
 	return err
 }
 
-// without returns the held instances that are not in instances.
+// without returns the published instances that are not in instances.
 func without(before map[wire.Key]publishedInstance, instances []wire.Instance) (left []publishedInstance) {
 	in := make(map[wire.Key]bool, len(instances))
 	for n := range instances {

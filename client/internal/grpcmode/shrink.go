@@ -133,7 +133,7 @@ func (s *session) remain(ctx context.Context, service wire.Service, left []publi
 	}
 }
 
-// lists returns those of the given instances that the server lists. known is false if the
+// lists returns the given instances that the server lists. known is false if the
 // server refuses the query.
 func (s *session) lists(ctx context.Context, service wire.Service, some []publishedInstance) (listed []publishedInstance, known bool, err error) {
 	list, err := s.query(ctx, service)

@@ -56,8 +56,8 @@ once; Rollcall keeps it across restarts.`,
 	}))
 }
 
-// switchEntries maps the names in the list of switches to those for setting them, where
-// they differ.
+// switchEntries maps the names in the list of switches to the names under which they are set, where the
+// two differ.
 var switchEntries = map[string]string{
 	"healthCheckEnabled":     "check",
 	"checkTimes":             "healthCheckTimes",

@@ -55,7 +55,7 @@ func (s *session) currentByKey(ctx context.Context, content bool) (snapshot, err
 type batch struct {
 	drafts  []*draft
 	leftOut []opsv1.LeftOut
-	// namespaces are those that a dump describes.
+	// namespaces has the namespaces that a dump describes.
 	namespaces []sqldump.Namespace
 	// protected has the keys of the drafts that must not replace the data of a framework.
 	protected map[opsv1.ConfigKey]bool

@@ -194,8 +194,9 @@ func (st *stepper) holdTime() time.Duration {
 	return max(st.options.hold, st.flags.observe)
 }
 
-// watchStep watches the clients for the time of --hold. It goes on until it is clear whether those that have
-// left come back, until the follower sites have reported, and until the checks have passed.
+// watchStep watches the clients for the time of --hold. It goes on until it is clear whether the
+// clients that have left come back, until the follower sites have reported, and until the checks have
+// passed.
 func (st *stepper) watchStep(ctx context.Context) error {
 	end := time.Now().Add(st.holdTime())
 	deadline := end.Add(goneAfter + st.flags.waitTimeout)

@@ -136,12 +136,12 @@ func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict)
 
 // verdict compares the clients that have fetched the content of a rollout with the other listeners.
 type verdict struct {
-	// Fetched counts the clients that have fetched the new content, and Failed those of them
-	// that failed afterwards. Failures describes them, or the first of them.
+	// Fetched counts the clients that have fetched the new content. Failed says how many of them failed
+	// afterwards. Failures describes the first failed clients.
 	Fetched  int                   `json:"fetched"`
 	Failed   int                   `json:"failed"`
 	Failures []opsv1.ClientFailure `json:"failures,omitempty"`
-	// Others counts the other listeners, and OthersFailed those that failed.
+	// Others counts the other listeners. OthersFailed says how many of them failed.
 	Others       int `json:"others"`
 	OthersFailed int `json:"othersFailed"`
 	// undecided is set while clients that have failed may yet be replaced.

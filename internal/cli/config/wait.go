@@ -62,8 +62,9 @@ func canonical(address string) string {
 // stragglers has the listeners that were behind when they were last seen.
 type stragglers map[listenerID]opsv1.ConfigListener
 
-// update records who is behind in list. It adds those that have gone since to the start of list,
-// and returns their number. They count as behind until they return with the version.
+// update records which clients in list are behind. It adds the clients that have gone since the last
+// call to the start of list, and returns their number. These count as behind until they return with the
+// version.
 func (known stragglers) update(list *listenerList) (lost int) {
 	gone := maps.Clone(known)
 	clear(known)

@@ -175,8 +175,8 @@ func (f *mirrorFlags) serviceSides(ctx context.Context, servers *registries, nam
 	return sides, cfg, nil
 }
 
-// namespaces returns the namespaces of both registries. With an error it returns those that are
-// known, which include the default one.
+// namespaces returns the namespaces of both registries. With an error, it returns the namespaces that
+// it knows, and at least the default namespace.
 func (r *registries) namespaces(ctx context.Context) ([]string, error) {
 	ids := []string{remote.PublicNamespace}
 	for _, server := range r.admins {

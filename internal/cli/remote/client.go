@@ -221,7 +221,7 @@ func (c *Client) Hint(name string, flags []string, operands ...string) string {
 	return table.Printable(program.CommandLine(name, append(given, flags...), operands...))
 }
 
-// givenFlags returns those of the named flags that are on the command line, with their values.
+// givenFlags returns the named flags that are on the command line, with their values.
 func (c *Client) givenFlags(names ...string) (words []string) {
 	for _, name := range names {
 		if c.settings != nil && c.settings.flags.Changed(name) {

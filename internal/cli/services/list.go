@@ -142,8 +142,8 @@ func instanceRow(w io.Writer, i *opsv1.InstanceState, last ...string) {
 	}, last...)...)
 }
 
-// fetchInstances returns the instances of a service. If search is not empty, it returns only
-// those that have this text in their address, cluster or metadata.
+// fetchInstances returns the instances of a service. If search is not empty, it returns only the
+// instances with this text in their address, cluster or metadata.
 func fetchInstances(ctx context.Context, c *remote.Client, s serviceName, search string) (opsv1.Instances, error) {
 	var all opsv1.Instances
 	for offset := 0; offset == 0 || offset < all.Total; offset += remote.PageSize {

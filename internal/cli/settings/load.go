@@ -140,9 +140,9 @@ func (s *Schema[T]) fromFile(path string, out *Loaded[T]) (values map[string]giv
 }
 
 // kubernetesEnv matches the names of the variables that Kubernetes puts into each
-// container for a Service whose name begins with rollcall, and kubernetesPort the
-// value of those that end in _PORT.
-// Source: Kubernetes documentation, "Service: environment variables".
+// container for a Service whose name begins with rollcall. kubernetesPort matches the value of such a
+// variable whose name ends in _PORT. Source: Kubernetes documentation, "Service: environment
+// variables".
 var (
 	kubernetesEnv  = regexp.MustCompile(`^ROLLCALL_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_[0-9]+_.+)?)$`)
 	kubernetesPort = regexp.MustCompile(`^(tcp|udp|sctp)://`)

@@ -160,8 +160,8 @@ func (c *Catalog) Usage() Usage {
 }
 
 // List returns the configurations of a namespace in key order, deleted ones included. If
-// namespace is empty, it returns those of all namespaces. If dataID is not empty, it returns only
-// those with that data ID, in a time that grows with the number of groups instead of keys.
+// namespace is empty, it lists all namespaces. If dataID is not empty, it lists only that data ID; the
+// time then grows with the number of groups, not of keys.
 func (c *Catalog) List(namespace, dataID string) []*Config {
 	defer c.lockSorted()()
 	slots := c.sorted

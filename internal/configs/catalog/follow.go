@@ -96,7 +96,7 @@ type CopiedKey struct {
 	Source string `json:"source,omitempty"`
 	// Live has the names of the releases that exist. The normal version has the empty name.
 	Live []string `json:"live,omitempty"`
-	// Versions are those that the follower lacks, oldest first.
+	// Versions has the versions that the follower lacks, oldest first.
 	Versions []versionRecord `json:"versions,omitempty"`
 	// Sums has the MD5 of each release whose current version is not in Versions, by name. Primaries of
 	// earlier releases leave it out. It is not stored.
@@ -232,8 +232,8 @@ func (k *CopiedKey) DropHistory() {
 	k.Versions = kept
 }
 
-// Sizes returns the bytes of the current versions in k, those of the largest one, and what the old
-// versions count in [Usage.OldBytes].
+// Sizes returns the total size of the current versions in k, the size of the largest, and the share of
+// the old versions in [Usage.OldBytes].
 func (k *CopiedKey) Sizes() (current, largest, old int64) {
 	for i := range k.Versions {
 		r := &k.Versions[i]

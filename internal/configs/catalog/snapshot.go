@@ -17,7 +17,7 @@ const snapshotFormat = 1
 
 // usedWithoutKeys is the last ID of a catalog that has never had a key, but has staged parts or was
 // restored. Unlike an unused catalog, it writes a snapshot, because a member that installs a
-// snapshot without configurations keeps those that it has.
+// snapshot without configurations would keep its own.
 const usedWithoutKeys = 1
 
 // EmptyBackup is what a backup has in place of a catalog that writes none. Restoring it removes all

@@ -142,7 +142,7 @@ type Event struct {
 	Key    Key
 	Op     Op
 	Number int64
-	// At is the time of the version, and Written that of the write. They differ for imports.
+	// At is the time of the version. Written is the time of the write. They differ for imports.
 	At, Written int64
 	// Gray is the rule of a gray version. If it is nil, Created and Deleted mean that the key
 	// has appeared in or disappeared from lists.

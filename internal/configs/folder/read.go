@@ -26,7 +26,7 @@ type File struct {
 	// Path is set by [Read]. It includes the folder.
 	Path    string
 	Content string
-	// Attributes are those in [MetadataFile].
+	// Attributes come from [MetadataFile].
 	Attributes
 }
 

@@ -17,10 +17,9 @@ import (
 // ErrDiffers is wrapped by the errors of [Write] for files that it may not replace.
 var ErrDiffers = errors.New("it differs from the server")
 
-// Write stores files in dir, which it creates if necessary, and calls progress after each. It
-// returns the names of the configurations that dir has besides them, and keeps those. Unless
-// overwrite is set, it writes nothing if dir has one of the files with another content or other
-// attributes.
+// Write stores files in dir, which it creates if necessary, and calls progress after each. Other
+// configurations in dir stay, and Write returns their names. Unless overwrite is set, it writes nothing
+// if dir has one of the files with another content or other attributes.
 //
 // Only the owner may read new files, because configurations contain secrets.
 func Write(ctx context.Context, dir string, files []File, overwrite bool, progress func(files int)) (others []Name, err error) {

@@ -51,7 +51,7 @@ func (x *call) authorize() (allowed bool, err error) {
 }
 
 // access returns the credentials of a call and the permission that its route needs. It decodes the
-// body only if one of them depends on it.
+// body only if the credentials or the permission depend on the body.
 func (x *call) access() (auth.Credentials, auth.Access, error) {
 	c := auth.Credentials{Certificate: x.client.conn.Certificate(), Address: x.client.peer.Addr()}
 	need := auth.Access{Action: x.route.action}

@@ -106,8 +106,8 @@ type API struct {
 
 	mu      sync.RWMutex
 	clients map[registry.ClientID]*client
-	// away are clients that have gone to another server, and until when their instances
-	// wait for them, on the lease clock.
+	// away has the clients that have gone to another server. The value is the time on the lease clock
+	// until which their instances stay.
 	away map[registry.ClientID]time.Duration
 }
 

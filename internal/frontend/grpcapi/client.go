@@ -34,8 +34,8 @@ type client struct {
 	// shared is set when several clients use the connection.
 	shared atomic.Pointer[sharedConn]
 	warned atomic.Bool // whether clients that cannot be distinguished were logged
-	// moving is until when the client counts as asked to go to another server, on the
-	// lease clock; 0 if it was not asked.
+	// moving is the time on the lease clock until which the client counts as asked to move to another
+	// server; 0 if it was not asked.
 	moving atomic.Int64
 
 	// firstCheck is when a client that is not registered first made a health check, on

@@ -61,8 +61,8 @@ const (
 	// maxForbidden bounds configListens.forbidden. The client learns of a permission for further
 	// keys when it renews all its listens, which SDKs do every few minutes.
 	maxForbidden = 256
-	// lossyRepeat is the pause before a notice is repeated to the Go and Python SDKs, which lose
-	// those that arrive while they handle another one.
+	// lossyRepeat is the pause before a notice is repeated to the Go and Python SDKs, which lose a
+	// notice that arrives while they handle another one.
 	lossyRepeat = 2 * time.Second
 )
 
@@ -263,8 +263,8 @@ func (c *client) unlisten(l *configs.Listener, known []configs.Known) {
 }
 
 // recheckListens makes the client listen again to the keys that it has got the permission for.
-// If its credentials were revoked, one notice makes it show its current ones or log in again;
-// otherwise it would miss changes until it renews its listens.
+// If its credentials were revoked, one notice makes the client send its current credentials or log in
+// again. Otherwise the client would miss changes until it renews its listens.
 func (c *client) recheckListens() {
 	l := c.configs.listener.Load()
 	if l == nil {

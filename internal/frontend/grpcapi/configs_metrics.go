@@ -13,8 +13,8 @@ import (
 const maxAsked = 64
 
 // ClientCaches asks the Java SDKs at an address what they have of a configuration, in memory and on
-// disk. Other SDKs do not know the request. It returns their reports by the IDs that the SDKs give
-// themselves, and leaves out those that do not answer in time.
+// disk. Other SDKs do not know the request. The reports are indexed by the IDs that the SDKs give
+// themselves. An SDK that does not answer in time is left out.
 func (a *API) ClientCaches(ctx context.Context, address string, key catalog.Key) map[string]json.RawMessage {
 	answers := make(chan map[string]json.RawMessage, maxAsked)
 	asked := 0

@@ -19,7 +19,7 @@ type fuzzy struct {
 	pattern pattern
 	caller  auth.Caller
 
-	// rights are those that the caller had at the last check. outdated is set while the matches may
+	// rights are the caller's rights at the last check. outdated is set while the matches may
 	// have changed without a note.
 	rights   atomic.Pointer[auth.Rights]
 	outdated atomic.Bool

@@ -9,9 +9,9 @@ import (
 // memoryWait is the state of a client whose large pushes may have to wait for memory. The client's
 // mutex guards it.
 //
-// Memory runs out when many subscribers have stopped reading, and the transport finds that out only by
-// sending each of them its list. So a client that has to wait is sent a ClientDetectionRequest. If it
-// answers, it reads its stream, and its push comes before the others.
+// Memory runs out when many subscribers have stopped reading, and the transport notices that only when
+// it sends a list to each of them. So a client that has to wait is sent a ClientDetectionRequest. An
+// answer proves that the client reads its stream, so its push then comes first.
 type memoryWait struct {
 	waiting bool // a push that is due has got no memory
 	asked   bool // the client has not answered the request yet

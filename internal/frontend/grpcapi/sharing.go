@@ -23,8 +23,8 @@ type sharedConn struct {
 // maxSharing bounds the clients of one connection. More are taken for the first one.
 const maxSharing = 1000
 
-// clientFor returns the client that sends a setup on the connection of c: a known one,
-// or a new one if it differs from all others. c is the transport's session.
+// clientFor returns the client that sends a setup on the connection of c: a known client that matches
+// the setup, or else a new client. c is the transport's session.
 func (c *client) clientFor(who *identity) *client {
 	shared := c.shared.Load()
 	if shared == nil {
@@ -98,8 +98,8 @@ func (who *identity) matches(other *identity) bool {
 	return who.ip == other.ip && same(who.callApp(), other.callApp()) && same(who.module, other.module)
 }
 
-// callApp returns the application that the client names in its calls. Only the Java SDK
-// does: other clients name it in their setup alone, which tells nothing about their calls.
+// callApp returns the application that the client names in its calls. Only the Java SDK does that.
+// Other SDKs name the application only in their setup.
 func (who *identity) callApp() string {
 	if who.version != "" && !strings.HasPrefix(who.version, "Nacos-Java-Client") {
 		return ""

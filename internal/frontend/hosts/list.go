@@ -111,7 +111,7 @@ func listOf(tail []byte) List {
 	return List{Array: tail[len(before):end:end], Tail: tail, Protected: bytes.HasSuffix(tail, []byte("true}}"))}
 }
 
-// inView returns those clusters of the view that text names, sorted and without duplicates;
+// inView returns the clusters of the view that text names, sorted and without duplicates;
 // nil means all. some is false if text names clusters and the view has none of them. Blanks
 // around a name are ignored.
 func inView(view *registry.View, text string) (clusters []string, some bool) {

@@ -138,7 +138,7 @@ func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (
 	return out, ok, nil
 }
 
-// clientsByID returns those of the named clients that are here.
+// clientsByID returns the named clients that this member has.
 func (in *Inspector) clientsByID(ctx context.Context, ids []string) ([]opsv1.Client, error) {
 	list, err := in.cfg.Roster.Find(ctx, ids, in.itemsPerClient())
 	return in.wireClients(list), err

@@ -32,7 +32,7 @@ type found struct {
 	unanswered []opsv1.Unanswered
 }
 
-// followOthers asks the other members for their entries that this one does not record, and
+// followOthers asks the other members for the entries that only they record, and
 // sends them to the channel. The caller must call stop, which waits until that has ended.
 func (in *Inspector) followOthers(ctx context.Context, f *Follow) (others <-chan found, stop func()) {
 	kinds := localKinds()

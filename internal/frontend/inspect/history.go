@@ -28,8 +28,8 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	}, err
 }
 
-// foldActions leaves one entry of each action on an address, and counts the others in it. They are stored one
-// by one, because each also belongs to the history of its service.
+// foldActions merges the entries of each action on an address into one entry with a count. The history
+// stores them one by one, because each also belongs to the history of its service.
 func foldActions(events []opsv1.Event) []opsv1.Event {
 	type registration struct {
 		opsv1.Service

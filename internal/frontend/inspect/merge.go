@@ -133,9 +133,9 @@ func (c *historyKind[E]) end(ctx context.Context) (historyPage[E], error) {
 	return historyPage[E]{Cursor: newest.Records[0].Seq}, nil
 }
 
-// lookahead is how many more entries than a page has are read from each member. The entries of
-// one millisecond may be in another order on each member, so those after the end of the page
-// tell which members recorded its last changes.
+// lookahead is the number of entries that are read from each member beyond a page. The entries of
+// one millisecond may be in another order on each member, so the further entries tell which members
+// have recorded the last changes of the page.
 const lookahead = 100
 
 // merged is a page of the histories of all members.
@@ -246,8 +246,8 @@ func (m *merger[E]) add(member PeerName, page historyPage[E], from Position) {
 	m.sources = append(m.sources, s)
 }
 
-// run merges up to limit entries. It stops early when the page of a member ends and more
-// of its entries follow, because they may come before those of others.
+// run merges up to limit entries. It stops early at the end of a member's page if that member has more
+// entries, because these may precede the entries of other members.
 func (m *merger[E]) run(limit int) {
 	for {
 		for i := range m.sources {

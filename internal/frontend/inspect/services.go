@@ -237,7 +237,7 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 	return out, true
 }
 
-// InstanceStates returns those of the named instances that are there.
+// InstanceStates returns the named instances that exist.
 func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.InstanceKey) []opsv1.InstanceState {
 	wanted := make(map[registry.InstanceKey]bool, len(targets))
 	for _, target := range targets {

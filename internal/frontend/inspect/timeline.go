@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxUndone limits the entries that are read for one timeline, and maxFolded those for one list of changes.
+	// maxUndone limits the entries that are read for one timeline. maxFolded is the limit for one list
+	// of changes.
 	maxUndone = 100_000
 	maxFolded = 5000
 	// timelineSteps is the number of parts of a timeline. Each has up to two points.

@@ -107,9 +107,9 @@ func (s *Store) markHealthy(sh *shard, b *Beat) {
 	}
 }
 
-// SetHealth is a local command: it sets the health of an instance's owners, all or those
-// of one kind. The caller checks whether that is allowed. It does nothing for an instance
-// that does not exist.
+// SetHealth is a local command: it sets the health of an instance for all its owners, or for the owners
+// of one kind. The caller checks whether that is allowed. It does nothing for an instance that does not
+// exist.
 type SetHealth struct {
 	Meta
 	Service  ServiceKey  `json:"service"`

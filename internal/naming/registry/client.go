@@ -115,8 +115,8 @@ func clientClosed(id ClientID) *command.Error {
 }
 
 // lockOwner is lockOpen for an owner. In a cluster, the log defines which connections
-// exist. An unknown one is therefore added: it belongs to another member, or it was just
-// closed here and its end is not yet in the log.
+// exist. So an unknown connection is added. It belongs to another member, or this member has just
+// closed it and the log does not say so yet.
 func (cs *clients) lockOwner(o Owner) *client {
 	if o.Run != (MemberRun{}) {
 		run := o.Run // so that only this copy is allocated

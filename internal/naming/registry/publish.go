@@ -23,7 +23,7 @@ type Publish struct {
 const publishBatch = 512
 
 // apply makes a small change in one critical section, so that nobody sees old and new
-// instances together. Large ones are made in batches, so that they do not delay others:
+// instances together. A large change is made in batches, so that other requests are not delayed:
 // first the new instances are registered, then the old ones removed. Two commands of one
 // connection run one after the other; together, each could remove what the other
 // registers.

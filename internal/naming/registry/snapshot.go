@@ -80,8 +80,8 @@ type overrideEntry struct {
 func (s *Store) Durable() func(io.Writer) error { return s.captureDurable(false) }
 
 // Comparable is like [Store.Durable], but all revisions are 0 and all instances unhealthy. Members
-// that agree may differ in those: the first release changed revisions when it loaded a snapshot, and
-// a standalone server that becomes a member knows more about health than its log.
+// that agree may differ in these values: the first release changed revisions when it loaded a snapshot,
+// and a standalone server that becomes a member knows more about health than its log.
 func (s *Store) Comparable() func(io.Writer) error { return s.captureDurable(true) }
 
 func (s *Store) captureDurable(blank bool) func(io.Writer) error {

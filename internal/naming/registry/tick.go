@@ -3,9 +3,9 @@ package registry
 import "time"
 
 // Tick is a time on the log's own clock, in units of 16 ms. It orders the changes that
-// HTTP clients make of one instance through different members of a cluster: one that
-// was held up must not replace a later one. Ticks wrap around after two years, so they
-// are compared by [Tick.Before]. 0 means that the time is not known.
+// HTTP clients make of one instance through different members of a cluster: a delayed change must not
+// replace a later one. Ticks wrap around after two years, so they are compared by [Tick.Before]. 0
+// means that the time is not known.
 type Tick uint32
 
 // tickMillis is the length of a tick in milliseconds. Changes that follow each other

@@ -90,7 +90,7 @@ func (s *State) read() *contents {
 	return &contents{}
 }
 
-// Resolutions returns those of the last day, oldest first. The caller must not change them.
+// Resolutions returns the resolutions of the last day, oldest first. The caller must not change them.
 func (s *State) Resolutions() []problem.Resolution { return s.read().Resolutions }
 
 // Covering returns the silence that keeps a problem quiet for the longest time, or nil.

@@ -217,8 +217,8 @@ func (c *Copier) expireLeases() {
 	}
 }
 
-// usableRemotes returns the sites whose lease lasts, in order of preference. Those whose stream has
-// failed come last, and among them the one with the newest list comes first. The caller holds mu.
+// usableRemotes returns the sites whose lease lasts, in order of preference. Sites whose stream has
+// failed come last, ordered by the age of their lists, the newest first. The caller holds mu.
 func (c *Copier) usableRemotes() []*remote {
 	var working, failed []*remote
 	for _, r := range c.remotes {

@@ -122,8 +122,9 @@ type memberReport struct {
 	problem Problem
 	digest  digest
 
-	// These are set only on the leader. goal is the index that the leader had applied when the report
-	// arrived, and onTime counts the reports in a row that had reached the goal of the report before.
+	// Only the leader sets the following fields. goal is the index that the leader had applied when the
+	// report arrived, and onTime counts the reports in a row that had reached the goal of the report
+	// before.
 	goal   uint64
 	onTime int
 }
@@ -359,7 +360,7 @@ func (c *cluster) accept(data []byte, age time.Duration) error {
 
 const (
 	// largeBatch is the size in bytes from which the leader looks for a batch among the entries that it
-	// has not applied yet, and maxSearched how many of them it reads.
+	// has not applied yet. maxSearched limits the entries that it reads for that.
 	largeBatch  = 16 << 10
 	maxSearched = 256
 )

@@ -65,8 +65,8 @@ func (d *digests) get() (digest, Problem) {
 	return d.own, d.problem
 }
 
-// captureDigest is called while a batch of senderDigest is applied. It skips those from before this
-// start, and those that arrive faster than they are hashed.
+// captureDigest is called while a batch of senderDigest is applied. It skips a batch that is from
+// before this start, or that arrives before the previous state is hashed.
 func (c *cluster) captureDigest(index uint64) {
 	if fsm, ok := c.fsm.fsm.(ComparableFSM); ok && c.enrolled() && len(c.digests.captured) == 0 {
 		begun := time.Now()
@@ -75,8 +75,8 @@ func (c *cluster) captureDigest(index uint64) {
 	}
 }
 
-// compareDigests hashes captured states and compares them with those of the other members, until
-// ctx ends. On the leader it also appends the batches that ask for them, if the log has grown.
+// compareDigests hashes captured states and compares the digests with those of the other members, until
+// ctx ends. On the leader it also appends the batches that ask for digests, if the log has grown.
 func (c *cluster) compareDigests(ctx context.Context) {
 	if _, ok := c.fsm.fsm.(ComparableFSM); !ok {
 		return

@@ -186,8 +186,9 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	}
 }
 
-// foundAlone is found for the first server of a cluster, which has no join list. If it has lost its data,
-// the other members still connect to its address, and it joins them instead of starting a second cluster.
+// foundAlone is found for the first server of a cluster, which has no join list. If that server has
+// lost its data, the other members still connect to its address. It then joins them instead of starting
+// a second cluster.
 func (c *cluster) foundAlone(ctx context.Context) error {
 	for {
 		select {

@@ -34,7 +34,7 @@ type raftFSM struct {
 	busy  atomic.Bool // the library waits for Apply or Restore
 	ahead atomic.Bool // replayed is not 0
 
-	// These show the progress of a start.
+	// The progress of a start:
 	replaying atomic.Bool  // [node.replay] runs
 	loadSize  atomic.Int64 // bytes of the snapshot that Restore reads; 0 if it does not run
 	loaded    atomic.Int64 // bytes that it has read

@@ -376,7 +376,7 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 const snapshotBytes = 16 << 20
 
 // coveredStandalone returns the index up to which a standalone server deletes entries after a
-// snapshot. It keeps the last keep entries, but of large ones only those after the older snapshot.
+// snapshot. It keeps the last keep entries, but no large entries from before the older snapshot.
 func (n *node) coveredStandalone(keep uint64) (uint64, error) {
 	last, err := n.logs.LastIndex()
 	covered := last - min(last, keep)

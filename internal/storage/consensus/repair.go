@@ -9,9 +9,9 @@ import (
 // memberPrefix is the start of the data of each entry of kind [kindMember], and of no command.
 const memberPrefix = `{"id":"`
 
-// repaired returns an entry of a cluster with its extensions, if it has lost them, and any other
-// entry as it is. The first release dropped the extensions of the entries in the journal when it was
-// started on a member's directory without the cluster settings.
+// repaired restores the extensions of a cluster's entry that has lost them. It returns other entries
+// unchanged. The first release dropped the extensions of the entries in the journal when it was started
+// on a member's directory without the cluster settings.
 //
 // The first entry of a cluster records a member, and no command of a standalone server follows it.
 // The time at which the leader appended an entry stands in for that of the [logClock].

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// reportEvery is how often a member reports to the leader, and joinEvery how often
-	// it does so until it has joined.
+	// reportEvery is how often a member reports to the leader. joinEvery applies instead until the
+	// member has joined.
 	reportEvery = time.Second
 	joinEvery   = 200 * time.Millisecond
 	// reportTimeout is the maximum duration of one report.
@@ -176,8 +176,8 @@ func (c *cluster) reportOnce(ctx context.Context) error {
 	return ErrNoLeader
 }
 
-// others returns all addresses at which other members may be: those that members announced, those
-// in the log, and then those of the join list, whose names are resolved only if they are needed.
+// others returns all addresses at which other members may be: first the announced ones, then the ones
+// in the log, and then the join list. Names in that list are resolved only if they are needed.
 func (c *cluster) others(ctx context.Context) iter.Seq[string] {
 	known := c.book.addresses()
 	for _, m := range c.fsm.members.list() {

@@ -140,10 +140,9 @@ func splitMessage(m *raft.AppendEntriesRequest, size int) (part, rest *raft.Appe
 	return part, rest
 }
 
-// withVerifiedCommit returns a message that says only of entries up to its last one that they
-// are committed. The follower takes everything up to the given index as committed that it
-// has, but after the last entry of the message it may have others, of a former leader. The
-// library sends such messages: it reads the committed index later than it chooses the
+// withVerifiedCommit limits the committed index of a message to its last entry. A follower treats all
+// its entries up to that index as committed, but beyond the message it may have entries of a former
+// leader. The library sends such messages: it reads the committed index later than it chooses the
 // entries.
 func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	last := m.PrevLogEntry

@@ -20,7 +20,7 @@ const (
 )
 
 // watcher logs one line when another member, the leader or the disk stops working, and one when
-// it works again. The library repeats its messages about them, so those are logged at debug.
+// it works again. The library's own messages about such faults repeat, so they are logged at debug.
 type watcher struct {
 	*cluster
 	progress   progress

@@ -128,8 +128,8 @@ type Listed struct {
 	underPublic bool // Nacos 1.x or 2.x has a row under the tenant "public"
 }
 
-// Configs lists the configurations of the namespaces. If these are all that the server lists, set
-// unlisted to get those of other namespaces as well.
+// Configs lists the configurations of the namespaces. If namespaces has all that the server lists, set
+// unlisted to include the namespaces that it does not list.
 func (s *Server) Configs(ctx context.Context, namespaces []string, unlisted bool) ([]Listed, error) {
 	d, err := s.dialect(ctx)
 	if err != nil {
@@ -177,8 +177,8 @@ func (s *Server) CountConfigs(ctx context.Context, namespace string) (int, error
 	return answer.TotalCount, err
 }
 
-// Config returns a configuration. Nacos does not list tagged releases, so Config looks for those
-// that its history names and those that hint has.
+// Config returns a configuration. Nacos does not list tagged releases, so Config looks for the releases
+// that the history or hint names.
 func (s *Server) Config(ctx context.Context, key Listed, hint Config) (Config, error) {
 	d, err := s.dialect(ctx)
 	switch {

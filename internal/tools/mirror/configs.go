@@ -346,8 +346,8 @@ func (m *Configs) deletionWaits(e *entry) (rest time.Duration, mass bool) {
 type ConfigStatus struct {
 	From string `json:"from"`
 	To   string `json:"to"`
-	// Configs counts the configurations that either side has, and Waiting those that were not
-	// compared yet or wait for their deletion. Copied counts the changes since the start.
+	// Configs counts the configurations that either side has. Waiting counts the configurations that
+	// were not compared yet or wait for their deletion. Copied counts the changes since the start.
 	Configs  int       `json:"configs"`
 	Waiting  int       `json:"waiting"`
 	Copied   int       `json:"copied"`

@@ -218,10 +218,10 @@ func (m *Configs) isEditedByHistory(ctx context.Context, key admin.Key, want, ha
 	}
 }
 
-// isBehind reports whether a receiver has only missed changes of the source: the source had its
-// content, and the receiver never had one of those that followed. After a rollback, only the first
-// is true. ours and theirs are the histories, in which a deletion is an empty content. They do not
-// tell who has changed attributes or gray releases.
+// isBehind reports whether a receiver has only missed changes of the source: the source once had the
+// receiver's content, and the receiver never had any later content of the source. After a rollback,
+// only the first is true. ours and theirs are the histories, in which a deletion is an empty content.
+// They do not tell who has changed attributes or gray releases.
 func isBehind(have admin.Config, ours []admin.Version, want admin.Config, theirs []admin.Version) bool {
 	sum := func(v admin.Version) string { return v.MD5() }
 	current := sum(have.Versions[""])

@@ -13,8 +13,8 @@ import (
 const overrideMemory = time.Minute
 
 // outage is an ephemeral instance that is out of service in the old registry. The mirror gives its
-// copy an override, so that its client is out of service from the moment when it arrives. It does
-// so once, so an operator can undo it in the new registry.
+// copy an override, so that the instance is still out of service when its client moves. The mirror sets
+// the override only once, so an operator can undo it in the new registry.
 type outage struct {
 	instance rollcall.Instance
 	since    time.Time // when it went out of service; zero if that was before the mirror started

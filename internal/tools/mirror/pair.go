@@ -161,8 +161,8 @@ func (p *pair) originals(m *Mirror) (lists [2]listing, known bool) {
 }
 
 // wanted returns the copies that a side should have: the ephemeral originals of the other side
-// that are not registered here by clients. If this side hides copies, it gets them for those as
-// well, so that the instances stay listed when their clients leave it.
+// that are not registered here by clients. A side that hides copies also gets copies of the instances
+// that clients have registered there, so that these stay listed when their clients leave.
 //
 // If no original is healthy, all copies are healthy, because then the health checks are more
 // likely to be wrong than all instances to be down.

@@ -84,7 +84,7 @@ type times struct {
 	write time.Duration
 	// message is how long messages over 64 KiB may take to arrive.
 	message time.Duration
-	// silence is after how long a connection is pinged, and answer how long the client
+	// silence is the idle time after which a connection is pinged. answer is how long the client
 	// may take to answer the ping.
 	silence, answer time.Duration
 	// linger is how long a client may take to read the reason why its connection is

@@ -131,7 +131,8 @@ func hasControl(b []byte) bool {
 	const ones, high = 0x0101010101010101, 0x8080808080808080
 	for ; len(b) >= 8; b = b[8:] {
 		w := binary.LittleEndian.Uint64(b)
-		// These set the high bit of a byte below a space, of 0x7f, and of most bytes beyond ASCII.
+		// These expressions set the high bit of a byte below a space, of 0x7f, and of most bytes beyond
+		// ASCII.
 		if ((w-ones*' ')|(w+ones))&high != 0 {
 			break
 		}

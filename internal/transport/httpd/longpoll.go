@@ -10,8 +10,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
-// pollersFactor is how many times the limits for connections the connections with long polls
-// may have. They are counted apart, so that they cannot use up those of other requests.
+// pollersFactor multiplies the connection limits for connections with long polls. These are counted
+// separately, so that they cannot use up the connections for other requests.
 const pollersFactor = 3
 
 // LongPoll runs wait, the waiting part of a long poll. The context of wait ends when the client

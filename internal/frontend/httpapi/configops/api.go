@@ -68,7 +68,7 @@ func (a *API) Routes() []httpd.Route {
 	one := func(method, path string, action auth.Action, h opswire.Handler) httpd.Route {
 		return httpd.Route{Methods: []string{method}, Path: base + path, Resource: httpd.Configs, Action: action, Target: keyTarget, Handler: opswire.Serve(a.log, h)}
 	}
-	// These check a permission for each key themselves.
+	// These handlers check a permission for each key themselves.
 	many := func(method, path string, action auth.Action, h opswire.Handler) httpd.Route {
 		return httpd.Route{Methods: []string{method}, Path: base + path, Resource: httpd.LoggedIn, Action: action, Handler: opswire.Serve(a.log, h)}
 	}

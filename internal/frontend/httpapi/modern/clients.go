@@ -12,8 +12,7 @@ type Client struct {
 	ID        string
 	Ephemeral bool
 	Updated   int64 // milliseconds since the epoch
-	// Connection is that of a client that speaks gRPC; nil for an address, which is
-	// IP and Port.
+	// Connection is set for a gRPC client. Other clients have only IP and Port.
 	Connection *naming.Connection
 	IP         string
 	Port       int32

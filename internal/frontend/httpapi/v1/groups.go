@@ -19,10 +19,9 @@ func (a *API) Groups() []httpd.Group {
 	}
 }
 
-// refuseDisabled refuses requests that an operator has disabled: those whose URL begins with a
-// prefix in the switch limitedUrlMap, and those that the server status set by
-// overriddenServerStatus does not allow. It reports whether it has answered the
-// request. An allowed request costs no allocation.
+// refuseDisabled refuses requests that an operator has disabled, either by a URL prefix in the switch
+// limitedUrlMap, or by the server status in overriddenServerStatus. It reports whether it has answered
+// the request. An allowed request costs no allocation.
 func (a *API) refuseDisabled(x *httpd.Exchange) bool {
 	switches := a.core.Switches()
 	if len(switches.LimitedURLMap) > 0 {

@@ -80,8 +80,8 @@ type Config struct {
 	// AnswerTimeout bounds the wait for the answer to an HTTP request, a MySQL
 	// login and a MySQL command, each.
 	AnswerTimeout time.Duration
-	// Allow are the addresses that may be connected to. When it is empty, those are all
-	// but the reserved ones; see [reserved]. Deny are those that may not, and wins.
+	// Allow lists the addresses that may be probed. An empty list allows all but the [reserved] ones.
+	// Deny lists forbidden addresses. It takes precedence over Allow.
 	Allow, Deny []netip.Prefix
 }
 
