@@ -127,7 +127,10 @@ func (f *ClientFilter) covers(k registry.ServiceKey) bool {
 
 // coversIdle reports whether a connection without instances and subscriptions matches.
 func (f *ClientFilter) coversIdle(tenant string) bool {
-	if f.Group != "" || f.Service != "" || f.Visible != nil && (tenant == "" || !f.Visible(registry.ServiceKey{Namespace: registry.NamespaceID(tenant)})) {
+	if f.Group != "" || f.Service != "" {
+		return false
+	}
+	if f.Visible != nil && (tenant == "" || !f.Visible(registry.ServiceKey{Namespace: registry.NamespaceID(tenant)})) {
 		return false
 	}
 	return f.Namespace == "" || tenant != "" && f.Namespace == registry.NamespaceID(tenant)

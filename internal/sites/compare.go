@@ -131,7 +131,11 @@ func (c *comparison) compareKey(k *catalog.CopiedKey) error {
 // isFollowed reports whether a configuration belongs to the primary, or will when a former primary
 // begins to follow. config may be nil.
 func (c *comparison) isFollowed(config *catalog.Config) bool {
-	return config != nil && (config.Followed || c.record.Role != follower && c.record.wasPrimary() && !config.Own)
+	if config == nil {
+		return false
+	}
+	willFollow := c.record.Role != follower && c.record.wasPrimary() && !config.Own
+	return config.Followed || willFollow
 }
 
 // checkLimits stops a copy that cannot fit before it uses more memory. It drops the history that this

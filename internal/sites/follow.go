@@ -258,7 +258,8 @@ func (c *comparison) checkClashes(trial bool) error {
 // revocations still arrive. cause is why the copy was not stored, and is the usual result.
 func (s *Site) storeAccounts(ctx context.Context, answer *reply, c *comparison, trial bool, cause error) error {
 	r := c.record
-	if answer.Accounts == nil || !command.HasCode(cause, command.LimitExceeded) || c.have.Epoch == "" || trial && r.Admin != c.selected.Admin {
+	isAdminUnconfirmed := trial && r.Admin != c.selected.Admin
+	if answer.Accounts == nil || !command.HasCode(cause, command.LimitExceeded) || c.have.Epoch == "" || isAdminUnconfirmed {
 		return cause
 	}
 	if answer.Position.Accounts == r.Position.Accounts {

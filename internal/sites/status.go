@@ -113,7 +113,10 @@ func (l link) predatesConfirmation(r *record) bool {
 		return false
 	}
 	sameHistory := l.Stamp != "" && l.Stamp != r.Stamp && r.Position.Namespaces == ""
-	return l.State == opsv1.LinkWaiting && (sameHistory || r.Position.Epoch != l.WaitsWith) || l.State == opsv1.LinkCurrent && sameHistory
+	if l.State == opsv1.LinkWaiting {
+		return sameHistory || r.Position.Epoch != l.WaitsWith
+	}
+	return l.State == opsv1.LinkCurrent && sameHistory
 }
 
 // lastCurrent returns when a follower was last known to have all changes, in milliseconds, or 0.

@@ -231,7 +231,8 @@ func (c *caller) authorized(ctx context.Context, server servers.Server, r *reque
 			return answer{}, &wire.Error{Kind: wire.Unauthorized, Server: server.HTTP(), Err: err}
 		}
 		a, refusal := c.once(ctx, server, r, fields)
-		if refusal == nil || again || refusal.HTTPStatus != http.StatusForbidden && refusal.HTTPStatus != http.StatusUnauthorized || !c.auth.Refused(fields) {
+		isDenied := refusal != nil && (refusal.HTTPStatus == http.StatusForbidden || refusal.HTTPStatus == http.StatusUnauthorized)
+		if !isDenied || again || !c.auth.Refused(fields) {
 			return a, refusal
 		}
 	}

@@ -152,7 +152,8 @@ func isSwitched(now, was json.RawMessage, value string) bool {
 	}
 	is, errIs := strconv.ParseFloat(text, 64)
 	want, errWant := strconv.ParseFloat(value, 64)
-	return text == value || errIs == nil && errWant == nil && is == want || text == "" && value == "null"
+	isSameNumber := errIs == nil && errWant == nil && is == want
+	return text == value || isSameNumber || text == "" && value == "null"
 }
 
 // showSwitches prints all switches, or the one in only.

@@ -99,8 +99,9 @@ func keyCommand(p *program.Process, cmd *cobra.Command, run func(ctx context.Con
 // accepted too. Names contain neither separator.
 func (s *session) key(name string) (opsv1.ConfigKey, error) {
 	key := opsv1.ConfigKey{Namespace: s.NamespaceID(), Group: cmp.Or(s.group, remote.DefaultGroup)}
+	isRelative := strings.HasPrefix(name, "./") || strings.HasPrefix(name, "../")
 	switch parts := strings.Split(strings.Replace(name, "@@", "/", 1), "/"); {
-	case len(parts) > 3 || strings.HasPrefix(name, "/") || strings.HasPrefix(name, "./") && isFile(name) || strings.HasPrefix(name, "../") && isFile(name):
+	case len(parts) > 3 || strings.HasPrefix(name, "/") || isRelative && isFile(name):
 		return key, program.Usagef("%q is a path; write the name of the configuration, DATAID or GROUP/DATAID, before any file", name)
 	case len(parts) == 3 && s.Namespace != "" && s.Namespace != parts[0]:
 		return key, program.Usagef("%q is in namespace %q, but the command is for namespace %s", name, parts[0], s.Namespace)

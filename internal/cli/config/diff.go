@@ -127,7 +127,9 @@ func (s *session) diffFile(ctx context.Context, key opsv1.ConfigKey, file string
 func (o *otherSide) open(s *session) (*session, error) {
 	other := *s
 	other.Client = new(*s.Client)
-	if o.server == "" && (o.user != "" || o.passwordFile != "" || o.tokenFile != "") || (o.user == "") != (o.passwordFile == "") {
+	hasLogin := o.user != "" || o.passwordFile != "" || o.tokenFile != ""
+	isHalfLogin := (o.user == "") != (o.passwordFile == "")
+	if hasLogin && o.server == "" || isHalfLogin {
 		return nil, program.Usagef("a login for the other server needs --from, and --from-user with --from-password-file, or --from-token-file")
 	}
 	if o.server != "" {

@@ -319,7 +319,9 @@ func (l *Layout) narrow() {
 func (l *Layout) widest(names bool) (widest *tableColumn) {
 	for n := range l.columns {
 		c := &l.columns[n]
-		if least := c.kind.least(); least > 0 && (c.kind == nameColumn) == names && c.fitted > least && (widest == nil || c.fitted > widest.fitted) {
+		least := c.kind.least()
+		canShrink := least > 0 && c.fitted > least
+		if canShrink && (c.kind == nameColumn) == names && (widest == nil || c.fitted > widest.fitted) {
 			widest = c
 		}
 	}

@@ -211,7 +211,8 @@ func (r *reader) skip(entry string) bool {
 	switch name := path.Base(entry); {
 	case entry == MetadataFile:
 	case strings.HasPrefix(name, "."):
-		harmless := path.Dir(entry) == "." && name != ".meta.yml" || strings.HasPrefix(name, ".git") || strings.HasPrefix(name, "._") || name == ".DS_Store"
+		isFromTool := strings.HasPrefix(name, ".git") || strings.HasPrefix(name, "._") || name == ".DS_Store"
+		harmless := isFromTool || path.Dir(entry) == "." && name != ".meta.yml"
 		r.leaveOut(entry, "it is hidden; if a name begins with a dot, write %2E for it", harmless)
 	case isLitter(name):
 		r.leaveOut(entry, "it is a backup or a temporary file", false)

@@ -106,7 +106,9 @@ func fit(reply *dns.Msg, addresses []dns.RR, size int) {
 // answer fills the reply. It returns the addresses of the targets of its records.
 func (a *answers) answer(reply *dns.Msg, q dns.Question, from netip.Addr, size int) (addresses []dns.RR) {
 	name, ours := splitName(q.Name).cut(a.suffix)
-	if !ours || q.Qclass != dns.ClassINET && q.Qclass != dns.ClassANY || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR {
+	isInternet := q.Qclass == dns.ClassINET || q.Qclass == dns.ClassANY
+	isZoneTransfer := q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR
+	if !ours || !isInternet || isZoneTransfer {
 		reply.Rcode = dns.RcodeRefused
 		return nil
 	}

@@ -287,7 +287,9 @@ func (a *surveyedApp) summary() opsv1.ApplicationSummary {
 		out.Silenced = p.Silence != nil
 	}
 	isBad := a.problem != nil && !a.problem.Recovering
-	out.Down = isBad && a.problem.Severity == problem.Critical || out.Available == 0 && (isBad || out.Missing+out.Unhealthy > 0)
+	isCritical := isBad && a.problem.Severity == problem.Critical
+	hasFailed := isBad || out.Missing+out.Unhealthy > 0
+	out.Down = isCritical || out.Available == 0 && hasFailed
 	return out
 }
 

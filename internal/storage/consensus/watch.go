@@ -155,7 +155,9 @@ func (w *watcher) checkProblems() {
 	for _, m := range w.fsm.members.list() {
 		p := w.problemOf(m)
 		self := m.ID == w.cfg.ID
-		if m.Removed || self && (p.Kind == ProblemDisk || p.Kind == ProblemLink) || !self && !w.leads() && p.Kind != ProblemReplaced {
+		hasOwnCheck := self && (p.Kind == ProblemDisk || p.Kind == ProblemLink)
+		isForLeader := !self && !w.leads() && p.Kind != ProblemReplaced
+		if m.Removed || hasOwnCheck || isForLeader {
 			delete(w.logged, m.ID)
 			continue
 		}

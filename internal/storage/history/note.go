@@ -71,8 +71,12 @@ func (f *Filter) matchesConfig(r *Record) bool {
 	e := &r.Event
 	c := r.Config
 	asked := slices.Contains(f.Kinds, e.Kind)
-	if !f.Configs || len(f.Kinds) > 0 && !asked || f.ClientID != "" || f.Actor != "" && f.Actor != e.Cause.Actor || f.DataID != "" && f.DataID != c.DataID ||
-		f.Visible != nil && !f.Visible(e.Kind, registry.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.DataID}) {
+	switch {
+	case !f.Configs, f.ClientID != "",
+		len(f.Kinds) > 0 && !asked,
+		f.Actor != "" && f.Actor != e.Cause.Actor,
+		f.DataID != "" && f.DataID != c.DataID,
+		f.Visible != nil && !f.Visible(e.Kind, registry.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.DataID}):
 		return false
 	}
 	inScope := f.Service == "" && (f.Namespace == "" || f.Namespace == c.Namespace) && (f.Group == "" || f.Group == c.Group)

@@ -85,7 +85,9 @@ func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Servi
 				found = append(found, Difference{Service: service.String(), Instance: i.Addr(), Cluster: i.Cluster, To: to.Name, Undecided: true})
 			}
 			has := other != nil && (!i.Ephemeral || !admin.IsCopy(other))
-			if n == 1 && !cfg.BothWays || admin.IsCopy(i) || has && (n == 1 || !i.Ephemeral || admin.InService(i) || !admin.InService(other)) {
+			isMirrored := (n != 1 || cfg.BothWays) && !admin.IsCopy(i)
+			lacksOverride := has && n != 1 && i.Ephemeral && !admin.InService(i) && admin.InService(other)
+			if !isMirrored || has && !lacksOverride {
 				continue
 			}
 			if !i.Ephemeral {
