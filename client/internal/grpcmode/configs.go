@@ -231,7 +231,7 @@ func (t *Configs) Listen(ctx context.Context, md5s map[configwire.Key]string) ([
 	return nil, nil
 }
 
-// compare listens to the keys in held and to no others, and returns those that have changed.
+// compare listens to the keys in md5s and to no others, and returns the keys that have changed.
 func (t *Configs) compare(ctx context.Context, c *conn, md5s map[configwire.Key]string) ([]configwire.Key, error) {
 	var wanted, unwanted []listenEntry
 	for key, md5 := range md5s {

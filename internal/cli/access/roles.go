@@ -98,8 +98,8 @@ func warnOfUnknownNamespace(ctx context.Context, c *remote.Client, resource stri
 	if !inNamespace {
 		return // * or follow
 	}
-	if problem, unknown := c.NamespaceProblem(ctx, id); unknown {
-		fmt.Fprintln(c.Notes, "warning: "+cmp.Or(problem, fmt.Sprintf("no namespace with the ID %q was created; see `rollcall namespaces`", id)))
+	if why, unknown := c.WhyNoNamespace(ctx, id); unknown {
+		fmt.Fprintln(c.Notes, "warning: "+cmp.Or(why, fmt.Sprintf("no namespace with the ID %q was created; see `rollcall namespaces`", id)))
 	}
 }
 

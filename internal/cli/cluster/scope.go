@@ -31,7 +31,7 @@ func doubtAbout(ctx context.Context, c *remote.Client, scope opsv1.SilenceScope)
 	if !isNamespaceKnown && c.Get(ctx, "/namespaces", nil, &all) == nil {
 		isNamespaceKnown = slices.ContainsFunc(all.Namespaces, func(n opsv1.Namespace) bool { return wildcard.Match(scope.Namespace, n.ID) })
 		if !isNamespaceKnown {
-			hint, _ := c.NamespaceProblem(ctx, scope.Namespace)
+			hint, _ := c.WhyNoNamespace(ctx, scope.Namespace)
 			return fmt.Sprintf("there is no namespace %s; %s", scope.Namespace, cmp.Or(hint, "`rollcall namespaces` lists them"))
 		}
 	}

@@ -104,13 +104,13 @@ func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
 
 // check returns the problems of all drafts.
 func (b *batch) check(current snapshot, force bool) error {
-	var problems []error
+	var errs []error
 	for _, d := range b.drafts {
 		if err := d.check(current.of(d.ConfigKey), force); err != nil {
-			problems = append(problems, err)
+			errs = append(errs, err)
 		}
 	}
-	return folder.Problems(problems)
+	return folder.JoinErrors(errs)
 }
 
 // missing returns the configurations that b lacks: those that a prune by source deletes, and the

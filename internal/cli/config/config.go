@@ -163,7 +163,7 @@ func (s *session) withNamesakes(ctx context.Context, err error) error {
 	if !isNotFound(err) {
 		return err
 	}
-	if problem, _ := s.NamespaceProblem(ctx, s.Namespace); problem != "" {
+	if problem, _ := s.WhyNoNamespace(ctx, s.Namespace); problem != "" {
 		return fmt.Errorf("%w; %s", err, problem)
 	}
 	_, problem := remote.ConfigProblem(err)

@@ -123,7 +123,7 @@ func (d *draft) check(current *opsv1.Config, force bool) error {
 		return nil
 	}
 	if bad, ok := errors.AsType[*syntax.Error](syntax.Check(typ, d.DataID, d.Content)); ok {
-		return fmt.Errorf("%s:%d:%d: invalid %s: %s; %w", d.file, bad.Line, bad.Column, bad.Format, table.Printable(bad.Problem.Text), errSyntax)
+		return fmt.Errorf("%s:%d:%d: invalid %s: %s; %w", d.file, bad.Line, bad.Column, bad.Format, table.Printable(bad.Reason.Text), errSyntax)
 	}
 	return nil
 }

@@ -14,19 +14,19 @@ import (
 // is probably mistyped: it was not created and is not in use, although it resembles a namespace, or
 // others were created. On a server where nobody creates namespaces, it only prints a note.
 func (s *session) checkNamespace(ctx context.Context, id string) error {
-	problem, unknown := s.NamespaceProblem(ctx, id)
+	why, unknown := s.WhyNoNamespace(ctx, id)
 	if !unknown {
 		return nil
 	}
 	if s.isInUse(ctx, id) {
-		if problem != "" {
-			s.note("note: %s", problem)
+		if why != "" {
+			s.note("note: %s", why)
 		}
 		return nil
 	}
 	create := program.CommandLine("namespaces add", nil, id)
-	if problem != "" {
-		return fmt.Errorf("%s; nothing was changed", problem)
+	if why != "" {
+		return fmt.Errorf("%s; nothing was changed", why)
 	}
 	if created, _ := s.Namespaces(ctx); len(created) > 1 { // the first is public
 		return fmt.Errorf("there is no namespace %s; `rollcall namespaces` lists them, and `%s` creates it", table.Printable(id), create)

@@ -51,16 +51,16 @@ func serveStatus(address string, current func() status) (at net.Addr, stop func(
 
 // writeMetrics writes the state in the text form of Prometheus.
 func writeMetrics(w io.Writer, s status) {
-	problems := 0
+	obstacles := 0
 	if s.Status != nil {
 		writeMirrorMetrics(w, s.Status)
-		problems += len(s.Problems)
+		obstacles += len(s.Obstacles)
 	}
 	if s.Configs != nil {
 		writeConfigMetrics(w, s.Configs)
-		problems += len(s.Configs.Problems)
+		obstacles += len(s.Configs.Obstacles)
 	}
-	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", problems)
+	fmt.Fprintf(w, "# TYPE rollcall_mirror_problems gauge\nrollcall_mirror_problems %d\n", obstacles)
 }
 
 func writeMirrorMetrics(w io.Writer, s *mirror.Status) {
@@ -122,7 +122,7 @@ func (s *status) print(w io.Writer) {
 	}
 	if k := s.Configs; k != nil {
 		fmt.Fprintf(w, "%s from %s to %s: %d waiting, %s copied\n", counted(k.Configs, "configuration"), k.From, k.To, k.Waiting, counted(k.Copied, "change"))
-		printProblems(w, k.Problems)
+		printObstacles(w, k.Obstacles)
 	} else {
 		fmt.Fprintln(w, "no mirror of configurations answers")
 	}
@@ -178,7 +178,7 @@ func printServices(w io.Writer, s *mirror.Status) {
 		fmt.Fprintln(w, table.Printable("out of service in "+s.Sides[0].Name+": "+instance))
 	}
 	noteNamespaces(w, s.OtherNamespaces)
-	printProblems(w, s.Problems)
+	printObstacles(w, s.Obstacles)
 }
 
 func noteNamespaces(w io.Writer, others []string) {
@@ -187,8 +187,8 @@ func noteNamespaces(w io.Writer, others []string) {
 	}
 }
 
-func printProblems(w io.Writer, problems []mirror.Problem) {
-	for _, p := range problems {
+func printObstacles(w io.Writer, obstacles []mirror.Obstacle) {
+	for _, p := range obstacles {
 		fmt.Fprintln(w, table.Printable("not mirrored: "+strings.Join(strings.Fields(p.Name+" "+p.Instance+" in "+p.Registry), " ")+": "+p.Text))
 	}
 }

@@ -18,10 +18,10 @@ func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 	return c.Nacos().ListedNamespaces(ctx)
 }
 
-// NamespaceProblem says why id is probably not the namespace that the user means: it is the
+// WhyNoNamespace says why id is probably not the namespace that the user means: it is the
 // display name of another, or differs from an ID only in case. unknown is true if no such
 // namespace exists; false if that cannot be checked.
-func (c *Client) NamespaceProblem(ctx context.Context, id string) (problem string, unknown bool) {
+func (c *Client) WhyNoNamespace(ctx context.Context, id string) (why string, unknown bool) {
 	if id == "" || id == PublicNamespace || strings.Contains(id, "*") {
 		return "", false
 	}
@@ -42,7 +42,7 @@ func (c *Client) NamespaceProblem(ctx context.Context, id string) (problem strin
 
 // NoteNamespace tells the user if the namespace of the command is probably not the intended one.
 func (c *Client) NoteNamespace(ctx context.Context) {
-	if problem, _ := c.NamespaceProblem(ctx, c.Namespace); problem != "" {
-		fmt.Fprintln(c.Notes, "note: "+problem)
+	if why, _ := c.WhyNoNamespace(ctx, c.Namespace); why != "" {
+		fmt.Fprintln(c.Notes, "note: "+why)
 	}
 }

@@ -123,8 +123,8 @@ func loadSettings(p *program.Process, flags *pflag.FlagSet) (*Settings, error) {
 		switch {
 		case settingVariables[e.Key] == "" || e.Key == flagFile:
 			return nil, fmt.Errorf("%s: %s:%d: there is no setting %s", flagFile, path, e.Line, e.Key)
-		case e.Problem != "":
-			return nil, fmt.Errorf("%s: %s:%d: %s %s", flagFile, path, e.Line, e.Key, e.Problem)
+		case e.Invalid != "":
+			return nil, fmt.Errorf("%s: %s:%d: %s %s", flagFile, path, e.Line, e.Key, e.Invalid)
 		}
 		value := strings.TrimSpace(strings.Join(e.Texts, ","))
 		if strings.HasSuffix(e.Key, "-file") {

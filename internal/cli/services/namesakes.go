@@ -22,8 +22,8 @@ func namesakeHint(ctx context.Context, c *remote.Client, s serviceName) string {
 	if names := namesakes(ctx, c, s); len(names) > 0 {
 		hint = "; there is " + strings.Join(names, " and ")
 	}
-	if problem, _ := c.NamespaceProblem(ctx, c.Namespace); problem != "" {
-		hint += "; " + problem
+	if why, _ := c.WhyNoNamespace(ctx, c.Namespace); why != "" {
+		hint += "; " + why
 	}
 	return table.Printable(hint)
 }

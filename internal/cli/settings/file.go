@@ -22,8 +22,8 @@ type Entry struct {
 	// Texts is the value as it was written. A list has one text per item; a key
 	// without a value has none.
 	Texts []string
-	// Problem says why the value cannot be that of a setting, such as a section; "" if it can.
-	Problem string
+	// Invalid says why the value cannot be that of a setting, such as a section; "" if it can.
+	Invalid string
 
 	list    bool      // whether it was written as a YAML list
 	records [][]Entry // the entries of those items of a list that are sections
@@ -152,13 +152,13 @@ func entryOf(key string, line int, value *yaml.Node) Entry {
 	e := Entry{Key: key, Line: line}
 	switch {
 	case value.Kind == yaml.MappingNode:
-		e.Problem = "takes a value, not a section"
+		e.Invalid = "takes a value, not a section"
 	case value.Kind == yaml.SequenceNode:
 		e.list = true
 		for _, item := range value.Content {
 			item = resolve(item)
 			if item.Kind != yaml.ScalarNode || item.Tag == "!!null" {
-				e.Problem = "must be a list of plain values"
+				e.Invalid = "must be a list of plain values"
 			}
 			e.Texts = append(e.Texts, item.Value)
 			if item.Kind == yaml.MappingNode {

@@ -123,15 +123,15 @@ func (s *Schema[T]) fromFile(path string, out *Loaded[T]) (values map[string]giv
 			values[e.Key] = v
 			continue
 		}
-		if len(e.Texts) == 0 && e.Problem == "" && !e.list {
-			e.Problem = "is empty; give a value or remove the line"
+		if len(e.Texts) == 0 && e.Invalid == "" && !e.list {
+			e.Invalid = "is empty; give a value or remove the line"
 		}
 		switch {
 		case len(e.Texts) == 0 && s.isSection(e.Key): // all its keys are commented out
 		case s.byKey[e.Key] == nil:
 			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: "is not a setting; " + s.advice(e.Key)})
-		case e.Problem != "":
-			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: e.Problem})
+		case e.Invalid != "":
+			faults = append(faults, &Fault{Key: e.Key, Value: v.String(), Source: v.source, Reason: e.Invalid})
 		default:
 			values[e.Key] = v
 		}

@@ -61,8 +61,8 @@ func (n *Setting) setRecords(root reflect.Value, v given, getenv func(string) st
 			switch {
 			case at < 0:
 				fault(e.Line, "%.20q is not a key of a %s; the keys are %s", e.Key, n.Value, n.fieldKeys())
-			case e.Problem != "":
-				fault(e.Line, "%s %s", e.Key, e.Problem)
+			case e.Invalid != "":
+				fault(e.Line, "%s %s", e.Key, e.Invalid)
 			case len(e.Texts) == 0 && !e.list:
 				fault(e.Line, "%s is empty; give a value or remove the line", e.Key)
 			default:

@@ -40,8 +40,8 @@ type Folder struct {
 const (
 	// maxDepth is more than the longest group and data ID need.
 	maxDepth = 32
-	// maxProblems limits the problems that an error lists.
-	maxProblems = 20
+	// maxErrors limits the errors that [JoinErrors] lists.
+	maxErrors = 20
 )
 
 // reader holds the state of one [Read].
@@ -49,7 +49,7 @@ type reader struct {
 	Folder
 	root     *os.Root
 	progress func(files int)
-	problems []error
+	errs     []error
 	entries  int
 	room     int64 // bytes that may still be read
 	paths    map[Name]string
@@ -96,15 +96,15 @@ func scan(ctx context.Context, root *os.Root, flatGroup string, progress func(fi
 		return nil, err
 	}
 	r.addMetadata()
-	return r, Problems(r.problems)
+	return r, JoinErrors(r.errs)
 }
 
-// Problems joins the errors of several files. It lists the first ones and counts the others.
-func Problems(all []error) error {
-	if len(all) <= maxProblems {
+// JoinErrors joins the errors of several files. It lists the first ones and counts the others.
+func JoinErrors(all []error) error {
+	if len(all) <= maxErrors {
 		return errors.Join(all...)
 	}
-	return fmt.Errorf("%d files have problems; the first are:\n%w", len(all), errors.Join(all[:maxProblems]...))
+	return fmt.Errorf("%d files have problems; the first are:\n%w", len(all), errors.Join(all[:maxErrors]...))
 }
 
 // shown returns the path of an entry for messages.
@@ -117,7 +117,7 @@ func (r *reader) shown(entry string) string {
 }
 
 func (r *reader) refuse(entry, format string, args ...any) {
-	r.problems = append(r.problems, fmt.Errorf("%s: %s", r.shown(entry), fmt.Sprintf(format, args...)))
+	r.errs = append(r.errs, fmt.Errorf("%s: %s", r.shown(entry), fmt.Sprintf(format, args...)))
 }
 
 func (r *reader) leaveOut(entry, reason string, harmless bool) {

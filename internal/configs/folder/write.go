@@ -37,7 +37,7 @@ func Write(ctx context.Context, dir string, files []File, overwrite bool, progre
 	}
 	all, changed, conflicts := merge(before.Files, files)
 	if len(conflicts) > 0 && !overwrite {
-		return nil, Problems(conflicts)
+		return nil, JoinErrors(conflicts)
 	}
 	names := slices.SortedFunc(maps.Keys(all), func(a, b Name) int { return cmp.Compare(a.String(), b.String()) })
 	paths := Paths(names)

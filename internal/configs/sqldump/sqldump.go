@@ -48,11 +48,11 @@ type Skipped struct{ Name, Reason string }
 
 // Error says why a dump cannot be read. It never quotes a content.
 type Error struct {
-	Line    int
-	Problem string
+	Line   int
+	Reason string
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Problem) }
+func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Reason) }
 
 // ErrNoConfigs is returned for a dump without rows of config_info.
 var ErrNoConfigs = errors.New("it has no rows of the table config_info; dump the database of Nacos with its data")
@@ -136,8 +136,8 @@ func (p *parser) nacosDatabase() (string, error) {
 	case 1:
 		return found[0].database, nil
 	}
-	problem := fmt.Sprintf("the databases %.64q and %.64q both have configurations; dump only one of them", found[0].database, found[1].database)
-	return "", &Error{found[1].rows[0].line, problem}
+	reason := fmt.Sprintf("the databases %.64q and %.64q both have configurations; dump only one of them", found[0].database, found[1].database)
+	return "", &Error{found[1].rows[0].line, reason}
 }
 
 func (r *row) key() catalog.Key {

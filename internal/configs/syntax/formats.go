@@ -30,12 +30,12 @@ func checkJSON(text string) *Error {
 			return errorAt(text, len(text), phrase.New("json-incomplete", "the text ends before the value is complete"))
 		}
 		offset := int(fault.Offset) - 1
-		return errorAt(text, offset, jsonProblem(fault, data, offset))
+		return errorAt(text, offset, jsonReason(fault, data, offset))
 	})
 }
 
-// jsonProblem describes the unexpected character at an offset of data, without quoting it.
-func jsonProblem(fault *json.SyntaxError, data []byte, offset int) phrase.Phrase {
+// jsonReason describes the unexpected character at an offset of data, without quoting it.
+func jsonReason(fault *json.SyntaxError, data []byte, offset int) phrase.Phrase {
 	afterComma := bytes.HasSuffix(bytes.TrimRight(data[:offset], " \t\r\n"), []byte(","))
 	switch message := fault.Error(); {
 	case strings.Contains(message, "in string escape"), strings.Contains(message, "hexadecimal"):
@@ -103,12 +103,12 @@ func checkTOML(text string) *Error {
 			return nil
 		}
 		// The library's messages quote keys and values.
-		problem := phrase.New("unexpected-character", "unexpected or missing character, or invalid value")
+		reason := phrase.New("unexpected-character", "unexpected or missing character, or invalid value")
 		switch message := err.Error(); {
 		case strings.Contains(message, "already"):
-			problem = phrase.New("toml-duplicate", "a key or table is defined twice")
+			reason = phrase.New("toml-duplicate", "a key or table is defined twice")
 		case strings.Contains(message, "nest"):
-			problem = phrase.New("nested-too-deeply", "values are nested too deeply")
+			reason = phrase.New("nested-too-deeply", "values are nested too deeply")
 		}
 		offset := 0
 		if fault, ok := errors.AsType[*toml.DecodeError](err); ok {
@@ -118,7 +118,7 @@ func checkTOML(text string) *Error {
 			}
 			offset += column - 1
 		}
-		return errorAt(text, offset, problem)
+		return errorAt(text, offset, reason)
 	})
 }
 
@@ -159,7 +159,7 @@ func checkXML(text string) *Error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
-			return errorAt(text, int(decoder.InputOffset())-1, xmlProblem(err))
+			return errorAt(text, int(decoder.InputOffset())-1, xmlReason(err))
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
@@ -186,8 +186,8 @@ func checkXML(text string) *Error {
 	}
 }
 
-// xmlProblem describes an error of encoding/xml without the names that it quotes.
-func xmlProblem(err error) phrase.Phrase {
+// xmlReason describes an error of encoding/xml without the names that it quotes.
+func xmlReason(err error) phrase.Phrase {
 	switch message := err.Error(); {
 	case strings.Contains(message, "closed by"), strings.Contains(message, "unexpected end element"):
 		return phrase.New("xml-end-tag", "the end tag does not match the start tag")

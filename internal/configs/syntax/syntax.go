@@ -33,7 +33,7 @@ type Error struct {
 	Format string
 	// Line and Column count from 1. Column counts characters.
 	Line, Column int
-	Problem      phrase.Phrase
+	Reason       phrase.Phrase
 
 	warning bool // Check returns it as a Warning
 }
@@ -43,7 +43,7 @@ func (e *Error) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text of Error with its code.
 func (e *Error) Phrase() phrase.Phrase {
-	return phrase.New("syntax-error", "invalid %{format}s at line %{line}d, column %{column}d: %{cause}s", e.Format, e.Line, e.Column, e.Problem)
+	return phrase.New("syntax-error", "invalid %{format}s at line %{line}d, column %{column}d: %{cause}s", e.Format, e.Line, e.Column, e.Reason)
 }
 
 // Position returns Line and Column.
@@ -53,7 +53,7 @@ func (e *Error) Position() (line, column int) { return e.Line, e.Column }
 type Warning struct {
 	Format       string
 	Line, Column int
-	Problem      phrase.Phrase
+	Reason       phrase.Phrase
 }
 
 // Error returns the format, the position and the problem.
@@ -61,7 +61,7 @@ func (w *Warning) Error() string { return w.Phrase().Text }
 
 // Phrase returns the text of Error with its code.
 func (w *Warning) Phrase() phrase.Phrase {
-	return phrase.New("syntax-warning", "%{format}s at line %{line}d, column %{column}d: %{cause}s", w.Format, w.Line, w.Column, w.Problem)
+	return phrase.New("syntax-warning", "%{format}s at line %{line}d, column %{column}d: %{cause}s", w.Format, w.Line, w.Column, w.Reason)
 }
 
 // Unwrap returns [configs.ErrDoubtful].
@@ -109,7 +109,7 @@ func Check(typ, dataID, content string) error {
 	case found == nil:
 		return nil
 	case found.warning:
-		return &Warning{Format: c.format, Line: found.Line, Column: found.Column, Problem: found.Problem}
+		return &Warning{Format: c.format, Line: found.Line, Column: found.Column, Reason: found.Reason}
 	default:
 		found.Format = c.format
 		return found
@@ -162,15 +162,15 @@ func tagItems(text string) int {
 	return int(min(perTag*float64(strings.Count(text, "!")), math.MaxInt32/2))
 }
 
-func warningAt(line, column int, problem phrase.Phrase) *Error {
-	return &Error{Line: line, Column: column, Problem: problem, warning: true}
+func warningAt(line, column int, reason phrase.Phrase) *Error {
+	return &Error{Line: line, Column: column, Reason: reason, warning: true}
 }
 
 // errorAt returns an error at a byte offset of text.
-func errorAt(text string, offset int, problem phrase.Phrase) *Error {
+func errorAt(text string, offset int, reason phrase.Phrase) *Error {
 	before := text[:min(max(offset, 0), len(text))]
 	line := before[strings.LastIndexByte(before, '\n')+1:]
-	return &Error{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1, Problem: problem}
+	return &Error{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(line) + 1, Reason: reason}
 }
 
 var placeholder = regexp.MustCompile(`\$\{(?:[^{}"\\\n]|\$\{[^{}"\\\n]*\})*\}|@[\w.-]+@`)

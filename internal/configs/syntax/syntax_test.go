@@ -66,9 +66,9 @@ func TestCheck(t *testing.T) {
 		got := ""
 		err := Check(c.typ, "name", c.content)
 		if e, ok := errors.AsType[*Error](err); ok {
-			got = fmt.Sprintf("%d:%d %s", e.Line, e.Column, e.Problem)
+			got = fmt.Sprintf("%d:%d %s", e.Line, e.Column, e.Reason)
 		} else if w, ok := errors.AsType[*Warning](err); ok {
-			got = fmt.Sprintf("warning %d:%d %s", w.Line, w.Column, w.Problem)
+			got = fmt.Sprintf("warning %d:%d %s", w.Line, w.Column, w.Reason)
 		}
 		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" || strings.Contains(got, "secret") {
 			t.Errorf("%s %q: got %q, want %q", c.typ, c.content, got, c.want)
@@ -134,7 +134,7 @@ func FuzzCheck(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content string) {
 		for _, typ := range []string{"yaml", "json", "toml", "xml", "properties"} {
 			e, ok := errors.AsType[*Error](Check(typ, "", content))
-			if ok && (e.Line < 1 || e.Column < 1 || strings.Contains(e.Problem.Text+string(e.Problem.Code), "secret")) {
+			if ok && (e.Line < 1 || e.Column < 1 || strings.Contains(e.Reason.Text+string(e.Reason.Code), "secret")) {
 				t.Errorf("%q: %v", content, e)
 			}
 		}

@@ -35,7 +35,7 @@ var (
 func checkYAML(text string) *Error {
 	text = relaxYAML(text)
 	found := parseYAML(text)
-	if found != nil && found.Problem.Code.Name() == "yaml-anchor-name" {
+	if found != nil && found.Reason.Code.Name() == "yaml-anchor-name" {
 		text = renameAnchors(text)
 		found = parseYAML(text)
 	}
@@ -90,7 +90,7 @@ func findTab(text string) *Error {
 		marked.WriteString(line)
 	}
 	found := parseYAML(marked.String())
-	if found == nil || !slices.Contains([]string{"yaml-reserved-character", "yaml-escape", "yaml-line-end-expected"}, found.Problem.Code.Name()) {
+	if found == nil || !slices.Contains([]string{"yaml-reserved-character", "yaml-escape", "yaml-line-end-expected"}, found.Reason.Code.Name()) {
 		return nil
 	}
 	column := 0
@@ -111,7 +111,7 @@ func findTab(text string) *Error {
 // findEscapedQuote warns of \' between double quotes, by parsing the text with an unknown escape there.
 func findEscapedQuote(text string) *Error {
 	found := parseYAML(strings.ReplaceAll(text, `\'`, `\q'`))
-	if found == nil || found.Problem.Code.Name() != "yaml-escape" {
+	if found == nil || found.Reason.Code.Name() != "yaml-escape" {
 		return nil
 	}
 	return warningAt(found.Line, found.Column, phrase.New("spring-escaped-quote", `Spring cannot read \' between double quotes; leave out the backslash`))
@@ -168,27 +168,27 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 	if strings.HasPrefix(message, "line ") {
 		_, message, _ = strings.Cut(message, ": ")
 	}
-	problem := yamlProblem(message)
+	reason := yamlReason(message)
 	part := "parser"
 	mark := "problem_mark"
-	switch problem.Code.Name() {
+	switch reason.Code.Name() {
 	case "yaml-unknown-anchor":
 		part = "event"
 		mark = "start_mark"
 	case "yaml-character":
-		return errorAt(text, field("parser", "parser", "problem_offset"), problem)
+		return errorAt(text, field("parser", "parser", "problem_offset"), reason)
 	case "yaml-colon-expected", "yaml-quote-open":
 		mark = "context_mark" // where the key or the quotation began
 	case "yaml-reserved-character":
 		if runeAt(text, field("parser", part, mark, "index")) == '\t' {
-			problem = phrase.New("yaml-tab", "a tab indents the line; use spaces")
+			reason = phrase.New("yaml-tab", "a tab indents the line; use spaces")
 		}
 	}
-	return &Error{Line: field("parser", part, mark, "line") + 1, Column: field("parser", part, mark, "column") + 1, Problem: problem}
+	return &Error{Line: field("parser", part, mark, "line") + 1, Column: field("parser", part, mark, "column") + 1, Reason: reason}
 }
 
-// yamlProblem gives a message of the parser its code. The library has no types for its errors.
-func yamlProblem(message string) phrase.Phrase {
+// yamlReason gives a message of the parser its code. The library has no types for its errors.
+func yamlReason(message string) phrase.Phrase {
 	has := func(part string) bool { return strings.Contains(message, part) }
 	switch {
 	case has("anchor '"):

@@ -25,13 +25,13 @@ type yamlWalk struct {
 	warning *Error             // the first one
 }
 
-func errorIn(at *yaml.Node, problem phrase.Phrase) *Error {
-	return &Error{Line: at.Line, Column: at.Column, Problem: problem}
+func errorIn(at *yaml.Node, reason phrase.Phrase) *Error {
+	return &Error{Line: at.Line, Column: at.Column, Reason: reason}
 }
 
-func (w *yamlWalk) warn(at *yaml.Node, problem phrase.Phrase) {
+func (w *yamlWalk) warn(at *yaml.Node, reason phrase.Phrase) {
 	if w.warning == nil {
-		w.warning = warningAt(at.Line, at.Column, problem)
+		w.warning = warningAt(at.Line, at.Column, reason)
 	}
 }
 

@@ -236,13 +236,13 @@ func (d *delivery) finished(how outcome) {
 		d.record(registry.PushAcknowledged, phrase.Phrase{}, took)
 	case refused, timedOut:
 		result := Failed
-		problem := phrase.New("push-unacknowledged", "not acknowledged within 5s")
+		reason := phrase.New("push-unacknowledged", "not acknowledged within 5s")
 		if how == refused {
 			result = Refused
-			problem = phrase.New("push-refused", "the client says that it failed")
+			reason = phrase.New("push-refused", "the client says that it failed")
 		}
 		a.observer.PushEnded(result, took)
-		d.record(registry.PushFailed, problem, took)
+		d.record(registry.PushFailed, reason, took)
 		if failures := d.failed(); failures > 0 {
 			retries := backoff.Policy{First: retryDelay, Max: retryMax}
 			a.later(d.sub, retries.After(failures), d.changed)
@@ -295,7 +295,7 @@ func (d *delivery) end() bool {
 
 // record writes the end of a push to the history, once per subscriber and revision. A
 // service that does not exist has no revision to record.
-func (d *delivery) record(kind registry.EventKind, problem phrase.Phrase, took time.Duration) {
+func (d *delivery) record(kind registry.EventKind, reason phrase.Phrase, took time.Duration) {
 	if !d.exists {
 		return
 	}
@@ -304,11 +304,11 @@ func (d *delivery) record(kind registry.EventKind, problem phrase.Phrase, took t
 	if kind == registry.PushAcknowledged {
 		isNew = d.sub.Acknowledge(d.revision, now.Wall, took)
 	} else {
-		isNew = d.sub.PushFailed(d.revision, problem)
+		isNew = d.sub.PushFailed(d.revision, reason)
 	}
 	if isNew {
 		d.client.api.results.add(registry.Event{
-			Kind: kind, At: now, Service: d.sub.Service, Revision: d.revision, Detail: problem.Text, DetailCode: problem.Code,
+			Kind: kind, At: now, Service: d.sub.Service, Revision: d.revision, Detail: reason.Text, DetailCode: reason.Code,
 			Subscriber: d.sub, Took: took,
 		})
 	}

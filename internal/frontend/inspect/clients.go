@@ -285,6 +285,6 @@ func wireClientSubscription(s *naming.Subscription) opsv1.ClientSubscription {
 		Refused: s.Refused, RefusedCode: refusedCode(s.Refused),
 		Acknowledged: s.Receipt.Revision, At: s.Receipt.At, Lag: millis(s.Receipt.Took),
 		Waiting: s.Waiting, WaitingFor: millis(s.For),
-		Failed: s.Receipt.Failed, Problem: s.Receipt.Problem, ProblemCode: wireCode(s.Receipt.ProblemCode),
+		Failed: s.Receipt.Failed, Problem: s.Receipt.Reason, ProblemCode: wireCode(s.Receipt.ReasonCode),
 	}
 }

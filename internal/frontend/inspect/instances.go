@@ -73,7 +73,7 @@ func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (ou
 	for _, i := range view.Instances {
 		value, _ := i.Metadata.Get(key)
 		c := counts[value]
-		counts[value] = opsv1.InstanceCount{Value: value, Instances: c.Instances + 1, Problems: c.Problems + btoi(hasProblem(i))}
+		counts[value] = opsv1.InstanceCount{Value: value, Instances: c.Instances + 1, Problems: c.Problems + btoi(isUnavailable(i))}
 	}
 	out.Values = emptyIfNil(paging.Slice(slices.SortedFunc(maps.Values(counts), func(a, b opsv1.InstanceCount) int {
 		return cmp.Or(cmp.Compare(b.Instances, a.Instances), cmp.Compare(a.Value, b.Value))
@@ -93,7 +93,7 @@ func sortInstances(list []registry.InstanceStatus, order string, reverse bool) {
 	case ByWeight:
 		slices.SortStableFunc(list, func(a, b registry.InstanceStatus) int { return cmp.Compare(b.Instance.Weight, a.Instance.Weight) })
 	case ByProblems:
-		rank := func(i *registry.Instance) int { return btoi(!i.Healthy) + btoi(hasProblem(i)) }
+		rank := func(i *registry.Instance) int { return btoi(!i.Healthy) + btoi(isUnavailable(i)) }
 		slices.SortStableFunc(list, func(a, b registry.InstanceStatus) int { return rank(b.Instance) - rank(a.Instance) })
 	}
 	if reverse {

@@ -122,7 +122,7 @@ func learned(s *registry.Subscriber, receipt registry.Receipt, pushed opsv1.Lear
 	case pushed.State != "":
 		return pushed
 	case receipt.Failed >= change.Event.Revision:
-		return opsv1.Learned{State: opsv1.Failed, Problem: receipt.Problem, ProblemCode: wireCode(receipt.ProblemCode)}
+		return opsv1.Learned{State: opsv1.Failed, Problem: receipt.Reason, ProblemCode: wireCode(receipt.ReasonCode)}
 	case s.Since.Wall > change.Event.At.Wall:
 		return opsv1.Learned{State: opsv1.Later}
 	default:

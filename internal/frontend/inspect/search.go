@@ -25,10 +25,10 @@ func (in *Inspector) namespacesOf(namespace string) []string {
 	return in.cfg.Naming.ServiceNamespaces()
 }
 
-// hasProblems reports whether an instance of a service gets no traffic.
-func (in *Inspector) hasProblems(key registry.ServiceKey) bool {
+// hasUnavailable reports whether an instance of a service gets no traffic.
+func (in *Inspector) hasUnavailable(key registry.ServiceKey) bool {
 	view := in.cfg.Naming.Service(key)
-	return view != nil && slices.ContainsFunc(view.Instances, hasProblem)
+	return view != nil && slices.ContainsFunc(view.Instances, isUnavailable)
 }
 
 // searchFor returns a function that finds a text in the name or the group of a service, or

@@ -56,7 +56,7 @@ func (in *Inspector) Services(ctx context.Context, q *ServiceQuery) opsv1.Servic
 	for _, namespace := range in.namespacesOf(q.Namespace) {
 		keys, _ := in.cfg.Naming.Services(namespace, q.Group, 0, -1)
 		for _, key := range keys {
-			if selected(key) && (!q.Problems || problems.OfService(key) != nil || lost[key] > 0 || in.hasProblems(key)) {
+			if selected(key) && (!q.Problems || problems.OfService(key) != nil || lost[key] > 0 || in.hasUnavailable(key)) {
 				found = append(found, key)
 			}
 		}
@@ -148,15 +148,15 @@ func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, probl
 		if i.Weight == 0 {
 			s.Drained++
 		}
-		if hasProblem(i) {
+		if isUnavailable(i) {
 			s.Problems++
 		}
 	}
 	return s
 }
 
-// hasProblem reports whether an instance gets no traffic.
-func hasProblem(i *registry.Instance) bool { return !i.IsAvailable() }
+// isUnavailable reports whether an instance gets no traffic.
+func isUnavailable(i *registry.Instance) bool { return !i.IsAvailable() }
 
 func countHealthy(instances []*registry.Instance) int {
 	n := 0
@@ -184,7 +184,7 @@ type InstanceQuery struct {
 
 // matches reports whether q selects an instance. Its Search is in lower case.
 func (q *InstanceQuery) matches(i *registry.Instance) bool {
-	if q.Cluster != "" && i.Cluster != q.Cluster || q.Problems && !hasProblem(i) {
+	if q.Cluster != "" && i.Cluster != q.Cluster || q.Problems && !isUnavailable(i) {
 		return false
 	}
 	if q.Search == "" || strings.Contains(strings.ToLower(hostPort(i.IP, i.Port)), q.Search) || strings.Contains(strings.ToLower(i.Cluster), q.Search) {

@@ -7,9 +7,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// problem returns why a push failed, for the history. It is empty for outcomes that are no
+// failureReason returns why a push failed, for the history. It is empty for outcomes that are no
 // failures: a newer push took its place, or the subscription has ended.
-func problem(outcome string) phrase.Phrase {
+func failureReason(outcome string) phrase.Phrase {
 	switch outcome {
 	case Failed:
 		return phrase.New("push-sent-twice", "sent twice and not acknowledged")
@@ -38,7 +38,7 @@ func (s *Sender) record(outcome string, d delivery, since time.Duration) {
 		}
 	} else {
 		e.Kind = registry.PushFailed
-		why := problem(outcome)
+		why := failureReason(outcome)
 		e.Detail = why.Text
 		e.DetailCode = why.Code
 		if e.Detail == "" || !d.sub.PushFailed(d.revision, why) {

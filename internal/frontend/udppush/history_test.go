@@ -66,7 +66,7 @@ func TestPushesAreRecorded(t *testing.T) {
 		if got := kept.lines(); !slices.Equal(got, want) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
-		if got := sub.Receipt(); got.Revision != revision || got.Failed <= revision || got.Problem == "" {
+		if got := sub.Receipt(); got.Revision != revision || got.Failed <= revision || got.Reason == "" {
 			t.Errorf("the receipt is %+v, want revision %d and a later one failed", got, revision)
 		}
 	})

@@ -13,11 +13,11 @@ type Receipt struct {
 	// push reported no change.
 	Revision, At int64
 	Took         time.Duration
-	// Failed is the newest revision that could not be pushed, and Problem says why; 0 for
+	// Failed is the newest revision that could not be pushed, and Reason says why; 0 for
 	// none.
-	Failed      int64
-	Problem     string
-	ProblemCode phrase.Code
+	Failed     int64
+	Reason     string
+	ReasonCode phrase.Code
 }
 
 // acknowledgement and pushFailure are the two halves of a [Receipt].
@@ -28,7 +28,7 @@ type (
 	}
 	pushFailure struct {
 		revision int64
-		problem  string
+		reason   string
 		code     phrase.Code
 	}
 )
@@ -40,8 +40,8 @@ func (s *Subscriber) Receipt() Receipt {
 	r := Receipt{Revision: s.acknowledged.revision, At: s.acknowledged.at, Took: s.acknowledged.took}
 	if f := s.failure; f != nil {
 		r.Failed = f.revision
-		r.Problem = f.problem
-		r.ProblemCode = f.code
+		r.Reason = f.reason
+		r.ReasonCode = f.code
 	}
 	return r
 }
@@ -59,14 +59,14 @@ func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 }
 
 // PushFailed records that a revision could not be pushed to s. It returns false when that
-// is known, or s has acknowledged the revision or a later one. The text of problem must be a
+// is known, or s has acknowledged the revision or a later one. The text of reason must be a
 // constant.
-func (s *Subscriber) PushFailed(revision int64, problem phrase.Phrase) bool {
+func (s *Subscriber) PushFailed(revision int64, reason phrase.Phrase) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if revision <= s.acknowledged.revision || s.failure != nil && revision <= s.failure.revision {
 		return false
 	}
-	s.failure = &pushFailure{revision, problem.Text, problem.Code}
+	s.failure = &pushFailure{revision, reason.Text, reason.Code}
 	return true
 }

@@ -18,27 +18,27 @@ func TestReceipt(t *testing.T) {
 		news bool
 		want Receipt
 	}{
-		{"failed", func() bool { return s.PushFailed(5, phrase.Plain("lost")) }, true, Receipt{Failed: 5, Problem: "lost"}},
-		{"failed again", func() bool { return s.PushFailed(5, phrase.Plain("lost")) }, false, Receipt{Failed: 5, Problem: "lost"}},
+		{"failed", func() bool { return s.PushFailed(5, phrase.Plain("lost")) }, true, Receipt{Failed: 5, Reason: "lost"}},
+		{"failed again", func() bool { return s.PushFailed(5, phrase.Plain("lost")) }, false, Receipt{Failed: 5, Reason: "lost"}},
 		{
 			"then acknowledged", func() bool { return s.Acknowledge(5, 100, time.Second) }, true,
-			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Problem: "lost"},
+			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Reason: "lost"},
 		},
 		{
 			"acknowledged again", func() bool { return s.Acknowledge(5, 200, 0) }, false,
-			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Problem: "lost"},
+			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Reason: "lost"},
 		},
 		{
 			"an older one fails late", func() bool { return s.PushFailed(4, phrase.Plain("slow")) }, false,
-			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Problem: "lost"},
+			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 5, Reason: "lost"},
 		},
 		{
 			"the next one fails", func() bool { return s.PushFailed(7, phrase.Plain("slow")) }, true,
-			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 7, Problem: "slow"},
+			Receipt{Revision: 5, At: 100, Took: time.Second, Failed: 7, Reason: "slow"},
 		},
 		{
 			"an older one is acknowledged late", func() bool { return s.Acknowledge(6, 300, 0) }, true,
-			Receipt{Revision: 6, At: 300, Failed: 7, Problem: "slow"},
+			Receipt{Revision: 6, At: 300, Failed: 7, Reason: "slow"},
 		},
 	} {
 		if news := tt.do(); news != tt.news {

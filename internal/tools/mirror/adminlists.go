@@ -123,7 +123,7 @@ func (m *Mirror) readLists(ctx context.Context, service rollcall.Service) {
 		if err != nil {
 			if ctx.Err() == nil {
 				s.noteFailure(err)
-				m.problems.set(p.topic(topicList), Problem{service.String(), "", s.Name, "cannot read its disabled and persistent instances: " + err.Error()})
+				m.obstacles.set(p.topic(topicList), Obstacle{service.String(), "", s.Name, "cannot read its disabled and persistent instances: " + err.Error()})
 				m.reads.addAfter(service, hiddenPeriod)
 			}
 			return
@@ -136,10 +136,10 @@ func (m *Mirror) readLists(ctx context.Context, service rollcall.Service) {
 			lists[side].add(&instances[n])
 		}
 	}
-	problems := m.syncPersistent(ctx, p, lists, began)
-	problems = append(problems, m.updateOutages(ctx, p, lists)...)
-	problems = append(problems, m.carryOverrides(ctx, p, old, lists[1])...)
-	m.problems.set(p.topic(topicList), problems...)
+	obstacles := m.syncPersistent(ctx, p, lists, began)
+	obstacles = append(obstacles, m.updateOutages(ctx, p, lists)...)
+	obstacles = append(obstacles, m.carryOverrides(ctx, p, old, lists[1])...)
+	m.obstacles.set(p.topic(topicList), obstacles...)
 	if pause := p.keepLists(m, lists, began); pause > 0 {
 		m.reads.addAfter(service, pause)
 	}
@@ -215,13 +215,13 @@ func (m *Mirror) survey(ctx context.Context) {
 			return
 		}
 		began := time.Now()
-		var problems []Problem
+		var obstacles []Obstacle
 		for side, s := range m.sides {
 			if err := m.surveySide(ctx, side); err != nil && ctx.Err() == nil {
-				problems = append(problems, Problem{Registry: s.Name, Text: "cannot look for disabled instances: " + err.Error()})
+				obstacles = append(obstacles, Obstacle{Registry: s.Name, Text: "cannot look for disabled instances: " + err.Error()})
 			}
 		}
-		m.problems.set(topic{kind: topicSurvey}, problems...)
+		m.obstacles.set(topic{kind: topicSurvey}, obstacles...)
 		pause = max(surveyPeriod, 10*time.Since(began))
 	}
 }

@@ -64,7 +64,7 @@ type Configs struct {
 	grace      time.Duration
 	queue      *queue[admin.Key]
 	log        *slog.Logger
-	problems   problems
+	obstacles  obstacles
 	watches    sync.WaitGroup
 	// receiverFollowed is true while the receiver reports its changes.
 	receiverFollowed atomic.Bool
@@ -95,7 +95,7 @@ func NewConfigs(from, to ConfigSide, namespaces []string, grace time.Duration, l
 	log := logger.With("component", "mirror")
 	return &Configs{
 		from: from, to: to, namespaces: namespaces, grace: grace, queue: newQueue[admin.Key](), log: log,
-		problems: problems{log: log}, entries: make(map[admin.Key]*entry), failed: time.Now(),
+		obstacles: obstacles{log: log}, entries: make(map[admin.Key]*entry), failed: time.Now(),
 	}
 }
 
@@ -177,11 +177,11 @@ func (m *Configs) addEntry(ctx context.Context, key admin.Key) {
 func (m *Configs) noteListing(side *ConfigSide, err error) {
 	away := ""
 	if err == nil {
-		m.problems.set(topic{kind: topicSurvey})
+		m.obstacles.set(topic{kind: topicSurvey})
 	} else {
 		away = side.Name
 		m.noteFailure(side)
-		m.problems.set(topic{kind: topicSurvey}, Problem{Registry: side.Name, Text: "cannot list the configurations: " + err.Error()})
+		m.obstacles.set(topic{kind: topicSurvey}, Obstacle{Registry: side.Name, Text: "cannot list the configurations: " + err.Error()})
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -348,19 +348,19 @@ type ConfigStatus struct {
 	To   string `json:"to"`
 	// Configs counts the configurations that either side has. Waiting counts the configurations that
 	// were not compared yet or wait for their deletion. Copied counts the changes since the start.
-	Configs  int       `json:"configs"`
-	Waiting  int       `json:"waiting"`
-	Copied   int       `json:"copied"`
-	Problems []Problem `json:"problems,omitempty"`
+	Configs   int        `json:"configs"`
+	Waiting   int        `json:"waiting"`
+	Copied    int        `json:"copied"`
+	Obstacles []Obstacle `json:"problems,omitempty"`
 	// Away is the server whose configurations cannot be listed, if there is one.
 	Away string `json:"away,omitempty"`
 }
 
 // Status returns the present state.
 func (m *Configs) Status() ConfigStatus {
-	status := ConfigStatus{From: m.from.Name, To: m.to.Name, Problems: m.problems.list()}
+	status := ConfigStatus{From: m.from.Name, To: m.to.Name, Obstacles: m.obstacles.list()}
 	reported := make(map[string]bool)
-	for _, p := range status.Problems {
+	for _, p := range status.Obstacles {
 		reported[p.Name] = true
 	}
 	m.mu.Lock()

@@ -26,15 +26,15 @@ func (m *Configs) compare(ctx context.Context, key admin.Key) {
 	switch {
 	case ctx.Err() != nil:
 	case admin.Refused(err):
-		m.problems.set(t, Problem{Name: key.String(), Registry: side.Name, Text: err.Error()})
+		m.obstacles.set(t, Obstacle{Name: key.String(), Registry: side.Name, Text: err.Error()})
 		m.queue.addAfter(key, listPeriod)
 	case err != nil: // the listing reports that a server is away
 		m.noteFailure(side)
 		m.queue.addAfter(key, retryPause)
 	case conflict != "":
-		m.problems.set(t, Problem{Name: key.String(), Registry: side.Name, Text: conflict})
+		m.obstacles.set(t, Obstacle{Name: key.String(), Registry: side.Name, Text: conflict})
 	default:
-		m.problems.set(t)
+		m.obstacles.set(t)
 	}
 }
 
@@ -109,7 +109,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 func (m *Configs) checkDirection(key admin.Key, e *entry, source, receiver admin.Config) {
 	arrived := e.agreed && source.Copied && source.Revision != e.source.Revision
 	if arrived && receiver.Exists() && !receiver.Copied && !framework.Writes(key) {
-		m.problems.set(topic{kind: topicDirection}, Problem{
+		m.obstacles.set(topic{kind: topicDirection}, Obstacle{
 			Registry: m.from.Name,
 			Text:     "another mirror or an import copies configurations in the opposite direction; stop the wrong one, and restart the other",
 		})

@@ -141,18 +141,18 @@ type configRig struct {
 	source, receiver *memoryStore
 }
 
-// after lets time pass, and checks the receiver and the names in the problems.
-func (r *configRig) after(d time.Duration, want string, problems ...string) {
+// after lets time pass, and checks the receiver and the names in the obstacles.
+func (r *configRig) after(d time.Duration, want string, obstacles ...string) {
 	r.t.Helper()
 	time.Sleep(d)
 	synctest.Wait()
 	got, _ := r.receiver.read()
 	var names []string
-	for _, p := range r.Status().Problems {
+	for _, p := range r.Status().Obstacles {
 		names = append(names, strings.TrimPrefix(p.Name, "public//"))
 	}
-	if !maps.Equal(got, newStore(want).contents) || !slices.Equal(names, problems) {
-		r.t.Fatalf("the receiver has %v with the problems %v; want %s with %q", got, r.Status().Problems, want, problems)
+	if !maps.Equal(got, newStore(want).contents) || !slices.Equal(names, obstacles) {
+		r.t.Fatalf("the receiver has %v with the problems %v; want %s with %q", got, r.Status().Obstacles, want, obstacles)
 	}
 }
 
@@ -276,7 +276,7 @@ func TestConfigsNeverCopyACopyBack(t *testing.T) {
 		r.after(time.Minute, "flag=off", "flag")
 		r.source.store("flag=off", true)
 		r.after(time.Minute, "flag=off", "")
-		if text := r.Status().Problems[0].Text; !strings.Contains(text, "opposite direction") {
+		if text := r.Status().Obstacles[0].Text; !strings.Contains(text, "opposite direction") {
 			r.t.Errorf("the problem is %q, want the other mirror", text)
 		}
 	})

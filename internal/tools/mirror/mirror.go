@@ -98,15 +98,15 @@ func (c *Config) namespaces() (ids []string) {
 
 // Mirror copies instances between two registries. Create it with [New].
 type Mirror struct {
-	cfg      Config
-	started  time.Time
-	sides    [2]*side                 // from, to
-	queue    *queue[rollcall.Service] // services to compare
-	reads    *queue[rollcall.Service] // services to read from the admin APIs
-	beats    *queue[rollcall.Service] // services with instances that move over HTTP
-	log      *slog.Logger
-	problems problems
-	running  sync.WaitGroup // the goroutines of Run
+	cfg       Config
+	started   time.Time
+	sides     [2]*side                 // from, to
+	queue     *queue[rollcall.Service] // services to compare
+	reads     *queue[rollcall.Service] // services to read from the admin APIs
+	beats     *queue[rollcall.Service] // services with instances that move over HTTP
+	log       *slog.Logger
+	obstacles obstacles
+	running   sync.WaitGroup // the goroutines of Run
 
 	mu              sync.Mutex
 	pairs           map[rollcall.Service]*pair
@@ -145,7 +145,7 @@ func New(from, to Side, cfg Config, logger *slog.Logger) *Mirror {
 	return &Mirror{
 		cfg: cfg, started: time.Now(), sides: [2]*side{newSide(from, cfg.BothWays), newSide(to, true)},
 		queue: newQueue[rollcall.Service](), reads: newQueue[rollcall.Service](), beats: newQueue[rollcall.Service](),
-		log: log, problems: problems{log: log}, pairs: make(map[rollcall.Service]*pair),
+		log: log, obstacles: obstacles{log: log}, pairs: make(map[rollcall.Service]*pair),
 	}
 }
 
@@ -287,7 +287,7 @@ func (m *Mirror) watch(ctx context.Context, p *pair) {
 	for i, s := range m.sides {
 		watch, err := s.Client.Watch(ctx, p.service, rollcall.WithAsync())
 		if err != nil {
-			m.problems.set(p.topic(topicInvalid), Problem{Name: p.service.String(), Registry: s.Name, Text: err.Error()})
+			m.obstacles.set(p.topic(topicInvalid), Obstacle{Name: p.service.String(), Registry: s.Name, Text: err.Error()})
 			return
 		}
 		p.mu.Lock()
@@ -305,8 +305,8 @@ func (m *Mirror) forget(p *pair) bool {
 		return false
 	}
 	delete(m.pairs, p.service)
-	m.problems.set(p.topic(topicList))
-	m.problems.set(p.topic(topicInvalid))
+	m.obstacles.set(p.topic(topicList))
+	m.obstacles.set(p.topic(topicInvalid))
 	return true
 }
 

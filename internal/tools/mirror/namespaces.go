@@ -47,13 +47,13 @@ func (m *Mirror) followNamespaces(ctx context.Context) {
 	ticker := time.NewTicker(surveyPeriod)
 	defer ticker.Stop()
 	for {
-		var problems []Problem
+		var obstacles []Obstacle
 		for _, s := range m.sides {
 			if err := m.addNamespaces(ctx, s); err != nil && ctx.Err() == nil {
-				problems = append(problems, Problem{Registry: s.Name, Text: "cannot look for new namespaces: " + err.Error()})
+				obstacles = append(obstacles, Obstacle{Registry: s.Name, Text: "cannot look for new namespaces: " + err.Error()})
 			}
 		}
-		m.problems.set(topic{kind: topicNamespaces}, problems...)
+		m.obstacles.set(topic{kind: topicNamespaces}, obstacles...)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

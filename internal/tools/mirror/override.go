@@ -28,7 +28,7 @@ type outage struct {
 
 // updateOutages keeps instances out of service when their clients move. Only one goroutine calls it
 // for a service.
-func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (problems []Problem) {
+func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (obstacles []Obstacle) {
 	now := time.Now()
 	p.mu.Lock()
 	outages := make(map[address]outage, len(p.outages))
@@ -46,7 +46,7 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 	for a, out := range outages {
 		keep, err := m.updateOutage(ctx, p.service, &out, lists[0][a], lists[1][a])
 		if err != nil {
-			problems = append(problems, Problem{p.service.String(), out.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			obstacles = append(obstacles, Obstacle{p.service.String(), out.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
 		}
 		if keep {
 			outages[a] = out
@@ -57,7 +57,7 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.outages = outages
-	return problems
+	return obstacles
 }
 
 // updateOutage reports whether the outage goes on. old and moved are the instances that the registries
@@ -121,7 +121,7 @@ type echo struct {
 
 // carryOverrides repeats the overrides of the old registry for the clients that have moved. old has
 // all its instances, since it may list an address twice. Only one goroutine calls it for a service.
-func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Instance, moved listing) (problems []Problem) {
+func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Instance, moved listing) (obstacles []Obstacle) {
 	p.mu.Lock()
 	sent := p.registered(0)
 	before := p.echoes
@@ -145,10 +145,10 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 		}
 		e := before[a]
 		if err := m.compareEcho(ctx, p.service, &e, c, listed[a]); err != nil {
-			problems = append(problems, Problem{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			obstacles = append(obstacles, Obstacle{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !admin.InService(&c.instance) {
-			problems = append(problems, Problem{p.service.String(), i.Addr(), m.sides[0].Name, "it is out of service only in " + m.sides[1].Name + "; take it out of service here, too"})
+			obstacles = append(obstacles, Obstacle{p.service.String(), i.Addr(), m.sides[0].Name, "it is out of service only in " + m.sides[1].Name + "; take it out of service here, too"})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		}
 		echoes[a] = e
@@ -156,7 +156,7 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.echoes = echoes
-	return problems
+	return obstacles
 }
 
 // compareEcho gives the new registry the values in which listed differs from the registration c. It

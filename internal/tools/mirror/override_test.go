@@ -59,7 +59,7 @@ func (c *overridingAdmin) HasOverride(context.Context, rollcall.Service, rollcal
 // and "=" checks the override in the new registry, and whether that lists the instance.
 func TestOverrides(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ script, problem string }{
+	for name, c := range map[string]struct{ script, obstacle string }{
 		"a client restarts to move":         {script: `old+ old:5 2s old- 9s new+ 5s ={"weight":5}`},
 		"it is in both for a while":         {script: `old+ old:5 2s new+ 5s ={"weight":5} old- 1m ={"weight":5}`},
 		"metadata":                          {script: `old+ old:lane 2s old- new+2 5s ={"metadata":{"lane":"blue"}}`},
@@ -69,7 +69,7 @@ func TestOverrides(t *testing.T) {
 		"a later change in the old one":     {script: `old+ old:5 2s old- new+ 5s old:7 5s ={"weight":7}`},
 		"a later change in the new one":     {script: `old+ old:5 2s old- new+ 5s new:7 1m ={"weight":7}`},
 		"one from before the start":         {script: `old:5 new+ new:7 1m ={"weight":7}`},
-		"a drain that an override hides":    {script: `old:1 new+ 5s new:0 9s ={"weight":0}`, problem: "out of service only in new"},
+		"a drain that an override hides":    {script: `old:1 new+ 5s new:0 9s ={"weight":0}`, obstacle: "out of service only in new"},
 		"disabled before it arrives":        {script: `old+ 20s old:off 2s ={"disabled":true} new+ 2s old- 1m ={"disabled":true}`},
 		"enabled again":                     {script: `old+ old:off 2s old: 2s ={}`},
 		"its copy waits for it":             {script: `old+ old:0 2s old- 50s ={"weight":0} new+ 1m ={"weight":0}`},
@@ -91,8 +91,8 @@ func TestOverrides(t *testing.T) {
 						t.Fatalf("word %d of %s: the new registry has %s", n+1, c.script, got)
 					}
 				}
-				if got := fmt.Sprint(f.problems.list()); !strings.Contains(got, c.problem) || c.problem == "" && got != "[]" {
-					t.Errorf("problems: %s, want %q", got, c.problem)
+				if got := fmt.Sprint(f.obstacles.list()); !strings.Contains(got, c.obstacle) || c.obstacle == "" && got != "[]" {
+					t.Errorf("problems: %s, want %q", got, c.obstacle)
 				}
 			})
 		})

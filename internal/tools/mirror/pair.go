@@ -84,7 +84,7 @@ func (m *Mirror) compare(ctx context.Context, service rollcall.Service) {
 // lists. The lists may be older than the mirror's own changes.
 func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 	service := p.service
-	var invalid []Problem
+	var invalid []Obstacle
 	unsure := p.updateDuplicates(ctx, m, originals)
 	for to, target := range m.sides {
 		if !target.receives {
@@ -105,7 +105,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 		p.remove(to, lost)
 		source.track(service, p.count(to) > 0, len(originals[1-to]) == 0)
 	}
-	m.problems.set(p.topic(topicInvalid), invalid...)
+	m.obstacles.set(p.topic(topicInvalid), invalid...)
 	if len(originals[0])+len(originals[1]) == 0 && m.forget(p) {
 		p.close()
 	}
@@ -237,7 +237,7 @@ func valuesOf(from *rollcall.Instance) func(*rollcall.Instance) {
 // add registers new copies and updates changed ones. It does not wait for the server. It skips
 // addresses with a duplicate, which updateDuplicate turns into a copy, and returns the instances
 // that the SDK refuses.
-func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) (invalid []Problem) {
+func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) (invalid []Obstacle) {
 	for a, instance := range want {
 		p.mu.Lock()
 		if p.copies[side] == nil {
@@ -253,7 +253,7 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 		if c == nil {
 			registration, err := target.Client.Register(ctx, p.service, instance, rollcall.WithAsync())
 			if err != nil {
-				invalid = append(invalid, Problem{p.service.String(), instance.Addr(), target.Name, err.Error()})
+				invalid = append(invalid, Obstacle{p.service.String(), instance.Addr(), target.Name, err.Error()})
 				continue
 			}
 			c = &copied{registration: registration}

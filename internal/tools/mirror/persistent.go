@@ -11,7 +11,7 @@ import (
 
 // syncPersistent makes the persistent instances of a service the same on both sides, by the rules
 // of [record]. The lists were requested at the time now. Only one goroutine calls it for a service.
-func (m *Mirror) syncPersistent(ctx context.Context, p *pair, lists [2]listing, now time.Time) (problems []Problem) {
+func (m *Mirror) syncPersistent(ctx context.Context, p *pair, lists [2]listing, now time.Time) (obstacles []Obstacle) {
 	p.mu.Lock()
 	before := maps.Clone(p.records)
 	allKnown := p.allKnown
@@ -32,7 +32,7 @@ func (m *Mirror) syncPersistent(ctx context.Context, p *pair, lists [2]listing, 
 		records[a] = r
 		r.observe(now, listed, loading)
 		if text, side := m.advance(ctx, p.service, r, now); text != "" {
-			problems = append(problems, Problem{p.service.String(), a.String(), m.sides[side].Name, text})
+			obstacles = append(obstacles, Obstacle{p.service.String(), a.String(), m.sides[side].Name, text})
 		}
 		for side, i := range listed {
 			if i != nil && admin.IsCopy(i) {
@@ -46,7 +46,7 @@ func (m *Mirror) syncPersistent(ctx context.Context, p *pair, lists [2]listing, 
 	p.allKnown = true
 	p.added = nil
 	p.storedCopies = copies
-	return problems
+	return obstacles
 }
 
 // persistentIn returns each persistent instance as the two sides list it; nil for a side that does
@@ -65,8 +65,8 @@ func persistentIn(lists [2]listing) map[address][2]*rollcall.Instance {
 	return all
 }
 
-// advance takes the next step with a persistent instance. It returns a problem and its side.
-func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *record, now time.Time) (problem string, side int) {
+// advance takes the next step with a persistent instance. It returns an obstacle and its side.
+func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *record, now time.Time) (obstacle string, side int) {
 	if side, err := m.leadIfNew(ctx, service, r, now); err != nil {
 		m.reads.addAfter(service, hiddenPeriod)
 		return "cannot read the history of this persistent instance: " + err.Error(), side
@@ -119,8 +119,8 @@ func (m *Mirror) leadIfNew(ctx context.Context, service rollcall.Service, r *rec
 	return 0, nil
 }
 
-// describeDifference returns the problem of an instance whose sides differ for an unknown reason.
-func (r *record) describeDifference(m *Mirror) (problem string, side int) {
+// describeDifference returns the obstacle of an instance whose sides differ for an unknown reason.
+func (r *record) describeDifference(m *Mirror) (obstacle string, side int) {
 	for side, s := range r.sides {
 		if s.instance == nil {
 			return "only " + m.sides[1-side].Name + " has this persistent instance, and it may have been removed here while the mirror was not connected; " +

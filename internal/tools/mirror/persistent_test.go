@@ -68,23 +68,23 @@ func (c *memoryAdmin) String() string {
 func TestPersistentInstance(t *testing.T) {
 	t.Parallel()
 	const imported = "old+ new+ =original,copy "
-	for name, c := range map[string]struct{ script, problem string }{
+	for name, c := range map[string]struct{ script, obstacle string }{
 		"removed from the old registry":  {script: imported + "old- =-,-"},
 		"removed from the new registry":  {script: imported + "new- =-,-"},
 		"removed before it is marked":    {script: "old+ new+ see old- =-,-"},
 		"registered again as disabled":   {script: imported + "old+off =original-off,copy-off old+ =original,copy"},
 		"disabled there, enabled here":   {script: imported + "old:off =original-off,copy-off new:on =original,copy"},
 		"disabled here, enabled there":   {script: imported + "new:off =original-off,copy-off old:on =original,copy"},
-		"disabled before the start":      {script: "old+ new+ new:off =original,original-off", problem: "enabled is false instead of true"},
-		"enabled while no mirror ran":    {script: "old+off =original-off,copy-off new:on restart =original-off,copy", problem: "changed on one side"},
-		"registered while no mirror ran": {script: imported + "new+off restart =original,original-off", problem: "changed on one side"},
+		"disabled before the start":      {script: "old+ new+ new:off =original,original-off", obstacle: "enabled is false instead of true"},
+		"enabled while no mirror ran":    {script: "old+off =original-off,copy-off new:on restart =original-off,copy", obstacle: "changed on one side"},
+		"registered while no mirror ran": {script: imported + "new+off restart =original,original-off", obstacle: "changed on one side"},
 		"a later change decides":         {script: imported + "new:off restart =original,copy-off old:off =original-off,copy-off new:on =original,copy"},
-		"removed here while none ran":    {script: imported + "new- restart =original,-", problem: "may have been removed"},
+		"removed here while none ran":    {script: imported + "new- restart =original,-", obstacle: "may have been removed"},
 		"and then removed there":         {script: imported + "new- restart =original,- old- =-,-"},
-		"its copy was removed":           {script: "new+ =copy,original old- restart =-,original", problem: "may have been removed"},
+		"its copy was removed":           {script: "new+ =copy,original old- restart =-,original", obstacle: "may have been removed"},
 		"registered again while it runs": {script: imported + "new- =-,- old+ =original,copy"},
-		"the old registry loads late":    {script: "new+off old- old-loads see old+ =original,original-off", problem: "changed on one side"},
-		"it loads a removed instance":    {script: "new- old-loads see old+ =original,-", problem: "may have been removed"},
+		"the old registry loads late":    {script: "new+off old- old-loads see old+ =original,original-off", obstacle: "changed on one side"},
+		"it loads a removed instance":    {script: "new- old-loads see old+ =original,-", obstacle: "may have been removed"},
 		"a new one is copied":            {script: "new+ =copy,original old- =-,-"},
 		"an imported one moves":          {script: imported + "new+ see old- =copy,original new- =-,-"},
 		"it leaves before it arrives":    {script: "old+ =original,copy old- see new+ =copy,original"},
@@ -93,11 +93,11 @@ func TestPersistentInstance(t *testing.T) {
 		"it moves and stays in both":     {script: imported + "new+ =copy,original new- =-,-"},
 		"it moves while it is disabled":  {script: imported + "old:off =original-off,copy-off new+ =copy-off,original-off"},
 		"one way":                        {script: "one-way " + imported + "new:off =original,copy-off new- =original,- old+off =original-off,copy-off old- =-,-"},
-		"a registry restarts empty":      {script: imported + "new! =original,-", problem: "may have been removed"},
+		"a registry restarts empty":      {script: imported + "new! =original,-", obstacle: "may have been removed"},
 		"and gets its data back":         {script: imported + "old! =-,copy old+ =original,copy"},
-		"removed while no mirror ran":    {script: imported + "old- restart =-,copy", problem: "may have been removed"},
-		"the registry drops the copy":    {script: "old-drops new+ =-,original", problem: "does not list"},
-		"the registry refuses the copy":  {script: "new-refuses old+ =original,-", problem: "too long"},
+		"removed while no mirror ran":    {script: imported + "old- restart =-,copy", obstacle: "may have been removed"},
+		"the registry drops the copy":    {script: "old-drops new+ =-,original", obstacle: "does not list"},
+		"the registry refuses the copy":  {script: "new-refuses old+ =original,-", obstacle: "too long"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -111,8 +111,8 @@ func TestPersistentInstance(t *testing.T) {
 						t.Fatalf("word %d of %q: the registries have %s", n+1, c.script, got)
 					}
 				}
-				if got := fmt.Sprint(f.problems.list()); !strings.Contains(got, c.problem) || c.problem == "" && got != "[]" {
-					t.Errorf("problems: %s, want %q", got, c.problem)
+				if got := fmt.Sprint(f.obstacles.list()); !strings.Contains(got, c.obstacle) || c.obstacle == "" && got != "[]" {
+					t.Errorf("problems: %s, want %q", got, c.obstacle)
 				}
 			})
 		})

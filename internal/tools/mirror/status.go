@@ -15,8 +15,8 @@ type Status struct {
 	Shared int          `json:"shared"`
 	Sides  []SideStatus `json:"sides"`
 	// Busy is true while services wait to be compared.
-	Busy     bool      `json:"busy"`
-	Problems []Problem `json:"problems,omitempty"`
+	Busy      bool       `json:"busy"`
+	Obstacles []Obstacle `json:"problems,omitempty"`
 	// OutOfService names the ephemeral instances that are disabled or have weight 0 in the old
 	// registry. They stay so when their clients move.
 	OutOfService []string `json:"outOfService,omitempty"`
@@ -45,7 +45,7 @@ type SideStatus struct {
 // Status returns the present state.
 func (m *Mirror) Status() Status {
 	pairs := m.allPairs()
-	status := Status{Services: len(pairs), Busy: !m.queue.idle(), Problems: m.problems.list()}
+	status := Status{Services: len(pairs), Busy: !m.queue.idle(), Obstacles: m.obstacles.list()}
 	m.mu.Lock()
 	status.OtherNamespaces = m.otherNamespaces
 	m.mu.Unlock()

@@ -11,16 +11,16 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 )
 
-// Problem is something that the mirror cannot copy.
-type Problem struct {
-	// Name is the service or configuration; empty if the problem concerns the whole registry.
+// Obstacle is something that the mirror cannot copy.
+type Obstacle struct {
+	// Name is the service or configuration; empty if the obstacle concerns the whole registry.
 	Name     string `json:"name,omitempty"`
 	Instance string `json:"instance,omitempty"`
 	Registry string `json:"registry"`
 	Text     string `json:"text"`
 }
 
-// topic is a part of the work that reports its problems together.
+// topic is a part of the work that reports its obstacles together.
 type topic struct {
 	kind topicKind
 	name string
@@ -40,27 +40,27 @@ const (
 
 func (p *pair) topic(kind topicKind) topic { return topic{kind, p.service.String()} }
 
-// problems holds the current problems, and logs each when it begins.
-type problems struct {
+// obstacles holds the current obstacles, and logs each when it begins.
+type obstacles struct {
 	log *slog.Logger
 
 	mu      sync.Mutex
-	byTopic map[topic][]Problem
+	byTopic map[topic][]Obstacle
 }
 
-// set replaces the problems of a topic.
-func (p *problems) set(t topic, now ...Problem) {
+// set replaces the obstacles of a topic.
+func (p *obstacles) set(t topic, now ...Obstacle) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	before := make(map[Problem]bool, len(p.byTopic[t]))
-	for _, problem := range p.byTopic[t] {
-		before[problem] = true
+	before := make(map[Obstacle]bool, len(p.byTopic[t]))
+	for _, obstacle := range p.byTopic[t] {
+		before[obstacle] = true
 	}
-	for _, problem := range now {
-		if !before[problem] {
-			attrs := []any{"registry", problem.Registry, "name", problem.Name, "err", problem.Text}
-			if problem.Instance != "" {
-				attrs = append(attrs, "instance", problem.Instance)
+	for _, obstacle := range now {
+		if !before[obstacle] {
+			attrs := []any{"registry", obstacle.Registry, "name", obstacle.Name, "err", obstacle.Text}
+			if obstacle.Instance != "" {
+				attrs = append(attrs, "instance", obstacle.Instance)
 			}
 			p.log.Warn("not mirrored", attrs...)
 		}
@@ -70,23 +70,23 @@ func (p *problems) set(t topic, now ...Problem) {
 		return
 	}
 	if p.byTopic == nil {
-		p.byTopic = make(map[topic][]Problem)
+		p.byTopic = make(map[topic][]Obstacle)
 	}
 	p.byTopic[t] = now
 }
 
-func (p *problems) list() (all []Problem) {
+func (p *obstacles) list() (all []Obstacle) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, some := range p.byTopic {
 		all = append(all, some...)
 	}
-	sortProblems(all)
+	sortObstacles(all)
 	return all
 }
 
-func sortProblems(all []Problem) {
-	slices.SortFunc(all, func(a, b Problem) int {
+func sortObstacles(all []Obstacle) {
+	slices.SortFunc(all, func(a, b Obstacle) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Instance, b.Instance), cmp.Compare(a.Registry, b.Registry))
 	})
 }
@@ -102,7 +102,7 @@ func (m *Mirror) reportRefusals(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		var refused []Problem
+		var refused []Obstacle
 		pairs := m.allPairs()
 		for side, s := range m.sides {
 			if s.Client.Status().State != rollcall.Connected {
@@ -112,12 +112,12 @@ func (m *Mirror) reportRefusals(ctx context.Context) {
 				p.mu.Lock()
 				for _, c := range p.copies[side] {
 					if err := c.registration.State().Err; err != nil {
-						refused = append(refused, Problem{p.service.String(), c.instance.Addr(), s.Name, err.Error()})
+						refused = append(refused, Obstacle{p.service.String(), c.instance.Addr(), s.Name, err.Error()})
 					}
 				}
 				p.mu.Unlock()
 			}
 		}
-		m.problems.set(topic{kind: topicRefused}, refused...)
+		m.obstacles.set(topic{kind: topicRefused}, refused...)
 	}
 }
