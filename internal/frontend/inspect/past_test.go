@@ -109,7 +109,7 @@ func TestLearned(t *testing.T) {
 		{"in the receipt", since(1), registry.Receipt{Revision: 100, At: 1004}, opsv1.Learned{}, change, opsv1.Learned{State: opsv1.Acknowledged, Time: 1004}},
 		{"failed, and then learned of more", since(1), registry.Receipt{Revision: 200, At: 9000}, failed, change, opsv1.Learned{State: opsv1.Acknowledged, Time: 9000}},
 		{"failed", since(1), registry.Receipt{Revision: 99}, failed, change, failed},
-		{"failed by the receipt", since(1), registry.Receipt{Failed: 100, Problem: "lost"}, opsv1.Learned{}, change, opsv1.Learned{State: opsv1.Failed, Problem: "lost"}},
+		{"failed by the receipt", since(1), registry.Receipt{Failed: 100, Reason: "lost"}, opsv1.Learned{}, change, opsv1.Learned{State: opsv1.Failed, Problem: "lost"}},
 		{"not yet", since(1), registry.Receipt{Revision: 99, Failed: 98}, opsv1.Learned{}, change, opsv1.Learned{State: opsv1.Waiting}},
 		{"later", since(1001), registry.Receipt{}, opsv1.Learned{}, change, opsv1.Learned{State: opsv1.Later}},
 	} {
