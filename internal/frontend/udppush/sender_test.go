@@ -450,3 +450,76 @@ func TestWarningsAreLimited(t *testing.T) {
 		t.Errorf("%d services are remembered, want at most %d", len(c.last), maxWarnings)
 	}
 }
+
+// permit is a permit that a test can take back.
+type permit struct{ revoked atomic.Bool }
+
+func (p *permit) Allows(registry.ServiceKey) bool { return !p.revoked.Load() }
+
+func TestRevokedSubscriberGetsNoPackets(t *testing.T) {
+	inMemory(t, func(t *testing.T, r *rig, w *wire) {
+		var p permit
+		r.subscribe("a", endpoint(0), javaAgent, "").SetPermit(&p)
+		time.Sleep(time.Second)
+		r.register("a", 1, 1, "")
+		time.Sleep(time.Second)
+		p.revoked.Store(true)
+		r.register("a", 2, 1, "")
+		time.Sleep(time.Second)
+		if n := len(w.sent()); n != 1 {
+			t.Errorf("sent %d packets, want only the one before the revocation", n)
+		}
+	})
+}
+
+// With logins, a subscription that was recovered without a permit must be renewed by a look-up.
+func TestAckRenewsOnlySubscriptionsWithAPermit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, DefaultConfig())
+		w := newWire()
+		r.sender.conn = w
+		r.sender.deps.NeedPermit = true
+		defer r.run()()
+		with := r.subscribe("a", endpoint(0), javaAgent, "")
+		with.SetPermit(&permit{})
+		without := r.subscribe("a", endpoint(1), javaAgent, "")
+		time.Sleep(time.Second)
+		r.register("a", 1, 1, "")
+		time.Sleep(time.Second)
+		for _, d := range w.sent() {
+			w.ack(t, d)
+		}
+		synctest.Wait()
+		if with.LastSeen() != 2*time.Second || without.LastSeen() != 0 {
+			t.Errorf("last seen at %v with a permit, and at %v without", with.LastSeen(), without.LastSeen())
+		}
+	})
+}
+
+func TestEachPacketIsRepeatedAfterItsOwnTimeout(t *testing.T) {
+	inMemory(t, func(t *testing.T, r *rig, w *wire) {
+		for n, name := range []string{"a", "b"} {
+			r.subscribe(name, endpoint(n), javaAgent, "")
+			time.Sleep(3 * time.Second)
+			r.register(name, 1, 1, "")
+		}
+		time.Sleep(ackTimeout + time.Second)
+		var times []time.Duration
+		for _, d := range w.sent() {
+			times = append(times, d.at)
+		}
+		if want := []time.Duration{3 * time.Second, 6 * time.Second, 13 * time.Second, 16 * time.Second}; !slices.Equal(times, want) {
+			t.Errorf("sent at %v, want %v", times, want)
+		}
+	})
+}
+
+func TestAllowedRangesReachTheAdmission(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.Allow = []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}
+	admission := newRig(t, cfg).sender.Admission() // it only decides; the sender does not run
+	peer := netip.MustParseAddr("10.0.0.7")
+	if !admission.mayReach(netip.MustParseAddr("10.1.0.1"), peer) || admission.mayReach(netip.MustParseAddr("10.2.0.1"), peer) {
+		t.Error("the admission does not follow the setting")
+	}
+}
