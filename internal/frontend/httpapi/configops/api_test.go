@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
@@ -34,11 +35,20 @@ type rig struct {
 	store    *configs.Store
 	log      *configstest.Log
 	accounts *authtest.Accounts
-	url      string
+	routes   []httpd.Route
+	server   *httpd.Server
+	url      string // empty without a listener
 	token    string
 }
 
 func newRig(t *testing.T) rig {
+	r := newRigInMemory(t)
+	r.url = "http://" + httpapitest.Start(t, r.server) + base
+	return r
+}
+
+// newRigInMemory returns a rig without a listener, which works in a synctest bubble.
+func newRigInMemory(t *testing.T) rig {
 	cfg := configs.DefaultConfig()
 	cfg.MaxContent = 1 << 20
 	r := rig{t: t, accounts: authtest.New(t)}
@@ -48,14 +58,14 @@ func newRig(t *testing.T) rig {
 		}
 		return nil
 	}})
-	routes := New(Deps{
+	r.routes = New(Deps{
 		Store: r.store, Log: slog.New(slog.DiscardHandler), Reach: func() Reach { return alone{} },
 		Verdicts:      func(context.Context, catalog.Key) []opsv1.VersionVerdict { return nil },
 		ApplicationOf: func(registry.ClientID, string, string) (name string, basis application.Basis) { return name, basis },
 		Sites:         func(context.Context, *catalog.Config) []opsv1.ConfigSite { return nil },
 	}).Routes()
 	hooks := httpd.Hooks{Authorize: account.Authorize(r.accounts.Authorizer)}
-	r.url = "http://" + httpapitest.Start(t, httpapitest.Server(t, httpd.DefaultConfig(), hooks, routes...)) + base
+	r.server = httpapitest.Server(t, httpd.DefaultConfig(), hooks, r.routes...)
 	return r.as("ann", "rw *:*:*")
 }
 
@@ -67,7 +77,13 @@ func (r rig) as(user string, permissions ...string) rig {
 func (r rig) send(status int, request, body string) string {
 	r.t.Helper()
 	method, target, _ := strings.Cut(request, " ")
-	answer, _ := httpapitest.Send(r.t, method, r.url+target, body, "Authorization", "Bearer "+r.token)
+	headers := []string{"Authorization", "Bearer " + r.token}
+	var answer httpapitest.WireAnswer
+	if r.url == "" {
+		answer = httpapitest.AskAndWait(r.t, r.server, httpapitest.WireRequest{Method: method, Target: base + target, Body: body, Headers: headers})
+	} else {
+		answer, _ = httpapitest.Send(r.t, method, r.url+target, body, headers...)
+	}
 	if answer.Status != status {
 		r.t.Fatalf("%s: status %d, want %d: %.300s", request, answer.Status, status, answer.Body)
 	}
@@ -249,8 +265,10 @@ func TestApplyImportsHistoryOnce(t *testing.T) {
 	equal(t, "versions", story, []string{"3000 created ann eve 127.0.0.1 ", "2000 deleted ann  127.0.0.1 ", "1000 created ann dan 127.0.0.1 fe80::1"})
 }
 
-func TestExportAndImport(t *testing.T) {
-	r := newRig(t)
+func TestExportAndImport(t *testing.T) { synctest.Test(t, testExportAndImport) }
+
+func testExportAndImport(t *testing.T) {
+	r := newRigInMemory(t)
 	r.send(200, "PUT /config?dataId=a.yaml&description=x", "a: 1\r\n")
 	r.send(200, "PUT /config?dataId=b&group=secret", "2")
 	r.send(200, "PUT /config/gray?dataId=c&tag=t", "3")

@@ -14,8 +14,8 @@ import (
 
 // Core returns a core with its store. Its durable log applies commands at once and
 // stores nothing.
-func Core(clock naming.Clock) (*naming.Core, *registry.Store) {
-	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
+func Core(clock naming.Clock, sinks ...registry.Sink) (*naming.Core, *registry.Store) {
+	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks(sinks))
 	log := commandtest.Log(naming.NewStateMachine(store, clock).Apply)
 	return naming.New(naming.DefaultConfig(), store, log, clock, naming.NoHost{}, slog.New(slog.DiscardHandler)), store
 }

@@ -14,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -208,4 +210,23 @@ func FuzzPrometheus(f *testing.F) {
 			t.Errorf("%q: got %d", path, got.status)
 		}
 	})
+}
+
+func TestAccess(t *testing.T) {
+	core, _ := httpapitest.Core(httpapitest.Stopped{})
+	routes := New(Deps{Core: core, Servers: func() []string { return nil }}).Routes()
+	httpapitest.CheckAccess(t, nil, routes)
+	for path, want := range map[string]auth.Resource{
+		"/prometheus/namespaceId/dev/service/g@@orders": {Namespace: "dev", Group: "g", Name: "orders"},
+		"/prometheus/namespaceId/dev/service/orders":    {Namespace: "dev", Name: "orders"}, // in all groups
+	} {
+		if got := httpapitest.AccessOf(t, httpapitest.Groups(), routes, "GET", path).Resource; got != want {
+			t.Errorf("%s needs a permission for %+v, want %+v", path, got, want)
+		}
+	}
+	for _, route := range routes {
+		if want := strings.HasPrefix(route.Path, "/prometheus"); route.BasicAuth != want {
+			t.Errorf("%s accepts basic authentication: %v", route.Path, route.BasicAuth)
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func TestTargets(t *testing.T) {
@@ -30,5 +31,25 @@ func TestTargets(t *testing.T) {
 		if got.Resource != tt.want {
 			t.Errorf("%s from %q: got %+v, want %+v", tt.target, tt.agent, got.Resource, tt.want)
 		}
+	}
+}
+
+func TestAccess(t *testing.T) {
+	httpapitest.CheckAccess(t, nil, newTestAPI(t, httpapitest.Stopped{}).api.Routes())
+}
+
+func TestClientWithALogin(t *testing.T) {
+	var events httpapitest.Events
+	s := newTestAPI(t, httpapitest.Stopped{}, &events)
+	const api, service = "GET /v1/ns/api/", "?namespaceId=dev&dom=orders"
+	const instance = "?namespaceId=dev&serviceName=orders&ip=10.0.0.1&port=80&clusterName=c1"
+	httpapitest.Client{
+		Group: registry.DefaultGroup, NamedByBeat: true,
+		Agent: "Nacos-Java-Client:v0.9.0", Register: api + "regService" + instance, Deregister: api + "deRegService" + instance,
+		Beat:   api + "clientBeat" + service + `&beat={"ip":"10.0.0.1","port":80,"cluster":"c1"}`,
+		Lookup: api + "srvIPXT" + service + "&clusters=c1", Subscribe: api + "srvIPXT" + service + "&clusters=c1&udpPort=5000",
+	}.Check(t, s.core, &events, nil, s.api.Routes())
+	if got := s.store.FindSubscribers(func(registry.ServiceKey) bool { return true })[0].Form; got != Form {
+		t.Errorf("the subscriber would get packets of the form %q", got)
 	}
 }

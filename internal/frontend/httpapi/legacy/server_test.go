@@ -38,10 +38,10 @@ func newTestServer(t testing.TB) *testServer {
 }
 
 // newTestAPI returns a server without a listener.
-func newTestAPI(t testing.TB, clock naming.Clock) *testServer {
+func newTestAPI(t testing.TB, clock naming.Clock, sinks ...registry.Sink) *testServer {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
-	core, store := httpapitest.Core(clock)
+	core, store := httpapitest.Core(clock, sinks...)
 	encoder := naming.NewEncoder(naming.DefaultEncoderBudget, nil)
 	later := v1.New(v1.Deps{
 		Core: core, Encoder: encoder, Admit: httpapitest.OwnAddress, Pushes: noPushes{}, Members: oneMember{}, Log: discard,

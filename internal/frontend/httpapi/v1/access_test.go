@@ -33,3 +33,25 @@ func TestTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestAccess(t *testing.T) {
+	api := newTestAPI(t, httpapitest.Stopped{}).api
+	httpapitest.CheckAccess(t, api.Groups(), api.Routes())
+}
+
+func TestClientWithALogin(t *testing.T) {
+	var events httpapitest.Events
+	s := newTestAPI(t, httpapitest.Stopped{}, &events)
+	const service = "?namespaceId=dev&serviceName=g@@orders"
+	const instance = service + "&ip=10.0.0.1&port=80&clusterName=c1"
+	httpapitest.Client{
+		Agent: "Nacos-Java-Client:v1.4.8", Register: "POST /v1/ns/instance" + instance, Beat: "PUT /v1/ns/instance/beat" + instance,
+		Deregister: "DELETE /v1/ns/instance" + instance, Lookup: "GET /v1/ns/instance/list" + service + "&clusters=c1",
+		Subscribe: "GET /v1/ns/instance/list" + service + "&clusters=c1&udpPort=5000",
+	}.Check(t, s.core, &events, s.api.Groups(), s.api.Routes())
+}
+
+func TestDescriptionsOfNamespacesNeedAPermission(t *testing.T) {
+	s := newTestAPI(t, httpapitest.Stopped{})
+	httpapitest.CheckDescriptions(t, s.core, s.api.Groups(), s.api.Routes(), "/v1/console/namespaces?show=all&namespaceId=")
+}

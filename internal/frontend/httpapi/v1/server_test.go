@@ -32,10 +32,10 @@ func newTestServer(t testing.TB) *testServer {
 }
 
 // newTestAPI returns a server without a listener.
-func newTestAPI(t testing.TB, clock naming.Clock) *testServer {
+func newTestAPI(t testing.TB, clock naming.Clock, sinks ...registry.Sink) *testServer {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
-	core, store := httpapitest.Core(clock)
+	core, store := httpapitest.Core(clock, sinks...)
 	fake := &fakeDeps{}
 	alone := naming.NewStandalone(clock)
 	alone.SetAddress("127.0.0.1", 8848)

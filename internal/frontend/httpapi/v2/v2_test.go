@@ -2,14 +2,17 @@ package v2
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func TestNotReady(t *testing.T) {
@@ -55,4 +58,49 @@ func TestTargets(t *testing.T) {
 		"/v2/ns/service/list":            {Namespace: "dev", Group: "g"},
 		"/v2/ns/instance/statuses/{key}": {}, // the service is in the path, and {key} names none
 	})
+}
+
+func TestAccess(t *testing.T) { moderntest.Access(t, newAPI) }
+
+func TestClientWithALogin(t *testing.T) {
+	const service = "?namespaceId=dev&serviceName=g@@orders&clusterName=c1"
+	const instance = service + "&ip=10.0.0.1&port=80"
+	moderntest.Client(t, newAPI, httpapitest.Client{
+		Agent: "Nacos-Java-Client:v2.5.1", Register: "POST /v2/ns/instance" + instance, Beat: "PUT /v2/ns/instance/beat" + instance,
+		Deregister: "DELETE /v2/ns/instance" + instance, Lookup: "GET /v2/ns/instance/list" + service,
+	})
+}
+
+func TestDescriptionsOfNamespacesNeedAPermission(t *testing.T) {
+	moderntest.Descriptions(t, newAPI, "/v2/console/namespace/list?namespaceId=")
+}
+
+func TestCallsKeepToTheirNamespaceAndGroup(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	for _, params := range []string{"namespaceId=dev&serviceName=g@@wanted&ip=10.0.0.1", "namespaceId=dev&serviceName=h@@other&ip=10.0.0.2", "serviceName=g@@wanted&ip=10.0.0.3"} {
+		s.Call(t, "POST", "/v2/ns/instance", params+"&port=80")
+	}
+	if got := s.Call(t, "GET", "/v2/ns/service/list", "namespaceId=dev&groupName=g").Body; !strings.Contains(got, `"services":["wanted"]`) {
+		t.Errorf("the list of services is %s", got)
+	}
+	const statuses = "/v2/ns/instance/statuses/dev%23%23g@@wanted"
+	if got := s.Call(t, "GET", statuses, "").Body; !strings.Contains(got, "10.0.0.1") || strings.Contains(got, "10.0.0.3") {
+		t.Errorf("the statuses are %s", got)
+	}
+}
+
+func TestSetHealth(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	const instance = "serviceName=orders&ip=10.0.0.1&port=80&ephemeral=false"
+	s.Call(t, "POST", "/v2/ns/instance", instance)
+	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
+	if err := s.Core.SetCluster(t.Context(), command.Cause{}, key, "DEFAULT", func(c *registry.Cluster) { c.Checker.Type = registry.CheckNone }); err != nil {
+		t.Fatal(err)
+	}
+	for _, healthy := range []bool{false, true} {
+		got := s.Call(t, "PUT", "/v2/ns/health/instance", fmt.Sprint(instance, "&healthy=", healthy))
+		if s.Store.View(key).Instances[0].Healthy != healthy {
+			t.Errorf("healthy=%v had no effect: %+v", healthy, got)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern/moderntest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -121,5 +122,28 @@ func TestStateOfACluster(t *testing.T) {
 	}).Start(t)
 	if got := s.Call(t, "GET", "/v3/console/server/state", ""); !strings.Contains(got.Body, `"startup_mode":"cluster"`) {
 		t.Errorf("got %s", got.Body)
+	}
+}
+
+func TestAccess(t *testing.T) { moderntest.Access(t, newAPI) }
+
+func TestClientWithALogin(t *testing.T) {
+	const service = "?namespaceId=dev&groupName=g&serviceName=orders&clusterName=c1"
+	const instance = " /v3/client/ns/instance" + service + "&ip=10.0.0.1&port=80"
+	moderntest.Client(t, newAPI, httpapitest.Client{
+		Agent: "Nacos-Java-Client:v3.0.3", Register: "POST" + instance, Beat: "POST" + instance + "&heartBeat=true",
+		Deregister: "DELETE" + instance, Lookup: "GET /v3/client/ns/instance/list" + service,
+	})
+}
+
+func TestListWithoutEmptyServices(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	s.Call(t, "POST", "/v3/admin/ns/service", "serviceName=empty")
+	s.Call(t, "POST", "/v3/admin/ns/instance", "serviceName=used&ip=10.0.0.1&port=80&enabled=false")
+	for ignore, want := range map[string]string{"false": `"totalCount":2`, "true": `"totalCount":1`} {
+		got := s.Call(t, "GET", "/v3/admin/ns/service/list", "ignoreEmptyService="+ignore).Body
+		if !strings.Contains(got, want) || !strings.Contains(got, `"ipCount":1`) {
+			t.Errorf("ignoreEmptyService=%s: got %s", ignore, got)
+		}
 	}
 }

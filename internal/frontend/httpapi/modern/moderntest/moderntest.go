@@ -33,17 +33,18 @@ type Server struct {
 	Fake *FakeServer
 	HTTP *httpd.Server
 
+	groups []httpd.Group
 	routes []httpd.Route
 	asked  []auth.Access // the permissions that requests needed
 	url    string        // set by Start
 }
 
 // New returns a server without a listener.
-func New(t testing.TB, make func(modern.Deps) API) *Server {
+func New(t testing.TB, make func(modern.Deps) API, sinks ...registry.Sink) *Server {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
 	s := &Server{Fake: &FakeServer{}}
-	s.Core, s.Store = httpapitest.Core(httpapitest.Stopped{})
+	s.Core, s.Store = httpapitest.Core(httpapitest.Stopped{}, sinks...)
 	members := naming.NewStandalone(httpapitest.Stopped{})
 	members.SetAddress("127.0.0.1", 8848)
 	api := make(modern.Deps{
@@ -55,8 +56,8 @@ func New(t testing.TB, make func(modern.Deps) API) *Server {
 	if open, ok := api.(interface{ OpenAuthRoutes() []httpd.Route }); ok { // 2.x uses those of 1.x
 		s.routes = append(s.routes, open.OpenAuthRoutes()...)
 	}
-	groups := append(api.Groups(), httpd.Group{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported})
-	router, err := httpd.NewRouter("/nacos", httpd.Hooks{Authorize: s.authorize}, groups, s.routes)
+	s.groups = append(api.Groups(), httpd.Group{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported})
+	router, err := httpd.NewRouter("/nacos", httpd.Hooks{Authorize: s.authorize}, s.groups, s.routes)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -30,4 +31,27 @@ func Targets(t *testing.T, newAPI func(modern.Deps) API, lists map[string]auth.R
 			}
 		}
 	}
+}
+
+// Access checks who may use each route; see [httpapitest.CheckAccess].
+func Access(t *testing.T, newAPI func(modern.Deps) API) {
+	var api API
+	s := New(t, func(d modern.Deps) API {
+		api = newAPI(d)
+		return api
+	})
+	httpapitest.CheckAccess(t, s.groups, api.Routes())
+}
+
+// Client checks the requests of a client; see [httpapitest.Client.Check].
+func Client(t *testing.T, newAPI func(modern.Deps) API, c httpapitest.Client) {
+	var events httpapitest.Events
+	s := New(t, newAPI, &events)
+	c.Check(t, s.Core, &events, s.groups, s.routes)
+}
+
+// Descriptions checks who sees the descriptions of namespaces; see [httpapitest.CheckDescriptions].
+func Descriptions(t *testing.T, newAPI func(modern.Deps) API, target string) {
+	s := New(t, newAPI)
+	httpapitest.CheckDescriptions(t, s.Core, s.groups, s.routes, target)
 }

@@ -1,0 +1,67 @@
+package configops
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+func TestRollbackToATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		keys := []string{"namespace=dev&group=g&dataId=a.yml", "namespace=dev&group=g&dataId=b", "namespace=dev&group=h&dataId=a.yml", "namespace=prod&group=g&dataId=a.yml"}
+		publish := func(content string) {
+			for _, k := range keys {
+				r.send(200, "PUT /config?force=true&"+k, content)
+			}
+			time.Sleep(time.Minute)
+		}
+		contents := func() (list []string) {
+			for _, k := range keys {
+				list = append(list, r.send(200, "GET /config?raw=true&"+k, ""))
+			}
+			return list
+		}
+		publish("broken") // a rollback does not check the syntax again
+		to := time.Now().Add(-time.Second)
+		publish("new")
+		rollback := "POST /configs/rollback?to=" + url.QueryEscape(to.Format(time.RFC3339))
+
+		r.send(400, "POST /configs/rollback?namespace=dev&to=whenever", "")
+		reader := r.as("bob", "r dev:*:*")
+		reader.send(403, rollback+"&namespace=dev&confirm=true", "")
+		plan := call[opsv1.ConfigRollback](reader, 200, rollback+"&namespace=dev&dryRun=true", "")
+		equal(t, "plan", []any{plan.To, plan.DryRun, plan.Counts}, []any{to.UnixMilli(), true, map[string]int{"updated": 3}})
+		equal(t, "after the plan", contents(), []string{"new", "new", "new", "new"})
+
+		r.send(200, rollback+"&confirm=true&"+keys[0], "")
+		equal(t, "one configuration", contents(), []string{"broken", "new", "new", "new"})
+		r.send(200, rollback+"&confirm=true&namespace=dev&group=g", "")
+		equal(t, "a group", contents(), []string{"broken", "broken", "new", "new"})
+		if got := call[opsv1.Config](r, 200, "GET /config?"+keys[1], "").Message; !strings.HasPrefix(got, "rollback to 2000-") {
+			t.Errorf("the message is %q", got)
+		}
+	})
+}
+
+func TestRollbackThatDeletesEverythingNeedsConfirmation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		time.Sleep(time.Hour)
+		for _, name := range []string{"a", "b", "c"} {
+			r.send(200, "PUT /config?namespace=dev&dataId="+name, "x")
+		}
+		const rollback = "POST /configs/rollback?namespace=dev&to=10m"
+		if plan := call[opsv1.ConfigRollback](r, 200, rollback+"&dryRun=true", ""); plan.Danger == "" {
+			t.Errorf("the plan is %+v", plan)
+		}
+		r.send(409, rollback, "")
+		equal(t, "configurations", len(r.names("GET /configs?namespace=dev")), 3)
+		r.send(200, rollback+"&confirm=true", "")
+		equal(t, "configurations", r.names("GET /configs?namespace=dev"), nil)
+	})
+}
