@@ -17,7 +17,7 @@ const (
 	firstAnswerTime = 2 * time.Second
 	// lastSurveyPause is the longest pause between two lists of the location.
 	lastSurveyPause = 15 * time.Second
-	// remindEvery separates two messages about the same reason to wait.
+	// remindEvery is the time between two messages about the same reason to wait.
 	remindEvery = time.Minute
 	// verdictCheck is how often a waiting server looks for a new verdict.
 	verdictCheck = 50 * time.Millisecond

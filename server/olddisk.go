@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
-// oldDataPause separates two looks at the backups while a server waits with old data.
+// oldDataPause is the time between two looks at the backups while a server waits with old data.
 const oldDataPause = 2 * time.Second
 
 // errOldData is the state of a server that waits instead of serving old data. Anybody may read it, so it

@@ -189,8 +189,8 @@ func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (_ opsv1.MemberPro
 	return upgradeProblem(facts), len(facts) > 0
 }
 
-// settingDifferences describes the settings of a member that differ from those of most others, or
-// from those in force.
+// settingDifferences describes the settings in which a member differs from most members, or from the
+// values in force.
 func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
 	if d.allHave(own.Compared) {
 		return own.lastingDifferences()

@@ -36,7 +36,7 @@ type Listener struct {
 	wake    func()
 	created time.Time
 
-	// These are guarded by the table's lock.
+	// The table's lock guards the following fields.
 	entries map[*topic]*entry // nil after Close
 	queue   []*entry          // entries that were made pending, oldest first
 	watched []*entry          // entries whose notice may need repeating
@@ -188,7 +188,7 @@ func (l *Listener) report(keys []Known, current bool) (changed []catalog.Key, lo
 			e.flags = e.flags&^pending | told
 			e.tries = 0
 			t.setReports(e, e.reports+1)
-			loops = loops && e.reports == loopReports // real news is not held up
+			loops = loops && e.reports == loopReports // real news is not delayed
 		}
 		changed = append(changed, k.Key)
 	}
@@ -201,7 +201,7 @@ func (l *Listener) report(keys []Known, current bool) (changed []catalog.Key, lo
 	return changed, loops && len(changed) > 0
 }
 
-// resume reports whether the listener must be woken for notices that were held back.
+// resume reports whether the listener must be woken for notices that were delayed.
 func (l *Listener) resume() bool {
 	if l.woken || !slices.ContainsFunc(l.queue, func(e *entry) bool { return e.flags&pending != 0 }) {
 		return false

@@ -130,8 +130,8 @@ func signal(c chan<- struct{}) {
 // Stats are the numbers of this server.
 type Stats struct {
 	catalog.Usage
-	// Listeners counts connections and long polls, Listens their keys, and Looping those listens
-	// that were told of the same difference again and again.
+	// Listeners counts connections and long polls. Listens counts their keys. Looping counts the
+	// listens that were told of the same difference again and again.
 	Listeners, Listens, Looping int
 	// ListenQuota is what counts against configs.max-listens: Listens, and more for long names.
 	ListenQuota int

@@ -15,7 +15,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// cleanEvery separates two looks for the progress of targets that are no longer in the settings.
+// cleanEvery is the time between two searches for the progress of targets that are no longer in the
+// settings.
 const cleanEvery = 10 * time.Minute
 
 // Log is the replicated log. Only Sync and Propose may block.

@@ -22,7 +22,7 @@ const (
 	// maxSplits is how often a refused digest is halved before it loses text. A chat that refuses the link
 	// refuses every half, and each attempt takes seconds.
 	maxSplits = 2
-	// offerPause separates two offers of an item that was refused in all forms.
+	// offerPause is the time between two offers of an item that was refused in all forms.
 	offerPause = time.Minute
 	// A change is given up after changeOffers offers, because later changes wait for it. The end of a
 	// problem is given up after endOffers, and an open problem never.

@@ -17,8 +17,8 @@ const (
 	gatherTime = 2500 * time.Millisecond
 	// takeOverTime is how long a new leader needs to find the problems that only a leader reports.
 	takeOverTime = time.Minute
-	// maxRecords limits the problems in the progress of a target. Further ones wait for room, except that
-	// critical ones may use criticalRoom more.
+	// maxRecords limits the problems in the progress of a target. Further problems wait for room. For
+	// critical problems the limit is higher by criticalRoom.
 	maxRecords   = 10_000
 	criticalRoom = 5000
 )
@@ -44,7 +44,8 @@ type planner struct {
 	leading time.Time
 	// shouldGather is set if a digest would soon have more problems.
 	shouldGather bool
-	hasMadeRoom  bool
+	// hasMadeRoom is set once this plan has given up the problems that are over.
+	hasMadeRoom bool
 }
 
 // problemEvents records the problems that have become due or have ended, and returns the events about
@@ -111,15 +112,15 @@ func (p *planner) refresh(r *record, pr *problem.Problem, isWanted bool) {
 	switch {
 	case r.Sent && !hasWorsened:
 		r.due = time.Time{}
-	case !r.due.IsZero():
-	case r.Sent:
+	case !r.due.IsZero(): // it keeps its time
+	case r.Sent: // it has worsened, which must last as long as a new problem
 		r.due = p.now.Add(problem.SendAfter)
 	default:
 		r.due = p.now
 	}
 }
 
-// endEvents records the ends of the problems that are not open, and returns those that are due.
+// endEvents records the ends of the problems that are not open, and returns the events that are due.
 func (p *planner) endEvents(view View, isOpen map[string]bool) (events []event) {
 	var ended []string
 	for id := range p.progress.Problems {
@@ -171,8 +172,9 @@ func (p *planner) endOf(view View, id string, r *record) (end problem.End, isKno
 	return end, true
 }
 
-// withoutRepeats returns the events that are news to people. It records the others as done: further
-// entries of an incident that they have been told of, and ends of entries whose incident goes on.
+// withoutRepeats returns the events that are news to people. It records the repeats as done. A repeat
+// is a further entry of an incident that was already sent, or the end of an entry whose incident goes
+// on.
 func (p *planner) withoutRepeats(events []event) []event {
 	if len(events) == 0 {
 		return nil

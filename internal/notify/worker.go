@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// roundTime separates two comparisons of a target's progress with the present state.
+	// roundTime is the time between two comparisons of a target's progress with the present state.
 	roundTime = 500 * time.Millisecond
 	// leaderlessDelay is how long a member is without a leader before it says so itself.
 	leaderlessDelay = 30 * time.Second
@@ -24,11 +24,11 @@ const (
 	lastRetry  = time.Minute
 	// failingAfter is the number of failures in a row from which a target is a problem.
 	failingAfter = 3
-	// briefPause is the longest pause for a problem that has not been tried yet. It also separates the
-	// attempts after manyRefusals in a row.
+	// briefPause is the longest pause for a problem that has not been tried yet. It is also the pause
+	// after manyRefusals in a row.
 	briefPause   = 5 * time.Second
 	manyRefusals = 10
-	// savePause separates two attempts to save the progress after one has failed.
+	// savePause is the time between two attempts to save the progress after one has failed.
 	savePause = 30 * time.Second
 	// sendingTime is how long a round sends before it saves its progress and looks for new problems.
 	sendingTime = time.Second
@@ -42,26 +42,29 @@ type worker struct {
 	deps *Deps
 	log  *slog.Logger
 
-	// progress is nil unless this member is the leader. saved is the progress in the log. restores is
-	// the state's count of restores when progress was read, and leading is the time of that read.
-	progress, saved   *progress
-	restores          int
-	leading, nextSave time.Time
-	outbox            *outbox
-	// unlogged has the openings that this member has sent as the leader, and that the log lacks.
-	// following is when it began to follow another leader.
-	unlogged  *progress
-	following time.Time
-	// alone is the progress of the message that this member has no leader. It is not in the log.
+	// The state as the leader:
+	progress *progress // nil unless this member is the leader
+	saved    *progress // the progress in the log
+	restores int       // the state's count of restores when progress was read
+	leading  time.Time // when progress was read
+	nextSave time.Time
+	outbox   *outbox
+
+	// The state as a former leader:
+	unlogged  *progress // the openings that this member has sent, and that the log lacks
+	following time.Time // when it began to follow another leader
+
+	// The state of the message that this member has no leader, which is not in the log:
 	alone       *progress
 	aloneOutbox *outbox
-	leaderless  time.Time // since when this member has no leader, or zero
+	leaderless  time.Time // when this member lost its leader, or zero
 
-	failures             int // in a row, with refusals
-	failingSince, failed time.Time
-	// No message is sent before next. Before retry, only a problem that has not been tried is.
-	next, retry time.Time
-	isGone      bool // the receiver has asked for no more requests
+	failures     int       // in a row, including refusals
+	failingSince time.Time // the time of the first of them
+	failed       time.Time // the time of the last one
+	next         time.Time // no message is sent before
+	retry        time.Time // before, only a problem that has not been tried is sent
+	isGone       bool      // the receiver has asked for no more requests
 
 	tested                atomic.Bool                     // a test message was delivered since the last round
 	problem               atomic.Pointer[problem.Problem] // nil unless the target keeps failing
@@ -185,7 +188,11 @@ func (w *worker) deliver(ctx context.Context, p *progress, box *outbox, items []
 			return
 		}
 		b := box.next(items, now)
-		if b == nil || now.Before(w.retry) && (!b.isNews() || now.Sub(w.failed) < briefPause) {
+		if b == nil {
+			return
+		}
+		maySkipPause := b.isNews() && now.Sub(w.failed) >= briefPause
+		if now.Before(w.retry) && !maySkipPause {
 			return
 		}
 		events := b.events()
@@ -198,7 +205,7 @@ func (w *worker) deliver(ctx context.Context, p *progress, box *outbox, items []
 			return
 		case !w.noteFailure(box, b, &result):
 			return
-		default:
+		default: // the batch is given up
 			p.Dropped += len(events)
 			w.noteDropped(len(events))
 		}

@@ -21,7 +21,7 @@ type comparison struct {
 	record   *record
 	have     Position
 	selected selection
-	except   Patterns // those of selected
+	except   Patterns // the patterns of selected
 	// data gets what has to be stored. It is nil for a preview.
 	data *bundle
 

@@ -9,4 +9,20 @@
 //
 // Package fallback copies instances. Permissions and HTTP routes are left to the front-end. All types
 // are safe for concurrent use. docs/decisions/0032-sites.md has the reasons for the design.
+//
+// # Terms
+//
+//   - A copy is the data of one answer of the primary. A follower stores it together with its position.
+//   - A [Position] says how far a follower has copied: an epoch, a version ID and two digests.
+//   - An epoch identifies the history of a primary. A restore or a promotion begins a new one, because
+//     version IDs are then used again.
+//   - A selection says which data a follower copies, according to its settings.
+//   - A confirmation is an operator's consent to a copy that replaces or removes data of the follower.
+//
+// # Example
+//
+// A follower has the position (epoch e1, ID 40), and its leader asks the primary for changes. The
+// primary answers with the versions 41 and 42, and the follower stores them with the position (e1, 42).
+// The primary is then restored from a backup, and answers with the epoch e2. The follower stores
+// nothing and keeps serving its data, until an operator confirms a new copy.
 package sites

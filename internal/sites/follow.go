@@ -13,8 +13,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// This file has the work of a follower's leader: it pulls the changes of the primary and stores them.
-
 // refetchPause follows a copy that was read but not stored, because the next one may be as large.
 const refetchPause = time.Minute
 
@@ -31,27 +29,29 @@ type puller struct {
 	site *Site
 	// url is the address at which the primary last answered. If it is empty, all are asked.
 	url string
-	// ahead is a later position than that of the record with the stamp aheadOf. The changes between
-	// them do not concern this site, so they are not worth a write to the log.
+	// ahead is a later position than the stored one. The changes in between do not concern this site, so
+	// they are not worth a write to the log.
 	ahead   Position
-	aheadOf string
-	// unconfirmed is the selection that waits for a confirmation, and blocked the last copy that was not stored.
-	unconfirmed, blocked setback
+	aheadOf string // the stamp of the record for which ahead is valid
+
+	unconfirmed postponed // the selection that waits for a confirmation
+	blocked     postponed // the last copy that was not stored
 }
 
-// setback is a copy that is not read again for a while.
-type setback struct {
-	subject string
-	err     error
-	until   time.Time
+// postponed is a copy that is not read again for a while.
+type postponed struct {
+	key   string // identifies the copy
+	err   error  // why it was not stored
+	until time.Time
 }
 
-func newSetback(subject string, err error) setback {
-	return setback{subject: subject, err: err, until: time.Now().Add(refetchPause)}
+func postpone(key string, err error) postponed {
+	return postponed{key: key, err: err, until: time.Now().Add(refetchPause)}
 }
 
-func (b setback) concerns(subject string) bool {
-	return b.subject == subject && time.Now().Before(b.until)
+// covers reports whether the copy with that key is still postponed.
+func (p postponed) covers(key string) bool {
+	return p.key == key && time.Now().Before(p.until)
 }
 
 // follow makes one request to the primary, records its result, and returns the pause before the next.
@@ -62,7 +62,7 @@ func (p *puller) follow(ctx context.Context, r *record) time.Duration {
 		return 0
 	}
 	p.url = ""
-	var now link
+	var current link
 	s.setLink(func(l *link) {
 		l.fail(err)
 		l.WaitsWith = r.Position.Epoch
@@ -70,12 +70,12 @@ func (p *puller) follow(ctx context.Context, r *record) time.Duration {
 		if l.State != opsv1.LinkSilent && !l.NoPrimary {
 			l.Stopped = l.Detail
 		}
-		now = *l
+		current = *l
 	})
-	if now.Stopped != "" && r.Stopped == "" && s.allUpgraded() {
+	if current.Stopped != "" && r.Stopped == "" && s.allUpgraded() {
 		next := *r
-		next.Stopped = now.Stopped
-		next.CurrentAt = millis(now.Current)
+		next.Stopped = current.Stopped
+		next.CurrentAt = millis(current.Current)
 		_ = s.commit(ctx, r, next, nil) // the next request that fails tries again
 	}
 	if IsSilent(err) || command.HasCode(err, command.Unavailable) {
@@ -84,18 +84,18 @@ func (p *puller) follow(ctx context.Context, r *record) time.Duration {
 	return checkPause
 }
 
-// choose returns the selection for the next copy. trial is true if nobody has confirmed it, so that the
-// copy must leave the data of this site alone.
-func (p *puller) choose(r *record) (chosen selection, trial bool) {
+// choose returns the selection for the next copy. isUnconfirmed is true if nobody has confirmed the
+// selection, so that the copy must not replace or remove data of this site.
+func (p *puller) choose(r *record) (chosen selection, isUnconfirmed bool) {
 	settings := p.site.settings()
 	wanted := settings.selection()
 	stored, known := r.storedSelection(settings)
 	switch {
 	case r.Settings == "", known && stored.String() == wanted.String():
-		p.unconfirmed = setback{}
+		p.unconfirmed = postponed{}
 		p.site.setLink(func(l *link) { l.Unconfirmed = "" })
 		return wanted, false
-	case known && p.unconfirmed.concerns(wanted.String()):
+	case known && p.unconfirmed.covers(wanted.String()):
 		return stored, false
 	}
 	return wanted, true
@@ -104,9 +104,9 @@ func (p *puller) choose(r *record) (chosen selection, trial bool) {
 // pull waits for changes of the primary, and stores them.
 func (p *puller) pull(ctx context.Context, r *record) error {
 	s := p.site
-	selected, trial := p.choose(r)
+	selected, isUnconfirmed := p.choose(r)
 	c := s.newComparison(r, selected, r.positionFor(selected))
-	answer, err := p.askForChanges(ctx, c, trial)
+	answer, err := p.askForChanges(ctx, c, isUnconfirmed)
 	if err != nil {
 		return err
 	}
@@ -116,12 +116,12 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 	if c.have.Epoch != "" && answer.Position.Epoch != c.have.Epoch {
 		return &waitingError{fmt.Sprintf("site %s has another history than this site, because one of them was restored, promoted or created anew", answer.Site)}
 	}
-	if p.blocked.concerns(c.subject()) {
-		return s.storeAccounts(ctx, answer, c, trial, p.blocked.err)
+	if p.blocked.covers(c.key()) {
+		return s.storeAccounts(ctx, answer, c, isUnconfirmed, p.blocked.err)
 	}
-	p.blocked = setback{}
-	if err := p.store(ctx, answer, c, trial); err != nil {
-		return p.setAside(ctx, answer, c, trial, err)
+	p.blocked = postponed{}
+	if err := p.store(ctx, answer, c, isUnconfirmed); err != nil {
+		return p.handleUnstored(ctx, answer, c, isUnconfirmed, err)
 	}
 	stamp := s.record().Stamp
 	s.setLink(func(l *link) {
@@ -130,9 +130,9 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 	return nil
 }
 
-// askForChanges finds the primary if necessary, and asks it for the changes that c lacks. It first moves c past
-// those that do not concern this site. The caller closes the body of the answer.
-func (p *puller) askForChanges(ctx context.Context, c *comparison, trial bool) (*reply, error) {
+// askForChanges finds the primary if necessary, and asks it for the changes that c lacks. It first
+// moves c past the changes that do not concern this site. The caller closes the body of the answer.
+func (p *puller) askForChanges(ctx context.Context, c *comparison, isUnconfirmed bool) (*reply, error) {
 	s := p.site
 	isWhole := c.have != c.record.Position
 	if !isWhole && p.aheadOf == c.record.Stamp {
@@ -155,38 +155,38 @@ func (p *puller) askForChanges(ctx context.Context, c *comparison, trial bool) (
 			req.Mode = Preview
 		}
 	}
-	if trial {
+	if isUnconfirmed {
 		req.Mode = Preview
 	}
 	return s.ask(ctx, p.url, req)
 }
 
-// subject identifies the copy that c compares, for a [setback].
-func (c *comparison) subject() string {
+// key identifies the copy that c compares, for a [postponed].
+func (c *comparison) key() string {
 	return fmt.Sprint(c.have.Epoch, c.have.ID, c.record.Settings, c.selected)
 }
 
-// setAside handles the error of a copy that was not stored, and returns the result of the pull. A copy that needs a
+// handleUnstored handles the error of a copy that was not stored, and returns the result of the pull. A copy that needs a
 // confirmation or more room is not read again for a while. If only a changed setting needs the confirmation, the
 // site goes on with the previous one.
-func (p *puller) setAside(ctx context.Context, answer *reply, c *comparison, trial bool, err error) error {
+func (p *puller) handleUnstored(ctx context.Context, answer *reply, c *comparison, isUnconfirmed bool, err error) error {
 	s := p.site
 	_, waits := errors.AsType[*waitingError](err)
 	_, hasPrevious := c.record.storedSelection(s.settings())
 	switch {
-	case waits && trial && hasPrevious:
-		p.unconfirmed = newSetback(c.selected.String(), err)
+	case waits && isUnconfirmed && hasPrevious:
+		p.unconfirmed = postpone(c.selected.String(), err)
 		s.setLink(func(l *link) { l.Unconfirmed = err.Error() })
 		return nil
 	case waits || command.HasCode(err, command.LimitExceeded):
-		p.blocked = newSetback(c.subject(), err)
-		return s.storeAccounts(ctx, answer, c, trial, err)
+		p.blocked = postpone(c.key(), err)
+		return s.storeAccounts(ctx, answer, c, isUnconfirmed, err)
 	}
 	return err
 }
 
 // store reads the data of an answer and applies it, together with the new position.
-func (p *puller) store(ctx context.Context, answer *reply, c *comparison, trial bool) error {
+func (p *puller) store(ctx context.Context, answer *reply, c *comparison, isUnconfirmed bool) error {
 	s := p.site
 	r := c.record
 	c.data = newBundle(answer.extras)
@@ -203,7 +203,7 @@ func (p *puller) store(ctx context.Context, answer *reply, c *comparison, trial 
 	if err := c.read(answer); err != nil {
 		return err
 	}
-	if err := c.checkClashes(trial); err != nil {
+	if err := c.checkClashes(isUnconfirmed); err != nil {
 		return err
 	}
 	s.storeRevisions(ctx, c.revisions)
@@ -243,12 +243,12 @@ func (c *comparison) changesRecord(answer *reply, settings Settings) bool {
 }
 
 // checkClashes returns a [*waitingError] if the copy that c has read needs a confirmation.
-func (c *comparison) checkClashes(trial bool) error {
+func (c *comparison) checkClashes(isUnconfirmed bool) error {
 	if count := c.plan.Replaced + c.plan.Removed; c.have.Epoch == "" && count > 0 {
 		first := c.plan.Differences[0]
 		return &waitingError{fmt.Sprintf("the first copy from site %s would replace or remove data of this site, such as the %s %s (%d in all)", c.plan.Primary, first.Kind, first.Name, count)}
 	}
-	if trial && c.ownLosses > 0 {
+	if isUnconfirmed && c.ownLosses > 0 {
 		return &waitingError{fmt.Sprintf("follow-except, follow-accounts or the administrator's name has changed, and a copy with the new value would replace or remove data of this site, such as the %s (%d in all)", c.firstOwnLoss, c.ownLosses)}
 	}
 	return nil
@@ -256,9 +256,9 @@ func (c *comparison) checkClashes(trial bool) error {
 
 // storeAccounts stores only the accounts of an answer whose configurations do not fit, so that
 // revocations still arrive. cause is why the copy was not stored, and is the usual result.
-func (s *Site) storeAccounts(ctx context.Context, answer *reply, c *comparison, trial bool, cause error) error {
+func (s *Site) storeAccounts(ctx context.Context, answer *reply, c *comparison, isUnconfirmed bool, cause error) error {
 	r := c.record
-	isAdminUnconfirmed := trial && r.Admin != c.selected.Admin
+	isAdminUnconfirmed := isUnconfirmed && r.Admin != c.selected.Admin
 	if answer.Accounts == nil || !command.HasCode(cause, command.LimitExceeded) || c.have.Epoch == "" || isAdminUnconfirmed {
 		return cause
 	}
@@ -276,7 +276,7 @@ func (s *Site) storeAccounts(ctx context.Context, answer *reply, c *comparison, 
 }
 
 // storeRevisions creates Dubbo's revisions. They are no copies: providers of this site write the same
-// keys, and need them when the primary has deleted its own. So they do not hold up a copy either.
+// keys, and need them when the primary has deleted its own. So a failure here does not stop the copy.
 func (s *Site) storeRevisions(ctx context.Context, revisions []catalog.Change) {
 	const batch = 100
 	for changes := range slices.Chunk(revisions, batch) {

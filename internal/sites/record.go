@@ -119,13 +119,14 @@ func (r record) legacy() record {
 // Position identifies a state of a primary.
 type Position struct {
 	Epoch string `json:"epoch,omitempty"`
-	// ID is the newest version ID, and Time the time of that version, if it is known.
+	// ID is the newest version ID. Time is the time of that version, if it is known.
 	ID   int64 `json:"id,omitempty"`
 	Time int64 `json:"time,omitempty"`
 	// Namespaces and Accounts are digests. They are empty if the data was not copied.
 	Namespaces string `json:"namespaces,omitempty"`
 	Accounts   string `json:"accounts,omitempty"`
-	// Offered is the time of the newest [offer] when either of them was last copied, if that is known.
+	// Offered is the time of the newest [offer] when namespaces or accounts were last copied, if that
+	// is known.
 	Offered int64 `json:"offered,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 // and 3.x answer look-ups from a list that is up to a second old.
 const pollTime = 2 * time.Second
 
-// Poll calls done repeatedly until it returns true or an error, for at most showTime. It
+// Poll calls done repeatedly until it returns true or an error, for at most pollTime. It
 // returns the last result.
 func Poll(ctx context.Context, done func() (bool, error)) (bool, error) {
 	deadline := time.NewTimer(pollTime)

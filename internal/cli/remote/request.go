@@ -36,7 +36,7 @@ func newTransport(timeout time.Duration, trust *tls.Config) *http.Transport {
 
 // Do sends a request without a body to the first server that answers. It returns the body
 // of a successful answer, which the caller closes. Another answer is returned as a
-// [*refusedError]. If no server answers, the error has the reason for each of them.
+// [*StatusError]. If no server answers, the error has the reason for each of them.
 func (c *Client) Do(ctx context.Context, method, path string, query url.Values) (io.ReadCloser, error) {
 	if err := c.Authenticate(ctx); err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ var settingVariables = map[string]string{
 	flagFile:       "ROLLCALL_CLIENT_CONFIG",
 }
 
-// tokenVariable can have the token of [flagToken] itself, as CI systems pass secrets.
+// tokenVariable can have the token of [FlagToken] itself, as CI systems pass secrets.
 const tokenVariable = "ROLLCALL_TOKEN"
 
 // Variables returns the environment variables of the client commands.

@@ -105,7 +105,7 @@ func (m *Monitor) collect(now int64) {
 	m.factLog.trim(now)
 }
 
-// isSendable reports whether something that was last done at *last is due again, and if so sets *last.
+// isDue reports whether something that was last done at *last is due again, and if so sets *last.
 func isDue(last *int64, now, period int64) bool {
 	if now-*last < period && now >= *last {
 		return false

@@ -338,5 +338,3 @@ func answerPage[T any](a nacosAPI, x *httpd.Exchange, items []T) {
 	from, to := paging.Numbered(number, size, len(items))
 	a.form.data(x, page[T]{Total: len(items), Number: number, Pages: (len(items) + size - 1) / size, Items: append([]T{}, items[from:to]...)})
 }
-
-// answerJSON answers with v as JSON.

@@ -377,7 +377,7 @@ func framesInOrder(t *testing.T, start Start) {
 	}
 }
 
-// For a client that does not read, the transport takes only as many messages as the
+// pulled checks that, for a client that does not read, the transport takes only as many messages as the
 // flow-control windows and the buffers of the sockets hold.
 func pulled(t *testing.T, start Start) {
 	h := &handler{}
