@@ -36,14 +36,14 @@ func compareKinds(t *testing.T, place string, found []string) {
 	}
 }
 
-var kindConstant = regexp.MustCompile(`^\s*(?:const )?(?:Kind|Problem)\w+\s+(?:ProblemKind\s+)?= "([a-z-]*[a-z])"`)
+var kindConstant = regexp.MustCompile(`^\s*(?:const )?(?:Kind|Problem|Symptom)\w+\s+(?:SymptomKind\s+)?= "([a-z-]*[a-z])"`)
 
 func TestEveryConstantOfAKindIsInTheTable(t *testing.T) {
 	files, err := fs.Glob(repo, "api/opsv1/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	const ofLog = "internal/storage/consensus/problem.go"
+	const ofLog = "internal/storage/consensus/symptom.go"
 	var found []string
 	for _, file := range append(files, ofLog) {
 		for _, line := range document(t, file) {

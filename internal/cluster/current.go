@@ -11,7 +11,7 @@ const contactLifetime = pollEvery + answerTime + time.Second
 
 // isCurrent reports whether a member has all acknowledged changes, as far as it knows.
 func (s *status) isCurrent() bool {
-	return s.HasLeader && !s.Behind && s.Problem.Kind != consensus.ProblemCopying
+	return s.HasLeader && !s.Behind && s.Symptom.Kind != consensus.SymptomCopying
 }
 
 // IsLate reports whether this member has a reason to think that it lacks committed changes.
@@ -64,7 +64,7 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 
 // isElecting reports whether a member had just lost its leader when it answered, and can store changes.
 func (c *contact) isElecting() bool {
-	return !c.status.HasLeader && !hasLasted(c.leaderless) && !blocksLog(c.status.Problem)
+	return !c.status.HasLeader && !hasLasted(c.leaderless) && !blocksLog(c.status.Symptom)
 }
 
 // silence returns for how long a member without a recent answer has been silent. mayRun is false if

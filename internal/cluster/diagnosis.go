@@ -50,8 +50,8 @@ func (d *diagnosis) list() opsv1.Members {
 			one.State = "down"
 			one.Problems = []opsv1.MemberProblem{downProblem(m, d.contacts[m.ID].err)}
 		}
-		if trouble, found := d.versionProblem(m); found {
-			one.Problems = append(one.Problems, trouble)
+		if p, found := d.versionProblem(m); found {
+			one.Problems = append(one.Problems, p)
 		}
 		if m.Role != consensus.RoleObserver {
 			voters++
@@ -89,30 +89,30 @@ func (d *diagnosis) isUp(m *consensus.MemberStatus) bool {
 // works reports whether a member would count towards a majority.
 func (d *diagnosis) works(m *consensus.MemberStatus) bool {
 	c := d.contacts[m.ID]
-	return d.isUp(m) && !blocksLog(d.logProblem(m)) && (!c.answers() || c.status.HasLeader) && !isStopped(c.err)
+	return d.isUp(m) && !blocksLog(d.logSymptom(m)) && (!c.answers() || c.status.HasLeader) && !isStopped(c.err)
 }
 
-// logProblem returns the problem that a member has with the log, by its own or the leader's account.
-func (d *diagnosis) logProblem(m *consensus.MemberStatus) consensus.Problem {
+// logSymptom returns the symptom of the log of a member, by its own or the leader's account.
+func (d *diagnosis) logSymptom(m *consensus.MemberStatus) consensus.Symptom {
 	if c := d.contacts[m.ID]; c.answers() {
-		return cmp.Or(c.status.Problem, m.Problem)
+		return cmp.Or(c.status.Symptom, m.Symptom)
 	}
-	return m.Problem
+	return m.Symptom
 }
 
 // blocksLog reports whether a member with a problem gets no changes of the others.
-func blocksLog(p consensus.Problem) bool {
-	return p.Kind != "" && p.Kind != consensus.ProblemDigest && p.Kind != consensus.ProblemOtherCluster
+func blocksLog(p consensus.Symptom) bool {
+	return p.Kind != "" && p.Kind != consensus.SymptomDigest && p.Kind != consensus.SymptomOtherCluster
 }
 
 // contactProblems returns the problems of a running member with the log and the other members.
 func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.MemberProblem) {
-	c, trouble := d.contacts[m.ID], d.logProblem(m)
-	if trouble.Kind != "" {
-		list = append(list, asMemberProblem(trouble))
+	c, symptom := d.contacts[m.ID], d.logSymptom(m)
+	if symptom.Kind != "" {
+		list = append(list, asMemberProblem(symptom))
 	}
 	switch {
-	case blocksLog(trouble): // it explains the rest
+	case blocksLog(symptom): // it explains the rest
 	case hasLasted(c.failing):
 		list = append(list, unreachableProblem(m.Address, c.err))
 	case hasLasted(c.leaderless), m.Self && d.leader == "":
@@ -136,7 +136,7 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 		return nil
 	}
 	s := &c.status
-	copying := d.logProblem(m).Kind == consensus.ProblemCopying
+	copying := d.logSymptom(m).Kind == consensus.SymptomCopying
 	if !copying && c.answers() && s.HasLeader && lag > 0 && s.Applied < c.goal && c.answered.Sub(c.goalSet) >= lasting {
 		list = append(list, lagProblem(lag, c.answered.Sub(c.goalSet)))
 	}
@@ -249,7 +249,7 @@ func isLoggedHere(kind string) bool {
 //
 // A member without a leader stays ready unless others can serve its clients better. Otherwise the
 // loss of the majority would also take the remaining members out of the load balancer.
-func (d *diagnosis) readiness(self string, trouble consensus.Problem, behind, drained bool) (ready bool, warning string) {
+func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, drained bool) (ready bool, warning string) {
 	const stale = ": it gets no changes of other members, and persistent data cannot be changed"
 	othersServe := slices.ContainsFunc(d.members, func(m consensus.MemberStatus) bool {
 		c := d.contacts[m.ID]
@@ -257,13 +257,13 @@ func (d *diagnosis) readiness(self string, trouble consensus.Problem, behind, dr
 	})
 	replaceable := othersServe && (behind || hasLasted(d.contacts[self].leaderless))
 	switch {
-	case trouble.Kind == consensus.ProblemJoin && d.leader == "":
+	case symptom.Kind == consensus.SymptomJoin && d.leader == "":
 		return false, "this member cannot join its cluster, because the others refuse it; its log has the reason"
-	case trouble.Kind == consensus.ProblemDisk:
+	case symptom.Kind == consensus.SymptomDisk:
 		return !replaceable, "this member cannot write to its disk" + stale
-	case trouble.Kind == consensus.ProblemApply:
+	case symptom.Kind == consensus.SymptomApply:
 		return !replaceable, "this member does not apply the log" + stale
-	case trouble.Kind == consensus.ProblemCopying:
+	case symptom.Kind == consensus.SymptomCopying:
 		return !replaceable, "this member is behind, and is copying the changes that it lacks"
 	case d.leader == "":
 		return !replaceable, "this member has no contact with a leader" + stale
@@ -271,9 +271,9 @@ func (d *diagnosis) readiness(self string, trouble consensus.Problem, behind, dr
 		return !replaceable, "this member is behind: it cannot confirm that it has the latest changes"
 	case drained && othersServe:
 		return false, "this member is drained; it accepts clients again after a restart, or after ten minutes"
-	case trouble.Kind == consensus.ProblemDigest:
+	case symptom.Kind == consensus.SymptomDigest:
 		return true, "this member has other persistent data than the other members"
-	case trouble.Kind == consensus.ProblemOtherCluster:
+	case symptom.Kind == consensus.SymptomOtherCluster:
 		return true, "this member is called by servers of another cluster"
 	}
 	return true, ""

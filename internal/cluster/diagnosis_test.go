@@ -24,7 +24,7 @@ type poll struct {
 	trip    time.Duration
 	err     error
 	silent  bool              // it does not report to the leader
-	noticed consensus.Problem // by the leader
+	noticed consensus.Symptom // by the leader
 	drained bool
 	unknown []string // commands
 }
@@ -45,7 +45,7 @@ func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
 			member.ID = string(rune('a' + i))
 			member.Self = i == 0
 			member.Role = consensus.RoleVoter
-			member.Problem = p.noticed
+			member.Symptom = p.noticed
 			member.UnknownCommands = p.unknown
 			member.Info, _ = json.Marshal(memberInfo{Host: member.ID, Port: 1, Drained: p.drained})
 			if !p.silent {
@@ -66,7 +66,7 @@ func diagnoseAfter(fault func(a, b, c *poll)) *diagnosis {
 func TestDiagnosis(t *testing.T) {
 	lost := func(p *poll, err error) { p.err, p.silent = err, true }
 	fullDisk := func(p *poll) {
-		p.Problem = consensus.Problem{Kind: consensus.ProblemDisk, Text: "no space"}
+		p.Symptom = consensus.Symptom{Kind: consensus.SymptomDisk, Text: "no space"}
 		p.HasLeader = false
 		p.Applied = 100
 	}
@@ -87,12 +87,12 @@ func TestDiagnosis(t *testing.T) {
 		{"other secret", func(_, _, c *poll) { lost(c, errors.New("another secret")) }, "c:down", "another secret", 0, true, ""},
 		{"wiped", func(_, _, c *poll) {
 			lost(c, errors.New("refused"))
-			c.noticed = consensus.Problem{Kind: consensus.ProblemReplaced, Text: "another server"}
+			c.noticed = consensus.Symptom{Kind: consensus.SymptomReplaced, Text: "another server"}
 		}, "c:replaced", "another server", 0, true, ""},
 		{"port closed", func(_, _, c *poll) { c.err = context.DeadlineExceeded }, "c:unreachable", "reports", 1, true, ""},
 		{"port closed for the leader", func(_, _, c *poll) {
 			c.err = context.DeadlineExceeded
-			c.noticed = consensus.Problem{Kind: consensus.ProblemLink, Text: "firewall"}
+			c.noticed = consensus.Symptom{Kind: consensus.SymptomLink, Text: "firewall"}
 		}, "c:link", "firewall", 0, true, ""},
 		{"distant", func(_, _, c *poll) { c.trip = 700 * time.Millisecond }, "c:distant", "700ms", 1, true, ""},
 		{"overloaded", func(_, _, c *poll) { c.Overloaded = true }, "", "", 1, true, ""},
@@ -113,12 +113,12 @@ func TestDiagnosis(t *testing.T) {
 		}, "a:no-leader b:down c:down", "", 0, true, "no contact with a leader"},
 		{"refused", func(a, b, c *poll) {
 			a.HasLeader = false
-			a.Problem = consensus.Problem{Kind: consensus.ProblemJoin, Text: "secret"}
+			a.Symptom = consensus.Symptom{Kind: consensus.SymptomJoin, Text: "secret"}
 			lost(b, errors.New("secret"))
 			lost(c, errors.New("secret"))
 		}, "a:join b:down c:down", "", 0, false, "cannot join"},
 		{"other data", func(a, _, _ *poll) {
-			a.Problem = consensus.Problem{Kind: consensus.ProblemDigest, Text: "differs"}
+			a.Symptom = consensus.Symptom{Kind: consensus.SymptomDigest, Text: "differs"}
 		}, "a:digest", "differs", 1, true, "other persistent data"},
 		{"authentication off on one", func(_, b, _ *poll) { b.Auth = false }, "b:auth", "anybody", 1, true, ""},
 		{"authentication off on all", func(a, b, c *poll) { a.Auth, b.Auth, c.Auth = false, false, false }, "", "", 1, true, ""},
@@ -129,7 +129,7 @@ func TestDiagnosis(t *testing.T) {
 			c.Offset = 4 * time.Hour
 		}, "a:clock b:clock c:clock", "4h0m0s ahead", 1, true, ""},
 		{"copying", func(_, _, c *poll) {
-			c.Problem = consensus.Problem{Kind: consensus.ProblemCopying, Text: "41%"}
+			c.Symptom = consensus.Symptom{Kind: consensus.SymptomCopying, Text: "41%"}
 			c.Applied = 100
 		}, "c:copying", "41%", 0, true, ""},
 		{"behind", func(a, _, _ *poll) { a.Behind = true }, "a:behind", "other members", 1, false, "behind"},
@@ -169,7 +169,7 @@ func TestDiagnosis(t *testing.T) {
 				if got := strings.Join(problems, " "); got != tt.problems || !strings.Contains(fmt.Sprint(list), tt.text) || list.Tolerates != tt.tolerates {
 					t.Errorf("got %+v\nwant the problems %q with %q, and %d tolerated failures", list, tt.problems, tt.text, tt.tolerates)
 				}
-				ready, warning := d.readiness("a", d.contacts["a"].status.Problem, d.contacts["a"].status.Behind, isDrained(&d.members[0]))
+				ready, warning := d.readiness("a", d.contacts["a"].status.Symptom, d.contacts["a"].status.Behind, isDrained(&d.members[0]))
 				if ready != tt.ready || !strings.Contains(warning, tt.warning) || (warning == "") != (tt.warning == "") {
 					t.Errorf("ready is %v with %q, want %v with %q", ready, warning, tt.ready, tt.warning)
 				}

@@ -73,7 +73,7 @@ func (l *Link) Members() []Member {
 	for _, m := range l.log.Members() {
 		list = append(list, Member{
 			Run: registry.MemberRun{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen,
-			Observer: m.Role == consensus.RoleObserver, Drained: isDrained(&m), Impaired: blocksLog(m.Problem),
+			Observer: m.Role == consensus.RoleObserver, Drained: isDrained(&m), Impaired: blocksLog(m.Symptom),
 		})
 	}
 	return list

@@ -48,7 +48,7 @@ type status struct {
 	HasLeader bool              `json:"hasLeader"`
 	Applied   uint64            `json:"applied"`
 	Offset    time.Duration     `json:"offset"` // by which the cluster's time is ahead of the machine's
-	Problem   consensus.Problem `json:"problem,omitzero"`
+	Symptom   consensus.Symptom `json:"problem,omitzero"`
 	// Behind, Overloaded, Damage and Settings are those of [Deps] and [consensus.Log.Damage]. Earlier
 	// versions do not send them.
 	Overloaded bool   `json:"overloaded,omitempty"`
@@ -159,7 +159,7 @@ func (m *monitor) retain(members []consensus.MemberStatus) {
 func (n *Node) ownStatus() status {
 	return status{
 		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
-		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Problem: n.log.Problem(),
+		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Symptom: n.log.Symptom(),
 		Behind: n.isBehind(), Overloaded: n.isOverloaded(), Damage: n.log.Damage(), Settings: n.settings(),
 	}
 }

@@ -41,7 +41,7 @@ func (m *Membership) diagnose() *diagnosis {
 // Readiness reports whether load balancers should send clients to this member. warning is empty
 // if nothing is wrong with it.
 func (n *Node) Readiness() (ready bool, warning string) {
-	return n.diagnose().readiness(n.id, n.log.Problem(), n.isBehind(), n.drainedAt.Load() != nil)
+	return n.diagnose().readiness(n.id, n.log.Symptom(), n.isBehind(), n.drainedAt.Load() != nil)
 }
 
 // Leaderless reports whether this member has no contact with a leader.

@@ -84,7 +84,7 @@ func (n *Node) probingMembers() []string {
 	var running, drained []string
 	for _, m := range n.log.Members() {
 		switch {
-		case !m.Self && time.Since(m.Seen) > memberSilent, blocksLog(m.Problem):
+		case !m.Self && time.Since(m.Seen) > memberSilent, blocksLog(m.Symptom):
 		case isDrained(&m):
 			drained = append(drained, m.ID)
 		default:

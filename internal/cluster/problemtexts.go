@@ -29,11 +29,11 @@ func joinClauses(clauses []problem.Text) problem.Text {
 	return problem.Text{EN: strings.Join(english, "; "), ZH: strings.Join(chinese, "；")}
 }
 
-// asMemberProblem converts a problem with the log. The English texts of most kinds include the
+// asMemberProblem turns a symptom of the log into a problem. The English texts of most kinds include the
 // remedy. These texts come from other members, so the Chinese text explains the kind and quotes the
 // English one.
-func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
-	if p.Kind == consensus.ProblemDisk {
+func asMemberProblem(p consensus.Symptom) opsv1.MemberProblem {
+	if p.Kind == consensus.SymptomDisk {
 		return memberProblem(string(p.Kind),
 			problem.Textf("it cannot write to its disk and gets no changes of the others: %s", "该节点无法写入磁盘，收不到其他节点的变更：%s", p.Text),
 			problem.Textf("Make room on the disk or repair it, but delete nothing in the data directory. The member then catches up by itself.",
@@ -45,17 +45,17 @@ func asMemberProblem(p consensus.Problem) opsv1.MemberProblem {
 }
 
 // explainInChinese says what a kind of problem with the log means, and what to do.
-func explainInChinese(kind consensus.ProblemKind) opsv1.MemberProblemTexts {
+func explainInChinese(kind consensus.SymptomKind) opsv1.MemberProblemTexts {
 	const readLog = "请查看该节点的日志，并保留其数据目录。"
-	texts, known := map[consensus.ProblemKind]opsv1.MemberProblemTexts{
-		consensus.ProblemCopying:      {Text: "该节点正在从 Leader 复制数据。", Advice: "请等复制完成后再停止其他节点。"},
-		consensus.ProblemApply:        {Text: "该节点无法应用已提交的日志。", Advice: readLog},
-		consensus.ProblemLog:          {Text: "该节点有 Leader 所没有的已提交日志，因此停止运行。", Advice: readLog},
-		consensus.ProblemDigest:       {Text: "该节点的持久化数据与其他节点不一致。", Advice: "请比较各节点上 `rollcall export` 的结果，并将此问题作为缺陷上报。"},
-		consensus.ProblemJoin:         {Text: "该节点与其他节点互相拒绝连接。", Advice: "请检查各节点的集群密钥或证书是否一致。"},
-		consensus.ProblemOtherCluster: {Text: "另一个集群的服务端在不断连接该节点。", Advice: "请检查这些服务端配置的节点地址和数据目录。"},
-		consensus.ProblemLink:         {Text: "该节点能连接 Leader，但 Leader 无法连接它。", Advice: "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},
-		consensus.ProblemReplaced:     {Text: "该节点的地址上运行着另一个 ID 的服务端。", Advice: "如果该服务端丢失了数据，请移走它的新数据目录，并用 --join 启动。"},
+	texts, known := map[consensus.SymptomKind]opsv1.MemberProblemTexts{
+		consensus.SymptomCopying:      {Text: "该节点正在从 Leader 复制数据。", Advice: "请等复制完成后再停止其他节点。"},
+		consensus.SymptomApply:        {Text: "该节点无法应用已提交的日志。", Advice: readLog},
+		consensus.SymptomLog:          {Text: "该节点有 Leader 所没有的已提交日志，因此停止运行。", Advice: readLog},
+		consensus.SymptomDigest:       {Text: "该节点的持久化数据与其他节点不一致。", Advice: "请比较各节点上 `rollcall export` 的结果，并将此问题作为缺陷上报。"},
+		consensus.SymptomJoin:         {Text: "该节点与其他节点互相拒绝连接。", Advice: "请检查各节点的集群密钥或证书是否一致。"},
+		consensus.SymptomOtherCluster: {Text: "另一个集群的服务端在不断连接该节点。", Advice: "请检查这些服务端配置的节点地址和数据目录。"},
+		consensus.SymptomLink:         {Text: "该节点能连接 Leader，但 Leader 无法连接它。", Advice: "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},
+		consensus.SymptomReplaced:     {Text: "该节点的地址上运行着另一个 ID 的服务端。", Advice: "如果该服务端丢失了数据，请移走它的新数据目录，并用 --join 启动。"},
 	}[kind]
 	if !known {
 		return opsv1.MemberProblemTexts{Text: "该节点的复制日志出现问题。", Advice: readLog}
@@ -78,8 +78,8 @@ func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
 	case isStopped(err):
 		what = problem.Textf("the name in %s does not exist", "%s 中的域名不存在。", m.Address)
 		advice = start
-	case m.Problem.Kind != "" && m.Problem.Kind != consensus.ProblemLink:
-		return asMemberProblem(m.Problem)
+	case m.Symptom.Kind != "" && m.Symptom.Kind != consensus.SymptomLink:
+		return asMemberProblem(m.Symptom)
 	case errors.Is(err, context.DeadlineExceeded):
 		what = problem.Textf("it does not answer: it is paused or cut off, or its machine is lost", "该节点没有响应：进程被暂停、网络中断，或机器已宕机。")
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):

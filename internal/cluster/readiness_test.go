@@ -11,16 +11,16 @@ import (
 )
 
 func TestOutdatedMemberIsReadyOnlyIfNoOtherServes(t *testing.T) {
-	with := func(kind consensus.ProblemKind) consensus.Problem { return consensus.Problem{Kind: kind} }
+	with := func(kind consensus.SymptomKind) consensus.Symptom { return consensus.Symptom{Kind: kind} }
 	spoilers := map[string]func(*poll){
 		"current":    func(*poll) {},
 		"behind":     func(p *poll) { p.Behind = true },
 		"leaderless": func(p *poll) { p.HasLeader = false },
-		"copying":    func(p *poll) { p.Problem = with(consensus.ProblemCopying) },
+		"copying":    func(p *poll) { p.Symptom = with(consensus.SymptomCopying) },
 		"drained":    func(p *poll) { p.drained = true },
 		"down":       func(p *poll) { p.err = syscall.ECONNREFUSED },
 	}
-	for _, kind := range []consensus.ProblemKind{"", consensus.ProblemDisk, consensus.ProblemApply, consensus.ProblemCopying} {
+	for _, kind := range []consensus.SymptomKind{"", consensus.SymptomDisk, consensus.SymptomApply, consensus.SymptomCopying} {
 		for others, spoil := range spoilers {
 			synctest.Test(t, func(t *testing.T) {
 				d := diagnoseAfter(func(a, b, c *poll) {
@@ -39,7 +39,7 @@ func TestOutdatedMemberIsReadyOnlyIfNoOtherServes(t *testing.T) {
 func TestMemberStaysReadyDuringAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := diagnoseAfter(func(a, _, _ *poll) { a.HasLeader = a.Applied < 900 }) // in the last two rounds
-		if ready, _ := d.readiness("a", consensus.Problem{}, false, false); !ready {
+		if ready, _ := d.readiness("a", consensus.Symptom{}, false, false); !ready {
 			t.Error("the member is not ready")
 		}
 	})
@@ -48,7 +48,7 @@ func TestMemberStaysReadyDuringAnElection(t *testing.T) {
 func TestLastDrainedMemberStaysReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := diagnoseAfter(func(_, b, c *poll) { b.drained, c.drained = true, true })
-		if ready, _ := d.readiness("a", consensus.Problem{}, false, true); !ready {
+		if ready, _ := d.readiness("a", consensus.Symptom{}, false, true); !ready {
 			t.Error("load balancers have no member left")
 		}
 	})

@@ -161,14 +161,14 @@ func (p *puller) askForChanges(ctx context.Context, c *comparison, isUnconfirmed
 	return s.ask(ctx, p.url, req)
 }
 
-// key identifies the copy that c compares, for a [postponed].
+// key identifies the copy that c compares, so that it can be [postponed].
 func (c *comparison) key() string {
 	return fmt.Sprint(c.have.Epoch, c.have.ID, c.record.Settings, c.selected)
 }
 
-// handleUnstored handles the error of a copy that was not stored, and returns the result of the pull. A copy that needs a
-// confirmation or more room is not read again for a while. If only a changed setting needs the confirmation, the
-// site goes on with the previous one.
+// handleUnstored takes the error of a copy that was not stored, and returns the result of the pull. A
+// copy that needs a confirmation or more room is not read again for a while. If only a changed setting
+// needs the confirmation, the site goes on with the previous one.
 func (p *puller) handleUnstored(ctx context.Context, answer *reply, c *comparison, isUnconfirmed bool, err error) error {
 	s := p.site
 	_, waits := errors.AsType[*waitingError](err)

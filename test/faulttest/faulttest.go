@@ -130,9 +130,9 @@ type chunk struct {
 	arrival time.Time
 }
 
-// relay forwards data in one direction. held reports whether a fault stops that direction, slow
+// relay forwards data in one direction. isBlocked reports whether a fault stops that direction, slow
 // whether it has the delay of the route.
-func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) {
+func (c *connection) relay(to, from net.Conn, isBlocked func(Fault) bool, slow bool) {
 	chunks := make(chan chunk, buffered)
 	c.route.relays.Go(func() {
 		defer close(chunks)
@@ -156,7 +156,7 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 	})
 	defer c.close()
 	for next := range chunks {
-		if !c.sleep(time.Until(next.arrival)) || !c.pass(held, slow) {
+		if !c.sleep(time.Until(next.arrival)) || !c.pass(isBlocked, slow) {
 			return
 		}
 		for piece := range slices.Chunk(next.data, cmp.Or(c.piece, len(next.data))) {
@@ -165,14 +165,14 @@ func (c *connection) relay(to, from net.Conn, held func(Fault) bool, slow bool) 
 			}
 		}
 	}
-	c.pass(held, false) // during a black hole, the other end does not notice the close
+	c.pass(isBlocked, false) // during a black hole, the other end does not notice the close
 }
 
 // pass waits until the route delivers data. It returns false if the connection was closed.
-func (c *connection) pass(held func(Fault) bool, slow bool) bool {
+func (c *connection) pass(isBlocked func(Fault) bool, slow bool) bool {
 	for {
 		fault, delay, changed := c.route.state()
-		if !held(fault) && !c.frozen.Load() {
+		if !isBlocked(fault) && !c.frozen.Load() {
 			return !slow || c.sleep(delay)
 		}
 		select {

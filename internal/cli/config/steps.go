@@ -167,7 +167,7 @@ func (st *stepper) startStep(ctx context.Context, isFirst bool) (hasGrown bool, 
 		if len(st.rollouts) > 1 {
 			version += " of " + r.name(r.draft.ConfigKey)
 		}
-		st.say("%d%%: %d of %s fetched %s; watching them for %v", st.percent, v.Fetched, count(v.Fetched+v.Others, "client"), version, st.holdTime())
+		st.say("%d%%: %d of %s fetched %s; watching them for %v", st.percent, v.Fetched, count(v.Fetched+v.Others, "client"), version, st.watchTime())
 	}
 	return hasGrown, nil
 }
@@ -185,9 +185,9 @@ func (st *stepper) awaitStep(ctx context.Context) error {
 	}
 }
 
-// holdTime returns how long a step is watched. An application needs a moment to use what it has fetched,
+// watchTime returns how long a step is watched. An application needs a moment to use what it has fetched,
 // so a check at once would test the old content.
-func (st *stepper) holdTime() time.Duration {
+func (st *stepper) watchTime() time.Duration {
 	if st.checks.isEmpty() {
 		return st.options.hold
 	}
@@ -198,7 +198,7 @@ func (st *stepper) holdTime() time.Duration {
 // clients that have left come back, until the follower sites have reported, and until the checks have
 // passed.
 func (st *stepper) watchStep(ctx context.Context) error {
-	end := time.Now().Add(st.holdTime())
+	end := time.Now().Add(st.watchTime())
 	deadline := end.Add(goneAfter + st.flags.waitTimeout)
 	progress := time.Now()
 	for _, r := range st.rollouts {

@@ -73,7 +73,7 @@ type cluster struct {
 	self    atomic.Pointer[identity]
 	storing sync.Mutex // held while self changes
 
-	problems problems
+	symptoms symptoms
 	digests  digests
 	twins    twinWatch
 	// founders holds the IDs of the servers that this one has met while neither had a cluster.
@@ -119,7 +119,7 @@ type memberReport struct {
 	since   time.Time // since when its reports have arrived without a pause; set only on the leader
 	epoch   uint64
 	applied uint64
-	problem Problem
+	symptom Symptom
 	digest  digest
 
 	// Only the leader sets the following fields. goal is the index that the leader had applied when the

@@ -82,16 +82,16 @@ func (c *cluster) knownCommitted() uint64 {
 	return max(r.CommitIndex(), leader.applied)
 }
 
-// copyingProblem returns [ProblemCopying] with the progress, or the zero value if no data is missing.
-func (c *cluster) copyingProblem() Problem {
+// copyingSymptom returns [SymptomCopying] with the progress, or the zero value if no data is missing.
+func (c *cluster) copyingSymptom() Symptom {
 	if c.raft.Load() == nil {
-		return Problem{}
+		return Symptom{}
 	}
 	step := c.copyingStep()
 	if step == "" {
-		return Problem{}
+		return Symptom{}
 	}
-	return Problem{ProblemCopying, "it is copying data from the leader: " + step + "; wait until it has finished before you stop another member"}
+	return Symptom{SymptomCopying, "it is copying data from the leader: " + step + "; wait until it has finished before you stop another member"}
 }
 
 // logSlowStart logs what a slow start is doing, until the log is ready or ctx ends.

@@ -200,7 +200,7 @@ func TestEmptyServerDoesNotVoteForItsPredecessor(t *testing.T) {
 				t.Fatal("there is a leader without the member that has the change")
 			}
 		}
-		if p := problemOf(behind, rest[1]); p.Kind != ProblemReplaced || !strings.Contains(p.Text, "members recover") {
+		if p := symptomOf(behind, rest[1]); p.Kind != SymptomReplaced || !strings.Contains(p.Text, "members recover") {
 			t.Errorf("the wiped member has the problem %+v", p)
 		}
 		// A member of the first release does not say whom it wants.
@@ -245,7 +245,7 @@ func TestContradictedMemberStops(t *testing.T) {
 				wantError(t, "start", c.start(leader.cfg).ended(), "committed changes that the leader lacks", "Do not delete")
 				delete(c.members, leader.cfg.ID)
 			}
-			until(t, "the others know why", func() bool { return problemOf(witness, leader).Kind == ProblemLog })
+			until(t, "the others know why", func() bool { return symptomOf(witness, leader).Kind == SymptomLog })
 			state := newCounts()
 			if err := Recover(leader.cfg, state, []string{leader.cfg.ID}, slog.New(slog.DiscardHandler)); err != nil || state.count("x") != 30 {
 				t.Errorf("its directory has %d of 30 changes, %v", state.count("x"), err)
@@ -303,7 +303,7 @@ func TestFounderWithDataSurvivesAnotherCluster(t *testing.T) {
 		cfg.Simulated = true
 		m := c.start(cfg)
 		until(t, "both sides show the problem", func() bool {
-			return m.Problem().Kind == ProblemOtherCluster && problemOf(c.members["b"], gone).Kind == ProblemReplaced
+			return m.Symptom().Kind == SymptomOtherCluster && symptomOf(c.members["b"], gone).Kind == SymptomReplaced
 		})
 		m.propose(t, "x")
 	})

@@ -56,13 +56,13 @@ type digests struct {
 
 	mu      sync.Mutex // guards the fields below
 	own     digest
-	problem Problem
+	symptom Symptom
 }
 
-func (d *digests) get() (digest, Problem) {
+func (d *digests) get() (digest, Symptom) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.own, d.problem
+	return d.own, d.symptom
 }
 
 // captureDigest is called while a batch of senderDigest is applied. It skips a batch that is from
@@ -158,14 +158,14 @@ func (c *cluster) differs(own digest) bool {
 	if same+others == 1 {
 		return false
 	}
-	var p Problem
+	var p Symptom
 	if same <= others {
-		p = Problem{ProblemDigest, fmt.Sprintf("after entry %d its persistent data differed from that of %d of %d other members; "+
+		p = Symptom{SymptomDigest, fmt.Sprintf("after entry %d its persistent data differed from that of %d of %d other members; "+
 			"compare `rollcall export` on each member and report this as a bug; then stop the member whose data is wrong, "+
 			"move its data directory away and let it join again", own.Index, others, same+others-1)}
 	}
 	c.digests.mu.Lock()
 	defer c.digests.mu.Unlock()
-	c.digests.problem = p
+	c.digests.symptom = p
 	return p.Kind != ""
 }

@@ -35,7 +35,7 @@ func TestDifferentStateIsNoticed(t *testing.T) {
 			want := m.state.count("x")
 			m.state.set("x", 100)
 			time.Sleep(digestEvery / 2)
-			c.allShow(m, ProblemDigest)
+			c.allShow(m, SymptomDigest)
 			if n := m.Stats().DigestMismatches; n != 1 {
 				t.Errorf("%d mismatches are counted, want 1", n)
 			}

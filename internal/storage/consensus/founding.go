@@ -302,7 +302,7 @@ func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
 		return
 	}
 	text := fmt.Sprintf("the server at %s belongs to another cluster and keeps connecting; %s", other.Address, c.adviseOn(other.Address))
-	c.problems.note(&c.problems.visitor, Problem{ProblemOtherCluster, text})
+	c.symptoms.note(&c.symptoms.visitor, Symptom{SymptomOtherCluster, text})
 }
 
 // bootstrap writes the first configuration. All founders write the same one.

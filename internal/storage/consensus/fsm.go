@@ -24,7 +24,7 @@ type raftFSM struct {
 	used    usedCommands
 	clock   logClock
 	own     *proposer // nil on a standalone server; set before the library starts
-	fatal   func(Problem)
+	fatal   func(Symptom)
 	digest  func(index uint64) // called for the batches of senderDigest; nil without other members
 	// committed is called before a committed entry is applied; nil on a standalone
 	// server. It must not block.
@@ -194,7 +194,7 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 func (m *raftFSM) fail(err error) {
 	m.stopped = err
 	if m.fatal != nil {
-		m.fatal(Problem{ProblemApply, err.Error()})
+		m.fatal(Symptom{SymptomApply, err.Error()})
 	}
 }
 

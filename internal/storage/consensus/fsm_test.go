@@ -90,13 +90,13 @@ func TestNothingIsAppliedAfterAnUnreadableEntry(t *testing.T) {
 	} {
 		state := newCounts()
 		state.unreadable = "new"
-		var problem Problem
-		m := &raftFSM{fsm: state, fatal: func(p Problem) { problem = p }}
+		var symptom Symptom
+		m := &raftFSM{fsm: state, fatal: func(p Symptom) { symptom = p }}
 		m.Apply(clusterEntry(1, 1, "a", []byte("earlier")))
 		m.Apply(entry)
 		m.Apply(clusterEntry(3, 1, "c", []byte("later")))
-		if problem.Kind != ProblemApply || state.total() != 1 || m.applied.Load() != 1 {
-			t.Errorf("%s: the problem is %+v, and the state has %v up to entry %d; want a stop after entry 1", name, problem, state.seen, m.applied.Load())
+		if symptom.Kind != SymptomApply || state.total() != 1 || m.applied.Load() != 1 {
+			t.Errorf("%s: the problem is %+v, and the state has %v up to entry %d; want a stop after entry 1", name, symptom, state.seen, m.applied.Load())
 		}
 		if _, err := m.Snapshot(); err == nil {
 			t.Errorf("%s: a snapshot would replace the entries that were not applied", name)
@@ -136,7 +136,7 @@ func TestUnreadableCommandStopsARunningMember(t *testing.T) {
 		old.state.mu.Unlock()
 		leader.propose(t, "new")
 		wantError(t, "Run", old.endedSoon(t), "cannot be applied")
-		if p := problemOf(leader, old); p.Kind != ProblemApply {
+		if p := symptomOf(leader, old); p.Kind != SymptomApply {
 			t.Errorf("the leader shows the problem %+v, want the reason for the stop", p)
 		}
 	})

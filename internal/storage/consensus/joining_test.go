@@ -112,10 +112,10 @@ func TestNewMemberVotesOnlyWithTheData(t *testing.T) {
 				t.Fatalf("a write during the join: %v", err)
 			}
 			status := first.statusOf("b")
-			if status.Problem.Kind == ProblemCopying {
-				progress[status.Problem.Text] = true
-			} else if status.Problem.Kind != "" {
-				t.Fatalf("the new member has the problem %+v", status.Problem)
+			if status.Symptom.Kind == SymptomCopying {
+				progress[status.Symptom.Text] = true
+			} else if status.Symptom.Kind != "" {
+				t.Fatalf("the new member has the problem %+v", status.Symptom)
 			}
 			return status.Role == RoleVoter
 		})
@@ -173,7 +173,7 @@ func TestLostSnapshotTransferBeginsAgain(t *testing.T) {
 		first := c.startFilled(true)
 		c.slowDown("b")
 		second := c.start(c.config("b", at("a")))
-		until(t, "the snapshot is arriving", func() bool { return strings.Contains(first.statusOf("b").Problem.Text, "receiving") })
+		until(t, "the snapshot is arriving", func() bool { return strings.Contains(first.statusOf("b").Symptom.Text, "receiving") })
 		c.net.Cut(at("a"), at("b"))
 		time.Sleep(transferStall + 5*time.Second)
 		_, sending := first.cluster.outgoingSnapshots.Load("b")

@@ -130,7 +130,7 @@ func (c *cluster) promote() error {
 			continue
 		}
 		h, ok := c.reachable(string(s.ID))
-		if !ok || h.onTime < reportsOnTime || h.problem.Kind == ProblemCopying {
+		if !ok || h.onTime < reportsOnTime || h.symptom.Kind == SymptomCopying {
 			continue
 		}
 		c.log.Info("a member has caught up and becomes a voter", "member", string(s.ID))

@@ -166,18 +166,18 @@ func TestOnlyAnObserverThatKeepsUpIsPromoted(t *testing.T) {
 			name    string
 			reports int
 			behind  uint64
-			problem ProblemKind
+			symptom SymptomKind
 			silence time.Duration
 		}{
 			{name: "too few reports", reports: reportsOnTime},
 			{name: "an entry behind", reports: 2 * reportsOnTime, behind: 1},
-			{name: "still copying", reports: 2 * reportsOnTime, problem: ProblemCopying},
+			{name: "still copying", reports: 2 * reportsOnTime, symptom: SymptomCopying},
 			{name: "silent since", reports: 2 * reportsOnTime, silence: silentAfter},
 		} {
 			observer.Epoch++
 			unlock := leader.cluster.lockMembership()
 			for range tt.reports {
-				leader.cluster.hear(report{Member: observer, Applied: leader.Stats().Applied - tt.behind, Problem: Problem{Kind: tt.problem}})
+				leader.cluster.hear(report{Member: observer, Applied: leader.Stats().Applied - tt.behind, Symptom: Symptom{Kind: tt.symptom}})
 			}
 			time.Sleep(tt.silence)
 			unlock()

@@ -26,7 +26,7 @@ func (c *cluster) stalled() error {
 	if err := c.disk.get(); err != nil {
 		return err
 	}
-	if c.problems.behind.Load() {
+	if c.symptoms.behind.Load() {
 		return ErrStalled
 	}
 	return nil
@@ -43,7 +43,7 @@ func (l *Log) Stalled() error {
 
 // stuck returns an error if this member is stalled inside its state machine.
 func (c *cluster) stuck() error {
-	if c.problems.behind.Load() && c.fsm.busy.Load() {
+	if c.symptoms.behind.Load() && c.fsm.busy.Load() {
 		return ErrStalled
 	}
 	return nil
@@ -77,8 +77,8 @@ func (w *watcher) checkProgress() {
 	}
 	w.progress = slices.DeleteFunc(w.progress, func(index uint64) bool { return index <= applied })
 	w.progress = w.progress[max(0, len(w.progress)-maxDelayedChecks-1):]
-	w.problems.late.Store(len(w.progress) > 1)
-	w.problems.behind.Store(len(w.progress) > maxDelayedChecks)
+	w.symptoms.late.Store(len(w.progress) > 1)
+	w.symptoms.behind.Store(len(w.progress) > maxDelayedChecks)
 
 	now := copyPosition{applied: w.fsm.applied.Load(), loaded: w.fsm.loaded.Load()}
 	if !w.fsm.snaps.failing.Load() {
@@ -93,7 +93,7 @@ func (w *watcher) checkProgress() {
 	if w.incomingSnapshot.Load() > 0 && !w.fsm.snaps.failing.Load() {
 		patience = maxSnapshotChecks
 	}
-	w.problems.advancing.Store(w.standing < patience)
+	w.symptoms.advancing.Store(w.standing < patience)
 }
 
 // copyPosition changes whenever a member makes progress with the data that it lacks.
@@ -106,17 +106,17 @@ type copyPosition struct {
 // leader or takes more than about a second to apply them. [Log.Sync] gives certainty.
 func (l *Log) IsLate() bool {
 	c := l.runningCluster()
-	return c != nil && (l.Leader() == "" || c.problems.late.Load())
+	return c != nil && (l.Leader() == "" || c.symptoms.late.Load())
 }
 
-// contradiction is the text of [ProblemLog].
+// contradiction is the text of [SymptomLog].
 const contradiction = "its log has committed changes that the leader lacks, so the cluster has lost them: other members have started with " +
 	"old copies of their data directories, or were recovered without these changes. Do not delete its data directory, which may be the only copy. " +
 	"To let the server join again, move the directory away; to save the changes, see \"A member contradicts the leader\" in docs/cluster-failures.md"
 
 // stopContradicted stops a member whose log contradicts that of the leader.
 func (c *cluster) stopContradicted() {
-	c.problems.fatal.CompareAndSwap(nil, &Problem{ProblemLog, contradiction})
+	c.symptoms.fatal.CompareAndSwap(nil, &Symptom{SymptomLog, contradiction})
 	c.stop(fmt.Errorf("member %s stops: %s", c.cfg.ID, contradiction))
 }
 

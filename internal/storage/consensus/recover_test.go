@@ -146,7 +146,7 @@ func TestRecoveredFormerLeaderGivesUpUncommittedEntries(t *testing.T) {
 					c.agree("acknowledged", 1)
 					c.agree("uncommitted", 0)
 					time.Sleep(2 * reportEvery)
-					if p := m.Problem(); p.Kind != "" {
+					if p := m.Symptom(); p.Kind != "" {
 						t.Fatalf("the former leader has the problem %+v", p)
 					}
 					if older, err := m.node.snaps.older(); err != nil || older >= m.Stats().SnapshotIndex {

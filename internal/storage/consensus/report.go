@@ -37,7 +37,7 @@ type report struct {
 	Term        uint64  `json:"term,omitempty"`
 	Relayed     bool    `json:"relayed,omitempty"`
 	Time        int64   `json:"time,omitempty"` // on the member's [logClock]
-	Problem     Problem `json:"problem,omitzero"`
+	Symptom     Symptom `json:"problem,omitzero"`
 	Digest      digest  `json:"digest,omitzero"`
 	// Recovered is set while the member has only what [Recover] has applied.
 	Recovered bool `json:"recovered,omitempty"`
@@ -57,8 +57,8 @@ type reportAnswer struct {
 	Refused string `json:"refused,omitempty"`
 	// Contradicts is set if the leader lacks an entry that the member has applied.
 	Contradicts bool `json:"contradicts,omitempty"`
-	// Noticed holds the problems that the leader has noticed in connecting to members, by ID.
-	Noticed map[string]Problem `json:"noticed,omitempty"`
+	// Noticed holds the symptoms that the leader has noticed in connecting to members, by ID.
+	Noticed map[string]Symptom `json:"noticed,omitempty"`
 	// Snapshot is the size in bytes of the snapshot that the leader is sending to the member, or 0.
 	Snapshot int64 `json:"snapshot,omitempty"`
 }
@@ -68,7 +68,7 @@ type heardAgo struct {
 	Millis  int64   `json:"millis"` // milliseconds since the report
 	Epoch   uint64  `json:"epoch"`
 	Applied uint64  `json:"applied"`
-	Problem Problem `json:"problem,omitzero"`
+	Symptom Symptom `json:"problem,omitzero"`
 	Digest  digest  `json:"digest,omitzero"`
 }
 
@@ -79,7 +79,7 @@ func (c *cluster) hearAll(reports map[string]heardAgo) {
 	defer c.hearing.Unlock()
 	now := time.Now()
 	for id, h := range reports {
-		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, problem: h.Problem, digest: h.Digest}
+		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, symptom: h.Symptom, digest: h.Digest}
 	}
 }
 
@@ -89,7 +89,7 @@ func (c *cluster) hearings() map[string]heardAgo {
 	defer c.hearing.Unlock()
 	all := make(map[string]heardAgo, len(c.heard))
 	for id, h := range c.heard {
-		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Problem: h.problem, Digest: h.digest}
+		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Symptom: h.symptom, Digest: h.digest}
 	}
 	return all
 }
@@ -131,7 +131,7 @@ func (c *cluster) report() report {
 		Applied: at.Index, AppliedTerm: at.Term,
 		Term:    c.raft.Load().CurrentTerm(), // read after at, so that the entry was committed in this term or before
 		Time:    c.fsm.clock.known(),
-		Problem: c.problem(),
+		Symptom: c.symptom(),
 	}
 	r.Digest, _ = c.digests.get()
 	r.Recovered = at.Index != 0 && at.Index == c.self.Load().Recovered
@@ -235,7 +235,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 		return answer, nil
 	}
 	c.placed.Store(true)
-	c.problems.setNoticed(answer.Noticed)
+	c.symptoms.setNoticed(answer.Noticed)
 	c.hearAll(answer.Heard)
 	c.incomingSnapshot.Store(answer.Snapshot)
 	c.fsm.clock.advance(answer.Time)
@@ -306,9 +306,9 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	if len(r.Info) == 0 {
 		r.Info = known.Info // of its last run, until the member publishes it again
 	}
-	answer.Contradicts = r.Problem.Kind == ProblemLog || c.contradicts(&r)
+	answer.Contradicts = r.Symptom.Kind == SymptomLog || c.contradicts(&r)
 	if answer.Contradicts {
-		r.Problem = Problem{ProblemLog, contradiction}
+		r.Symptom = Symptom{SymptomLog, contradiction}
 		c.hear(r)
 		return answer, nil
 	}
@@ -357,7 +357,7 @@ func (c *cluster) hear(r report) {
 	defer c.hearing.Unlock()
 	now := time.Now()
 	last := c.heard[r.ID]
-	next := memberReport{at: now, since: now, epoch: r.Epoch, applied: r.Applied, problem: r.Problem, digest: r.Digest, goal: c.fsm.applied.Load()}
+	next := memberReport{at: now, since: now, epoch: r.Epoch, applied: r.Applied, symptom: r.Symptom, digest: r.Digest, goal: c.fsm.applied.Load()}
 	if !last.since.IsZero() && last.epoch == r.Epoch && now.Sub(last.at) <= silentAfter {
 		next.since = last.since
 		if r.Applied > 0 && r.Applied >= last.goal {

@@ -66,16 +66,16 @@ const finishTime = 2 * heartbeat
 func (c *cluster) finishEntries() (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
 	defer cancel()
-	var held []chan struct{}
+	var locked []chan struct{}
 	for _, lock := range []chan struct{}{c.changing, c.deciding} {
 		select {
 		case lock <- struct{}{}:
-			held = append(held, lock)
+			locked = append(locked, lock)
 		case <-ctx.Done():
 		}
 	}
 	return func() {
-		for _, lock := range held {
+		for _, lock := range locked {
 			<-lock
 		}
 	}
@@ -178,7 +178,7 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 		case <-look.C:
 		}
 		leaderless := c.leadership().id == "" && time.Since(started) > leaderlessStart && !c.awaitsDNS()
-		if refused := c.joinProblem(); refused.Kind != "" && !told {
+		if refused := c.joinSymptom(); refused.Kind != "" && !told {
 			told = true
 			l.log.Error("this server cannot join its cluster", "err", refused.Text)
 		}
@@ -274,8 +274,8 @@ type MemberStatus struct {
 	// knows; zero if never.
 	Seen    time.Time
 	Applied uint64 // index of the last entry that it had applied at that time
-	// Problem is what the member has reported, or what others have noticed about it.
-	Problem Problem
+	// Symptom is what the member has reported, or what others have noticed about it.
+	Symptom Symptom
 	// UnknownCommands are the commands of the queried member that this one does not know. They are
 	// refused.
 	UnknownCommands []string
@@ -311,7 +311,7 @@ func (l *Log) Members() []MemberStatus {
 			s.Applied = h.applied
 		}
 		c.hearing.Unlock()
-		s.Problem = c.problemOf(m)
+		s.Symptom = c.symptomOf(m)
 		s.UnknownCommands = c.cfg.Cluster.Commands.unknownTo(m)
 		list = append(list, s)
 	}
@@ -326,7 +326,7 @@ func (l *Log) runningCluster() *cluster {
 }
 
 // Leader returns the ID of the leader, or an empty string if this member has no
-// contact with one or cannot store or apply its entries, see [Log.Problem].
+// contact with one or cannot store or apply its entries, see [Log.Symptom].
 func (l *Log) Leader() string {
 	if c := l.runningCluster(); c != nil && c.stalled() == nil {
 		return c.contact()

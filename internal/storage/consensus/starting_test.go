@@ -15,11 +15,11 @@ func TestStaleNameIsNoFaultOfTheLink(t *testing.T) {
 		c.halt(m)
 		closed.Store(&m.cluster.address)
 		m = c.start(m.cfg)
-		c.allShow(m, ProblemCopying)
+		c.allShow(m, SymptomCopying)
 		for range 400 {
 			time.Sleep(100 * time.Millisecond)
 			for _, on := range c.members {
-				if p := problemOf(on, m); p.Kind != ProblemCopying {
+				if p := symptomOf(on, m); p.Kind != SymptomCopying {
 					t.Fatalf("%s shows %+v", on.cfg.ID, p)
 				}
 			}

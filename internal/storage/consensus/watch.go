@@ -28,7 +28,7 @@ type watcher struct {
 	standing   int                    // checks in a row at which data was missing and position has not changed
 	received   int64                  // bytes of the snapshot that is being written
 	receivedAt time.Time              // when that number last changed
-	logged     map[string]ProblemKind // the problem of each member that was logged last
+	logged     map[string]SymptomKind // the symptom of each member that was logged last
 	silent     map[string]bool        // members that do not answer, while this one is the leader
 	failed     bool                   // the disk does not accept writes
 	lastLeader time.Time              // when this member last had a leader
@@ -44,7 +44,7 @@ type watcher struct {
 
 // watch logs such changes until ctx ends.
 func (c *cluster) watch(ctx context.Context) {
-	w := &watcher{cluster: c, logged: map[string]ProblemKind{}, silent: map[string]bool{}, lastLeader: time.Now(), fast: time.Now(), receivedAt: time.Now()}
+	w := &watcher{cluster: c, logged: map[string]SymptomKind{}, silent: map[string]bool{}, lastLeader: time.Now(), fast: time.Now(), receivedAt: time.Now()}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
 	for {
@@ -59,7 +59,7 @@ func (c *cluster) watch(ctx context.Context) {
 		w.checkMembers()
 		w.checkProgress()
 		w.checkTransfer()
-		w.checkProblems()
+		w.checkSymptoms()
 		w.checkRoutes()
 		w.checkReports()
 	}
@@ -112,7 +112,7 @@ func (w *watcher) checkLeader() {
 	known := w.leadership().id
 	if leader == "" && known != "" && time.Since(w.lastLeader) >= leaderlessLog {
 		text := "its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink
-		w.problems.note(&w.problems.link, Problem{ProblemLink, text})
+		w.symptoms.note(&w.symptoms.link, Symptom{SymptomLink, text})
 	}
 	switch {
 	case leader != "":
@@ -150,20 +150,20 @@ func (w *watcher) checkMembers() {
 	}
 }
 
-// checkProblems logs the problems that no other check logs: of this member, and on the leader of all.
-func (w *watcher) checkProblems() {
+// checkSymptoms logs the symptoms that no other check logs: of this member, and on the leader of all.
+func (w *watcher) checkSymptoms() {
 	for _, m := range w.fsm.members.list() {
-		p := w.problemOf(m)
+		p := w.symptomOf(m)
 		self := m.ID == w.cfg.ID
-		hasOwnCheck := self && (p.Kind == ProblemDisk || p.Kind == ProblemLink)
-		isForLeader := !self && !w.leads() && p.Kind != ProblemReplaced
+		hasOwnCheck := self && (p.Kind == SymptomDisk || p.Kind == SymptomLink)
+		isForLeader := !self && !w.leads() && p.Kind != SymptomReplaced
 		if m.Removed || hasOwnCheck || isForLeader {
 			delete(w.logged, m.ID)
 			continue
 		}
 		switch was := w.logged[m.ID]; p.Kind {
 		case was:
-		case ProblemCopying:
+		case SymptomCopying:
 			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "step", p.Text)
 		case "":
 			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)

@@ -55,12 +55,12 @@ type Peer struct {
 	server *Server
 
 	// guarded by Server.mu
-	out   chan []byte // nil without a stream
-	setup Frame
-	heard []Frame           // on the stream, after the setup
-	asked []Frame           // all requests, in order
-	held  map[string]string // ip:port by group@@service
-	end   context.CancelCauseFunc
+	out        chan []byte // nil without a stream
+	setup      Frame
+	heard      []Frame           // on the stream, after the setup
+	asked      []Frame           // all requests, in order
+	registered map[string]string // ip:port by group@@service
+	end        context.CancelCauseFunc
 }
 
 // outgoing is the number of messages that can wait to be sent to a client.
@@ -128,7 +128,7 @@ func (s *Server) Hosts(service string) []string {
 func (s *Server) hosts(service string) []string {
 	var hosts []string
 	for _, p := range s.peers {
-		if h, ok := p.held[service]; ok {
+		if h, ok := p.registered[service]; ok {
 			hosts = append(hosts, h)
 		}
 	}
@@ -205,7 +205,7 @@ func (t tagger) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Conte
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.count++
-	p := &Peer{ID: s.count, server: s, held: map[string]string{}}
+	p := &Peer{ID: s.count, server: s, registered: map[string]string{}}
 	s.peers[p.ID] = p
 	s.happened()
 	return context.WithValue(ctx, peerKey{}, p)
@@ -359,9 +359,9 @@ func (s *Server) answer(p *Peer, request *Frame) Message {
 		return Answer(grpcv2.HealthCheckResponse, "")
 	case grpcv2.InstanceType:
 		if q.Type == grpcv2.Deregister {
-			delete(p.held, name)
+			delete(p.registered, name)
 		} else {
-			p.held[name] = fmt.Sprintf("%s:%d", q.Instance.IP, q.Instance.Port)
+			p.registered[name] = fmt.Sprintf("%s:%d", q.Instance.IP, q.Instance.Port)
 		}
 		return Answer(grpcv2.InstanceResponse, fmt.Sprintf(`"type":%q`, q.Type))
 	case grpcv2.SubscribeService, grpcv2.ServiceQuery:

@@ -61,9 +61,9 @@ func (r *replay) next(c *connection, until time.Time, wanted string) *frame {
 	suits := func(f *frame) bool {
 		return f.Type != grpcv2.NotifySubscriber && f.Type != grpcv2.ConfigNotify || wanted == "" || subject(f.Type, f.body) == wanted
 	}
-	if n := slices.IndexFunc(c.held, suits); n >= 0 {
-		f := c.held[n]
-		c.held = slices.Delete(c.held, n, n+1)
+	if n := slices.IndexFunc(c.early, suits); n >= 0 {
+		f := c.early[n]
+		c.early = slices.Delete(c.early, n, n+1)
 		return f
 	}
 	if c.stream == nil {
@@ -85,7 +85,7 @@ func (r *replay) next(c *connection, until time.Time, wanted string) *frame {
 			if suits(f) {
 				return f
 			}
-			c.held = append(c.held, f)
+			c.early = append(c.early, f)
 		case <-timer.C:
 			return nil
 		}

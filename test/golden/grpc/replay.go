@@ -44,7 +44,7 @@ type connection struct {
 	client   *grpctest.Client
 	stream   *grpctest.Stream
 	closed   bool
-	held     []*frame          // pushes that were not expected yet
+	early    []*frame          // pushes that were not expected yet
 	state    map[string]string // content of the last push, by subject
 	acking   bool              // the client acknowledges pushes
 	ids      map[string]bool   // the requestIds that arrived

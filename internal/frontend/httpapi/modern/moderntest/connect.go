@@ -19,8 +19,8 @@ func (s *Server) Connect(t testing.TB) {
 	}}
 	s.Store.OpenClient(id)
 	key := registry.ServiceKey{Namespace: "public", Group: "g", Name: "held"}
-	held := registry.Instance{IP: "10.0.0.5", Port: 8080, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
-	reg := naming.Registration{Service: key, Instance: held, Client: id}
+	instance := registry.Instance{IP: "10.0.0.5", Port: 8080, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
+	reg := naming.Registration{Service: key, Instance: instance, Client: id}
 	if err := s.Core.Register(t.Context(), command.Cause{}, reg.Modern()); err != nil {
 		t.Fatal(err)
 	}

@@ -33,22 +33,22 @@ func (c *trio) formWith(change func(*Config)) {
 	}
 }
 
-// problemOf returns the problem that one member shows for another.
-func problemOf(on, of *running) Problem {
+// symptomOf returns the symptom that one member shows for another.
+func symptomOf(on, of *running) Symptom {
 	for _, s := range on.Members() {
 		if s.ID == of.cfg.ID {
-			return s.Problem
+			return s.Symptom
 		}
 	}
-	return Problem{}
+	return Symptom{}
 }
 
-// allShow waits until all members show a kind of problem for m, and none for the others.
-func (c *trio) allShow(m *running, kind ProblemKind) {
+// allShow waits until all members show a kind of symptom for m, and none for the others.
+func (c *trio) allShow(m *running, kind SymptomKind) {
 	c.tb.Helper()
 	until(c.tb, "all show the problem \""+string(kind)+"\" for "+m.cfg.ID, func() bool {
 		for _, on := range c.members {
-			if problemOf(on, m).Kind != kind || slices.ContainsFunc(c.followersOf(m), func(of *running) bool { return problemOf(on, of).Kind != "" }) {
+			if symptomOf(on, m).Kind != kind || slices.ContainsFunc(c.followersOf(m), func(of *running) bool { return symptomOf(on, of).Kind != "" }) {
 				return false
 			}
 		}
@@ -86,7 +86,7 @@ func TestStalledMemberHasNoLeader(t *testing.T) {
 
 func testStalledMember(t *testing.T, c *trio, fault string, role Role) {
 	broken := map[string]*atomic.Bool{}
-	kind := ProblemDisk
+	kind := SymptomDisk
 	c.formWith(func(cfg *Config) {
 		on := new(atomic.Bool)
 		broken[cfg.ID] = on
@@ -99,7 +99,7 @@ func testStalledMember(t *testing.T, c *trio, fault string, role Role) {
 	on := broken[m.cfg.ID]
 	defer on.Store(false)
 	if hang := hangWhile(on); fault == "stuck" {
-		kind = ProblemApply
+		kind = SymptomApply
 		m.state.beforeApply.Store(&hang)
 	}
 	on.Store(true)
@@ -169,14 +169,14 @@ func TestPortClosedInOneDirection(t *testing.T) {
 		c.halt(m)
 		for range 200 {
 			time.Sleep(100 * time.Millisecond)
-			if problemOf(leader, m).Kind != "" {
-				t.Fatalf("a member that is down has the problem %+v", problemOf(leader, m))
+			if symptomOf(leader, m).Kind != "" {
+				t.Fatalf("a member that is down has the problem %+v", symptomOf(leader, m))
 			}
 		}
 		closed.Store(&m.cluster.address)
 		m = c.start(m.cfg)
 		time.Sleep(dnsCacheTime)
-		c.allShow(m, ProblemLink)
+		c.allShow(m, SymptomLink)
 		closed.Store(nil)
 		c.allShow(m, "")
 	})
@@ -234,16 +234,16 @@ func TestWrongSecretIsNoLostQuorum(t *testing.T) {
 		cfg := c.movedTo(m.cfg, "c")
 		cfg.Cluster.Security = &peer.Security{Secret: bytes.Repeat([]byte("t"), peer.MinSecret)}
 		wrong := c.start(cfg)
-		c.allShow(wrong, ProblemJoin)
+		c.allShow(wrong, SymptomJoin)
 		time.Sleep(20 * time.Second) // its elections fail too, which must not blame the others
-		c.allShow(wrong, ProblemJoin)
-		if p := wrong.Problem(); !strings.Contains(p.Text, "cluster-secret-file") {
+		c.allShow(wrong, SymptomJoin)
+		if p := wrong.Symptom(); !strings.Contains(p.Text, "cluster-secret-file") {
 			t.Errorf("the problem is %+v", p)
 		}
 		c.halt(wrong, c.members["a"], c.members["b"])
 		alone := c.start(m.cfg)
 		until(t, "the member serves its own data", alone.isReady)
-		if p := alone.Problem(); p.Kind != "" {
+		if p := alone.Symptom(); p.Kind != "" {
 			t.Errorf("a member without a majority has the problem %+v", p)
 		}
 	})
@@ -255,7 +255,7 @@ func TestJoinAtPortForClients(t *testing.T) {
 	defer clients.Close()
 	c := newTrio(t, nil)
 	m := c.start(c.config("a", clients.Listener.Addr().String()))
-	until(t, "the server names the cause", func() bool { return strings.Contains(m.Problem().Text, "cluster.conf") })
+	until(t, "the server names the cause", func() bool { return strings.Contains(m.Symptom().Text, "cluster.conf") })
 }
 
 // TestBurstsOfLargeCommands sends 10 MiB through each member, with the journal and the connections
@@ -294,24 +294,24 @@ func TestBurstsOfLargeCommands(t *testing.T) {
 	})
 }
 
-func TestOnlyLastingFailuresAreAProblem(t *testing.T) {
+func TestOnlyLastingFailuresAreASymptom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f failures
 		for i, step := range []struct {
 			after      time.Duration
-			fail, want ProblemKind
+			fail, want SymptomKind
 		}{
-			{0, ProblemLink, ""},
-			{lastingAfter, ProblemLink, ProblemLink},
-			{recurWithin, "", ProblemLink},
+			{0, SymptomLink, ""},
+			{lastingAfter, SymptomLink, SymptomLink},
+			{recurWithin, "", SymptomLink},
 			{time.Second, "", ""},
-			{0, ProblemLink, ""},
-			{lastingAfter, ProblemJoin, ""},
-			{lastingAfter, ProblemJoin, ProblemJoin},
+			{0, SymptomLink, ""},
+			{lastingAfter, SymptomJoin, ""},
+			{lastingAfter, SymptomJoin, SymptomJoin},
 		} {
 			time.Sleep(step.after)
 			if step.fail != "" {
-				f.add(Problem{Kind: step.fail})
+				f.add(Symptom{Kind: step.fail})
 			}
 			if got := f.lasting().Kind; got != step.want {
 				t.Errorf("step %d: the problem is %q, want %q", i, got, step.want)
