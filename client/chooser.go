@@ -176,7 +176,7 @@ func (h *chooser) withHTTP(ctx context.Context) time.Duration {
 		for s := range h.client.generations() {
 			delete(h.overHTTP, s)
 		}
-		h.client.withdraw(ctx, h.http.transport, h.overHTTP) // those that were deregistered meanwhile
+		h.client.withdraw(ctx, h.http.transport, h.overHTTP) // registrations that were deregistered meanwhile
 		h.endMove()
 	}
 	h.client.use(h.http)

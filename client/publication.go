@@ -69,7 +69,7 @@ func (p *publication) add(r *Registration) {
 	r.job = p.job
 }
 
-// leave moves a registration to those that are to be deregistered. The caller holds mu.
+// leave marks a registration for deregistration. The caller holds mu.
 func (p *publication) leave(r *Registration) {
 	delete(p.wanted, r.key)
 	p.generation++

@@ -12,7 +12,7 @@ import (
 // importConfigs gives a new server the configurations of Config.ImportConfigs.
 func (s *Server) importConfigs(ctx context.Context, c *components) error {
 	if len(s.cfg.Sites.Follow) > 0 {
-		// A follower with data of its own would serve those outdated contents and wait for a confirmation.
+		// After an import, a follower would serve the outdated imported contents and wait for a confirmation.
 		if len(s.cfg.ImportConfigs) > 0 {
 			s.log.Info("import-configs is ignored, because this site gets its configurations from the primary site")
 		}

@@ -265,8 +265,8 @@ const (
 	udpPushTask     = "UDP push"
 )
 
-// tasks returns the tasks that need the complete state, in the order of their start. clients are
-// those that accept requests.
+// tasks returns the tasks that need the complete state, in the order of their start. clients has the
+// tasks that accept requests.
 func (s *Server) tasks(c *components, clients []task) (tasks []task) {
 	add := func(wanted bool, name string, run func(context.Context) error) {
 		if wanted {

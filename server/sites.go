@@ -46,7 +46,7 @@ func (c *siteLinks) siteSinks() []registry.Sink {
 var errNoCopy = errors.New("this site has no copy of its primary site yet; see `rollcall sites`")
 
 // siteReadiness returns the check of /readyz. A follower without a copy should get no clients from a
-// load balancer, although it serves those that come.
+// load balancer, although it serves the clients that come.
 func (s *Server) siteReadiness(c *components) func() error {
 	return func() error {
 		err := s.readiness()

@@ -254,7 +254,7 @@ type ConfigOriginal struct {
 
 // ConfigOutcomes is the answer of an apply or import.
 type ConfigOutcomes struct {
-	// Outcomes has an entry for each change in order, and then those of pruning.
+	// Outcomes has an entry for each change in order, and then one for each pruned configuration.
 	Outcomes []ConfigOutcome `json:"outcomes"`
 	// Counts has the number of outcomes for each value of [ConfigOutcome.Change].
 	Counts map[string]int `json:"counts"`

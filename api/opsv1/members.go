@@ -35,7 +35,7 @@ type Member struct {
 	Version string `json:"version,omitempty"`
 	Auth    *bool  `json:"auth,omitempty"`
 	Clients *int   `json:"clients,omitempty"`
-	// NotInForce has the settings whose values on this member are not those that leaders act on.
+	// NotInForce has the settings whose values on this member differ from the values that leaders act on.
 	NotInForce []Setting `json:"notInForce,omitempty"`
 	// Problems are the states that need an operator's attention, the most serious first.
 	Problems []MemberProblem `json:"problems,omitempty"`

@@ -39,7 +39,7 @@ type PastService struct {
 	Now        int        `json:"now"`
 	Added      int        `json:"added"`
 	Removed    int        `json:"removed"`
-	// Changed instances exist at both times. In a list of services, they are those that were
+	// Changed instances exist at both times. In a list of services, they are the instances that were
 	// updated or registered again in between, or whose health differs.
 	Changed int `json:"changed"`
 }

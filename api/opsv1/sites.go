@@ -171,7 +171,7 @@ type ConfigSite struct {
 	Failing *SiteFailure `json:"failing,omitempty"`
 }
 
-// SiteFailure counts the clients of a follower that fetched a version, and those of them that went away.
+// SiteFailure counts the clients of a follower that fetched a version, and how many of them went away.
 type SiteFailure struct {
 	// Version is the number at the primary, and Gray the name of its gray release.
 	Version int64  `json:"version"`

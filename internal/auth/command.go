@@ -244,7 +244,7 @@ func (d *Directory) leaveRole(role, user string) {
 	}
 }
 
-// dropUnused removes the permissions of those roles that have no users.
+// dropUnused removes the permissions of the roles that have no users.
 func (d *Directory) dropUnused(roles ...string) {
 	for _, role := range roles {
 		if len(d.roles[role]) == 0 {

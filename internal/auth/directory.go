@@ -24,7 +24,7 @@ type User struct {
 	// generation is the time of creation in milliseconds, so that tokens of a deleted user are
 	// not valid for a new user of the same name.
 	Generation uint64 `json:"generation"`
-	// Source and Subject are those of the [Person] for an external user, which has no Hash. Source
+	// Source and Subject identify the [Person] of an external user, which has no Hash. Source
 	// is empty for a local user.
 	Source  string `json:"source,omitempty"`
 	Subject string `json:"subject,omitempty"`

@@ -95,7 +95,7 @@ func (doc *document) credentials() map[string]string {
 	return all
 }
 
-// revoking makes a change that may revoke credentials or rights, and records those that it has revoked.
+// revoking makes a change that may revoke credentials or rights, and records what it has revoked.
 func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command) error {
 	if done, err := a.revokeHere(ctx, cause, c); done {
 		return err

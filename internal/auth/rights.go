@@ -42,7 +42,7 @@ func NewRights(grants []Grant) (*Rights, error) {
 	return r, nil
 }
 
-// Grants returns the permissions, without those of an administrator.
+// Grants returns the permissions. It leaves out what the administrator's role allows.
 func (r *Rights) Grants() (list []Grant) {
 	if r == nil {
 		return nil

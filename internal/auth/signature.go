@@ -36,8 +36,8 @@ func NamingSignature(get func(name string) string) *Signature {
 	return &Signature{AccessKey: key, Data: get("data"), Value: get("signature"), Version: get("signatureVersion")}
 }
 
-// ConfigSignature returns the signature that a client of configurations has sent, or nil. tenant
-// and group are those of the request, as the client has spelled them.
+// ConfigSignature returns the signature that a client of configurations has sent, or nil. tenant and
+// group come from the request, as the client has spelled them.
 func ConfigSignature(header func(name string) string, tenant, group string) *Signature {
 	key, value := header("Spas-AccessKey"), header("Spas-Signature")
 	if key == "" || value == "" {

@@ -15,7 +15,8 @@ const (
 	keptNewest = 12
 )
 
-// expired returns the backups that retention removes. entries are those of one cluster, oldest first.
+// expired returns the backups that retention removes. entries has the backups of one cluster, oldest
+// first.
 func expired(entries []entry) []entry {
 	var removed []entry
 	hours := periods{length: time.Hour, limit: keptHours, seen: map[time.Time]bool{}}

@@ -222,7 +222,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 	if err != nil {
 		return err
 	}
-	// Later backups of others come from a copy of this server, and must not stop those of the original.
+	// Any later backup comes from a copy of this server, and must not stop the backups of the original.
 	if !s.isCurrent {
 		if err := s.checkNumber(ctx, p.To, l); err != nil {
 			return err
@@ -250,7 +250,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 	return s.addBackup(ctx, p, l, origin, began)
 }
 
-// addBackup writes the backup that follows those of a listing, and removes old ones. began is when the location
+// addBackup writes the next backup after a listing, and removes old ones. began is when the location
 // was listed.
 func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin Origin, began time.Time) error {
 	if err := s.deps.Log.Sync(ctx); err != nil {

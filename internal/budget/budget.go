@@ -87,7 +87,7 @@ type pool struct {
 	// requests wait for have them.
 	users, maxUsers int
 	queue           queue
-	transfers       map[*Transfer]struct{} // those with memory
+	transfers       map[*Transfer]struct{} // the transfers with memory
 
 	refused      uint64
 	lastShortage time.Time

@@ -7,7 +7,7 @@ import (
 )
 
 // unprovenShare is the percentage of each share that pushes may fill for clients that have not proved
-// that they read. The rest is for those that have, and for answers.
+// that they read. The rest is for clients that have proved it, and for answers.
 const unprovenShare = 75
 
 // Push reserves [Answers] for a large message that the server sends unasked, before the message is

@@ -98,7 +98,7 @@ func (b *Budget) acquire(ctx context.Context, kind Kind, w *waiter) error {
 	if !b.pools[kind].queue.remove(w) {
 		return nil
 	}
-	b.admit() // those behind it may fit
+	b.admit() // the waiters behind it may fit
 	if err := ctx.Err(); err != nil {
 		return err
 	}

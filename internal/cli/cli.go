@@ -135,7 +135,8 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 	return root, nil
 }
 
-// args returns the arguments for the library. It never returns nil, which stands for those of the process.
+// args returns the arguments for the library. It never returns nil, which would stand for the arguments
+// of the process.
 func (a *app) args() []string {
 	// The library words the version differently. A template would change that, but would make the linker keep
 	// all unused methods of the program.

@@ -73,8 +73,8 @@ type LeaderTasks struct {
 	started   time.Time                                     // when this run of the member began
 
 	asked, renewed atomic.Int64 // see Questions
-	// loaded is the lease time of the first call of Expire; nil before. Earlier heartbeat times are
-	// those at which the log was read.
+	// loaded is the lease time of the first call of Expire; nil before. Earlier heartbeat times come
+	// from reading the log, not from clients.
 	loaded  atomic.Pointer[time.Duration]
 	overdue overdueLeases
 

@@ -68,7 +68,7 @@ type gaps struct {
 // the client is known not to wait long for a member that hangs.
 func (g *gaps) silence(now, heard time.Duration, failFast bool) time.Duration {
 	heard = max(heard, g.lost)
-	// Of the heartbeats that an absent member received, the leader knows those that it has asked for.
+	// The leader knows the heartbeats at an absent member only as far as it has asked for them.
 	switch {
 	case now < g.hungUntil && !failFast:
 		return now - max(heard, g.takeover) - hungGrace

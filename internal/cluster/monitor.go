@@ -170,7 +170,8 @@ func (n *Node) answerStatus(context.Context, []byte) ([]byte, error) {
 	return json.Marshal(n.ownStatus())
 }
 
-// poll asks all members for their status. It waits for failing for those that did not answer last time.
+// poll asks all members for their status. failing is the timeout for the members that did not answer
+// last time.
 func (n *Node) poll(ctx context.Context, failing time.Duration) {
 	members := n.log.Members()
 	before := n.monitor.all()

@@ -53,8 +53,8 @@ func (t *table) locked(f func() []*Listener) {
 	}
 }
 
-// compareChanged compares the listeners of the changed topics. It returns how long until the
-// next of those that must wait is due, or 0.
+// compareChanged compares the listeners of the changed topics. It returns the time until the next
+// waiting topic is due, or 0.
 func (s *Store) compareChanged() (wait time.Duration) {
 	t := &s.table
 	now := time.Now()

@@ -36,7 +36,7 @@ type ListenState struct {
 
 // journal has the listens that have changed since [Store.TakeListens]. The table's lock guards it.
 type journal struct {
-	topics    map[*topic]struct{} // those with a new version
+	topics    map[*topic]struct{} // topics with a new version
 	entries   []*entry
 	ended     []ListenState
 	published chan struct{} // see [Store.Published]

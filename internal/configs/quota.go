@@ -135,8 +135,8 @@ func (s *Store) setLimits(w *catalog.Write, size int64) error {
 	return nil
 }
 
-// largestNamespace returns the namespace with the most bytes among those of changes, with the most
-// configurations that any of them has.
+// largestNamespace returns the namespace with the most bytes among the namespaces of changes. It also
+// returns their highest number of configurations.
 func (s *Store) largestNamespace(changes []catalog.Change) (largest catalog.NamespaceUsage) {
 	configs := 0
 	for i := range changes {

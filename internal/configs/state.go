@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// State has the configurations, and those who wait for their changes. The log changes it, and a
+// State has the configurations, and the listeners that wait for their changes. The log changes it, and a
 // [Store] reads it. It is safe for concurrent use.
 type State struct {
 	cfg      Config

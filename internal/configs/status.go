@@ -54,7 +54,7 @@ type ListenQuery struct {
 	Limit int `json:"limit,omitempty"`
 }
 
-// Clients selects the clients that have a name, and those at some addresses.
+// Clients selects the clients that have a name, and the clients at some addresses.
 type Clients struct {
 	App string `json:"app"`
 	// Addresses is sorted.

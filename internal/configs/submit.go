@@ -186,7 +186,7 @@ func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.
 
 // complete checks the types and addresses of the publishes, and fills in what people leave out.
 func (s *Store) complete(ctx context.Context, r *Request) error {
-	var untyped []*catalog.Change // those that seem to create a configuration
+	var untyped []*catalog.Change // the changes that seem to create a configuration
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		if c.Action != catalog.Publish {

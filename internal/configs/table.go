@@ -33,7 +33,7 @@ type table struct {
 	lastID  uint64 // of a listener
 
 	listens   int   // the number of entries
-	looping   int   // those of them that have reached loopReports
+	looping   int   // the listens that have reached loopReports
 	longNames int   // what the names of the topics add to the quota; see nameUnit
 	notices   int64 // sent since the start
 

@@ -36,7 +36,7 @@ type Encoder struct {
 	kept    []*wireForm // in the order of the clock hand
 	used    int         // bytes of kept
 	pending map[formID]*pendingForm
-	large   map[formID]largeForm // those in use that are not kept
+	large   map[formID]largeForm // encodings in use that are not kept
 }
 
 // formID identifies one form of one view.

@@ -66,7 +66,8 @@ func (r *recentLookups) slot(hash uint64, clusters string) (slot *lookupSlot, ma
 	return &pair[0], mark
 }
 
-// addChoice remembers a choice of clusters. If there are too many, it starts afresh, and those in use return.
+// addChoice remembers a choice of clusters. If there are too many, it forgets them all; later look-ups
+// add the choices in use again.
 func (r *recentLookups) addChoice(hash uint64, clusters string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

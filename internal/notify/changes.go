@@ -25,8 +25,8 @@ type change struct {
 	pruned int
 }
 
-// changeEvents returns the events about up to limit versions after the position, oldest first. It
-// counts those as dropped that are beyond [maxBacklog] or no longer in the history.
+// changeEvents returns the events about up to limit versions after the position, oldest first. Versions
+// beyond [maxBacklog] or no longer in the history count as dropped.
 func (p *planner) changeEvents(versions Versions, limit int) (events []event) {
 	last := versions.LastID()
 	if !p.target.wantsChanges() {

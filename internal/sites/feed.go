@@ -340,7 +340,7 @@ func (s *Site) capture(a *Answer, req *Request) {
 	}
 }
 
-// addKeys adds those keys of changes that concern the asking site.
+// addKeys adds the keys of changes that concern the asking site.
 func (a *Answer) addKeys(changes catalog.Changes, req *Request) {
 	except := selection{Except: req.Except}.patterns()
 	a.configs = slices.DeleteFunc(changes.Configs, func(c *catalog.Config) bool {

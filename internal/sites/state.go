@@ -54,7 +54,7 @@ type State struct {
 }
 
 // NewState returns the state of a site that neither follows nor is followed. own has the settings of
-// this member, and inForce returns those of its cluster. inForce must not block.
+// this member, and inForce returns the settings of its cluster. inForce must not block.
 func NewState(own Config, inForce func() Settings, d Domains) *State {
 	s := &State{own: own, settings: inForce, domains: d}
 	s.record.Store(&record{})
@@ -203,8 +203,8 @@ type namespaceChange struct {
 	before, after bool
 }
 
-// compareNamespaces returns the changes that give store the wanted namespaces. followed has the IDs
-// of those that came from the primary earlier.
+// compareNamespaces returns the changes that give store the wanted namespaces. followed has the IDs of
+// the namespaces that came from the primary earlier.
 func compareNamespaces(store *registry.Store, followed []string, wanted []registry.Namespace) (changes []namespaceChange) {
 	stays := make(map[string]bool, len(wanted))
 	for _, n := range wanted {

@@ -113,8 +113,8 @@ func (b *batch) check(current snapshot, force bool) error {
 	return folder.JoinErrors(errs)
 }
 
-// missing returns the configurations that b lacks: those that a prune by source deletes, and the
-// others, except for the data of frameworks.
+// missing returns the configurations that b lacks, in two lists: the ones that a prune by source
+// deletes, and the rest. It leaves out the data of frameworks.
 func (b *batch) missing(current snapshot, source string) (own, others []*opsv1.Config) {
 	rest := maps.Clone(current)
 	for _, d := range b.drafts {

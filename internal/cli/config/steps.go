@@ -131,7 +131,8 @@ func (st *stepper) runSteps(ctx context.Context) error {
 			}
 		}
 		if !hasGrown {
-			// A larger share of few clients can have the same ones, and those selected may have left.
+			// With few clients, a larger share may select no further client. The selected clients may
+			// also have left.
 			st.say("%d%%: no further client is selected", st.percent)
 			continue
 		}

@@ -24,7 +24,7 @@ import (
 
 // delivery is what --wait adds to the JSON of a result.
 type delivery struct {
-	// Listeners counts the listeners of the changed configurations, and those that are up to date.
+	// Listeners counts the listeners of the changed configurations, and how many of them are up to date.
 	Listeners *opsv1.ConfigCount `json:"listeners,omitempty"`
 	// Behind has the first listeners that have not fetched the change.
 	Behind     []opsv1.ConfigListener `json:"behind,omitempty"`

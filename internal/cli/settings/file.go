@@ -26,7 +26,7 @@ type Entry struct {
 	Invalid string
 
 	list    bool      // whether it was written as a YAML list
-	records [][]Entry // the entries of those items of a list that are sections
+	records [][]Entry // the entries of each list item that is a section
 }
 
 // ReadFile reads a YAML file of settings, nested or with dotted keys. A file

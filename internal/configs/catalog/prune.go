@@ -225,8 +225,8 @@ func (h *history) compareSize(other *history) int {
 	return cmp.Compare(h.old[0].ID, other.old[0].ID)
 }
 
-// histories is a heap whose first history loses the next version. The order of those that have
-// versions is total, so the result does not depend on the order in memory.
+// histories is a heap whose first history loses the next version. Histories with versions have a total
+// order, so the result does not depend on the order in memory.
 type histories struct {
 	list    []*history
 	compare func(a, b *history) int

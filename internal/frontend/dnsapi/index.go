@@ -11,7 +11,7 @@ import (
 
 // index finds services by their DNS names. It is safe for concurrent use.
 type index struct {
-	namespaces []string // those whose services have names; never changed
+	namespaces []string // the namespaces whose services have names; never changed
 
 	mu sync.RWMutex
 	// services has the services of each name, the one that takes precedence first.

@@ -67,7 +67,7 @@ func (a *API) recheckAccess() {
 		suspended := !f.client.mayRead(f.caller, f.pattern.resource())
 		f.update(func(*fuzzyState) { f.suspended = suspended })
 	}
-	// A watch of configurations shows those that its caller may read.
+	// A watch of configurations shows only what its caller may read.
 	for _, f := range a.configFuzzies.all(anyPattern) {
 		if rights := f.client.rightsOf(f.caller); f.rights.Swap(rights) != rights {
 			f.outdated.Store(true)

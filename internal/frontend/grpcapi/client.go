@@ -48,7 +48,7 @@ type client struct {
 
 	mu       sync.Mutex
 	gone     bool             // the client has left and cannot register again
-	streams  []*clientStream  // those on which it sent a setup, oldest first
+	streams  []*clientStream  // the streams on which it sent a setup, oldest first
 	requests []*serverRequest // requests to the client that have not been sent
 	services serviceWatches
 	configs  configListens

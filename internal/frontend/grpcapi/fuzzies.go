@@ -22,7 +22,8 @@ type fuzzyModule struct {
 	appendChange         func([]byte, uint64, grpcv2.FuzzyChange) []byte
 	// batch is the number of names in one message of the initial list.
 	batch int
-	// serverPatterns bounds the different patterns of all clients, clientPatterns those of one.
+	// serverPatterns bounds the different patterns of all clients. clientPatterns is the limit for one
+	// client.
 	serverPatterns, clientPatterns int
 
 	// key returns a name as the messages spell it.

@@ -17,7 +17,7 @@ import (
 // sharedConn lists the clients of a connection that several clients use.
 type sharedConn struct {
 	mu      sync.Mutex
-	clients []*client // without those that have left
+	clients []*client // without clients that have left
 }
 
 // maxSharing bounds the clients of one connection. More are taken for the first one.

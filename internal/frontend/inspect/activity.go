@@ -12,7 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// minutes is how many minutes an [Activity] shows: those that are over, and the present one.
+// minutes is how many minutes an [Activity] shows: the past minutes and the present one.
 const minutes = 61
 
 // Activity counts changes and pushes by the minute. It is a [registry.Sink].

@@ -138,7 +138,7 @@ func (s *sentences) kept(c *opsv1.Candidate, unanswered []opsv1.Unanswered) {
 	}
 }
 
-// service says what a look-up makes of all instances of a service.
+// service describes how a look-up treats the instances of a service as a whole.
 func (s *sentences) service(q *Question, e *opsv1.Explanation) {
 	kept := 0
 	for _, c := range e.Candidates {

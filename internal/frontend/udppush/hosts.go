@@ -40,8 +40,8 @@ func (h *hosts) set(addrs ...netip.Addr) {
 	h.addrs.Store(&m)
 }
 
-// own reports whether a is an address of this machine. Until the first refresh only
-// loopback addresses are.
+// own reports whether a is an address of this machine. Until the first refresh, it knows only loopback
+// addresses.
 func (h *hosts) own(a netip.Addr) bool {
 	if a.IsLoopback() {
 		return true

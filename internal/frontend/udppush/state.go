@@ -10,8 +10,8 @@ import (
 
 // State holds the counts of pushes that 1.x reports.
 type State struct {
-	// Total is the number of packets without repetitions, Succeed the number of those
-	// that were acknowledged.
+	// Total is the number of packets without repetitions. Succeed says how many of them were
+	// acknowledged.
 	Total, Succeed int64
 	// Unacked are the texts of packets that wait for an acknowledgement.
 	Unacked []string

@@ -29,7 +29,8 @@ import (
 
 const (
 	maxConnections = 8
-	// maxLogins includes those that wait for a connection. Further ones are refused.
+	// maxLogins limits the logins, including the ones that wait for a connection. Further logins are
+	// refused.
 	maxLogins = 256
 	// retryPause is how long logins are refused at once after no server could be reached.
 	retryPause = 3 * time.Second
@@ -39,7 +40,7 @@ const (
 type Directory struct {
 	cfg     Config
 	servers []*url.URL
-	roots   *x509.CertPool // nil for those of the system
+	roots   *x509.CertPool // nil for the system's certificate authorities
 	log     *slog.Logger
 
 	logins      atomic.Int32

@@ -69,8 +69,8 @@ type Store struct {
 	names      directory
 	namespaces namespaces
 	switches   atomic.Pointer[Switches]
-	// switching is held while a switch is set. It guards durableSwitches, which are
-	// without those that were set for this server only.
+	// switching is held while a switch is set. It guards durableSwitches, which lacks the switches that
+	// were set for this server only.
 	switching       sync.Mutex
 	durableSwitches *Switches
 	clients         clients

@@ -289,7 +289,7 @@ func (c *Copier) publish(ctx context.Context, cause command.Cause, key registry.
 }
 
 // want makes the other sites send a service, and returns the copies that it should have. Each list
-// without a local instance gets those of the first site that has some.
+// without a local instance gets the instances of the first site that has some.
 func (c *Copier) want(key registry.ServiceKey, local localInstances) (s selection) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

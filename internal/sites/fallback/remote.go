@@ -34,7 +34,7 @@ type remote struct {
 	wake chan struct{} // signals that another service is wanted
 
 	site     string
-	services map[registry.ServiceKey]*service // those of the stream
+	services map[registry.ServiceKey]*service // the services of the stream
 	contact  time.Time                        // of the last batch
 	err      error                            // why the last stream has ended; nil since the next batch
 	expired  bool                             // the lease has ended
@@ -64,7 +64,7 @@ func (c *Copier) watch(ctx context.Context, r *remote) {
 	}
 }
 
-// request makes the wanted services those of a remote, and returns the request for them.
+// request assigns the wanted services to a remote, and returns the request for them.
 func (c *Copier) request(r *remote) Request {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -117,7 +117,7 @@ func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 	})
 }
 
-// proposeEach checks the commands and passes those that all members know to propose.
+// proposeEach checks the commands and calls propose with the commands that all members know.
 func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []Proposed) []Proposed {
 	for _, command := range commands {
 		if len(command) > MaxCommand {

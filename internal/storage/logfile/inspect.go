@@ -29,7 +29,8 @@ type Findings struct {
 // takes most of the time, so the entries that Inspect has decoded are reused.
 type Recent struct {
 	entries []raft.Log
-	// Bytes is the size of all commands after the snapshot, also of those that are not held.
+	// Bytes is the size of all commands after the snapshot, including the commands that are not in
+	// Recent.
 	Bytes int
 }
 

@@ -21,7 +21,7 @@ type tail struct {
 	buf     []byte        // of the last frame, reused
 
 	mu           sync.RWMutex // guards the fields below
-	older, newer []*raft.Log  // those of each half of the journal; together without gaps
+	older, newer []*raft.Log  // the entries in each half of the journal; together without gaps
 }
 
 const (

@@ -38,8 +38,8 @@ const Resync = 10 * time.Minute
 const (
 	// workers is how many services are compared at once. They do not wait for servers.
 	workers = 4
-	// massLoss is how many services must lose all instances at the same time, and be at
-	// least half of those with copies, to count as a fault of the registry.
+	// massLoss is how many services must lose all instances at the same time for that to count as a
+	// fault of the registry. They must also be at least half of the services with copies.
 	massLoss = 3
 	// emptyGrace is how long the copies of a service stay after it has lost all instances.
 	// Registries show empty lists for a moment while they restart or synchronize. Callers
@@ -128,7 +128,7 @@ type side struct {
 	connected time.Time                      // zero while it is not
 	failed    time.Time                      // when its connection was last lost, or its admin API unreachable
 	copied    map[rollcall.Service]struct{}  // services whose instances have copies on the other side
-	emptied   map[rollcall.Service]time.Time // those of them that have no instances here any more, and since when
+	emptied   map[rollcall.Service]time.Time // the services among them that have no instances here any more, and since when
 	since     time.Time                      // when the first of them became empty
 }
 

@@ -33,7 +33,7 @@ type pair struct {
 	hasList      [2]bool             // whether each watch has had a list from its registry
 	movesUntil   time.Time           // until when an instance that is on both sides counts as moving
 	records      map[address]*record // persistent instances
-	storedCopies [2]int              // those of them that are marked as copies
+	storedCopies [2]int              // the instances among them that are marked as copies
 	allKnown     bool                // a persistent instance without a record is new
 	added        map[address]bool    // until then, the persistent instances that pushes have added
 	outages      map[address]outage
@@ -203,8 +203,8 @@ func (p *pair) count(side int) int {
 	return len(p.copies[side])
 }
 
-// missing returns the copies on a side whose originals are gone. It leaves out those of which
-// that is not sure.
+// missing returns the copies on a side whose originals are gone. It leaves out a copy if that is
+// uncertain.
 func (p *pair) missing(side int, want map[address]rollcall.Instance, unsure map[address]bool) (lost []address) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

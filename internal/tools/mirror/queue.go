@@ -53,7 +53,7 @@ func (q *queue[K]) add(s K) {
 	}
 }
 
-// addFirst is like add, but lets the key pass those that add has queued.
+// addFirst is like add, but puts the key before all keys that add has queued.
 func (q *queue[K]) addFirst(s K) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -29,8 +29,8 @@ type SideStatus struct {
 	Name      string `json:"name"`
 	Connected bool   `json:"connected"`
 	Error     string `json:"error,omitempty"`
-	// Copies counts the ephemeral instances that the mirror keeps registered here, Pending those
-	// that the registry has not accepted yet.
+	// Copies counts the ephemeral instances that the mirror keeps registered here. Pending counts the
+	// copies that the registry has not accepted yet.
 	Copies  int `json:"copies"`
 	Pending int `json:"pending"`
 	// Persistent counts the persistent instances that are marked as copies here.

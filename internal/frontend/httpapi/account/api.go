@@ -297,7 +297,7 @@ func (a nacosAPI) searchRoles(x *httpd.Exchange) {
 	a.search(x, "role", slices.Compact(roles))
 }
 
-// search answers those of names that contain the value of the parameter param.
+// search answers with the names that contain the value of the parameter param.
 func (a nacosAPI) search(x *httpd.Exchange, param string, names []string) {
 	p, err := required(x, param)
 	if err != nil {

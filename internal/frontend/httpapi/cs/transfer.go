@@ -160,7 +160,7 @@ type unrecognized struct {
 	Name string `json:"itemName"`
 }
 
-// store writes the changes with one command. With the policy ABORT, those are the changes before
+// store writes the changes with one command. With the policy ABORT, it writes only the changes before
 // the first key that exists.
 func (c call) store(changes []catalog.Change, policy, message string) (s summary, err error) {
 	for i := range changes {

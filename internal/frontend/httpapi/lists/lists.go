@@ -63,7 +63,7 @@ func Paths() (paths []string) {
 	return paths
 }
 
-// Limit returns the routes, of which those that read a list first reserve their memory.
+// Limit returns the routes. Each route that reads a list now first reserves its memory.
 func Limit(core *naming.Core, groups ...[]httpd.Route) []httpd.Route {
 	routes := slices.Concat(groups...)
 	for i := range routes {

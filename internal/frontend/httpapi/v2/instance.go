@@ -198,7 +198,7 @@ func (a *API) catalog(x *httpd.Exchange) {
 	}
 	from, to := paging.Numbered(page, size, len(view.Instances))
 	if len(list) > from && to > len(list) {
-		// 2.5.1 cuts the page of all instances out of those that are left, and fails
+		// 2.5.1 computes the page from all instances, applies it to the remaining ones, and fails
 		// (recorded: v2-catalog).
 		x.Caused(500, "toIndex = "+strconv.Itoa(to))
 		return

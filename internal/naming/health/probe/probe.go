@@ -30,7 +30,7 @@ type Outcome uint8
 const (
 	// Up: the instance answered as it should.
 	Up Outcome = iota + 1
-	// Down: it did not answer in time or not as it should, which may pass.
+	// Down: it did not answer in time or gave a wrong answer. The fault may be temporary.
 	Down
 	// Refused: it answered that it does not serve.
 	Refused

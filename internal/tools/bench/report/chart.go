@@ -21,8 +21,8 @@ type Chart struct {
 	Seams []float64
 }
 
-// Labels returns the x position of the labels of the vertical axis, Below the y
-// position of those of the horizontal axis.
+// Labels returns the x position of the labels of the vertical axis. Below returns the y position of the
+// labels of the horizontal axis.
 func (c *Chart) Labels() float64 { return c.Left - 6 }
 func (c *Chart) Below() float64  { return c.Bottom + 20 }
 
