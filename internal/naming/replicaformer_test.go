@@ -2,10 +2,12 @@ package naming
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -193,4 +195,45 @@ func testReturningMember(t *testing.T, provisional bool, connection string, bySn
 	case "answers": // another program with the same address
 		c.expect(i.Key(), 1)
 	}
+}
+
+func TestDeregistrationSparesAnotherConnectionToTheSameMember(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.connectWith(t, "old", registration(k, generation(1)).Instance)
+		m.connectWith(t, "new", registration(k, generation(2)).Instance)
+		if err := m.Leave(t.Context(), testCause, orders, "old", k); err != nil {
+			t.Fatal(err)
+		}
+		other.catchUp()
+		m.cluster.expect(k, 2)
+	})
+}
+
+// The other member has taken the connection for ended, because it could not ask this one.
+func TestMemberKeepsInstanceOfAConnectionInUse(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.connectWith(t, "client", registration(k, generation(1)).Instance)
+		ended := command.Cause{Kind: command.CauseDisconnect}
+		other.decide(&registry.Deregister{Meta: other.meta(ended), Service: orders, Instance: k, Owner: m.replica.connectionOwner("client")})
+		m.catchUp()
+		m.expectKept(k, 0)
+	})
+}
+
+// The connections of the standalone server have ended. The leader removes them like those of any earlier run.
+func TestAdoptedConnectionsBelongToAnEarlierRun(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		err := m.replica.Adopt(func() error {
+			m.store.OpenClient("saved")
+			return m.store.Register(m.registerFor("saved", k))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.cluster.settle()
+		m.cluster.expect(k, 1)
+		if runs := other.store.MemberRuns(); !slices.Equal(runs, []registry.MemberRun{{Member: m.run.Member}}) {
+			t.Errorf("the connections belong to the runs %+v", runs)
+		}
+	})
 }

@@ -238,3 +238,15 @@ func TestOverruledRegistrationHasTrueCause(t *testing.T) {
 		}
 	})
 }
+
+// Only a request of the client shows that it has deregistered.
+func TestEndOfAFormerConnectionDoesNotSupersede(t *testing.T) {
+	withMovingClient(t, func(s *moving) {
+		s.pass(s.isolated, "between")
+		ended := command.Cause{Kind: command.CauseDisconnect}
+		s.first.decide(&registry.Deregister{
+			Meta: s.first.meta(ended), Service: orders, Instance: s.instance.Key(), Owner: s.first.replica.connectionOwner("former"),
+		})
+		s.catchUpSlowly()
+	})
+}
