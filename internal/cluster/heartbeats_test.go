@@ -143,3 +143,37 @@ func TestHeartbeatAtMemberOfTheFirstReleaseCounts(t *testing.T) {
 		expectSeconds(t, "healthy", healthy, 60)
 	})
 }
+
+func TestFollowersRememberOverdueLeasesForAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		c.register(registry.Owner{})
+		c.members[2].state = frozen
+		c.run(45*time.Second, nil)
+		instance := ordersInstance()
+		lease := registry.Lease{Service: ordersKey(), Instance: instance.Key().Identity()}
+		overdue := &c.members[1].tasks.overdue
+		expectSeconds(t, "overdue", overdue.get(lease), 30)
+		time.Sleep(overdueMemory)
+		if got := overdue.get(lease); got != 0 {
+			t.Errorf("a lease that the leader no longer mentions is overdue for %v", got)
+		}
+	})
+}
+
+func TestLeaderWaitsOnlyBrieflyForALostMember(t *testing.T) {
+	for _, state := range []condition{frozen, killed} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTrio(t)
+			c.members[2].state = state
+			c.run(2*awayAfter, nil)
+			c.members[1].state = frozen // it does not forward the question
+			members := c.members[0].Members()
+			began := time.Now()
+			_, err := c.members[0].tasks.ask(t.Context(), members, members[2], question{})
+			if took := time.Since(began); took > shortTimeout || err == nil || isStopped(err) != (state == killed) {
+				t.Errorf("ask = %v after %v, want the error of the direct call within %v", err, took, shortTimeout)
+			}
+		})
+	}
+}

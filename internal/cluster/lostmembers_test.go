@@ -214,3 +214,12 @@ func TestLeaderDoesNotDeclareItselfLost(t *testing.T) {
 		c.wantDeclared("after a minute")
 	})
 }
+
+func TestConnectionsOfRestartedMemberCountAsEnded(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.restart()
+		healthy, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}

@@ -167,3 +167,16 @@ func TestOpenStoresSavedInstancesFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyMemberLoadsSavedInstancesOnce(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
+		c := &testCluster{t: t, network: peertest.New()}
+		n := c.start("a")
+		c.await("the member runs", time.Minute, func() bool { return n.hasAddresses(1) })
+		for _, restored := range []error{nil, errors.New("the outdated file is read again")} {
+			if err := n.Open(t.Context(), func() error { return restored }); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

@@ -102,3 +102,35 @@ func TestMemberThatStartsAloneWaitsForTheOthers(t *testing.T) {
 		})
 	}
 }
+
+// A member that is behind serves its old data only if nobody can have newer data.
+func TestOnlyAMajorityOfVotersMayHaveElectedALeader(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*poll)
+		role   consensus.Role
+		want   bool
+	}{
+		{"has lost the leader too", func(*poll) {}, consensus.RoleVoter, true},
+		{"is an observer", func(*poll) {}, consensus.RoleObserver, false},
+		{"has stopped", func(p *poll) { p.err = syscall.ECONNREFUSED }, consensus.RoleVoter, false},
+		{"has a full disk", func(p *poll) { p.Symptom.Kind = consensus.SymptomDisk }, consensus.RoleVoter, false},
+		{"is behind, but has a leader", func(p *poll) { p.HasLeader, p.Behind = true, true }, consensus.RoleObserver, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			started := time.Now()
+			d := diagnoseAfter(func(a, b, c *poll) {
+				if a.Applied == 1000 { // the last round
+					a.HasLeader = false
+					b.HasLeader = false
+					c.HasLeader = false
+					tt.change(c)
+				}
+			})
+			d.members[2].Role = tt.role
+			if got := d.othersMayBeCurrent(started, time.Minute); got != tt.want {
+				t.Errorf("the second member has just lost the leader, and the third %s: got %v", tt.name, got)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -121,6 +122,29 @@ func TestStoppingMemberMovesClientsInTime(t *testing.T) {
 		c.wantClients(100, 0, 0)
 		if took := time.Since(began); took >= leaveTime {
 			t.Errorf("the last member waited %v for clients that have nowhere to go", took)
+		}
+	})
+}
+
+// reluctantClients close their connections a second after the request to move.
+type reluctantClients struct{ *testNode }
+
+func (c reluctantClients) HandOver(_ context.Context, h Handover) int {
+	time.AfterFunc(time.Second, func() { c.testNode.HandOver(context.Background(), h) })
+	return c.Count()
+}
+
+func TestStoppingMemberWaitsUntilItsClientsHaveMoved(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.first.connect(1)
+		stopping := &Node{Membership: c.first.Membership, core: c.first.core, clients: reluctantClients{c.first}}
+		stopping.Leave()
+		if left := c.first.Count(); left != 0 {
+			t.Errorf("the member stops with %d clients", left)
+		}
+		c.leader.crash()
+		if staying := c.second.otherMembers(t.Context()).staying; staying != 0 {
+			t.Errorf("%d members are said to stay, but one has stopped and one is stopping", staying)
 		}
 	})
 }

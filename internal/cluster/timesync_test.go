@@ -93,3 +93,38 @@ func (l leaderOutOfReach) Call(ctx context.Context, id, path string, body []byte
 	}
 	return l.Link.Call(ctx, id, path, body)
 }
+
+func TestMembersAdoptACorrectionAtOnce(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		for _, n := range c.nodes {
+			n.skew.Store(int64(time.Hour))
+		}
+		c.leader.link.Time.followMajority(t.Context())
+		for _, n := range c.nodes {
+			if ahead := time.Until(time.UnixMilli(n.clock.Now().Wall)); (ahead - time.Hour).Abs() > machineSlack {
+				t.Errorf("the time of member %s is %v ahead, want 1h", n.id, ahead)
+			}
+		}
+	})
+}
+
+func TestMemberPassesOnOnlyTheTimeOfTheCluster(t *testing.T) {
+	for _, started := range []bool{false, true} {
+		s := &TimeSync{Clock: &stoppedClock{}}
+		s.started.Store(started)
+		s.synced.Store(!started)
+		if _, err := s.answerClusterTime(t.Context(), nil); err == nil {
+			t.Errorf("started = %v, synced = %v: the member tells its time", started, !started)
+		}
+	}
+}
+
+func TestOnlyTheFirstAnswerAboutTheTimeMayBeSlow(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		defer c.network.Delay(2*timeTimeout, func(from, _ string) bool { return from == c.first.id+":1" })()
+		s := &TimeSync{Clock: &stoppedClock{}, Peers: c.first.link}
+		if first, second := s.Follow(t.Context()), s.Follow(t.Context()); !first || second {
+			t.Errorf("the first slow answer is adopted: %v, and the second: %v", first, second)
+		}
+	})
+}

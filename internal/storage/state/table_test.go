@@ -170,3 +170,11 @@ func TestDomainsAreInstalledTogether(t *testing.T) {
 		t.Errorf("the first domain finishes its restore while the last has %q", seen)
 	}
 }
+
+// The next section would continue the line, and the snapshot could not be read.
+func TestSectionWithoutLineBreakIsNotWritten(t *testing.T) {
+	write, _ := newTable("1", "2\n", "3\n").Snapshot()
+	if err := write(io.Discard); err == nil {
+		t.Error("the snapshot is written")
+	}
+}

@@ -68,7 +68,7 @@ func TestCalls(t *testing.T) {
 		}
 	}
 	_, err := a.Call(t.Context(), b.Addr().String(), "fail", nil)
-	if call, ok := errors.AsType[*CallError](err); !ok || call.Text != "the disk is full" {
+	if call, ok := errors.AsType[*CallError](err); !ok || call.Unknown || call.Text != "the disk is full" {
 		t.Errorf("Call of a failing handler = %v, want its error", err)
 	}
 	_, err = a.Call(t.Context(), b.Addr().String(), "dance", nil)
