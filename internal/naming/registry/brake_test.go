@@ -208,3 +208,13 @@ func TestBrakeCountsBeatingInstances(t *testing.T) {
 	w.must(&CloseClient{Meta: w.meta(), Client: "c1"})
 	w.expect("a closed connection is not delayed", "removed:30")
 }
+
+func TestMarkedInstancesDoNotTriggerTheBrake(t *testing.T) {
+	w := newWorld(t)
+	for n := range int32(9) {
+		w.register(httpOwner, at("10.0.0.2", n+1), func(i *Instance) { i.Marked = true })
+	}
+	w.fleet(1)
+	w.pass(31 * time.Second)
+	w.expect("after the delete timeout", "unhealthy:01 removed:01")
+}

@@ -149,3 +149,87 @@ func TestOnlyTheFirstInstanceGivesAServiceItsKind(t *testing.T) {
 		t.Error("an ephemeral service has accepted a persistent instance from the log")
 	}
 }
+
+func TestSettingsReturnToTheirDefaults(t *testing.T) {
+	was := &ServiceInfo{Metadata: `{"a":"1"}`, ProtectThreshold: 0.5, Disabled: true, Selector: Selector{Type: SelectorLabel}}
+	next := &ServiceInfo{Selector: Selector{Type: SelectorNone}}
+	w := newWorld(t)
+	w.must(&CreateService{Meta: w.meta(), Service: orders(), Info: *was})
+	w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: ServiceChangeOf(was, next)})
+	next.Set = true
+	if got := w.View(orders()).Info; !reflect.DeepEqual(got, next) {
+		t.Errorf("got %+v", got)
+	}
+	// An operator must not undo what another one changes at the same time.
+	if got := ServiceChangeOf(was, was); got != (ServiceChange{}) {
+		t.Errorf("equal settings differ in %+v", got)
+	}
+	cluster := NewCluster("c")
+	cluster.Metadata = was.Metadata
+	if got := ClusterChangeOf(cluster, NewCluster("c")); got.Metadata == nil || got.Checker != nil {
+		t.Errorf("the removal of the metadata is the change %+v", got)
+	}
+}
+
+func TestLogCountsPersistentInstances(t *testing.T) {
+	w := newWorld(t)
+	w.must(&CreateService{Meta: w.meta(), Service: orders()})
+	w.register(durableOwner, port(1))
+	w.register(durableOwner, port(1))
+	remove := &DeleteService{Meta: w.meta(), Service: orders(), IfEmpty: true}
+	if _, err := w.Apply(remove); err == nil {
+		t.Fatal("a service with an instance is deleted")
+	}
+	w.deregister(durableOwner, port(1))
+	w.must(remove)
+}
+
+func TestInstallResetsSwitchesAndSettings(t *testing.T) {
+	w := newWorld(t)
+	w.must(&CreateService{Meta: w.meta(), Service: orders(), Info: ServiceInfo{ProtectThreshold: 0.5}})
+	saved := read(t, written(t, func(b *bytes.Buffer) error { return w.Durable()(b) }))
+	w.register(httpOwner, port(1)) // it keeps the service during the installation
+	w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: ServiceChange{ProtectThreshold: new(float32(0.9))}})
+	w.must(&SetSwitch{Meta: w.meta(), Entry: "pushEnabled", Value: "false"})
+	w.Install(saved, w.meta())
+	if got := w.View(orders()).Info.ProtectThreshold; got != 0.5 || !w.Switches().PushEnabled {
+		t.Errorf("the threshold is %v, and pushEnabled is %v", got, w.Switches().PushEnabled)
+	}
+}
+
+func TestSnapshotOfAClusterHasWhatMembersMustAgreeOn(t *testing.T) {
+	w := newWorld(t)
+	run := MemberRun{Member: "a", Epoch: 1}
+	w.register(Owner{Kind: OwnerConnection, Client: "away", Run: run}, port(1))
+	w.must(&MemberLost{Meta: w.meta(), Run: run, State: RunAway})
+	w.must(&Register{Meta: w.meta(), Service: named("emptied"), Instance: instanceAt(port(1)), Kind: KindEphemeral})
+	w.must(&Deregister{Meta: w.meta(), Service: named("emptied"), Instance: port(1)})
+	snap := read(t, written(t, func(b *bytes.Buffer) error { return w.Replicated(nil, nil)(b) }))
+
+	other := newWorld(t)
+	other.now.Wall -= time.Hour.Milliseconds()
+	other.registerIn(named("ended"), httpOwner, port(1))
+	other.Reconcile(snap, func(RegistrationKey) bool { return false }, other.meta())
+	if !other.Recalled("away") || other.find(port(1)) == nil || other.View(named("ended")) != nil {
+		t.Errorf("the connection is away: %v; counts: %+v", other.Recalled("away"), other.Counts())
+	}
+	got, want := other.View(named("emptied")), w.View(named("emptied"))
+	if got == nil || got.Info.Kind != KindEphemeral || got.Revision < want.Revision || got.Cluster(DefaultCluster) == nil {
+		t.Errorf("the empty service is %+v, want %+v", got, want)
+	}
+}
+
+func TestHealthOfPersistentInstancesOutlivesARestart(t *testing.T) {
+	w := newWorld(t)
+	w.register(durableOwner, port(1))
+	w.register(durableOwner, port(2), unhealthy)
+	restarted := w.restarted()
+	for k, healthy := range map[InstanceKey]bool{port(1): false, port(2): true} { // probes do not write to the log
+		w.must(&SetHealth{Meta: w.meta(), Service: orders(), Instance: k, Healthy: healthy, Kind: OwnerDurable})
+	}
+	restarted.ReviveDurable(restarted.meta())
+	restarted.Merge(read(t, written(t, func(b *bytes.Buffer) error { return w.Ephemeral()(b) })), restarted.meta())
+	if first, second := restarted.find(port(1)), restarted.find(port(2)); first.Healthy || !second.Healthy {
+		t.Errorf("healthy: %v and %v, want only the second", first.Healthy, second.Healthy)
+	}
+}

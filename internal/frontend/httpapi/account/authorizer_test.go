@@ -1,9 +1,18 @@
 package account
 
 import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/base64"
+	"errors"
+	"io"
+	"net"
+	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -149,5 +158,42 @@ func TestWhoMayChangeAPassword(t *testing.T) {
 			r.ask(r.admin, request("nacos")).want(200)
 			r.session("nacos", next)
 		})
+	}
+}
+
+// certifiedConn is a connection whose client has shown a certificate for CN=app.
+type certifiedConn struct{ net.Conn }
+
+func (certifiedConn) ConnectionState() tls.ConnectionState {
+	return tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{Subject: pkix.Name{CommonName: "app"}}}}}
+}
+
+func TestCertificatesAndCookiesOfAPort(t *testing.T) {
+	r := newRig(t)
+	r.operate("POST /certificates?subject=CN%3Dapp&user=nacos").want(200)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		serving.Go(func() { r.server.ServeConn(t.Context(), certifiedConn{far}, nil) })
+		return near, nil
+	}}
+	for _, tt := range []struct{ target, header, value, want string }{
+		{"/v2/who", "Sec-Fetch-Site", "same-origin", "user nacos"},
+		{"/v2/who", "Sec-Fetch-Site", "cross-site", "user not found!"},       // browsers also send it for other sites
+		{"/v1/auth/users/search?username=ali", "Accept", "*/*", `["alice"]`}, // the parameter names no caller
+		{"/rollcall/v1/who", "Cookie", "rollcall-8809=" + r.alice, "user alice"},
+		{"/rollcall/v1/who", "Cookie", "rollcall-8810=" + r.alice, "user nacos"}, // that of another server on the host
+	} {
+		req, err := http.NewRequestWithContext(t.Context(), "GET", "http://server:8809/nacos"+tt.target, nil)
+		r.must(err)
+		req.Header.Set(tt.header, tt.value)
+		resp, err := transport.RoundTrip(req)
+		r.must(err)
+		body, err := io.ReadAll(resp.Body)
+		r.must(errors.Join(err, resp.Body.Close()))
+		if !strings.Contains(string(body), tt.want) {
+			t.Errorf("%s with %s %.20s: got %s, want %s", tt.target, tt.header, tt.value, body, tt.want)
+		}
 	}
 }

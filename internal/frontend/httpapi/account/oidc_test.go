@@ -161,3 +161,22 @@ func TestDeviceLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestServerWithoutAProvider(t *testing.T) {
+	r := newRig(t)
+	wantEqual(t, decode[opsv1.LoginMethods](r.ask("", "GET /rollcall/v1/login")), opsv1.LoginMethods{})
+	for _, request := range []string{"GET " + oidcStart, "GET " + opsv1.OIDCCallback, "POST /rollcall/v1/oidc/device", "POST /rollcall/v1/oidc/token"} {
+		r.ask("", request).want(404, "oidc.issuer")
+	}
+}
+
+func TestEachLoginHasItsOwnSecrets(t *testing.T) {
+	r, _ := newOIDCRig(t)
+	first := r.ask("", "GET "+oidcStart).location().Query()
+	second := r.ask("", "GET "+oidcStart).location().Query()
+	for _, name := range []string{"state", "nonce", "code_challenge"} {
+		if first.Get(name) == second.Get(name) {
+			t.Errorf("both logins have the %s %q", name, first.Get(name))
+		}
+	}
+}
