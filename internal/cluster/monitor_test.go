@@ -91,6 +91,10 @@ func TestStatusTellsTheOthersAboutLoadAndContact(t *testing.T) {
 		if s, err := c.leader.askStatus(t.Context(), c.first.id); err != nil || !s.Overloaded {
 			t.Errorf("the status of an overloaded member is %+v, %v", s, err)
 		}
+		time.Sleep(time.Millisecond)
+		if since := time.Since(c.first.lastContact()); since != 0 {
+			t.Errorf("a member with a leader takes itself for cut off since %v", since)
+		}
 
 		// The member loses the leader, while the other follower still asks for its status.
 		c.network.Cut(c.first.id+":1", c.leader.id+":1")

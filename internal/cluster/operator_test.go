@@ -156,6 +156,9 @@ func TestRemovedMemberLeavesTheLists(t *testing.T) {
 			if list := n.List(t.Context()); len(list.Members) != 2 || len(n.Addresses()) != 2 {
 				t.Errorf("member %s lists %+v and gives clients %v, want two members", n.id, list.Members, n.Addresses())
 			}
+			if _, known := n.monitor.all()[c.second.id]; known {
+				t.Errorf("member %s still compares its settings with those of the removed one", n.id)
+			}
 		}
 	})
 }

@@ -65,7 +65,7 @@ func TestNewLeaderPassesTheLatestRevision(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, n := range c.nodes {
-			c.await("the time has passed the revision", 2*syncEvery, func() bool { return n.clock.Now().Wall >= ahead.Wall })
+			c.await("the time has passed the revision", 3*syncRetry, func() bool { return n.clock.Now().Wall >= ahead.Wall })
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -26,6 +27,8 @@ func TestSingleRegistrationBelongsToItsConnectionAndMember(t *testing.T) {
 		if err := m.replica.registerOne(t.Context(), m.registerFor("client", k)); err != nil {
 			t.Fatal(err)
 		}
+		leader.catchUp()
+		m.cluster.expect(k, 1)
 		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: m.run, State: registry.RunLost})
 		if leader.generation(k) != 0 {
 			t.Error("the instance outlasts its member")
@@ -150,6 +153,44 @@ func TestInterruptedCommitExtendsNoSignOfLife(t *testing.T) {
 			if got := m.replica.sendProposal(t.Context(), m.replica.nextProposal(0), time.Minute).commitLatency(); got != want {
 				t.Errorf("cut off = %v: the latency is %v, want %v", cutOff, got, want)
 			}
+		}
+	})
+}
+
+func TestEarlierSlowCommitExtendsNoSignOfLife(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+		log := &slowLog{testMember: m, delay: 900 * time.Millisecond}
+		m.replica.log = log
+		m.replica.propose(&registry.CloseClient{Client: "another"})
+		m.runReplica(t, func(registry.ClientID, func()) {})
+		time.Sleep(1500 * time.Millisecond)
+		log.cutOff.Store(true)
+		m.connectWith(t, "client", registration(k, generation(1)).Instance)
+		time.Sleep(confirmedFor)
+		log.cutOff.Store(false)
+		time.Sleep(retryInterval)
+		if log.proposed.Load() != 1 {
+			t.Error("the registration is proposed, although its client does not answer")
+		}
+	})
+}
+
+// pausedLog is the log of a member that stops running whenever it asks for the leader.
+type pausedLog struct{ *testMember }
+
+func (pausedLog) HasLeader() bool {
+	time.Sleep(2 * confirmedFor)
+	return true
+}
+
+// Clients may have left and deregistered elsewhere during the pause.
+func TestPauseInterruptsAProposal(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, _ *testMember, _ registry.InstanceKey) {
+		m.replica.log = pausedLog{m}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if !m.replica.awaitInterruption(ctx) {
+			t.Error("the member goes on waiting for its proposal")
 		}
 	})
 }

@@ -166,7 +166,10 @@ func TestLateHeartbeatDoesNotRegisterAgain(t *testing.T) {
 		if err := m.Deregister(t.Context(), testCause, orders, k, true); err != nil {
 			t.Fatal(err)
 		}
-		m.beat(r)
+		late := &registry.Register{Meta: m.meta(testCause), Service: orders, Instance: r.Instance, FromBeat: true}
+		if err := m.replica.registerOne(t.Context(), late); err != nil {
+			t.Fatal(err)
+		}
 		if m.replica.Pending() > 0 || len(m.cluster.log) != 2 {
 			t.Errorf("the log has %d entries and %d changes are pending, want only the two requests", len(m.cluster.log), m.replica.Pending())
 		}

@@ -225,6 +225,7 @@ func TestDialOfASilentServerIsNoRefusal(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer silent.Close()
+		go func() { _, _ = silent.Accept() }() // the connection stays open and unused
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
