@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -103,4 +104,15 @@ func TestNamespaceInUseIsNotDeleted(t *testing.T) {
 	r.refused("with an instance", r.DeleteNamespace(ctx, testCause, "dev"), command.NamespaceNotEmpty)
 	r.must(r.Deregister(ctx, testCause, service, k, true))
 	r.must(r.DeleteNamespace(ctx, testCause, "dev")) // the empty service will be removed anyway
+}
+
+// Dubbo needs far more metadata than Nacos allows.
+func TestDefaultLimitOfMetadata(t *testing.T) {
+	r := newRig(t)
+	for size, fits := range map[int]bool{64 << 10: true, 64<<10 + 1: false} {
+		reg := registration(key("10.0.0.1", 80, "DEFAULT"), described(`{"k":"`+strings.Repeat("x", size-1)+`"}`))
+		if err := r.Register(t.Context(), testCause, reg); (err == nil) != fits {
+			t.Errorf("%d characters: got %v", size, err)
+		}
+	}
 }

@@ -27,7 +27,11 @@ func TestLateBeatDoesNotUndoADeregistration(t *testing.T) {
 		t.Error("a member of a cluster would propose the late beat")
 	}
 	w.deregister(httpOwner, port(2)) // the later deregistration counts
-	w.pass(1)
+	w.advance(1)
+	if state := w.beat(port(1)); state.Deregistered {
+		t.Error("a beat still counts as late")
+	}
+	w.pass(0)
 	w.registerByBeat(port(1))
 	w.registerByBeat(port(2))
 	if w.find(port(1)) == nil || w.find(port(2)) != nil {

@@ -218,3 +218,13 @@ func TestMarkedInstancesDoNotTriggerTheBrake(t *testing.T) {
 	w.pass(31 * time.Second)
 	w.expect("after the delete timeout", "unhealthy:01 removed:01")
 }
+
+func TestBrakeHoldsForTheShortestDeleteTimeout(t *testing.T) {
+	w := newWorld(t)
+	w.register(httpOwner, at("10.0.0.2", 1), times("", "", "600000"))
+	w.fleet(10)
+	w.pass(31 * time.Second)
+	w.expect("after the delete timeout", "unhealthy:11 expiry-held:01")
+	w.pass(31 * time.Second)
+	w.expect("after another one", "expiry-released:01 removed:10")
+}

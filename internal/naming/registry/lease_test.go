@@ -186,3 +186,11 @@ func TestLeaderEndsOverridesOfGoneInstances(t *testing.T) {
 	w.lead(1)
 	w.expectOverride(port(1), nil)
 }
+
+func TestLeaseEndsWithTheShorterTimeout(t *testing.T) {
+	w := newWorld(t)
+	w.register(httpOwner, port(1), times("", "20000", "10000"))
+	if got, _ := w.LeaseState(leaseOf(port(1))); got.Timeout != 10*time.Second {
+		t.Errorf("got %+v", got)
+	}
+}

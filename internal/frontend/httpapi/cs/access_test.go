@@ -35,3 +35,14 @@ func TestPermissionForOneConfiguration(t *testing.T) {
 		t.Errorf("operators are not told of the forbidden listen: %q", got)
 	}
 }
+
+func TestReaderChangesNothingByID(t *testing.T) {
+	r := newRig(t, true)
+	id := r.publish("dev/g/a", "x").ConfigID
+	r = r.as("alice", "r *")
+	for _, route := range []string{"/v1/cs/configs?delType=ids&", "/v3/admin/cs/config/batch?", "/v3/console/cs/config/batchDelete?"} {
+		r.ask(403, fmt.Sprint("DELETE ", route, "ids=", id), "")
+	}
+	r.with("Content-Type", "application/json").ask(403, "POST /v1/cs/configs?clone=true&tenant=dev", fmt.Sprintf(`[{"cfgId":%d,"dataId":"b","group":"g"}]`, id))
+	r.upload(403, "POST /v1/cs/configs?import=true&namespace=dev", []byte("refused before it is unpacked"))
+}

@@ -46,3 +46,11 @@ func TestSwitchForThisServerOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestCatalogShowsProtection(t *testing.T) {
+	s := newTestServer(t)
+	s.ok(t, "POST", "/instance", "serviceName=orders&ip=10.0.0.1&port=80&healthy=false")
+	if got := s.call(t, "GET", "/catalog/services", "withInstances=false&pageNo=1&pageSize=9").body; !strings.Contains(got, `"triggerFlag":"true"`) {
+		t.Errorf("got %s", got)
+	}
+}

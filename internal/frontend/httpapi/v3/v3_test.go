@@ -147,3 +147,11 @@ func TestListWithoutEmptyServices(t *testing.T) {
 		}
 	}
 }
+
+func TestListShowsProtection(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	s.Call(t, "POST", "/v3/admin/ns/instance", "serviceName=orders&ip=10.0.0.1&port=80&healthy=false")
+	if got := s.Call(t, "GET", "/v3/admin/ns/service/list", "").Body; !strings.Contains(got, `"triggerFlag":"true"`) {
+		t.Errorf("got %s", got)
+	}
+}
