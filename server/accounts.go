@@ -35,7 +35,7 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 	}
 	providers := auth.Providers{CacheTime: cfg.LDAP.Cache, Roles: slices.Concat(cfg.LDAP.Roles, cfg.OIDC.Roles)}
 	if cfg.LDAP.Enabled() {
-		if a.providers.LDAP, err = ldap.New(cfg.LDAP, s.log); err != nil {
+		if a.providers.LDAP, err = ldap.New(cfg.LDAP, s.logger); err != nil {
 			return a, err
 		}
 		providers.Passwords = a.providers.LDAP
@@ -48,11 +48,11 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 	// With the clock of its own machine, a member that is ahead would end tokens early.
 	clusterTime := func() time.Time { return time.Now().Add(clock.Offset()) }
 	a.guard, a.service = auth.New(guard, d.directory, accountLog{log, members}, providers, clusterTime)
-	a.authorizer = auth.NewAuthorizer(a.guard, d.audit.AccessRefused, s.log)
+	a.authorizer = auth.NewAuthorizer(a.guard, d.audit.AccessRefused, s.logger)
 	if cfg.Enabled {
 		a.required = a.authorizer
 	} else if len(providers.Roles) > 0 {
-		s.log.Warn("company login is configured, but nobody has to log in: start the server with --auth=on")
+		s.logger.Warn("company login is configured, but nobody has to log in: start the server with --auth=on")
 	}
 	return a, nil
 }
@@ -66,7 +66,7 @@ func (s *Server) ensureAdmin(ctx context.Context, accounts *auth.Accounts) error
 	if err != nil {
 		return err
 	}
-	random, err := accounts.EnsureAdmin(ctx, admin, s.log)
+	random, err := accounts.EnsureAdmin(ctx, admin, s.logger)
 	if random != "" && s.showPassword != nil {
 		s.showPassword(admin.Name, random)
 	}

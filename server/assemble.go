@@ -98,14 +98,14 @@ func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err er
 }
 
 func (s *Server) newHost() (h host, err error) {
-	h.clock = health.NewClock(s.cfg.Health, s.log)
+	h.clock = health.NewClock(s.cfg.Health, s.logger)
 	h.hostLoad = metrics.NewHostLoad()
 	h.budget = budget.New(budget.Limits{
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
 	})
 	h.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
 	h.pendingRefused = &atomic.Uint64{}
-	h.certs, h.tls, err = s.cfg.TLS.load(s.log)
+	h.certs, h.tls, err = s.cfg.TLS.load(s.logger)
 	return h, err
 }
 
@@ -115,14 +115,14 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c.keeper = s.newKeeper(below, c.others())
 	c.namingHost = &namingHost{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
-		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.log)
+		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
 		c.replica = naming.NewReplica(c.replicaState, c.link)
 		rest := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, Others: c.members}
-		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, rest, s.log)
+		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, rest, s.logger)
 	} else {
-		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, s.log)
+		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, s.logger)
 	}
-	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.log)
+	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.logger)
 	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
 	c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock)
 	return c, err
@@ -133,7 +133,7 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 	c.rate = admission.NewRate(s.cfg.ClientRate)
 	c.encoder = naming.NewEncoder(s.cfg.CacheBytes, c.store.HasSubscribers)
 	c.grpc = s.newGRPC(below, c.encoder, c.rate)
-	c.conns = h2.New(s.cfg.GRPCConn, c.budget, c.grpc, s.log)
+	c.conns = h2.New(s.cfg.GRPCConn, c.budget, c.grpc, s.logger)
 	return c
 }
 
@@ -141,15 +141,15 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 // persistent instance is probed by one member.
 func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
-	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.log)
+	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())
-		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.log)
+		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.logger)
 		c.node = s.newNode(below, probes, c.checker)
-		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.log)
+		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.logger)
 	} else {
-		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, nil, s.log)
-		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.log)
+		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, nil, s.logger)
+		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.logger)
 	}
 	c.backups, err = s.newBackups(c.cores)
 	return c, err
@@ -167,7 +167,7 @@ func (s *Server) addOtherFrontends(below *siteLinks) (_ *components, err error) 
 	apis := s.newNamingAPIs(below.workers)
 	c := &components{siteLinks: below, udp: apis.udp}
 	if s.cfg.DNS.Enabled() {
-		c.dns = dnsapi.New(s.cfg.DNS, dnsRegistry{c.core}, s.log)
+		c.dns = dnsapi.New(s.cfg.DNS, dnsRegistry{c.core}, s.logger)
 	}
 	c.http, err = s.newHTTP(c, apis)
 	return c, err
@@ -221,16 +221,16 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 	// A starting server may change its copy of a read-only directory: it needs an administrator.
 	readOnly := func() bool { return dir.ReadOnly() != nil && !errors.Is(s.readiness(), errStarting) }
 	st.dir = dir
-	if st.log, err = state.New(state.Config{Consensus: raft, Domains: table, Dir: dir, ReadOnly: readOnly}, s.log); err != nil {
+	if st.log, err = state.New(state.Config{Consensus: raft, Domains: table, Dir: dir, ReadOnly: readOnly}, s.logger); err != nil {
 		return st, err
 	}
 	changes := s.cfg.History
 	changes.Dir = dir.Path(historyDir)
-	if st.history, err = history.New(changes, s.log); err != nil {
+	if st.history, err = history.New(changes, s.logger); err != nil {
 		return st, err
 	}
 	if s.cfg.RecordPushes {
-		st.pushes, err = history.NewPushes(s.cfg.History, dir.Path(pushesDir), s.log)
+		st.pushes, err = history.NewPushes(s.cfg.History, dir.Path(pushesDir), s.logger)
 	}
 	return st, err
 }
@@ -239,7 +239,7 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membership, h host) *configs.Store {
 	opts := configs.Options{
 		Now:         func() time.Time { return time.UnixMilli(h.clock.Now().Wall) },
-		Logger:      s.log,
+		Logger:      s.logger,
 		CheckSyntax: syntax.Check,
 		SyntaxCost:  syntax.Cost,
 		Fetched:     d.audit.ConfigFetched,
@@ -258,7 +258,7 @@ func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, check
 		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
 		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.settingsOfMember(c.cores),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
-	}, s.log)
+	}, s.logger)
 }
 
 func (c *components) metricSources() *monitoring.Sources {

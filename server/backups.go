@@ -46,7 +46,7 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	return backups.NewScheduler(backups.Deps{
 		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Numbers: c.keeper,
 		Settings: c.inForce.ofBackups, Others: c.others(),
-		DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.log,
+		DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
 	}), nil
 }
 

@@ -33,7 +33,7 @@ func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate
 	deps := grpcapi.Deps{
 		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		Limit: rate.Refusal, Authorize: c.users.required, Log: s.log,
+		Limit: rate.Refusal, Authorize: c.users.required, Log: s.logger,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses
@@ -71,16 +71,16 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	a.udp = udppush.New(s.cfg.UDP, udppush.Deps{
 		Store: c.store, Clock: c.clock, Payload: a.payload, Later: c.pusher.Schedule,
 		Observer: c.observer.UDP(), History: c.pushSink(), NeedPermit: s.cfg.Auth.Enabled,
-	}, s.log)
+	}, s.logger)
 	udp := udpPushes{a.udp}
 	load := hostLoad{c.hostLoad}
 	a.v1 = v1.New(v1.Deps{
 		Core: c.core, ConfigCount: c.configs.Count, Encoder: c.encoder, Admit: udp.admit, Pushes: udp,
 		Probes: probeTimer{c.checker}, Host: load, Members: c.members,
-		Connections: c.grpc, Ready: s.readiness, Levels: s.levels, Log: s.log,
+		Connections: c.grpc, Ready: s.readiness, Levels: s.levels, Log: s.logger,
 	})
 	a.legacy = legacy.New(legacy.Deps{
-		Core: c.core, Encoder: c.encoder, Admit: udp.admit, Members: c.members, Load: load.numbers, Log: s.log,
+		Core: c.core, Encoder: c.encoder, Admit: udp.admit, Members: c.members, Load: load.numbers, Log: s.logger,
 		ProbeTime: func(key registry.ServiceKey, cluster string) (best, worst, normalized int64) {
 			rt := c.checker.RT(key, cluster)
 			return rt.BestMillis, rt.WorstMillis, rt.NormalizedMillis
@@ -90,7 +90,7 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	})
 	shared := modern.Deps{
 		Core: c.core, ConfigCount: c.configs.Count, Encoder: c.encoder, Members: c.members, Connections: c.grpc,
-		Admit: udp.admit, Load: load.numbers, Ready: s.readiness, Levels: s.levels, Auth: s.cfg.Auth.Enabled, Log: s.log,
+		Admit: udp.admit, Load: load.numbers, Ready: s.readiness, Levels: s.levels, Auth: s.cfg.Auth.Enabled, Log: s.logger,
 	}
 	if c.node != nil {
 		shared.Balancer = nodeBalancer{c.node}
@@ -108,12 +108,12 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		_, ok := c.store.NamespaceByID(id)
 		return ok
 	}
-	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.log})
+	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.logger})
 	configOps := configops.New(configops.Deps{
 		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
-		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.log,
+		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
-	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.log)
+	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.logger)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)
 	identify := account.Identify(c.users.authorizer)
@@ -126,12 +126,12 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
 	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
 		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
-		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.log).Routes(), console.New().Routes(),
-		manual.New(docs.Pages(), s.log).Routes(), loginRoutes)
+		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.logger).Routes(), console.New().Routes(),
+		manual.New(docs.Pages(), s.logger).Routes(), loginRoutes)
 	if err != nil {
 		return nil, err
 	}
-	return httpd.New(s.cfg.HTTP, c.budget, router, s.log)
+	return httpd.New(s.cfg.HTTP, c.budget, router, s.logger)
 }
 
 // operatorMembers returns the members as the operator API shows them.
@@ -158,7 +158,7 @@ func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
 		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Configs: c.configs,
 		Durable: durableData{c.log}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c), Self: s.operatorSelf(c),
-		Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.log,
+		Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.logger,
 	})
 }
 

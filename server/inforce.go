@@ -62,7 +62,7 @@ func (s *settingsInForce) namedSite() string {
 func (s *Server) newKeeper(c *base, others members.Cluster) *inforce.Keeper {
 	return inforce.NewKeeper(inforce.Deps{
 		State: c.inForce.State, Log: c.log, Leadership: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
-		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
+		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
 	})
 }
 

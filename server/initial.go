@@ -14,7 +14,7 @@ func (s *Server) importConfigs(ctx context.Context, c *components) error {
 	if len(s.cfg.Sites.Follow) > 0 {
 		// After an import, a follower would serve the outdated imported contents and wait for a confirmation.
 		if len(s.cfg.ImportConfigs) > 0 {
-			s.log.Info("import-configs is ignored, because this site gets its configurations from the primary site")
+			s.logger.Info("import-configs is ignored, because this site gets its configurations from the primary site")
 		}
 		return nil
 	}
@@ -29,7 +29,7 @@ func (s *Server) importConfigs(ctx context.Context, c *components) error {
 		}
 		return err
 	}
-	importer := initial.Importer{Store: c.configs, CreateNamespace: createNamespace, Log: s.log}
+	importer := initial.Importer{Store: c.configs, CreateNamespace: createNamespace, Log: s.logger}
 	if err := importer.Import(ctx, s.cfg.ImportConfigs); err != nil {
 		return fmt.Errorf("import-configs: %w", err)
 	}

@@ -31,7 +31,7 @@ func (s *Server) serveWhileWaiting(ctx context.Context, c *components, delay tim
 	serving.Go(func() {
 		if sleep.For(ctx, delay) {
 			if err := s.serveJoinStatus(ctx, c); err != nil && ctx.Err() == nil {
-				s.log.Error("cannot serve probes and metrics while joining the cluster", "err", err)
+				s.logger.Error("cannot serve probes and metrics while joining the cluster", "err", err)
 			}
 		}
 	})
@@ -43,7 +43,7 @@ func (s *Server) serveWhileWaiting(ctx context.Context, c *components, delay tim
 
 // serveJoinStatus serves the HTTP ports until ctx ends. The port for gRPC stays closed.
 func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
-	status, err := ops.NewJoiningServer(s.cfg.HTTP, s.whyEmpty, monitoring.Joining(c.log).Write, s.log)
+	status, err := ops.NewJoiningServer(s.cfg.HTTP, s.whyEmpty, monitoring.Joining(c.log).Write, s.logger)
 	if err != nil {
 		return err
 	}
@@ -52,5 +52,5 @@ func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
 		return err
 	}
 	defer ports.close()
-	return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: status.ServeConn}, s.log)
+	return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: status.ServeConn}, s.logger)
 }

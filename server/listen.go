@@ -102,7 +102,7 @@ func (s *Server) listenGRPC(ctx context.Context, first net.Addr) (net.Listener, 
 		}
 		ln, err := open(ctx, "grpc-listen", net.JoinHostPort(host, strconv.Itoa(bound+grpcOffset)))
 		if err != nil && port == "0" {
-			s.log.Info("the additional port for gRPC is not available", "err", err)
+			s.logger.Info("the additional port for gRPC is not available", "err", err)
 			return nil, nil
 		}
 		return ln, err
@@ -226,7 +226,7 @@ func (s *Server) openSockets(ctx context.Context, group *taskGroup, c *component
 	}
 	addrs.UDP = c.udp.Addr()
 	clients = []task{{"clients", func(ctx context.Context) error {
-		return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.log)
+		return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.logger)
 	}}}
 	if c.dns != nil {
 		if err := c.dns.Listen(ctx); err != nil {

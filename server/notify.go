@@ -18,7 +18,7 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 	}
 	self := func() string { return c.members.Self().Address() }
 	return notify.New(s.cfg.Notify, notify.Deps{
-		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.log,
+		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.logger,
 		Others: c.others(), InForce: c.inForce.targetNames, LeaderKnows: c.leaderKnows, Site: c.inForce.namedSite,
 		Problems: func() notify.View {
 			list := monitor.List()

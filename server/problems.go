@@ -45,7 +45,7 @@ func (s *Server) newProblemMonitor(c *workers, ownView, all problem.Source) *det
 		Silence: c.silenceOf, Resolutions: c.triageState.Resolutions,
 		Members: c.others(), HasLeader: c.log.HasLeader, PrimaryOf: c.siteState.PrimaryOf,
 		Storage: savedProblems(c.dir.Path(problemsFile)), ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.log,
+		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
 	}
 	return detect.New(cfg)
 }

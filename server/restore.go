@@ -94,7 +94,7 @@ func (s *Server) planRestore(ctx context.Context, dir *datadir.Dir) (*firstResto
 	// Either choice continues the start of a server that has waited with restore-if-empty.
 	resumes := state.AwaitsRestore(dir) && (options.IfEmpty || len(s.cfg.StartEmpty) > 0)
 	wanted := s.cfg.Restore != "" || options.IfEmpty && isNew || resumes
-	if r.due, err = state.PlanRestore(dir, isNew, wanted, check, s.log); err != nil {
+	if r.due, err = state.PlanRestore(dir, isNew, wanted, check, s.logger); err != nil {
 		r.close()
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (s *Server) restoreFirst(ctx context.Context, r *firstRestore, log *state.L
 		return err
 	}
 	defer r.close()
-	s.log.Info("restoring a backup", "file", r.backup.Name)
+	s.logger.Info("restoring a backup", "file", r.backup.Name)
 	if err := log.RestoreAtStart(r.backup, r.backup.Encrypted); err != nil {
 		return fmt.Errorf("restore %s: %w", r.backup.Name, err)
 	}

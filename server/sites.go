@@ -23,11 +23,11 @@ func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
 	c := &siteLinks{alerting: below}
 	deps := sites.Deps{
 		State: c.siteState, Log: c.taskLog(), Configs: c.configs, Client: client, Members: c.others(),
-		Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.log,
+		Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.logger,
 	}
 	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {
-		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.log)
+		c.copier = fallback.NewCopier(s.cfg.Sites, c.core, client, s.logger)
 		deps.Fallback = c.copier.Status
 	}
 	c.site = sites.New(deps)

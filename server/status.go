@@ -11,11 +11,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
 
-// startStatusPort opens the port of Config.StatusListen, and serves probes and metrics on it until
-// the group stops. It returns nil if there is no such port.
-func (s *Server) startStatusPort(ctx context.Context, group *taskGroup, c *components) (net.Addr, error) {
+// openStatusPort opens the port of Config.StatusListen, and returns the task that serves probes and metrics
+// on it and closes it. If there is no such port, it returns no address and no task.
+func (s *Server) openStatusPort(ctx context.Context, c *components) (net.Addr, []task, error) {
 	if s.cfg.StatusListen == "" {
-		return nil, nil
+		return nil, nil, nil
 	}
 	metrics := func(w io.Writer) (contentType string, err error) {
 		if s.components.Load() == nil {
@@ -25,21 +25,21 @@ func (s *Server) startStatusPort(ctx context.Context, group *taskGroup, c *compo
 	}
 	siteReadiness := s.siteReadiness(c)
 	ready := func() error { return cmp.Or(s.whyEmpty(), siteReadiness()) }
-	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: ready, Self: s.operatorSelf(c), Metrics: metrics, Log: s.log})
+	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: ready, Self: s.operatorSelf(c), Metrics: metrics, Log: s.logger})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ln, err := open(ctx, "status-listen", s.cfg.StatusListen)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// Probes come straight from the orchestrator, without TLS and PROXY headers.
 	plain := portConfig(s.cfg, c.host)
 	plain.TLS = nil
 	plain.Proxies = nil
 	port := &listeners{clients: []net.Listener{ln}}
-	group.start(task{"status port", func(ctx context.Context) error {
-		return port.serve(ctx, plain, portmux.Backends{HTTP: status.ServeConn}, s.log)
-	}})
-	return ln.Addr(), nil
+	serve := func(ctx context.Context) error {
+		return port.serve(ctx, plain, portmux.Backends{HTTP: status.ServeConn}, s.logger)
+	}
+	return ln.Addr(), []task{{"status port", serve}}, nil
 }

@@ -41,9 +41,15 @@ type taskGroup struct {
 
 func newTaskGroup() *taskGroup { return &taskGroup{first: make(chan *running, 1)} }
 
-// start runs t in a new goroutine. The context of t does not end with the server's, so that
+// start runs each task in a new goroutine. Their contexts do not end with the server's, so that
 // stop can end the tasks one after the other.
-func (g *taskGroup) start(t task) {
+func (g *taskGroup) start(tasks ...task) {
+	for _, t := range tasks {
+		g.startOne(t)
+	}
+}
+
+func (g *taskGroup) startOne(t task) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{task: t, cancel: cancel, ended: make(chan struct{})}
 	g.tasks = append(g.tasks, r)
@@ -59,11 +65,19 @@ func (g *taskGroup) start(t task) {
 
 // wait returns nil when ctx ends, or an error if a task ends earlier.
 func (g *taskGroup) wait(ctx context.Context) error {
+	_, err := g.await(ctx, nil)
+	return err
+}
+
+// await is like wait, but also returns when event is closed, and reports whether that has happened.
+func (g *taskGroup) await(ctx context.Context, event <-chan struct{}) (happened bool, err error) {
 	select {
+	case <-event:
+		return true, nil
 	case <-ctx.Done():
-		return nil
+		return false, nil
 	case r := <-g.first:
-		return r.fault()
+		return false, r.fault()
 	}
 }
 
