@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -80,9 +81,19 @@ func newTab(t testing.TB, browser context.Context, url string, allowed ...string
 	t.Cleanup(func() { cancel(); <-read })
 	p := &tab{t: t, ctx: ctx, url: url}
 	p.size(1280, 900, "light")
+	if _, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: keepMessages}); err != nil {
+		t.Fatal(err)
+	}
 	p.open("")
 	return p
 }
+
+// keepMessages drops the timer with which say in ui.js ends a message. On a busy machine, the message would be gone
+// before the test has read it or pressed Undo.
+const keepMessages = `{
+	const start = window.setTimeout
+	window.setTimeout = (callback, ...rest) => callback.name === 'end' ? 0 : start(callback, ...rest)
+}`
 
 // do runs actions in the tab, for at most [patience].
 func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
