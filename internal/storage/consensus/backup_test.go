@@ -222,3 +222,21 @@ func TestRestoreNeedsTheFormerStateToBeSaved(t *testing.T) {
 		}
 	})
 }
+
+// withSmallerBackups is a state machine whose backups leave out its commands.
+type withSmallerBackups struct{ *counts }
+
+func (withSmallerBackups) Backup() (func(io.Writer) error, error)   { return newCounts().Snapshot() }
+func (withSmallerBackups) Complete(io.Reader) func(io.Writer) error { return nil }
+
+func TestBackupIsNoSnapshotAndNamesItsCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, simulatedConfig(t))
+		r.propose(t, "ephemeral")
+		r.BetweenCommands(func() { r.fsm.fsm = withSmallerBackups{r.state} })
+		var backup bytes.Buffer
+		if info, err := r.Backup(&backup); err != nil || info.Cluster != r.cfg.ID || strings.Contains(backup.String(), "ephemeral") {
+			t.Errorf("Backup = %+v, %v with %q", info, err, &backup)
+		}
+	})
+}

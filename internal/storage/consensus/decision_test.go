@@ -5,7 +5,9 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -134,5 +136,17 @@ func TestDecisionErrorsTellWhetherItMayTakeEffect(t *testing.T) {
 		c.net.HealAll()
 		c.agree("appended", 1)
 		c.agree("refused", 0)
+	})
+}
+
+func TestLeaderWithAFailingDiskDecidesNothing(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader := c.start(c.config("a"))
+		until(t, "the member is ready", leader.isReady)
+		synctest.Wait()
+		leader.disk.set(writesEntries, syscall.EIO)
+		if leader.IsLeader() || leader.LeaderTerm() != 0 {
+			t.Errorf("IsLeader = %v, LeaderTerm = %d", leader.IsLeader(), leader.LeaderTerm())
+		}
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // TestCrashedLeaderIsReplaced ends the leader's process several times, in virtual time. Another
@@ -101,6 +103,21 @@ func TestStoppingLeaderHandsOver(t *testing.T) {
 		c.leader().propose(t, "x")
 		if took := time.Since(begun); took > heartbeat/2 {
 			t.Errorf("the first change was stored after %v, want at most %v", took, heartbeat/2)
+		}
+	})
+}
+
+func TestLeaderWaitsOnlyForMembersThatCanAnswer(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		c.halt(followers[0])
+		if leader.cluster.leavesMajority() {
+			t.Error("one of three voters is taken for a majority that can elect a successor")
+		}
+		sender := transport{cluster: leader.cluster, disk: leader.disk}
+		term := leader.LeaderTerm()
+		if !sender.pause(raft.ServerID(followers[0].cfg.ID), term) || sender.pause("removed", term) {
+			t.Error("the leader must keep calling a member that is down, and none that was removed")
 		}
 	})
 }

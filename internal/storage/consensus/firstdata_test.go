@@ -84,6 +84,11 @@ func TestOnlyALogThatNeverHadDataIsNew(t *testing.T) {
 		standalone.Simulated = true
 		_ = start(t, standalone).stop()
 		check("a standalone server", standalone, false)
+		lost := copyOf(t, standalone)
+		if err := os.RemoveAll(lost.Dir); err != nil {
+			t.Fatal(err)
+		}
+		check("a standalone server that has lost its log", lost, false)
 		removeMark(standalone)
 		check("a standalone server without its mark", standalone, false)
 	})

@@ -84,3 +84,35 @@ func TestMemberIsCalledAtItsLatestAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderDatesItsOwnBatchWhenItWasMade(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader := c.start(c.config("a"))
+		until(t, "the member is ready", leader.isReady)
+		made := leader.Time()
+		batch := &openBatch{data: encodeBatch(batchHead{member: "other", epoch: 1, seq: 1}, [][]byte{[]byte("x")}), made: time.Now()}
+		time.Sleep(2 * time.Second)
+		if err := leader.cluster.send(t.Context(), leader.cluster.leadership(), batch); err != nil {
+			t.Fatal(err)
+		}
+		c.agree("x", 1)
+		if late := leader.state.at.Load() - made; late != 0 {
+			t.Errorf("the command is dated %d ms after it was proposed", late)
+		}
+	})
+}
+
+func TestCommandFollowsTheLeadershipAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		old, followers := c.formVoters("a", "b", "c")
+		m := followers[0]
+		m.propose(t, "x")
+		defer c.net.Drop(func(from, to string) bool { return from == at(m.cfg.ID) && to == at(old.cfg.ID) })()
+		time.AfterFunc(100*time.Millisecond, func() { _ = old.HandOverTo(followers[1].cfg.ID) })
+		begun := time.Now()
+		m.propose(t, "x")
+		if took := time.Since(begun); took > heartbeat/2 {
+			t.Errorf("the command took %v, want at most %v", took, heartbeat/2)
+		}
+	})
+}

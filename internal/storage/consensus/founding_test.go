@@ -130,6 +130,7 @@ func TestTooFewFoundersStartNoCluster(t *testing.T) {
 	}{
 		"one is missing":         {map[string]int{"a": 3, "b": 3}, []string{at("a"), at("b"), at("c")}},
 		"one is listed twice":    {map[string]int{"a": 3, "b": 3}, []string{at("a"), at("b"), at("b")}},
+		"one is not listed":      {map[string]int{"a": 3, "b": 3, "d": 3}, []string{at("a"), at("b"), at("c")}},
 		"one expects five":       {map[string]int{"a": 3, "b": 3, "c": 5}, []string{at("a"), at("b"), at("c")}},
 		"they only want to join": {map[string]int{"a": 0, "b": 1}, []string{at("a"), at("b")}},
 	} {
@@ -144,6 +145,9 @@ func TestTooFewFoundersStartNoCluster(t *testing.T) {
 				for id, m := range c.members {
 					if voters := m.Voters(); len(voters) > 0 {
 						t.Errorf("%s has started a cluster with the voters %v", id, voters)
+					}
+					if !m.runs() {
+						t.Errorf("%s has stopped to wait: %v", id, m.err)
 					}
 				}
 			})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -151,4 +152,39 @@ func (r *running) endedSoon(t *testing.T) error {
 		t.Fatalf("member %s still runs", r.cfg.ID)
 	}
 	return r.err
+}
+
+func TestInstalledSnapshotReplacesTheLogAndEndsTheReplay(t *testing.T) {
+	m := &raftFSM{fsm: newCounts(), snaps: &snapshotStore{}}
+	var err error
+	if m.logs, err = openLogStore(Config{Dir: t.TempDir(), Simulated: true}, newDiskHealth(), &m.applied); err != nil {
+		t.Fatal(err)
+	}
+	defer m.logs.close()
+	stale := entries(1, 10, 1)
+	m.snaps.last.Store(&snapshotInfo{index: 8, term: 2})
+	var snapshot bytes.Buffer
+	write, _ := newCounts().Snapshot()
+	if err := errors.Join(write(&snapshot), m.logs.StoreLogs(stale), m.replay(stale[0]), m.Restore(io.NopCloser(&snapshot))); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.logs.GetLog(7, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("GetLog of an entry of the former leader = %v, want none", err)
+	}
+	if _, err := m.Snapshot(); err != nil {
+		t.Errorf("the next snapshot = %v", err)
+	}
+}
+
+func TestCommandsThatAMemberLacksCountAsUnused(t *testing.T) {
+	m := &raftFSM{fsm: newCounts()}
+	m.used.known = Commands{Names: []string{"old", "new"}, NameOf: func([]byte) string { return "" }}
+	m.used.replace(membersHead{}) // the snapshot of a standalone server does not list them
+	if err := m.used.admits(Member{}); err != nil {
+		t.Errorf("a member that names no commands is refused: %v", err)
+	}
+	m.Apply(&raft.Log{Index: 1, Data: []byte(`{"id":"a","commands":["old"]}`), Extensions: extensionsOf(kindMember, 1)})
+	if err := m.used.admits(Member{Commands: []string{"old"}}); err != nil {
+		t.Errorf("a server of the same version as a member is refused: %v", err)
+	}
 }

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,12 +74,35 @@ func TestFollowerLearnsFromTheAnswersToItsReports(t *testing.T) {
 			t.Errorf("the leader is said to be silent for %v", silence)
 		}
 
-		// The reports of a new run say nothing about the connections of the run that the log has.
+		// The reports of other runs say nothing about the run that the log has.
 		next := stopped.cluster.report()
+		next.Epoch--
+		next.Symptom.Kind = SymptomDisk
+		leader.cluster.hear(next)
+		if symptom := leader.statusOf(stopped.cfg.ID).Symptom; symptom.Kind == SymptomDisk {
+			t.Errorf("the member has the symptom of an earlier run, %+v", symptom)
+		}
+		next = stopped.cluster.report()
 		next.Epoch++
 		leader.cluster.hear(next)
 		if status := leader.statusOf(stopped.cfg.ID); !status.Seen.IsZero() {
 			t.Errorf("the former run was seen at %v", status.Seen)
+		}
+	})
+}
+
+func TestMemberKeepsUpAnewAfterASilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := cluster{fsm: &raftFSM{}, heard: map[string]memberReport{}}
+		for i, step := range []struct {
+			after  time.Duration
+			onTime int
+		}{{0, 0}, {reportEvery, 1}, {reportEvery, 2}, {silentAfter + reportEvery, 0}} {
+			time.Sleep(step.after)
+			c.hear(report{Member: Member{ID: "b"}, Applied: 1})
+			if heard, _ := c.reachable("b"); heard.onTime != step.onTime {
+				t.Errorf("report %d: the member has kept up %d times, want %d", i, heard.onTime, step.onTime)
+			}
 		}
 	})
 }

@@ -215,3 +215,24 @@ func TestSyncWaitsForALaterBatch(t *testing.T) {
 		}
 	})
 }
+
+func TestEachCallerOfASlowLeaderGetsItsOwnResult(t *testing.T) {
+	withScriptedLeader(t, func(t *testing.T, s *scriptedLeader) {
+		for range maxOpenBatches {
+			s.submit("earlier")
+		}
+		var callers sync.WaitGroup
+		for i, queued := range s.enqueue([]byte("x"), []byte("y")) {
+			callers.Go(func() {
+				if result, err := s.wait(t.Context(), queued); result != i || err != nil {
+					t.Errorf("caller %d gets %v, %v", i, result, err)
+				}
+			})
+		}
+		time.Sleep(2 * electionTime)
+		s.resolve(1, []any{nil})
+		time.Sleep(batchSpacing)
+		s.resolve(maxOpenBatches+1, []any{0, 1})
+		callers.Wait()
+	})
+}

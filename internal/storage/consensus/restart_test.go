@@ -2,7 +2,10 @@ package consensus
 
 import (
 	"errors"
+	"log/slog"
 	"os"
+	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,6 +130,56 @@ func TestIncompleteFilesAreRefused(t *testing.T) {
 		found := findings{newest: snapshot, damaged: tt.damaged, log: logfile.Findings{First: tt.first, Last: tt.last, Term: 1}}
 		if err := found.complete(); (err == nil) != tt.usable {
 			t.Errorf("%s: got %v, want usable = %v", tt.name, err, tt.usable)
+		}
+	}
+}
+
+func TestSlowMemberWithALeaderIsNotReadyEarly(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader, followers := c.formVoters("a", "b", "c")
+		m := followers[0]
+		c.halt(m)
+		leader.propose(t, "missed")
+		c.isolate(m)
+		again := c.start(m.cfg)
+		var stuck atomic.Bool
+		stuck.Store(true)
+		defer stuck.Store(false)
+		again.state.beforeApply.Store(new(hangWhile(&stuck)))
+		c.net.HealAll()
+		time.Sleep(max(leaderlessStart, dnsCacheTime) + time.Second)
+		if again.isReady() {
+			t.Error("the member is ready without a change")
+		}
+	})
+}
+
+func TestMemberStopsBeforeItDeletesCommittedEntries(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		m := c.start(c.crashedSole())
+		until(t, "the member is ready", m.isReady)
+		if m.node.logs.committed == 0 {
+			t.Error("entries that were committed before the start are not protected during the replay")
+		}
+		last := m.Stats().Last
+		if err := m.node.logs.DeleteRange(last, last); err == nil {
+			t.Fatal("a committed entry is deleted")
+		}
+		wantError(t, "Run", m.endedSoon(t), "committed changes that the leader lacks")
+	})
+}
+
+// A founder may vote before it has any entries, and must not vote again in that term.
+func TestEmptyLogOfAMemberKeepsItsVote(t *testing.T) {
+	for term, kept := range map[uint64]bool{1: false, 2: true} {
+		cfg := Config{Dir: t.TempDir(), Cluster: &ClusterConfig{}}
+		path := filepath.Join(cfg.Dir, logfile.Name)
+		found := findings{log: logfile.Findings{Exists: true, Term: term}}
+		if err := errors.Join(os.WriteFile(path, nil, 0o600), found.setAside(cfg, slog.New(slog.DiscardHandler))); err != nil {
+			t.Fatal(err)
+		}
+		if there, _ := exists(path); there != kept {
+			t.Errorf("in term %d, the file is kept: %v", term, there)
 		}
 	}
 }

@@ -2,15 +2,19 @@ package consensus
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 )
 
 // TestReturningMemberGetsEntriesAtOnce restarts a member that was down for a minute, in
@@ -121,5 +125,67 @@ func TestSplitMessageLinksItsParts(t *testing.T) {
 	}
 	if rest == nil || rest.Term != 4 || rest.PrevLogEntry != 6 || rest.PrevLogTerm != 2 || !slices.Equal(rest.Entries, all[2:]) {
 		t.Errorf("the rest is %+v, want the entries 7 and 8 after 6 of term 2", rest)
+	}
+}
+
+// plainLayer is a [raft.StreamLayer] without handshakes.
+type plainLayer struct {
+	net.Listener
+	host *peertest.Host
+}
+
+func (l plainLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return l.host.Dial(context.Background(), string(address))
+}
+
+func plainTransport(t *testing.T, network *peertest.Network, id string) *raft.NetworkTransport {
+	t.Helper()
+	host := network.Host(at(id))
+	listener, err := host.Listen(t.Context(), at(id))
+	if err != nil {
+		t.Fatal(err)
+	}
+	trans := raft.NewNetworkTransport(plainLayer{listener, host}, 1, raftTimeout, io.Discard)
+	t.Cleanup(func() {
+		trans.Close()
+		host.Crash()
+	})
+	return trans
+}
+
+// The library takes all entries for stored if the answer is a success.
+func TestLargeMessageSucceedsOnlyWithAllItsParts(t *testing.T) {
+	for accepts, want := range map[bool][]string{
+		true:  {"1 after 4, committed 5", "2 after 5, committed 7"},
+		false: {"1 after 4, committed 5"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network := peertest.New()
+			sender := &transport{NetworkTransport: plainTransport(t, network, "a"), cluster: &cluster{}, disk: newDiskHealth()}
+			sender.notices.followers = map[raft.ServerID]*follower{}
+			sender.notices.commit = func(uint64) uint64 { return 0 }
+			receiver := plainTransport(t, network, "b")
+			m := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 4, Entries: entries(5, 7, 1), LeaderCommitIndex: 100}
+			for _, entry := range m.Entries {
+				entry.Data = make([]byte, smallMessage)
+			}
+			var answer raft.AppendEntriesResponse
+			done := make(chan error, 1)
+			go func() { done <- sender.AppendEntries("b", raft.ServerAddress(at("b")), m, &answer) }()
+			var got []string
+			for {
+				select {
+				case call := <-receiver.Consumer():
+					part := call.Command.(*raft.AppendEntriesRequest)
+					got = append(got, fmt.Sprintf("%d after %d, committed %d", len(part.Entries), part.PrevLogEntry, part.LeaderCommitIndex))
+					call.Respond(&raft.AppendEntriesResponse{Term: 1, Success: accepts, NoRetryBackoff: true}, nil)
+				case err := <-done:
+					if err != nil || answer.Success != accepts || !slices.Equal(got, want) {
+						t.Errorf("the follower got %q and the library %+v, %v; want %q and success: %v", got, answer, err, want, accepts)
+					}
+					return
+				}
+			}
+		})
 	}
 }
