@@ -11,7 +11,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/budget"
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -72,12 +71,7 @@ func (c call) exported() ([]*catalog.Config, error) {
 	return found.Configs, err
 }
 
-func (c call) sync() error {
-	if !c.Store.Sync(c.x.Context()) {
-		return command.Refuse(command.Unavailable, "", "", "this member cannot reach a quorum, so its configurations may be outdated; try again or ask another member")
-	}
-	return nil
-}
+func (c call) sync() error { return c.Store.CheckCurrent(c.x.Context()) }
 
 // failure is an import or clone that stored nothing. Nacos answers it with status 200.
 type failure struct {
@@ -126,19 +120,17 @@ func (c call) target(param string) (string, error) {
 	return namespace, err
 }
 
-// The policies for keys that exist.
-const (
-	abort     = "ABORT"
-	skip      = "SKIP"
-	overwrite = "OVERWRITE"
-)
-
-func (c call) policy() (string, error) {
-	policy := cmp.Or(c.param("policy"), abort)
-	if policy != abort && policy != skip && policy != overwrite {
-		return "", &httpd.ParamError{Name: "policy", Reason: "it must be ABORT, SKIP or OVERWRITE"}
+// policy reads the policy for keys that exist.
+func (c call) policy() (configs.ImportPolicy, error) {
+	switch c.param("policy") {
+	case "", "ABORT":
+		return configs.StopAtExisting, nil
+	case "SKIP":
+		return configs.SkipExisting, nil
+	case "OVERWRITE":
+		return configs.OverwriteExisting, nil
 	}
-	return policy, nil
+	return 0, &httpd.ParamError{Name: "policy", Reason: "it must be ABORT, SKIP or OVERWRITE"}
 }
 
 // summary is the result of an import or clone.
@@ -160,43 +152,24 @@ type unrecognized struct {
 	Name string `json:"itemName"`
 }
 
-// store writes the changes with one command. With the policy ABORT, it writes only the changes before
-// the first key that exists.
-func (c call) store(changes []catalog.Change, policy, message string) (s summary, err error) {
+// store imports the changes if the caller may write all of them.
+func (c call) store(changes []catalog.Change, policy configs.ImportPolicy, message string) (summary, error) {
 	for i := range changes {
 		if err := c.permit(auth.Write, changes[i].Key); err != nil {
-			return s, err
-		}
-		changes[i].KeepExisting = policy != overwrite
-	}
-	var rest []catalog.Change
-	if policy == abort {
-		if err := c.sync(); err != nil {
-			return s, err
-		}
-		for i, change := range changes {
-			if c.Store.Peek(change.Key).Live("") != nil {
-				changes, rest = changes[:i], changes[i+1:]
-				s.Failed = []entryName{{change.Key.DataID, change.Key.Group}}
-				break
-			}
+			return summary{}, err
 		}
 	}
-	outcomes, err := c.Store.Write(c.x.Context(), configs.Request{Changes: changes, Author: c.author(), Message: message})
+	result, err := c.Store.Import(c.x.Context(), configs.Request{Changes: changes, Author: c.author(), Message: message}, policy)
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		return s, modern.InvalidParameter(invalid.Error()) // it names the key, which the texts of Nacos do not
+		return summary{}, modern.InvalidParameter(invalid.Error()) // it names the key, which the texts of Nacos do not
 	}
-	for _, o := range outcomes {
-		if o.Op == catalog.Skipped {
-			s.Skipped = append(s.Skipped, entryName{o.Key.DataID, o.Key.Group})
-		} else {
-			s.Stored++
-		}
+	s := summary{Stored: result.Stored, SkipCount: len(result.Skipped)}
+	if key := result.StoppedAt; key != nil {
+		s.Failed = []entryName{{key.DataID, key.Group}}
 	}
-	for _, change := range rest {
-		s.Skipped = append(s.Skipped, entryName{change.Key.DataID, change.Key.Group})
+	for _, key := range result.Skipped {
+		s.Skipped = append(s.Skipped, entryName{key.DataID, key.Group})
 	}
-	s.SkipCount = len(s.Skipped)
 	return s, err
 }
 
