@@ -242,7 +242,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 		s.log.Warn("the location no longer has a good backup of this cluster; a new one is written", "location", p.store.String())
 	}
 	s.nextVisit = began.Add(p.Interval)
-	s.update(func(now *progress) { now.setLast(last) })
+	s.update(func(state *progress) { state.setLast(last) })
 	if !s.noteDigest(digest) {
 		s.succeed(p)
 		return nil
@@ -273,9 +273,9 @@ func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin O
 	s.rememberFolder(p)
 	s.nextWrite = began.Add(p.Interval)
 	s.nextRead = began.Add(rereadAfter * p.Interval)
-	s.update(func(now *progress) {
-		now.setLast(lastBackup{Backup: new(describe(e, m)), Digest: m.Digest, Modified: e.modified})
-		now.waitingSince = time.Time{}
+	s.update(func(state *progress) {
+		state.setLast(lastBackup{Backup: new(describe(e, m)), Digest: m.Digest, Modified: e.modified})
+		state.waitingSince = time.Time{}
 	})
 	s.succeed(p)
 	s.log.Info("wrote a backup", "file", pathIn(p.store, e.file()), "bytes", e.size, "duration", time.Since(began).Round(time.Millisecond))
@@ -300,7 +300,7 @@ func (s *Scheduler) findLast(ctx context.Context, p *place, l listing, digest st
 		}
 		if errors.Is(err, errDamaged) {
 			s.log.Warn("a backup is damaged; a new one is written", "file", pathIn(p.store, e.file()), "err", err)
-			s.update(func(now *progress) { now.noteDamage(e.file()) })
+			s.update(func(state *progress) { state.noteDamage(e.file()) })
 			outdated = true
 			continue
 		}
@@ -364,10 +364,10 @@ func (s *Scheduler) succeed(p *place) {
 		s.log.Info("backups work again", "location", p.store.String())
 	}
 	s.retry = 0
-	s.update(func(now *progress) {
-		now.Failure = ""
-		now.FailureCode = ""
-		now.OldData = false
+	s.update(func(state *progress) {
+		state.Failure = ""
+		state.FailureCode = ""
+		state.OldData = false
 	})
 }
 

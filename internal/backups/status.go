@@ -254,7 +254,7 @@ func (s *Scheduler) currentDigest(ctx context.Context) (string, error) {
 }
 
 // isOld reports whether a change has waited for two intervals.
-func (p *place) isOld(now progress) bool { return now.Waiting >= 2*p.Interval }
+func (p *place) isOld(state progress) bool { return state.Waiting >= 2*p.Interval }
 
 // Failures returns the number of failed attempts of this server.
 func (s *Scheduler) Failures() uint64 {
