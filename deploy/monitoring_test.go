@@ -6,12 +6,10 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -87,11 +85,7 @@ func TestMetricsExistFromTheStart(t *testing.T) {
 			expressions = append(expressions, target.Expr)
 		}
 	}
-	secret := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(secret, []byte(strings.Repeat("secret", 6)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	member := servertest.New(t, func(c *server.Config) { c.Cluster.Listen, c.Cluster.Secret = "127.0.0.1:0", secret })
+	member := servertest.NewCluster(t, 1)[0]
 	ofStandalone := metricLines(t, servertest.New(t))
 	ofMember := metricLines(t, member)
 	for _, expression := range expressions {

@@ -1,4 +1,4 @@
-// Package servertest runs real servers for tests: on port 0, with a data
+// Package servertest runs real servers and clusters for tests: on port 0, with a data
 // directory of their own, stopped when the test ends. They probe persistent
 // instances on this machine only; others keep their health.
 package servertest
@@ -22,7 +22,7 @@ type Server struct {
 	*server.Server
 	dir  string
 	stop context.CancelFunc
-	done chan error
+	done chan error // gets the result of Run; nil after that was received
 }
 
 // Option changes the configuration of a server before it is made.
@@ -50,6 +50,14 @@ func OwnHost() string {
 // when it cannot start, or does not stop in order.
 func New(t testing.TB, options ...Option) *Server {
 	t.Helper()
+	s := start(context.Background(), t, func() {}, options)
+	s.WaitReady(t)
+	return s
+}
+
+// start runs a server until ctx or the test ends. It calls onFailure if the server ends with an error.
+func start(ctx context.Context, t testing.TB, onFailure func(), options []Option) *Server {
+	t.Helper()
 	cfg := server.DefaultConfig()
 	cfg.Listen = []string{"127.0.0.1:0"}
 	cfg.UDP.Host = "127.0.0.1"
@@ -66,28 +74,41 @@ func New(t testing.TB, options ...Option) *Server {
 	if err != nil {
 		t.Fatalf("make a server: %v", err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	s := &Server{Server: srv, dir: cfg.DataDir, stop: cancel, done: make(chan error, 1)}
-	go func() { s.done <- srv.Run(ctx) }()
-	select {
-	case <-srv.Ready():
-	case err := <-s.done:
-		cancel()
-		t.Fatalf("start a server: %v", err)
-	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	s := &Server{Server: srv, dir: cfg.DataDir, stop: cancel, done: done}
+	go func() {
+		err := srv.Run(ctx)
+		if err != nil {
+			onFailure()
+		}
+		done <- err
+	}()
 	t.Cleanup(func() { s.Stop(t) })
 	return s
+}
+
+// WaitReady waits until the server is ready. The test fails if the server ends first.
+func (s *Server) WaitReady(t testing.TB) {
+	t.Helper()
+	select {
+	case <-s.Ready():
+	case err := <-s.done:
+		s.done = nil
+		t.Fatalf("start a server: %v", err)
+	}
 }
 
 // Stop ends the server and waits for it. Stopping it again does nothing.
 func (s *Server) Stop(t testing.TB) {
 	t.Helper()
-	if s.stop == nil {
+	s.stop()
+	if s.done == nil {
 		return
 	}
-	s.stop()
-	s.stop = nil
-	if err := <-s.done; err != nil {
+	err := <-s.done
+	s.done = nil
+	if err != nil {
 		t.Errorf("stop the server: %v", err)
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"encoding/json"
 	"io"
 	"io/fs"
-	"log/slog"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -86,46 +84,19 @@ func openMembers(t *testing.T, files release) {
 // three. It calls onReady as soon as a member is ready.
 func startMembers(t *testing.T, files release, configure servertest.Option, onReady func(t *testing.T, base string)) []string {
 	t.Helper()
-	secret := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(secret, []byte("the secret of the released cluster"), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	dirs := []string{extract(t, files, "killed"), extract(t, files, "stopped"), t.TempDir()}
-	var addresses []string
-	for range dirs {
-		addresses = append(addresses, freeAddress(t))
-	}
-	var members []*server.Server
-	ended := make(chan error, len(dirs))
-	for i, dir := range dirs {
-		cfg := server.DefaultConfig()
-		cfg.Listen = []string{"127.0.0.1:0"}
-		cfg.UDP.Host = "127.0.0.1"
-		cfg.DataDir = dir
-		cfg.Cluster = server.ClusterConfig{Listen: addresses[i], Secret: secret, Join: addresses[:2]}
-		withLogin(&cfg)
-		configure(&cfg)
-		s, err := server.New(cfg, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
-		if err != nil {
-			t.Fatal(err)
-		}
-		stopped := make(chan struct{})
-		go func() {
-			defer close(stopped)
-			ended <- s.Run(t.Context())
-		}()
-		t.Cleanup(func() { <-stopped })
-		members = append(members, s)
+	withNextDir := func(c *server.Config) {
+		c.DataDir = dirs[0]
+		dirs = dirs[1:]
+		// The cluster exists, so the empty server only joins.
+		c.Cluster.Join = c.Cluster.Join[:2]
+		c.Cluster.Expect = 0
 	}
 	var bases []string
-	for _, s := range members {
-		select {
-		case <-s.Ready():
-		case err := <-ended:
-			t.Fatalf("a member did not start: %v", err)
-		}
-		bases = append(bases, "http://"+s.Addrs().HTTP[0].String())
-		onReady(t, bases[len(bases)-1])
+	for _, s := range servertest.StartCluster(t, len(dirs), withNextDir, withLogin, configure) {
+		s.WaitReady(t)
+		bases = append(bases, s.URL())
+		onReady(t, s.URL())
 	}
 	return bases
 }
@@ -174,17 +145,6 @@ func extract(t *testing.T, files fs.FS, name string) string {
 		t.Fatal(err)
 	}
 	return dir
-}
-
-// freeAddress returns a loopback address with a free port.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(servertest.OwnHost(), "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // withLogin turns authentication on, and probes and expiry off. Under the race detector, the logins

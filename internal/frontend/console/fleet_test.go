@@ -7,8 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -73,26 +71,12 @@ func (f *fleet) closedPort() string {
 }
 
 func (f *fleet) startMembers() {
-	secret := filepath.Join(f.t.TempDir(), "secret")
-	if err := os.WriteFile(secret, []byte(strings.Repeat("fleet-secret-", 4)), 0o600); err != nil {
-		f.t.Fatal(err)
-	}
-	var first []string
-	for range 3 {
-		address := f.closedPort()
-		f.members = append(f.members, servertest.New(f.t, func(c *server.Config) {
-			c.Listen = []string{f.host + ":0"}
-			c.Cluster.Listen = address
-			c.Cluster.Secret = secret
-			c.Cluster.Join = first
-			c.Auth.Enabled = true
-			c.Auth.AdminPassword = password
-			c.GRPC.ProbeAfter = time.Hour // the clients do not reconnect
-		}))
-		if first == nil {
-			first = []string{address}
-		}
-	}
+	f.members = servertest.NewCluster(f.t, 3, func(c *server.Config) {
+		c.Listen = []string{f.host + ":0"}
+		c.Auth.Enabled = true
+		c.Auth.AdminPassword = password
+		c.GRPC.ProbeAfter = time.Hour // the clients do not reconnect
+	})
 }
 
 // try sends a request of a user to the first member.
