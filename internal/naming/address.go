@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // AddressAction is what an operator does with all instances of a machine or a process.
@@ -136,9 +137,24 @@ func (c *Core) changeFor(action AddressAction, key registry.ServiceKey, i *regis
 	}
 }
 
-// ChangeAddress carries out a plan, one service after the other. After an error, a new plan has the steps that
-// are left.
-func (c *Core) ChangeAddress(ctx context.Context, cause command.Cause, plan *AddressPlan) error {
+// LastInstancesError refuses a plan that leaves services without an available instance, and is not confirmed.
+type LastInstancesError struct{ Services int }
+
+// Error returns the text for users.
+func (e *LastInstancesError) Error() string { return e.Phrase().Text }
+
+// Phrase returns the text with its code.
+func (e *LastInstancesError) Phrase() phrase.Phrase {
+	return phrase.New("last-instances", "nothing was changed, because this takes the last available instance from services (%{count}d); confirm that this is intended", e.Services)
+}
+
+// ChangeAddress carries out a plan, one service after the other. Unless confirmed is true, it refuses with a
+// [*LastInstancesError] if the plan empties a service. After another error, a new plan has the steps that are left.
+func (c *Core) ChangeAddress(ctx context.Context, cause command.Cause, plan *AddressPlan, confirmed bool) error {
+	emptied := plan.EmptiedServices()
+	if emptied > 0 && !confirmed {
+		return &LastInstancesError{Services: emptied}
+	}
 	for done, step := range plan.Steps {
 		if err := c.change(ctx, cause, step.Service, step.change, step.Instance.Key()); err != nil {
 			return fmt.Errorf("%d of %d instances were changed: %w", done, len(plan.Steps), err)

@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -75,7 +76,14 @@ func TestChangeAddressAndUndoIt(t *testing.T) {
 		enabled bool
 	}{{Drain, 0, true}, {Disable, 0, false}, {Undrain, 3, false}, {Enable, 3, true}} {
 		plan := r.PlanAddress(AddressRequest{Action: step.action, IP: k.IP, MayChange: anyService})
-		r.must(r.ChangeAddress(t.Context(), testCause, &plan))
+		isRisky := plan.EmptiedServices() > 0
+		if isRisky {
+			err := r.ChangeAddress(t.Context(), testCause, &plan, false)
+			if _, ok := errors.AsType[*LastInstancesError](err); !ok {
+				t.Errorf("without a confirmation: got %v, want a refusal", err)
+			}
+		}
+		r.must(r.ChangeAddress(t.Context(), testCause, &plan, isRisky))
 		r.shows(string(step.action), k, step.weight, step.enabled, "{}")
 		if !IsAddressOp(step.action.Op()) || IsAddressOp(string(step.action)) {
 			t.Errorf("IsAddressOp is wrong for %q", step.action.Op())

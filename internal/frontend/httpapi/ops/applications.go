@@ -2,6 +2,7 @@ package ops
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"net/netip"
 	"strconv"
@@ -158,10 +159,11 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	if dryRun {
 		return answer, nil
 	}
-	if emptied := plan.EmptiedServices(); emptied > 0 && !confirmed {
-		return nil, opswire.NewRefusal(409, phrase.New("last-instances", "nothing was changed, because this takes the last available instance from services (%{count}d); confirm that this is intended", emptied))
+	err = a.cfg.Naming.ChangeAddress(x.Context(), cause(x, request.Action.Op()), &plan, confirmed)
+	if _, ok := errors.AsType[*naming.LastInstancesError](err); ok {
+		return nil, err
 	}
-	if err := a.cfg.Naming.ChangeAddress(x.Context(), cause(x, request.Action.Op()), &plan); err != nil {
+	if err != nil {
 		status := opswire.Explain(x, a.log, err).Status
 		return nil, opswire.NewRefusal(status, phrase.New("address-incomplete", "some instances may not have been changed, so repeat the action: %{cause}v", err))
 	}

@@ -48,14 +48,10 @@ func (a *API) pushes(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	out, err := in.Pushes(x.Context(), f, from)
-	switch {
-	case errors.Is(err, inspect.ErrNoPushes):
-		return nil, opswire.NewRefusal(404, err)
-	case err != nil:
-		return nil, opswire.During("read the history of pushes", err)
-	default:
-		return out, nil
+	if errors.Is(err, inspect.ErrNoPushes) {
+		return nil, err // no read has failed
 	}
+	return out, opswire.During("read the history of pushes", err)
 }
 
 // commonFilter reads the parameters that history and pushes share. It also returns the inspector

@@ -25,7 +25,7 @@ func (a *API) past(x *httpd.Exchange) (any, error) {
 	}
 	out, err := in.Past(x.Context(), &q)
 	if refused, ok := errors.AsType[*inspect.PastError](err); ok {
-		return nil, opswire.NewRefusal(400, fmt.Errorf("%w%s", refused, unanswered(out.Unanswered)))
+		return nil, fmt.Errorf("%w%s", refused, unanswered(out.Unanswered))
 	}
 	return out, opswire.During("read the history", err)
 }

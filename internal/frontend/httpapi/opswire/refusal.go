@@ -12,7 +12,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -100,6 +102,12 @@ func RefusalOf(err error) *Refusal {
 	if _, ok := errors.AsType[*configs.ForbiddenError](err); ok {
 		return NewRefusal(403, err)
 	}
+	if _, ok := errors.AsType[*inspect.PastError](err); ok {
+		return NewRefusal(400, err)
+	}
+	if _, ok := errors.AsType[*naming.LastInstancesError](err); ok {
+		return NewRefusal(409, err)
+	}
 	if status := statusOfSentinel(err); status != 0 {
 		return NewRefusal(status, err)
 	}
@@ -117,7 +125,7 @@ func statusOfSentinel(err error) int {
 	switch {
 	case errors.Is(err, configs.ErrPruneForbidden), errors.Is(err, configs.ErrUndoForbidden):
 		return 403
-	case errors.Is(err, triage.ErrNoSilence):
+	case errors.Is(err, triage.ErrNoSilence), errors.Is(err, inspect.ErrNoPushes):
 		return 404
 	case errors.Is(err, inforce.ErrUnconfirmed):
 		return 409

@@ -10,7 +10,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -40,6 +42,9 @@ func TestRefusalOf(t *testing.T) {
 		{"prune", configs.ErrPruneForbidden, 403, configs.ErrPruneForbidden.Error()},
 		{"undo", configs.ErrUndoForbidden, 403, configs.ErrUndoForbidden.Error()},
 		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},
+		{"no pushes", inspect.ErrNoPushes, 404, inspect.ErrNoPushes.Error()},
+		{"past", fmt.Errorf("too early%w", &inspect.PastError{}), 400, "too early"},
+		{"last instances", &naming.LastInstancesError{}, 409, new(naming.LastInstancesError).Error()},
 		{"unconfirmed", inforce.ErrUnconfirmed, 409, inforce.ErrUnconfirmed.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
 		{"cancelled", fmt.Errorf("read: %w", context.Canceled), 503, "the server is stopping, or the request took too long; try again"},
