@@ -23,7 +23,7 @@ func (s *Server) importConfigs(ctx context.Context, c *components) error {
 			return nil
 		}
 		cause := command.Cause{Kind: command.CauseStart, Op: "import-configs"}
-		err := c.core.CreateNamespace(ctx, cause, registry.Namespace{ID: n.ID, Name: n.Name, Description: &n.Description})
+		err := c.core.ImportNamespace(ctx, cause, registry.Namespace{ID: n.ID, Name: n.Name, Description: &n.Description})
 		if _, listed := c.store.NamespaceByID(n.ID); listed {
 			return nil // another member may have been first
 		}

@@ -103,7 +103,7 @@ func TestOneRuleForPortsAndNamespaces(t *testing.T) {
 		r.refused(id, r.CreateService(t.Context(), testCause, in(registration(k)).Service, registry.ServiceInfo{}, nil), command.InvalidArgument)
 	}
 	// Earlier versions allowed such namespaces; they stay usable.
-	r.must(r.CreateNamespace(t.Context(), testCause, registry.Namespace{ID: "a/b", Name: "old"}))
+	r.must(r.ImportNamespace(t.Context(), testCause, registry.Namespace{ID: "a/b", Name: "old"}))
 	old := registration(k)
 	old.Service.Namespace = "a/b"
 	r.must(r.Register(t.Context(), testCause, old))

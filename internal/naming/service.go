@@ -2,11 +2,9 @@ package naming
 
 import (
 	"context"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // CreateService creates a service, which stays when it is empty. check checks the name;
@@ -129,38 +127,6 @@ func (c *Core) setHealth(cmd *registry.SetHealth) error {
 	}
 	_, err := c.store.Apply(cmd)
 	return err
-}
-
-// CreateNamespace adds a namespace to the list.
-func (c *Core) CreateNamespace(ctx context.Context, cause command.Cause, n registry.Namespace) error {
-	return c.propose(ctx, &registry.CreateNamespace{Meta: c.meta(cause), Namespace: n})
-}
-
-// UpdateNamespace renames a namespace of the list.
-func (c *Core) UpdateNamespace(ctx context.Context, cause command.Cause, n registry.Namespace) error {
-	if err := c.host.CheckNamespace(n.ID); err != nil {
-		return err
-	}
-	return c.propose(ctx, &registry.UpdateNamespace{Meta: c.meta(cause), Namespace: n})
-}
-
-// DeleteNamespace removes a namespace from the list. It refuses with NamespaceNotEmpty
-// while the namespace has services with instances or settings. Other empty services are
-// removed after a while.
-func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id string) error {
-	if err := c.host.CheckNamespace(id); err != nil {
-		return err
-	}
-	services, _ := c.store.Services(id, "", 0, -1)
-	inUse := slices.DeleteFunc(services, func(key registry.ServiceKey) bool {
-		view := c.store.View(key)
-		return view == nil || len(view.Instances) == 0 && !c.store.Configured(key)
-	})
-	if len(inUse) > 0 {
-		return command.Refusal(command.NamespaceNotEmpty, "namespaceId", id,
-			phrase.New("namespace-has-services", "namespace %{namespace}s is not empty: delete its services first (%{n}d, such as %s)", id, len(inUse), inUse[0].Grouped()))
-	}
-	return c.propose(ctx, &registry.DeleteNamespace{Meta: c.meta(cause), ID: id})
 }
 
 // SetSwitch sets a switch. With inMemory it is set for this server only, until the next

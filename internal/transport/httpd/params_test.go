@@ -302,21 +302,6 @@ func TestErrorsAreShort(t *testing.T) {
 	}
 }
 
-func TestCheckText(t *testing.T) {
-	for _, good := range []string{"", "orders", "providers:com.example.Greeter$IGreeter::", "服务", "a b", "\u00e9", "\U0001f600"} {
-		if err := CheckText("serviceName", good); err != nil {
-			t.Errorf("%q: %v", good, err)
-		}
-	}
-	for _, bad := range []string{"a\nb", "a\tb", "a\x00", "\x7f", "\u0085", "\u2028", "a\xffb", "\ufffd"} {
-		err := CheckText("serviceName", bad)
-		var fault *ParamError
-		if !errors.As(err, &fault) || fault.Status() != 400 || !strings.HasPrefix(err.Error(), "Param 'serviceName' is illegal, ") {
-			t.Errorf("%q: %v", bad, err)
-		}
-	}
-}
-
 func TestIsForm(t *testing.T) {
 	for _, form := range []string{
 		"", "application/x-www-form-urlencoded", "Application/X-WWW-Form-Urlencoded", "application/x-www-form-urlencoded; charset=UTF-8",

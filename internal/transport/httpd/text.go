@@ -2,28 +2,8 @@ package httpd
 
 import (
 	"log/slog"
-	"unicode"
 	"unicode/utf8"
 )
-
-// CheckText returns a *ParamError if value, of the parameter called name, has
-// characters that cannot be part of a name, host or id: control characters such as NUL,
-// tabs and line breaks (which could forge log lines), line and paragraph separators,
-// and invalid UTF-8.
-func CheckText(name, value string) error {
-	for _, r := range value {
-		if r >= ' ' && r < 0x7f {
-			continue
-		}
-		switch {
-		case r == utf8.RuneError:
-			return &ParamError{Name: name, Reason: "it must be valid UTF-8"}
-		case unicode.IsControl(r), r == '\u2028', r == '\u2029':
-			return &ParamError{Name: name, Reason: "it can't have control characters"}
-		}
-	}
-	return nil
-}
 
 // InternalErrorText is all that a client learns of an error that is not meant for it.
 const InternalErrorText = "internal error, see the server's log"

@@ -2,10 +2,12 @@ package modern
 
 import (
 	"cmp"
+	"errors"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -86,9 +88,6 @@ func (a *API) CreateNamespace(exists func(id string) error) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		n, err := namespaceForm(x, "namespaceId")
 		if err == nil {
-			err = checkNamespaceID(n.ID)
-		}
-		if err == nil {
 			err = a.createNamespace(x, n, exists)
 		}
 		a.True(x, err)
@@ -119,17 +118,14 @@ func RefuseTaken(id string) error {
 
 func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists func(id string) error) error {
 	n.ID = cmp.Or(n.ID, values.NewNamespaceID())
-	if err := checkNamespaceName(n.Name); err != nil {
-		return err
-	}
-	if n.ID == registry.DefaultNamespace {
-		return exists(n.ID)
+	if !isNamespaceName(n.Name) || n.ID == registry.DefaultNamespace {
+		return cmp.Or(refuseNamespace(n, naming.CheckNewNamespace(n)), exists(n.ID))
 	}
 	err := a.Core.CreateNamespace(x.Context(), a.Cause(x, "create namespace"), n)
 	if command.HasCode(err, command.NamespaceExists) {
 		return exists(n.ID)
 	}
-	return err
+	return refuseNamespace(n, err)
 }
 
 // UpdateNamespace changes the name and the description of a namespace. The answer is true
@@ -137,12 +133,16 @@ func (a *API) createNamespace(x *httpd.Exchange, n registry.Namespace, exists fu
 func (a *API) UpdateNamespace(x *httpd.Exchange) {
 	n, err := namespaceForm(x, "namespaceId")
 	if err == nil {
-		err = checkNamespaceName(n.Name)
-	}
-	if err == nil {
-		err = a.Core.UpdateNamespace(x.Context(), a.Cause(x, "update namespace"), n)
+		err = a.updateNamespace(x, n)
 	}
 	a.True(x, unlessMissing(err))
+}
+
+func (a *API) updateNamespace(x *httpd.Exchange, n registry.Namespace) error {
+	if !isNamespaceName(n.Name) {
+		return refuseNamespace(n, naming.CheckNamespaceLabels(n))
+	}
+	return refuseNamespace(n, a.Core.UpdateNamespace(x.Context(), a.Cause(x, "update namespace"), n))
 }
 
 // DeleteNamespace deletes a namespace without services. The answer is true even if it
@@ -186,42 +186,38 @@ func namespaceForm(x *httpd.Exchange, idParam string) (n registry.Namespace, err
 	}
 	if desc, sent := p.Get("namespaceDesc"); sent {
 		n.Description = &desc
-		return n, refuseLabel(values.CheckNamespaceDesc("namespaceDesc", desc))
 	}
 	return n, nil
 }
 
-// longestNamespaceID is the length above which Nacos answers that the ID is too long, in
-// bytes. [registry.CheckNamespace] has a lower limit.
-const longestNamespaceID = 128
-
-// checkNamespaceID refuses an invalid ID with the texts of this call. Most calls check
-// names earlier, in [CheckNamespace].
-func checkNamespaceID(id string) error {
-	if len(id) > longestNamespaceID {
-		return illegalNamespace("too long namespaceId, over " + strconv.Itoa(longestNamespaceID))
-	}
-	if id != "" && registry.CheckNamespace(id) != nil {
-		return illegalNamespace("namespaceId [" + id + "] mismatch the pattern")
-	}
-	return nil
+// isNamespaceName reports whether 2.x and later accept a name. 1.x accepts more, and so does the core.
+func isNamespaceName(name string) bool {
+	return name != "" && registry.CheckNamespaceNameV2(name) == nil
 }
 
-func checkNamespaceName(name string) error {
-	if name == "" || registry.CheckNamespaceNameV2(name) != nil {
-		return illegalNamespace("namespaceName [" + name + "] contains illegal char")
+// longNamespaceID selects the text for an ID that the core has refused: above this many bytes, Nacos
+// says that the ID is too long.
+const longNamespaceID = 128
+
+// refuseNamespace returns the answer to the first fault of n, in the order and the words of Nacos. err is
+// the result of the core, and is returned if n has no fault.
+func refuseNamespace(n registry.Namespace, err error) error {
+	faults, ok := errors.AsType[*naming.InvalidNamespace](err)
+	switch {
+	case ok && faults.Description != nil:
+		return illegalNamespace(values.LabelError("namespaceDesc", faults.Description).Error())
+	case ok && faults.ID != nil && len(n.ID) > longNamespaceID:
+		return illegalNamespace("too long namespaceId, over " + strconv.Itoa(longNamespaceID))
+	case ok && faults.ID != nil:
+		return illegalNamespace("namespaceId [" + n.ID + "] mismatch the pattern")
+	case !isNamespaceName(n.Name):
+		return illegalNamespace("namespaceName [" + n.Name + "] contains illegal char")
+	case ok:
+		return illegalNamespace(values.LabelError("namespaceName", faults.Name).Error())
 	}
-	return refuseLabel(values.CheckNamespaceName("namespaceName", name))
+	return err
 }
 
 func illegalNamespace(text string) error {
 	return &Fault{Status: 400, Code: IllegalNamespace, Data: text}
-}
-
-// refuseLabel returns the answer to an invalid name or description; nil if err is nil.
-func refuseLabel(err error) error {
-	if err == nil {
-		return nil
-	}
-	return illegalNamespace(err.Error())
 }

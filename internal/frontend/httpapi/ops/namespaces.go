@@ -2,10 +2,12 @@ package ops
 
 import (
 	"cmp"
+	"errors"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -23,28 +25,18 @@ func (a *API) namespaces(x *httpd.Exchange) (any, error) { return a.cfg.Inspecto
 // server if absent), name (the ID if absent), description.
 func (a *API) createNamespace(x *httpd.Exchange) (any, error) {
 	id, _ := x.Params().Copy("id")
-	id = cmp.Or(id, values.NewNamespaceID())
-	if err := registry.CheckNamespace(id); err != nil {
-		return nil, duringChange("create the namespace", err)
-	}
-	n, err := readNamespace(x.Params(), id)
-	if err != nil {
-		return nil, err
-	}
+	n := readNamespace(x.Params(), cmp.Or(id, values.NewNamespaceID()))
 	if err := a.cfg.Naming.CreateNamespace(x.Context(), cause(x, "create namespace"), n); err != nil {
-		return nil, duringChange("create the namespace", err)
+		return nil, refuseNamespace("create the namespace", err)
 	}
 	return a.namespaces(x)
 }
 
 // updateNamespace answers PUT /rollcall/v1/namespaces/{id}. Parameters: name, description.
 func (a *API) updateNamespace(x *httpd.Exchange) (any, error) {
-	n, err := readNamespace(x.Params(), x.PathValue("id"))
-	if err != nil {
-		return nil, err
-	}
+	n := readNamespace(x.Params(), x.PathValue("id"))
 	if err := a.cfg.Naming.UpdateNamespace(x.Context(), cause(x, "update namespace"), n); err != nil {
-		return nil, duringChange("change the namespace", err)
+		return nil, refuseNamespace("change the namespace", err)
 	}
 	return a.namespaces(x)
 }
@@ -64,18 +56,26 @@ func (a *API) deleteNamespace(x *httpd.Exchange) (any, error) {
 }
 
 // readNamespace reads the parameters name and description.
-func readNamespace(p *httpd.Params, id string) (registry.Namespace, error) {
+func readNamespace(p *httpd.Params, id string) registry.Namespace {
 	name, _ := p.Copy("name")
 	n := registry.Namespace{ID: id, Name: cmp.Or(name, id)}
-	err := values.CheckNamespaceName("name", n.Name)
-	if description, sent := p.Copy("description"); sent && err == nil {
+	if description, sent := p.Copy("description"); sent {
 		n.Description = &description
-		err = values.CheckNamespaceDesc("description", description)
 	}
-	if err != nil {
-		return n, opswire.NewRefusal(400, err)
+	return n
+}
+
+// refuseNamespace is like [duringChange], but names the parameter with an invalid name or description.
+func refuseNamespace(action string, err error) error {
+	faults, ok := errors.AsType[*naming.InvalidNamespace](err)
+	switch {
+	case !ok || faults.ID != nil:
+		return duringChange(action, err)
+	case faults.Name != nil:
+		return opswire.NewRefusal(400, values.LabelError("name", faults.Name))
+	default:
+		return opswire.NewRefusal(400, values.LabelError("description", faults.Description))
 	}
-	return n, nil
 }
 
 // switches answers GET /rollcall/v1/switches.

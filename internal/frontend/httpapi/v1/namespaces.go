@@ -1,11 +1,13 @@
 package v1
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -98,12 +100,10 @@ func (a *API) createNamespace(x *httpd.Exchange) {
 	if n.ID == "" {
 		n.ID = values.NewNamespaceID()
 	}
-	if registry.CheckNamespace(n.ID) != nil {
-		answerBool(x, false)
-		return
-	}
 	err = a.core.CreateNamespace(x.Context(), cause(x, "create namespace"), n)
-	if err != nil && !command.HasCode(err, command.NamespaceExists) {
+	err = withLabelParam(err, "namespaceName")
+	_, isInvalidID := errors.AsType[*naming.InvalidNamespace](err)
+	if err != nil && !isInvalidID && !command.HasCode(err, command.NamespaceExists) {
 		a.fail(x, err)
 		return
 	}
@@ -123,6 +123,7 @@ func (a *API) updateNamespace(x *httpd.Exchange) {
 	if err == nil {
 		n.ID = id
 		err = a.core.UpdateNamespace(x.Context(), cause(x, "update namespace"), n)
+		err = withLabelParam(err, "namespaceShowName")
 	}
 	if err != nil && !command.HasCode(err, command.NamespaceNotFound) {
 		a.fail(x, err)
@@ -153,15 +154,23 @@ func namespaceOf(p *httpd.Params, nameParam string) (registry.Namespace, error) 
 		return registry.Namespace{}, err
 	}
 	n := registry.Namespace{Name: name}
-	if err := values.CheckNamespaceName(nameParam, name); err != nil {
-		return n, err
+	if desc, sent := p.Raw("namespaceDesc"); sent {
+		n.Description = &desc
 	}
-	desc, sent := p.Raw("namespaceDesc")
-	if !sent {
-		return n, nil
+	return n, nil
+}
+
+// withLabelParam turns the refusal of a name or description into the error of its parameter. It returns
+// other errors unchanged.
+func withLabelParam(err error, nameParam string) error {
+	faults, ok := errors.AsType[*naming.InvalidNamespace](err)
+	switch {
+	case ok && faults.Name != nil:
+		return values.LabelError(nameParam, faults.Name)
+	case ok && faults.Description != nil:
+		return values.LabelError("namespaceDesc", faults.Description)
 	}
-	n.Description = &desc
-	return n, values.CheckNamespaceDesc("namespaceDesc", desc)
+	return err
 }
 
 // namespaceSummary is a namespace in a list.

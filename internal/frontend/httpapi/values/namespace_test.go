@@ -2,9 +2,9 @@ package values
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -19,21 +19,17 @@ func TestNewNamespaceID(t *testing.T) {
 	}
 }
 
-func TestNamespaceTexts(t *testing.T) {
+func TestLabelError(t *testing.T) {
 	for _, tt := range []struct {
-		name string
-		err  error
-		want string // a part of the refusal, "" for none
+		fault      naming.LabelFault
+		text, code string
 	}{
-		{"the longest name", CheckNamespaceName("n", strings.Repeat("ä", 128)), ""},
-		{"a longer name", CheckNamespaceName("n", strings.Repeat("a", 129)), "Param 'n' is illegal, it has 129 characters and may have 128"},
-		{"the longest description", CheckNamespaceDesc("d", strings.Repeat("ä", 256)), ""},
-		{"a longer description", CheckNamespaceDesc("d", strings.Repeat("a", 257)), "Param 'd' is illegal, it has 257"},
-		{"invalid UTF-8", CheckNamespaceDesc("d", "\xff"), "UTF-8"},
-		{"a control character", CheckNamespaceDesc("d", "a\x00"), "control characters"},
+		{naming.LabelFault{Reason: "it is long", Length: 129, Limit: 128}, "Param 'n' is illegal, it is long.", "value-too-long"},
+		{naming.LabelFault{Reason: "it is odd"}, "Param 'n' is illegal, it is odd.", ""},
 	} {
-		if (tt.err != nil) != (tt.want != "") || tt.err != nil && !strings.Contains(tt.err.Error(), tt.want) {
-			t.Errorf("%s: got %v, want %q", tt.name, tt.err, tt.want)
+		err := LabelError("n", &tt.fault)
+		if err.Error() != tt.text || err.Code.Name() != tt.code {
+			t.Errorf("got %q with the code %q, want %q with %q", err, err.Code.Name(), tt.text, tt.code)
 		}
 	}
 }
