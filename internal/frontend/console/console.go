@@ -4,6 +4,7 @@
 package console
 
 import (
+	"log/slog"
 	"strings"
 	"sync"
 
@@ -13,10 +14,13 @@ import (
 // Console serves the web console. Create it with [New].
 type Console struct {
 	bundle func() (*bundle, error)
+	log    *slog.Logger
 }
 
 // New returns a console. It reads the embedded files when a browser first asks for one.
-func New() *Console { return &Console{bundle: sync.OnceValues(readBundle)} }
+func New(logger *slog.Logger) *Console {
+	return &Console{bundle: sync.OnceValues(readBundle), log: logger.With("component", "console")}
+}
 
 // Routes returns the routes of the page and of its files.
 func (c *Console) Routes() []httpd.Route {
@@ -57,7 +61,7 @@ func (c *Console) home(x *httpd.Exchange) {
 	}
 	b, err := c.bundle()
 	if err != nil {
-		fail(x, err)
+		c.fail(x, err)
 		return
 	}
 	x.SetHeader("Content-Security-Policy", policy)
@@ -77,7 +81,7 @@ func (c *Console) file(x *httpd.Exchange) {
 	}
 	b, err := c.bundle()
 	if err != nil {
-		fail(x, err)
+		c.fail(x, err)
 		return
 	}
 	f, ok := b.files[name]
@@ -89,4 +93,8 @@ func (c *Console) file(x *httpd.Exchange) {
 	x.Answer(200, f.contentType, f.body)
 }
 
-func fail(x *httpd.Exchange, err error) { x.Page(500, "The console cannot be shown: "+err.Error()) }
+// fail logs an internal error, and answers without its text.
+func (c *Console) fail(x *httpd.Exchange, err error) {
+	x.LogInternalError(c.log, err)
+	x.Page(500, "The console cannot be shown; the server's log says why.")
+}
