@@ -90,7 +90,7 @@ func (c grpcClients) HandOver(ctx context.Context, h cluster.Handover) int {
 // hostLoad provides the load of the machine.
 type hostLoad struct{ reader *metrics.HostLoad }
 
-// Load implements v1.Host.
+// Load implements v1.LoadReader.
 func (m hostLoad) Load() v1.HostLoad { return v1.HostLoad(m.reader.Load()) }
 
 // numbers returns the load as plain numbers.

@@ -82,7 +82,7 @@ func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (*components, e
 // connectUpwards makes the calls from lower layers to higher ones possible, which no constructor can do. Events
 // go that way too; see [components.openEvents].
 func (s *Server) connectUpwards(c *components) {
-	c.namingHost.copier = c.copier
+	c.namingHooks.copier = c.copier
 	c.inForce.Watch(c.backups.SettingsChanged)
 	c.problemSources = s.problemSources(c)
 }
@@ -113,14 +113,14 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c := &cores{base: below}
 	c.members = cluster.NewMembership(c.log, c.clock)
 	c.keeper = s.newKeeper(below, c.others())
-	c.namingHost = &namingHost{budget: c.budget, sites: c.siteState}
+	c.namingHooks = &namingHooks{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
 		c.replica = naming.NewReplica(c.replicaState, c.link)
-		rest := naming.Cluster{Replica: c.replica, Time: c.link.ClusterTime, Others: c.members}
-		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, rest, s.logger)
+		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Others: c.members}
+		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, rest, s.logger)
 	} else {
-		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHost, s.logger)
+		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, s.logger)
 	}
 	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.logger)
 	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
@@ -272,19 +272,19 @@ func (c *components) metricSources() *monitoring.Sources {
 	}
 }
 
-// namingHost implements [naming.Host].
-type namingHost struct {
+// namingHooks implements [naming.Hooks].
+type namingHooks struct {
 	budget *budget.Budget
 	sites  *sites.State
 	// copier is nil without fallback sites. It and the core call each other, so [Server.connectUpwards] sets it.
 	copier *fallback.Copier
 }
 
-func (h *namingHost) CheckGrowth() error { return h.budget.CheckGrowth() }
+func (h *namingHooks) CheckGrowth() error { return h.budget.CheckGrowth() }
 
-func (h *namingHost) CheckNamespace(id string) error { return h.sites.CheckNamespace(id) }
+func (h *namingHooks) CheckNamespace(id string) error { return h.sites.CheckNamespace(id) }
 
-func (h *namingHost) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
+func (h *namingHooks) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
 	if h.copier != nil {
 		h.copier.LookedUp(key, clusters, view)
 	}

@@ -76,7 +76,7 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	load := hostLoad{c.hostLoad}
 	a.v1 = v1.New(v1.Deps{
 		Core: c.core, ConfigCount: c.configs.Count, Encoder: c.encoder, Admit: udp.admit, Pushes: udp,
-		Probes: probeTimer{c.checker}, Host: load, Members: c.members,
+		Probes: probeTimer{c.checker}, Load: load, Members: c.members,
 		Connections: c.grpc, Ready: s.readiness, Levels: s.levels, Log: s.logger,
 	})
 	a.legacy = legacy.New(legacy.Deps{

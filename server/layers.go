@@ -66,15 +66,15 @@ type storage struct {
 // cores adds the APIs of the domains, which front-ends call.
 type cores struct {
 	*base
-	members    *cluster.Membership
-	keeper     *inforce.Keeper
-	link       *cluster.Link // nil on a standalone server, like replica
-	replica    *naming.Replica
-	namingHost *namingHost
-	core       *naming.Core
-	pusher     *push.Pusher
-	configs    *configs.Store
-	users      accounts
+	members     *cluster.Membership
+	keeper      *inforce.Keeper
+	link        *cluster.Link // nil on a standalone server, like replica
+	replica     *naming.Replica
+	namingHooks *namingHooks
+	core        *naming.Core
+	pusher      *push.Pusher
+	configs     *configs.Store
+	users       accounts
 }
 
 // grpcFrontend adds the API for gRPC clients, and what it shares with the other front-ends. It comes

@@ -119,7 +119,7 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 	return send(ctx, encoded...)
 }
 
-// ClusterTime implements [naming.Cluster].Time.
+// ClusterTime implements [naming.MemberDeps].Time.
 func (l *Link) ClusterTime(ctx context.Context) (int64, error) {
 	for limit := time.Now().Add(state.ProposeTimeout); ; {
 		attempt, cancel := context.WithTimeout(ctx, clusterTimeWait)

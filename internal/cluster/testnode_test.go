@@ -131,10 +131,10 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	membership := NewMembership(log, n.clock)
 	link := NewLink(id, log, n.store, n.clock, len(founders), logger)
 	replica := naming.NewReplica(services, link)
-	rest := naming.Cluster{Replica: replica, Time: link.ClusterTime, Others: membership}
+	rest := naming.MemberDeps{Replica: replica, Time: link.ClusterTime, Others: membership}
 	n.Node = NewNode(Deps{
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,
-		Core:   naming.NewClustered(naming.DefaultConfig(), n.store, log, n.clock, naming.NoHost{}, rest, logger),
+		Core:   naming.NewClustered(naming.DefaultConfig(), n.store, log, n.clock, naming.NoHooks{}, rest, logger),
 		Probes: NewProbeAssignment(id), ReassignProbes: func() { n.reassigned.Add(1) },
 		ReconnectTime: 45 * time.Second, Version: "1.0.0", IsBehind: n.behind.Load, IsOverloaded: n.overloaded.Load,
 		HostStats: func() HostStats { return HostStats{} }, Settings: func() Settings { return Settings{} },

@@ -39,8 +39,8 @@ type Log interface {
 	Propose(ctx context.Context, data []byte) (any, error)
 }
 
-// Cluster connects a [Core] to the other members.
-type Cluster struct {
+// MemberDeps connects the [Core] of a member to the other members.
+type MemberDeps struct {
 	// Replica makes ephemeral changes through the log.
 	Replica *Replica
 	// Time returns the wall time of the cluster in milliseconds, or an error for the client if
@@ -56,9 +56,9 @@ type Core struct {
 	store *registry.Store
 	log   Log
 	clock Clock
-	host  Host
+	hooks Hooks
 	slog  *slog.Logger
-	// The fields of [Cluster]; nil on a standalone server.
+	// The fields of [MemberDeps]; nil on a standalone server.
 	replica     *Replica
 	clusterTime func(context.Context) (int64, error)
 	others      members.Cluster
@@ -69,16 +69,16 @@ type Core struct {
 
 // New returns a core that changes store directly, and through log if the change is
 // durable.
-func New(cfg Config, store *registry.Store, log Log, clock Clock, host Host, logger *slog.Logger) *Core {
-	return &Core{cfg: cfg, store: store, log: log, clock: clock, host: host, lookups: newRecentLookups(), slog: logger.With("component", "naming")}
+func New(cfg Config, store *registry.Store, log Log, clock Clock, hooks Hooks, logger *slog.Logger) *Core {
+	return &Core{cfg: cfg, store: store, log: log, clock: clock, hooks: hooks, lookups: newRecentLookups(), slog: logger.With("component", "naming")}
 }
 
 // NewClustered is [New] for a member of a cluster.
-func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, host Host, cluster Cluster, logger *slog.Logger) *Core {
-	c := New(cfg, store, log, clock, host, logger)
-	c.replica = cluster.Replica
-	c.clusterTime = cluster.Time
-	c.others = cluster.Others
+func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, hooks Hooks, member MemberDeps, logger *slog.Logger) *Core {
+	c := New(cfg, store, log, clock, hooks, logger)
+	c.replica = member.Replica
+	c.clusterTime = member.Time
+	c.others = member.Others
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	return c
 }

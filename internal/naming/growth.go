@@ -3,7 +3,7 @@ package naming
 import "github.com/rollcall-registry/rollcall/internal/naming/registry"
 
 // admitGrowth returns an error if the server has no memory for more data.
-func (c *Core) admitGrowth() error { return c.host.CheckGrowth() }
+func (c *Core) admitGrowth() error { return c.hooks.CheckGrowth() }
 
 // admitMetadata checks metadata that replaces other metadata.
 func (c *Core) admitMetadata(before, after registry.Metadata) error {

@@ -10,7 +10,7 @@ import (
 func TestFullServerKeepsWhatItHas(t *testing.T) {
 	r := newRig(t)
 	var full error
-	r.host = fullHost{err: &full}
+	r.hooks = fullHooks{err: &full}
 	known := key("10.0.0.1", 80, "DEFAULT")
 	r.register(registration(known, described(`{"zone":"a"}`)))
 	r.subscribe("10.0.0.1:5000", "")
@@ -28,10 +28,10 @@ func TestFullServerKeepsWhatItHas(t *testing.T) {
 	r.must(r.Deregister(t.Context(), testCause, orders, known, true))
 }
 
-// fullHost refuses growth while *err is set.
-type fullHost struct {
-	NoHost
+// fullHooks refuses growth while *err is set.
+type fullHooks struct {
+	NoHooks
 	err *error
 }
 
-func (h fullHost) CheckGrowth() error { return *h.err }
+func (h fullHooks) CheckGrowth() error { return *h.err }

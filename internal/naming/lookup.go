@@ -19,7 +19,7 @@ func (c *Core) View(key registry.ServiceKey) (*registry.View, error) { return c.
 // view has all clusters.
 func (c *Core) ViewFor(key registry.ServiceKey, clusters string) (*registry.View, error) {
 	view := c.store.View(key)
-	c.host.LookedUp(key, clusters, view)
+	c.hooks.LookedUp(key, clusters, view)
 	if view != nil && view.Info.Disabled {
 		return view, command.Refuse(command.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
 	}

@@ -108,7 +108,7 @@ func (c *Core) UpdateNamespace(ctx context.Context, cause command.Cause, n regis
 	if err := CheckNamespaceLabels(n); err != nil {
 		return err
 	}
-	if err := c.host.CheckNamespace(n.ID); err != nil {
+	if err := c.hooks.CheckNamespace(n.ID); err != nil {
 		return err
 	}
 	return c.propose(ctx, &registry.UpdateNamespace{Meta: c.meta(cause), Namespace: n})
@@ -118,7 +118,7 @@ func (c *Core) UpdateNamespace(ctx context.Context, cause command.Cause, n regis
 // while the namespace has services with instances or settings. Other empty services are
 // removed after a while.
 func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id string) error {
-	if err := c.host.CheckNamespace(id); err != nil {
+	if err := c.hooks.CheckNamespace(id); err != nil {
 		return err
 	}
 	services, _ := c.store.Services(id, "", 0, -1)

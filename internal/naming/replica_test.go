@@ -67,7 +67,7 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		m.store = store
 		m.run = registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1}
 		m.replica = NewReplica(NewReplicaState(store, clock), m)
-		m.Core = New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHost{}, slog.New(slog.DiscardHandler))
+		m.Core = New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHooks{}, slog.New(slog.DiscardHandler))
 		m.Core.replica = m.replica
 		c.members = append(c.members, m)
 	}

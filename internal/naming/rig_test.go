@@ -32,7 +32,7 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	clock := &handClock{command.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
 	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
-	core := New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHost{}, slog.New(slog.DiscardHandler))
+	core := New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHooks{}, slog.New(slog.DiscardHandler))
 	return &rig{Core: core, t: t, store: store, clock: clock}
 }
 

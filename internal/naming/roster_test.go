@@ -273,7 +273,7 @@ func TestRosterTakesTurns(t *testing.T) {
 func BenchmarkRosterList(b *testing.B) {
 	clock := &handClock{}
 	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
-	core := New(DefaultConfig(), store, nil, clock, NoHost{}, slog.New(slog.DiscardHandler))
+	core := New(DefaultConfig(), store, nil, clock, NoHooks{}, slog.New(slog.DiscardHandler))
 	for n := range 10_000 {
 		svc := registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: fmt.Sprint("s", n%100)}
 		reg := registration(key(fmt.Sprintf("10.0.%d.%d", n/250, n%250), 80, "DEFAULT"))
@@ -300,7 +300,7 @@ func BenchmarkRosterList(b *testing.B) {
 // BenchmarkRosterConnections lists 200 connections with 500 instances each, ten in a service.
 func BenchmarkRosterConnections(b *testing.B) {
 	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
-	core := New(DefaultConfig(), store, nil, &handClock{}, NoHost{}, slog.New(slog.DiscardHandler))
+	core := New(DefaultConfig(), store, nil, &handClock{}, NoHooks{}, slog.New(slog.DiscardHandler))
 	conns := make(connected, 200)
 	for n := range conns {
 		conns[n] = Connection{ID: registry.ClientID(fmt.Sprintf("1795996800000_10.0.0.5_%d", 40000+n))}

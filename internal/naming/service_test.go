@@ -35,29 +35,29 @@ func TestChangeOfAClusterKeepsItsOtherSettings(t *testing.T) {
 	}
 }
 
-// watchingHost records look-ups, and protects the namespace "copied".
-type watchingHost struct {
-	NoHost
+// watchingHooks records look-ups, and protects the namespace "copied".
+type watchingHooks struct {
+	NoHooks
 	lookups []string
 }
 
 var errCopied = errors.New("the namespace belongs to the primary site")
 
-func (*watchingHost) CheckNamespace(id string) error {
+func (*watchingHooks) CheckNamespace(id string) error {
 	if id == "copied" {
 		return errCopied
 	}
 	return nil
 }
 
-func (h *watchingHost) LookedUp(key registry.ServiceKey, clusters string, _ *registry.View) {
+func (h *watchingHooks) LookedUp(key registry.ServiceKey, clusters string, _ *registry.View) {
 	h.lookups = append(h.lookups, key.Name+" "+clusters)
 }
 
-func TestHostIsAsked(t *testing.T) {
+func TestHooksAreCalled(t *testing.T) {
 	r := newRig(t)
-	host := &watchingHost{}
-	r.host = host
+	hooks := &watchingHooks{}
+	r.hooks = hooks
 	copied := registry.Namespace{ID: "copied"}
 	r.must(r.CreateNamespace(t.Context(), testCause, copied))
 	for _, err := range []error{r.UpdateNamespace(t.Context(), testCause, copied), r.DeleteNamespace(t.Context(), testCause, copied.ID)} {
@@ -66,8 +66,8 @@ func TestHostIsAsked(t *testing.T) {
 		}
 	}
 	_, _, err := r.Lookup(orders, registry.Query{Clusters: []string{"a", "b"}})
-	if err != nil || !slices.Equal(host.lookups, []string{"orders a,b"}) {
-		t.Errorf("the host has seen %q, %v", host.lookups, err)
+	if err != nil || !slices.Equal(hooks.lookups, []string{"orders a,b"}) {
+		t.Errorf("the hooks have seen %q, %v", hooks.lookups, err)
 	}
 }
 

@@ -29,7 +29,7 @@ func subscribe(t *testing.T, c *Core, name, client, addr, agent, clusters string
 
 func subscriberCore(others members.Cluster) *Core {
 	store := registry.NewStore(registry.DefaultConfig(), Sinks{})
-	return NewClustered(Config{}, store, nil, nil, NoHost{}, Cluster{Others: others}, slog.New(slog.DiscardHandler))
+	return NewClustered(Config{}, store, nil, nil, NoHooks{}, MemberDeps{Others: others}, slog.New(slog.DiscardHandler))
 }
 
 func TestSubscribers(t *testing.T) {

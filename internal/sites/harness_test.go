@@ -182,7 +182,7 @@ func (m *machine) boot(options ...option) {
 	}
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil)).With("host", m.host)
 	p := &process{log: log, store: configs.New(d.Configs, log, configs.Unlimited{}, configs.Options{}), accounts: auth.NewAccounts(d.Accounts, log, time.Now)}
-	p.core = naming.New(naming.DefaultConfig(), d.Registry, log, wallClock{}, namingHost{state: state}, logger)
+	p.core = naming.New(naming.DefaultConfig(), d.Registry, log, wallClock{}, namingHooks{state: state}, logger)
 	client := &Client{http: &http.Client{Transport: m.net}}
 	p.site = New(Deps{State: state, Log: log, Configs: p.store, Client: client, Now: time.Now, Logger: logger})
 	m.process = p
@@ -419,10 +419,10 @@ func (m *machine) promote(force bool) opsv1.SitePlan {
 	return plan
 }
 
-// namingHost lets the state of a site guard the namespaces.
-type namingHost struct {
-	naming.NoHost
+// namingHooks lets the state of a site guard the namespaces.
+type namingHooks struct {
+	naming.NoHooks
 	state *State
 }
 
-func (h namingHost) CheckNamespace(id string) error { return h.state.CheckNamespace(id) }
+func (h namingHooks) CheckNamespace(id string) error { return h.state.CheckNamespace(id) }

@@ -64,7 +64,7 @@ func newCounted(t testing.TB) *counted {
 	configStore, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
 	c.api = New(DefaultConfig(), Deps{
 		Configs: configStore,
-		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, naming.NoHost{}, log),
+		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, naming.NoHooks{}, log),
 		Encoder: naming.NewEncoder(1<<20, nil), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
 		Observer: unobserved{}, Log: log,
 	})

@@ -128,7 +128,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	relay := &naming.EventRelay{}
 	r.store = registry.NewStore(registry.DefaultConfig(), relay)
 	log := slog.New(slog.DiscardHandler)
-	core := naming.New(naming.DefaultConfig(), r.store, commandtest.Log(naming.NewStateMachine(r.store, clock).Apply), clock, naming.NoHost{}, log)
+	core := naming.New(naming.DefaultConfig(), r.store, commandtest.Log(naming.NewStateMachine(r.store, clock).Apply), clock, naming.NoHooks{}, log)
 	pusher := push.New(push.DefaultConfig(), r.store, clock, noPushes{}, log)
 	r.configs, r.configLog = configstest.Start(t, configs.DefaultConfig(), configs.Options{})
 	deps := Deps{

@@ -37,7 +37,7 @@ func TestMayReconnect(t *testing.T) {
 			}
 			replica.Apply(lost, 1, 1)
 			time.Sleep(tt.lost)
-			c := &client{api: &API{core: naming.NewClustered(naming.DefaultConfig(), store, nil, clock, naming.NoHost{}, naming.Cluster{Replica: replica, Others: new(memberstest.Cluster).Add("a", "a:8848")}, log)}}
+			c := &client{api: &API{core: naming.NewClustered(naming.DefaultConfig(), store, nil, clock, naming.NoHooks{}, naming.MemberDeps{Replica: replica, Others: new(memberstest.Cluster).Add("a", "a:8848")}, log)}}
 			c.identity.Store(&identity{version: tt.version})
 			if got := c.mayReconnect(tt.connected); got != tt.want {
 				t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)

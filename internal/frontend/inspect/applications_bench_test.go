@@ -50,7 +50,7 @@ func newFleet(b *testing.B) *Inspector {
 	writer.Go(func() { _ = changes.Run(b.Context()) })
 	b.Cleanup(writer.Wait)
 	store := registry.NewStore(registry.DefaultConfig(), changes)
-	core := naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, wallClock{}).Apply), wallClock{}, naming.NoHost{}, log)
+	core := naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, wallClock{}).Apply), wallClock{}, naming.NoHooks{}, log)
 	service := func(app, n int) registry.ServiceKey {
 		name := fmt.Sprintf("providers:com.example.shop.app%d.api.Facade%dService:1.0.0:", app%apps, n%interfaces)
 		return registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: name}

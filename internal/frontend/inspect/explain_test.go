@@ -26,7 +26,7 @@ func (h fixedHistory) Query(_ context.Context, f history.Filter) (history.Page, 
 func TestExpiryOfAnEmptyServiceIsNoChange(t *testing.T) {
 	q := &Question{Service: registry.ServiceKey{Namespace: "public", Group: "g", Name: "orders"}}
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
-	in := &Inspector{cfg: Config{Naming: naming.New(naming.DefaultConfig(), store, nil, nil, naming.NoHost{}, slog.New(slog.DiscardHandler)), Changes: fixedHistory{
+	in := &Inspector{cfg: Config{Naming: naming.New(naming.DefaultConfig(), store, nil, nil, naming.NoHooks{}, slog.New(slog.DiscardHandler)), Changes: fixedHistory{
 		{Event: registry.Event{Kind: registry.ServiceRemoved, Service: q.Service, Revision: 3, Cause: command.Cause{Kind: command.CauseExpiry}}},
 		{Event: registry.Event{Kind: registry.InstanceRemoved, Service: q.Service, Revision: 2, Instance: &registry.Instance{IP: "10.0.0.1", Port: 80}}},
 	}}}

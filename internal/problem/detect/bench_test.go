@@ -58,7 +58,7 @@ func newFleet(tb testing.TB) *fleet {
 	f := &fleet{tb: tb, now: time.Now().UnixMilli()}
 	logger := slog.New(slog.DiscardHandler)
 	f.store = registry.NewStore(registry.DefaultConfig(), &f.events)
-	f.core = naming.New(naming.DefaultConfig(), f.store, nil, f, naming.NoHost{}, logger)
+	f.core = naming.New(naming.DefaultConfig(), f.store, nil, f, naming.NoHooks{}, logger)
 	f.configs, _ = configstest.Start(tb, configs.DefaultConfig(), configs.Options{Now: func() time.Time { return time.UnixMilli(f.now) }})
 	for i := range 4 * fleetApps {
 		configstest.Publish(tb, f.configs, configNamed(fmt.Sprint(i, ".yaml")), "a")

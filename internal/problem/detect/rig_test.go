@@ -82,7 +82,7 @@ func (r *rig) Now() command.Instant {
 
 func (m *member) wipeRegistry() {
 	m.store = registry.NewStore(registry.DefaultConfig(), &m.events)
-	m.core = naming.New(naming.DefaultConfig(), m.store, nil, m.rig, naming.NoHost{}, slog.New(slog.DiscardHandler))
+	m.core = naming.New(naming.DefaultConfig(), m.store, nil, m.rig, naming.NoHooks{}, slog.New(slog.DiscardHandler))
 }
 
 func (r *rig) hasMajority() bool {

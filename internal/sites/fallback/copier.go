@@ -96,7 +96,7 @@ func (c *Copier) Emit(e *registry.Event) {
 	c.mark(cloneKey(e.Service))
 }
 
-// LookedUp notes the look-up of an application; see [naming.Host].
+// LookedUp notes the look-up of an application; see [naming.Hooks].
 func (c *Copier) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
 	if demand(clusters).isShownIn(view) || len(key.Namespace)+len(key.Group)+len(key.Name) > maxName || len(clusters) > maxName || !c.matches(key) {
 		return

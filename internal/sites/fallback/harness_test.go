@@ -25,7 +25,7 @@ import (
 // This file runs sites in memory and in virtual time.
 
 type testSite struct {
-	naming.NoHost
+	naming.NoHooks
 	t      *testing.T
 	name   string
 	core   *naming.Core
@@ -37,7 +37,7 @@ type testSite struct {
 	cut atomic.Bool
 }
 
-// LookedUp implements [naming.Host].
+// LookedUp implements [naming.Hooks].
 func (s *testSite) LookedUp(key registry.ServiceKey, clusters string, view *registry.View) {
 	if s.copier != nil {
 		s.copier.LookedUp(key, clusters, view)

@@ -17,7 +17,7 @@ import (
 func Core(clock naming.Clock, sinks ...registry.Sink) (*naming.Core, *registry.Store) {
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks(sinks))
 	log := commandtest.Log(naming.NewStateMachine(store, clock).Apply)
-	return naming.New(naming.DefaultConfig(), store, log, clock, naming.NoHost{}, slog.New(slog.DiscardHandler)), store
+	return naming.New(naming.DefaultConfig(), store, log, clock, naming.NoHooks{}, slog.New(slog.DiscardHandler)), store
 }
 
 // Running is the real clock. The value is the time at which its lease clock began.

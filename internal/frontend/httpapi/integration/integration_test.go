@@ -32,7 +32,7 @@ func newTestServer(t testing.TB) *testServer {
 	t.Helper()
 	discard := slog.New(slog.DiscardHandler)
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
-	core := naming.New(naming.DefaultConfig(), store, noLog{}, stopped{}, naming.NoHost{}, discard)
+	core := naming.New(naming.DefaultConfig(), store, noLog{}, stopped{}, naming.NoHooks{}, discard)
 	api := New(Deps{Core: core, Servers: func() []string { return []string{"10.0.0.1:8848", "[::1]:8848"} }})
 	router, err := httpd.NewRouter("/nacos", httpd.Hooks{}, []httpd.Group{
 		{NoRoute: httpd.NotFound, WrongMethod: httpd.MethodNotSupported},

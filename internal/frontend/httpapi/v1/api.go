@@ -20,10 +20,10 @@ type Deps struct {
 	// Admit decides which clients receive UDP pushes. Pushes counts the packets.
 	Admit  values.PacketPolicy
 	Pushes PushCounter
-	// Probes measures how long health checks take. Host measures the load of the
+	// Probes measures how long health checks take. Load measures the load of the
 	// machine.
 	Probes  ProbeTimer
-	Host    Host
+	Load    LoadReader
 	Members Members
 	// Connections counts the gRPC clients, for the metrics.
 	Connections naming.Connected
@@ -61,8 +61,8 @@ type ProbeTimer interface {
 // has the initial values of Nacos 1.x, see package health.
 type ProbeTime struct{ Best, Worst, Normalized int64 }
 
-// Host measures the load of the host.
-type Host interface {
+// LoadReader measures the load of the host.
+type LoadReader interface {
 	// Load may read a file of the kernel, but must not block for longer.
 	Load() HostLoad
 }
@@ -80,7 +80,7 @@ type API struct {
 	admit   values.PacketPolicy
 	pushes  PushCounter
 	probes  ProbeTimer
-	host    Host
+	load    LoadReader
 	members Members
 	clients naming.Connected
 	ready   func() error
@@ -91,7 +91,7 @@ type API struct {
 // New returns an API over p.
 func New(p Deps) *API {
 	return &API{
-		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, host: p.Host,
+		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, load: p.Load,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
 }

@@ -33,7 +33,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 // counts.
 func (a *API) metrics(x *httpd.Exchange) {
 	counts := a.core.Counts()
-	load := a.host.Load()
+	load := a.load.Load()
 	instances := counts.Ephemeral + counts.Persistent
 	var clients *values.ClientCounts
 	if !x.Params().BoolStrict("onlyStatus", true) {

@@ -41,7 +41,7 @@ func newTestAPI(t testing.TB, clock naming.Clock, sinks ...registry.Sink) *testS
 	alone.SetAddress("127.0.0.1", 8848)
 	api := New(Deps{
 		Core: core, Encoder: naming.NewEncoder(naming.DefaultEncoderBudget, nil),
-		Admit: httpapitest.OwnAddress, Pushes: fake, Probes: fake, Host: fake, Members: alone, Connections: fake,
+		Admit: httpapitest.OwnAddress, Pushes: fake, Probes: fake, Load: fake, Members: alone, Connections: fake,
 		Ready: func() error { return fake.ready }, Levels: OneLevel{&fake.level}, Log: discard,
 	})
 	nothing := httpd.Route{ // for benchmarks, to measure the HTTP server alone

@@ -2,9 +2,9 @@ package naming
 
 import "github.com/rollcall-registry/rollcall/internal/naming/registry"
 
-// Host is the server around a [Core]: it has the limits and observers that lie outside of naming. Its
+// Hooks are the limits and observers of a [Core] that lie outside of naming. The
 // methods must not block.
-type Host interface {
+type Hooks interface {
 	// CheckGrowth returns an error while the server has no memory for more data.
 	CheckGrowth() error
 	// CheckNamespace returns an error if a namespace must not be renamed or deleted.
@@ -14,14 +14,14 @@ type Host interface {
 	LookedUp(key registry.ServiceKey, clusters string, view *registry.View)
 }
 
-// NoHost is a [Host] that allows everything and observes nothing, for tests.
-type NoHost struct{}
+// NoHooks are [Hooks] that allow everything and observe nothing, for tests.
+type NoHooks struct{}
 
-// CheckGrowth implements [Host].
-func (NoHost) CheckGrowth() error { return nil }
+// CheckGrowth implements [Hooks].
+func (NoHooks) CheckGrowth() error { return nil }
 
-// CheckNamespace implements [Host].
-func (NoHost) CheckNamespace(string) error { return nil }
+// CheckNamespace implements [Hooks].
+func (NoHooks) CheckNamespace(string) error { return nil }
 
-// LookedUp implements [Host].
-func (NoHost) LookedUp(registry.ServiceKey, string, *registry.View) {}
+// LookedUp implements [Hooks].
+func (NoHooks) LookedUp(registry.ServiceKey, string, *registry.View) {}
