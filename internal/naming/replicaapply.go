@@ -102,6 +102,7 @@ func (r *ReplicaState) applyRegister(c *registry.Register, at int64) error {
 	if err := r.store.Check(c); err != nil {
 		return err
 	}
+	r.store.DeclareKind(c)
 	p.committed = registrationAfter(c, p.committed)
 	if key.Kind == registry.OwnerConnection {
 		r.takeOver(key, p, c.Meta)

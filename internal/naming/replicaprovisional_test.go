@@ -95,17 +95,36 @@ func TestProvisionalRegistrationFollowsTheRulesOfACommittedOne(t *testing.T) {
 			m.cluster.expect(k, -2)
 		})
 	})
-	t.Run("a persistent service refuses it", func(t *testing.T) {
+}
+
+// The first committed registration decides whether a service is ephemeral, also on a member that has created the
+// service provisionally.
+func TestLogDecidesTheKindOfAService(t *testing.T) {
+	registerPersistent := func(m *testMember) {
+		m.decide(&registry.Register{
+			Meta: m.meta(testCause), Service: orders, Owner: registry.Owner{Kind: registry.OwnerDurable}, Kind: registry.KindPersistent,
+			Instance: registration(key("10.0.0.2", 2, "DEFAULT"), persistent).Instance,
+		})
+	}
+	t.Run("persistent first", func(t *testing.T) {
 		withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
 			m.linked = false
 			m.connectWith(t, "client", registration(k, generation(1)).Instance)
-			other.decide(&registry.Register{
-				Meta: other.meta(testCause), Service: orders, Owner: registry.Owner{Kind: registry.OwnerDurable}, Kind: registry.KindPersistent,
-				Instance: registration(key("10.0.0.2", 2, "DEFAULT"), persistent).Instance,
-			})
+			registerPersistent(other)
 			m.cluster.settle()
-			if other.generation(k) != 0 {
-				t.Error("the log has added an ephemeral instance to a persistent service")
+			m.cluster.expect(k, 0)
+		})
+	})
+	t.Run("ephemeral first", func(t *testing.T) {
+		withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+			m.linked = false
+			m.connectWith(t, "client", registration(k, generation(1)).Instance)
+			m.cluster.settle()
+			registerPersistent(other) // its member had checked it before the ephemeral instance came
+			m.cluster.settle()
+			m.cluster.expect(k, 1)
+			if own, others := m.store.View(orders).Info.Kind, other.store.View(orders).Info.Kind; own != others {
+				t.Errorf("the kind is %v, and %v on the other member", own, others)
 			}
 		})
 	})

@@ -148,7 +148,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 	if svc == nil {
 		svc = s.newService(sh, c.Service, s.blank[KindAny], c.Meta)
 	}
-	s.declareKind(svc, c.Kind)
+	s.declareKind(svc, c)
 	i, known := svc.index(key)
 	if h.kind == OwnerDurable {
 		s.addDurable(svc, c, known && svc.records[i].ownershipOfKind(OwnerDurable) != nil)
@@ -175,10 +175,25 @@ func (c *Register) register(s *Store, sh *shard) error {
 }
 
 // declareKind sets the kind of an empty service that nobody has configured to the kind of its
-// first instance.
-func (s *Store) declareKind(svc *service, kind Kind) {
-	if kind != KindAny && svc.info.Kind == KindAny && len(svc.records) == 0 && !svc.configured() {
-		svc.info = s.withKind(svc.info, kind)
+// first instance. On all members that is the first committed one, so its kind replaces a provisional kind.
+func (s *Store) declareKind(svc *service, c *Register) {
+	isFirst := c.Kind != KindAny && svc.info.Kind == KindAny && len(svc.records) == 0
+	isFirstCommitted := svc.kindIsProvisional && !c.Provisional
+	if (isFirst || isFirstCommitted) && !svc.configured() {
+		svc.info = s.withKind(svc.info, c.Kind)
+		svc.kindIsProvisional = c.Provisional
+	}
+}
+
+// DeclareKind gives a service its kind as a committed registration does, but adds no instance. It is for a
+// registration that the store already has as a provisional one.
+func (s *Store) DeclareKind(c *Register) {
+	sh := s.shard(c.Service)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if svc := sh.services[c.Service]; svc != nil {
+		s.declareKind(svc, c)
+		svc.dropView()
 	}
 }
 

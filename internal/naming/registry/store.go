@@ -114,19 +114,20 @@ type shard struct {
 
 // service is one service with its instances. Its shard's lock guards it, except used and view.
 type service struct {
-	key       ServiceKey
-	used      atomic.Bool // it has instances; beside the key, because lists read both
-	beating   int32       // how many instances have an HTTP owner
-	grouped   string
-	info      *ServiceInfo
-	clusters  []*Cluster // sorted by name
-	records   []*record  // sorted by [record.compare]
-	revision  int64
-	durable   *durableState        // nil when the durable log has nothing of it
-	queued    bool                 // in the shard's list of emptied services
-	emptiedAt time.Duration        // when it last became empty
-	brake     *brakeState          // nil before anybody was to be removed
-	view      atomic.Pointer[View] // nil when it must be built anew
+	key               ServiceKey
+	used              atomic.Bool // it has instances; beside the key, because lists read both
+	beating           int32       // how many instances have an HTTP owner
+	grouped           string
+	info              *ServiceInfo
+	clusters          []*Cluster // sorted by name
+	records           []*record  // sorted by [record.compare]
+	revision          int64
+	durable           *durableState        // nil when the durable log has nothing of it
+	queued            bool                 // in the shard's list of emptied services
+	kindIsProvisional bool                 // only a provisional registration has set info.Kind
+	emptiedAt         time.Duration        // when it last became empty
+	brake             *brakeState          // nil before anybody was to be removed
+	view              atomic.Pointer[View] // nil when it must be built anew
 }
 
 // NewStore returns an empty store whose events go to sink.
@@ -301,10 +302,15 @@ func (svc *service) changed(m *Meta) int64 {
 	if !m.Provisional {
 		svc.revision = max(m.At.Wall, svc.revision)
 	}
+	svc.dropView()
+	return svc.revision
+}
+
+// dropView makes the next reader build the view anew.
+func (svc *service) dropView() {
 	if old := svc.view.Swap(nil); old != nil {
 		old.stale.Store(true)
 	}
-	return svc.revision
 }
 
 // newService adds a service. The caller holds the shard's lock and has checked that it
