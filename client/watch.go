@@ -103,7 +103,8 @@ func (w *Watch) offer(s *Snapshot) {
 	w.offered <- s
 }
 
-// runFilter runs the filter functions of the user, on a separate goroutine.
+// runFilter runs the filter functions of the user, on a separate goroutine that ends with the watch.
+// Nobody waits for it, because a filter may hang.
 func (w *Watch) runFilter() {
 	for {
 		select {

@@ -78,6 +78,8 @@ type Budget struct {
 
 	proven, unproven list.List   // of *Push; see [Push.Reserve]
 	pushRetry        *time.Timer // nil if it is not running
+
+	callbacks *sync.WaitGroup // the goroutines that wake a push or disconnect a client
 }
 
 // pool is the memory of one kind.
@@ -98,6 +100,7 @@ type pool struct {
 // New returns a budget. It starts nothing.
 func New(limits Limits) *Budget {
 	b := &Budget{begun: time.Now(), shares: map[share]int64{}, partUsers: map[sharedPart]int{}, room: math.MaxInt64}
+	b.callbacks = &sync.WaitGroup{}
 	b.pools[Bodies].limit = limits.Bodies
 	b.pools[Messages].limit = limits.Messages
 	b.pools[Answers].limit = limits.Answers
@@ -109,6 +112,16 @@ func New(limits Limits) *Budget {
 		b.pools[kind].transfers = map[*Transfer]struct{}{}
 	}
 	return b
+}
+
+// awaitCallbacks waits for the callbacks that have begun. Later ones join a new group, so that requests
+// that go on cannot prolong the wait.
+func (b *Budget) awaitCallbacks() {
+	b.mu.Lock()
+	begun := b.callbacks
+	b.callbacks = &sync.WaitGroup{}
+	b.mu.Unlock()
+	begun.Wait()
 }
 
 // IfFree calls f if size bytes of [Answers] are free, and counts them meanwhile. It is for work that an

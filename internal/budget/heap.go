@@ -57,8 +57,10 @@ func (b *Budget) Stored() int64 {
 	return b.stored
 }
 
-// Run measures the memory of the process after each garbage collection. It returns nil when ctx ends.
+// Run measures the memory of the process after each garbage collection. It returns nil when ctx has
+// ended and the callbacks of pushes and stalled clients have returned. Stop the transports first.
 func (b *Budget) Run(ctx context.Context) error {
+	defer b.awaitCallbacks()
 	samples := []metrics.Sample{
 		{Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
 	}

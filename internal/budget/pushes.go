@@ -24,7 +24,7 @@ type Push struct {
 }
 
 // NewPush returns a push without memory. The caller must call [Push.Release]. wake is called in a
-// goroutine of its own when a wait has ended.
+// goroutine of its own when a wait has ended. It must not wait for a client, because [Budget.Run] waits for it.
 func (b *Budget) NewPush(client Client, wake func()) *Push {
 	return &Push{memory: b.NewTransfer(Answers, client), wake: wake}
 }
@@ -109,7 +109,7 @@ func (b *Budget) admitQueue(queue *list.List, percent int64, asking *Push) {
 		case ok:
 			p.leaveQueue()
 			if p != asking {
-				go p.wake() // the caller may hold the lock of a transport
+				b.callbacks.Go(p.wake) // the caller may hold the lock of a transport
 			}
 		case exceeded == everybody:
 			return

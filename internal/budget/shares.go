@@ -198,7 +198,7 @@ func (b *Budget) disconnectOne(keep *Transfer, selected func(*Transfer) bool) bo
 		if t != keep && !t.ended && t.isStalled(now) && selected(t) {
 			b.noteShortage(t.kind)
 			b.pools[t.kind].refused++
-			go t.client.Disconnect() // it may need the lock of a transport, or wait for a socket
+			b.callbacks.Go(t.client.Disconnect) // it may need the lock of a transport, or wait for a socket
 			before := b.total
 			b.end(t)
 			b.dropped += before - b.total

@@ -24,7 +24,8 @@ type Client struct {
 	User string
 	// Stranger is set if the server requires credentials, and the client has shown no valid ones.
 	Stranger bool
-	// Disconnect closes the connection. It runs in a goroutine of its own.
+	// Disconnect closes the connection. It runs in a goroutine of its own, for which [Budget.Run] waits,
+	// so it must return even if the client does not respond.
 	Disconnect func()
 }
 

@@ -113,6 +113,8 @@ func (c *calls) serve() {
 	_ = c.server.Serve(c.listener) // returns when the node is closed
 }
 
+// close ends the calls from other members. A handshake that the HTTP transport has begun ends within
+// handshakeTime.
 func (c *calls) close() {
 	_ = c.server.Close() // the node closes the connections itself
 	c.client.CloseIdleConnections()
@@ -168,11 +170,15 @@ func (n *Node) Call(ctx context.Context, address, path string, body []byte) ([]b
 	var answer []byte
 	var err error
 	done := make(chan struct{})
-	go func() {
+	started := n.spawn(func() {
 		defer close(done)
 		defer abort()
 		answer, err = c.roundTrip(sending, to, body, deadline)
-	}()
+	})
+	if !started {
+		abort()
+		return nil, n.ctx.Err()
+	}
 	select {
 	case <-done:
 		if err == nil || ctx.Err() == nil {
@@ -192,14 +198,17 @@ func (c *calls) finishLate(to route, sent bool, done <-chan struct{}, abort func
 		return
 	}
 	c.late.add(to)
-	go func() {
+	started := c.node.spawn(func() {
 		defer c.late.done(to)
 		select {
 		case <-done:
 		case <-time.After(lateTime):
 			abort()
 		}
-	}()
+	})
+	if !started {
+		c.late.done(to) // closing the node has aborted the call
+	}
 }
 
 // roundTrip sends a request and reads its answer. deadline is that of the caller; zero if it has none.

@@ -162,7 +162,21 @@ func (n *Node) Start() {
 	n.running.Go(n.accept)
 }
 
-// Close closes all connections and waits for the node's goroutines.
+// spawn runs f in a goroutine for which Close waits, so f must end with n.ctx. It returns false, and does
+// not run f, if the node is closed.
+func (n *Node) spawn(f func()) bool {
+	n.mu.Lock() // Close takes the lock between its cancel and its wait
+	defer n.mu.Unlock()
+	if n.ctx.Err() != nil {
+		return false
+	}
+	n.running.Go(f)
+	return true
+}
+
+// Close closes all connections, aborts the calls to other members, and waits for the node's goroutines.
+// It ends the contexts of running handlers but does not wait for them, because a handler may be blocked
+// by a disk that hangs.
 func (n *Node) Close() error {
 	n.cancel()
 	err := n.listener.Close()
