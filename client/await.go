@@ -19,7 +19,7 @@ const (
 )
 
 // instancesOf asks a server for the instances of a service.
-func instancesOf(ctx context.Context, t wire.Transport, s wire.Service) ([]*Instance, error) {
+func instancesOf(ctx context.Context, t wire.Querier, s wire.Service) ([]*Instance, error) {
 	list, err := t.Query(ctx, s)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func instancesOf(ctx context.Context, t wire.Transport, s wire.Service) ([]*Inst
 
 // awaitList requests the instances of a service until done returns true or limit has
 // passed. done has seen the last list when awaitList returns.
-func awaitList(ctx context.Context, t wire.Transport, s wire.Service, limit time.Duration, done func([]*Instance) bool) error {
+func awaitList(ctx context.Context, t wire.Querier, s wire.Service, limit time.Duration, done func([]*Instance) bool) error {
 	began := time.Now()
 	for {
 		all, err := instancesOf(ctx, t, s)

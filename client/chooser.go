@@ -271,7 +271,7 @@ func (c *Client) generations() services {
 }
 
 // withdraw removes the instances of some services over a transport that is not the current one.
-func (c *Client) withdraw(ctx context.Context, t wire.Transport, all services) {
+func (c *Client) withdraw(ctx context.Context, t wire.Publisher, all services) {
 	ctx, cancel := context.WithTimeout(ctx, handover)
 	defer cancel()
 	for s := range all {

@@ -58,7 +58,7 @@ func (c *Client) runPersistent(ctx context.Context, id instanceID) time.Duration
 	case wait > 0:
 		return wait
 	}
-	t := c.plain
+	var t wire.PersistentRegistrar = c.plain
 	if l := c.link.Load(); l != nil && l.session.Persistent {
 		t = l.transport
 	}

@@ -59,7 +59,7 @@ var errRemembered = errors.New("the server still lists the instance, registered 
 
 // listed queries the server and returns a function that reports whether the service has an
 // instance. If the server refuses the query, the function always returns true.
-func (p *publication) listed(ctx context.Context, t wire.Transport) (func(wire.Key) bool, error) {
+func (p *publication) listed(ctx context.Context, t wire.Querier) (func(wire.Key) bool, error) {
 	all, err := instancesOf(ctx, t, p.service)
 	if err != nil && wire.Final(err) {
 		return func(wire.Key) bool { return true }, nil

@@ -20,7 +20,7 @@ const timeFormat = "2006-01-02T15:04:05.000Z"
 
 // readSuccessors returns, for each cluster, the clusters that have replaced it. Such a successor was
 // restored from a backup of the cluster, which has made no backup since.
-func readSuccessors(ctx context.Context, store location.Store, l listing) (map[string][]string, error) {
+func readSuccessors(ctx context.Context, store location.Reader, l listing) (map[string][]string, error) {
 	successors := map[string][]string{}
 	if len(l.clusters) < 2 {
 		return successors, nil
@@ -41,7 +41,7 @@ func readSuccessors(ctx context.Context, store location.Store, l listing) (map[s
 
 // choose returns the backup to restore: the newest of a cluster and its successors that was not made
 // after until. cluster may be empty if all backups belong to one such line, and until may be zero.
-func choose(ctx context.Context, store location.Store, cluster string, until time.Time) (entry, error) {
+func choose(ctx context.Context, store location.Reader, cluster string, until time.Time) (entry, error) {
 	l, err := readListing(ctx, store)
 	if err != nil {
 		return entry{}, err
@@ -81,7 +81,7 @@ func choose(ctx context.Context, store location.Store, cluster string, until tim
 
 // checkContinues returns an error if chosen is a successor of the named cluster that lacks some of its
 // changes, because a restore on the way has not taken the newest backup. named may be empty.
-func checkContinues(ctx context.Context, store location.Store, l listing, named, chosen string) error {
+func checkContinues(ctx context.Context, store location.Reader, l listing, named, chosen string) error {
 	for range l.clusters { // forged manifests could form a circle
 		newest, found := l.newest(chosen)
 		if named == "" || chosen == named || !found {

@@ -72,7 +72,7 @@ type listing struct {
 	lastNumbers map[string]int64
 }
 
-func readListing(ctx context.Context, store location.Store) (listing, error) {
+func readListing(ctx context.Context, store location.Reader) (listing, error) {
 	files, err := store.List(ctx, namePrefix)
 	if err != nil {
 		return listing{}, err
@@ -144,7 +144,7 @@ const maxManifest = 1 << 20
 var errDamaged = errors.New("is damaged")
 
 // readManifest returns the manifest of a backup, and checks the size of the backup against it.
-func readManifest(ctx context.Context, store location.Store, e entry) (m manifest, err error) {
+func readManifest(ctx context.Context, store location.Reader, e entry) (m manifest, err error) {
 	name := e.fileName(manifestSuffix)
 	file, err := store.Get(ctx, name)
 	if err != nil {
@@ -175,13 +175,13 @@ func describe(e entry, m manifest) opsv1.StoredBackup {
 const parallelReads = 8
 
 // List returns the backups of all clusters in a location, oldest first.
-func List(ctx context.Context, store location.Store) (opsv1.StoredBackups, error) {
+func List(ctx context.Context, store location.Reader) (opsv1.StoredBackups, error) {
 	return list(ctx, store, func(entry, manifest) error { return nil })
 }
 
 // Verify is like [List], but reads each backup and compares it with its checksum. With an identity
 // file, it also decrypts the encrypted ones.
-func Verify(ctx context.Context, store location.Store, identityFile string) (opsv1.StoredBackups, error) {
+func Verify(ctx context.Context, store location.Reader, identityFile string) (opsv1.StoredBackups, error) {
 	if identityFile != "" {
 		if _, err := readIdentities(identityFile); err != nil {
 			return opsv1.StoredBackups{}, err
@@ -207,7 +207,7 @@ func Verify(ctx context.Context, store location.Store, identityFile string) (ops
 }
 
 // list implements [List]. check is called for each backup with a good manifest.
-func list(ctx context.Context, store location.Store, check func(entry, manifest) error) (opsv1.StoredBackups, error) {
+func list(ctx context.Context, store location.Reader, check func(entry, manifest) error) (opsv1.StoredBackups, error) {
 	result := opsv1.StoredBackups{Location: store.String()}
 	l, err := readListing(ctx, store)
 	if err != nil {

@@ -189,7 +189,7 @@ func (s Source) openIn(ctx context.Context, store location.Store, name string) (
 	return &Backup{Reader: newVerifier(file, m), Name: pathIn(store, chosen.file()), file: file, store: store}, nil
 }
 
-func pathIn(store location.Store, name string) string {
+func pathIn(store location.Reader, name string) string {
 	return strings.TrimSuffix(store.String(), "/") + "/" + name
 }
 

@@ -63,7 +63,7 @@ func (s *Scheduler) writeFiles(ctx context.Context, p *place, e entry, origin Or
 }
 
 // modifiedAt returns when the leader's newest backup was last written.
-func modifiedAt(ctx context.Context, store location.Store, name string) (time.Time, error) {
+func modifiedAt(ctx context.Context, store location.Reader, name string) (time.Time, error) {
 	files, err := store.List(ctx, name)
 	if err != nil {
 		return time.Time{}, err
@@ -77,7 +77,7 @@ func modifiedAt(ctx context.Context, store location.Store, name string) (time.Ti
 
 // readBack compares the stored bytes with those that were written. The server has no private key,
 // so it cannot look further into an encrypted backup.
-func readBack(ctx context.Context, store location.Store, e entry, m manifest) error {
+func readBack(ctx context.Context, store location.Reader, e entry, m manifest) error {
 	file, err := store.Get(ctx, e.file())
 	if err != nil {
 		return err

@@ -121,7 +121,7 @@ func (b *beat) run(ctx context.Context) time.Duration {
 }
 
 // send sends a heartbeat and reads the answer.
-func (b *beat) send(ctx context.Context, d dialect) (beatAnswer, error) {
+func (b *beat) send(ctx context.Context, d beater) (beatAnswer, error) {
 	a, err := b.transport.call(ctx, d.beat(b.service, &b.instance, b.light))
 	switch {
 	case err == nil:
@@ -138,7 +138,7 @@ func (b *beat) register(ctx context.Context) error {
 	if taken, err := b.transport.takenOver(ctx, b.service, &b.instance); taken || err != nil {
 		return err
 	}
-	return b.transport.change(ctx, b.service, func(d dialect) *request { return d.register(b.service, &b.instance) })
+	return b.transport.change(ctx, b.service, func(d registrar) *request { return d.register(b.service, &b.instance) })
 }
 
 // publishing is how many requests of one Publish run at the same time.
@@ -283,7 +283,7 @@ func (t *Transport) withdraw(ctx context.Context, s wire.Service, b *beat) error
 	i := b.instance
 	taken, err := t.takenOver(ctx, s, &i)
 	if !taken && err == nil {
-		err = t.change(ctx, s, func(d dialect) *request { return d.deregister(s, &i) })
+		err = t.change(ctx, s, func(d registrar) *request { return d.deregister(s, &i) })
 	}
 	if err != nil && wire.KindOf(err) != wire.NotFound {
 		return err

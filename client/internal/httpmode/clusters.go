@@ -108,7 +108,7 @@ func (t *Transport) resolveClusters(ctx context.Context, s wire.Service, same []
 	if listed[kept.Key()] {
 		return nil
 	}
-	return t.change(ctx, s, func(d dialect) *request { return d.register(s, &kept) })
+	return t.change(ctx, s, func(d registrar) *request { return d.register(s, &kept) })
 }
 
 // awaitInstances returns which of the given instances the server lists. It returns as soon

@@ -86,7 +86,7 @@ func (t *Transport) Unsubscribe(_ context.Context, s wire.Service) error {
 }
 
 // target returns the address for pushes.
-func (t *Transport) target(ctx context.Context, d dialect) udpTarget {
+func (t *Transport) target(ctx context.Context, d lister) udpTarget {
 	t.mu.Lock()
 	udp := t.udp
 	t.mu.Unlock()

@@ -347,7 +347,7 @@ func (t *Transport) Query(ctx context.Context, s wire.Service) (wire.List, error
 
 // query requests the state of a service, and also returns the IP address of the server. If
 // the server does not know the service, the list is empty.
-func (t *Transport) query(ctx context.Context, d dialect, s wire.Service, to udpTarget) (wire.List, netip.Addr, error) {
+func (t *Transport) query(ctx context.Context, d lister, s wire.Service, to udpTarget) (wire.List, netip.Addr, error) {
 	if err := supports(d, s); err != nil {
 		return wire.List{}, netip.Addr{}, err
 	}
@@ -372,7 +372,7 @@ func (t *Transport) query(ctx context.Context, d dialect, s wire.Service, to udp
 }
 
 // supports returns an error if the server's generation does not support the service.
-func supports(d dialect, s wire.Service) error {
+func supports(d lister, s wire.Service) error {
 	if _, ok := d.(legacy); ok && s.Group != ungrouped {
 		return &wire.Error{Kind: wire.Unsupported, Err: fmt.Errorf("the server speaks only the API of Nacos 0.9, which has no groups; use %s instead of group %q", ungrouped, s.Group)}
 	}
@@ -381,7 +381,7 @@ func supports(d dialect, s wire.Service) error {
 
 // RegisterPersistent registers an instance without heartbeats.
 func (t *Transport) RegisterPersistent(ctx context.Context, s wire.Service, i wire.Instance) error {
-	if err := t.change(ctx, s, func(d dialect) *request { return d.register(s, &i) }); err != nil {
+	if err := t.change(ctx, s, func(d registrar) *request { return d.register(s, &i) }); err != nil {
 		return err
 	}
 	return t.checkPersistent(ctx, s, i)
@@ -389,7 +389,7 @@ func (t *Transport) RegisterPersistent(ctx context.Context, s wire.Service, i wi
 
 // DeregisterPersistent removes a persistent instance.
 func (t *Transport) DeregisterPersistent(ctx context.Context, s wire.Service, i wire.Instance) error {
-	err := t.change(ctx, s, func(d dialect) *request { return d.deregister(s, &i) })
+	err := t.change(ctx, s, func(d registrar) *request { return d.deregister(s, &i) })
 	if err == nil || wire.KindOf(err) == wire.NotFound {
 		t.forget(s, i.Key())
 	}
@@ -442,7 +442,7 @@ func (t *Transport) RestoreOverride(ctx context.Context, s wire.Service, i wire.
 }
 
 // change sends a request that changes an instance.
-func (t *Transport) change(ctx context.Context, s wire.Service, in func(dialect) *request) error {
+func (t *Transport) change(ctx context.Context, s wire.Service, in func(registrar) *request) error {
 	d, err := t.anyDialect(ctx)
 	if err == nil {
 		err = supports(d, s)

@@ -134,28 +134,47 @@ type Transport interface {
 	// that it started has ended, and is called at most once.
 	Run(ctx context.Context, events Events) error
 
-	// Publish makes the server hold exactly these ephemeral instances of the service for this
-	// client; an empty list removes all. After an error it may have taken effect in part, and
-	// the caller repeats it. Calls for one service are never concurrent.
-	Publish(ctx context.Context, s Service, instances []Instance) error
-
-	// Subscribe returns the state of a service and subscribes to pushes until the session ends
-	// or Unsubscribe is called. Calls for one service are never concurrent.
-	Subscribe(ctx context.Context, s Service) (List, error)
-	// Unsubscribe ends the subscription.
-	Unsubscribe(ctx context.Context, s Service) error
-	// Query returns the state of a service.
-	Query(ctx context.Context, s Service) (List, error)
-
-	// RegisterPersistent and DeregisterPersistent change an instance that does not depend on
-	// this client.
-	RegisterPersistent(ctx context.Context, s Service, i Instance) error
-	DeregisterPersistent(ctx context.Context, s Service, i Instance) error
+	Publisher
+	Subscriber
+	Querier
+	PersistentRegistrar
 
 	// Services returns one page of the services of a group, or of all groups if group
 	// is empty. Pages count from 1. A protocol that cannot list all groups returns an
 	// error of kind Unsupported for that.
 	Services(ctx context.Context, namespace, group string, page, size int) (ServicePage, error)
+}
+
+// Publisher is the part of a [Transport] for ephemeral instances.
+type Publisher interface {
+	// Publish makes the server hold exactly these ephemeral instances of the service for this
+	// client; an empty list removes all. After an error it may have taken effect in part, and
+	// the caller repeats it. Calls for one service are never concurrent.
+	Publish(ctx context.Context, s Service, instances []Instance) error
+}
+
+// Subscriber is the part of a [Transport] for pushes. Calls for one service are never concurrent.
+type Subscriber interface {
+	// Subscribe returns the state of a service and subscribes to pushes until the session ends
+	// or Unsubscribe is called.
+	Subscribe(ctx context.Context, s Service) (List, error)
+	// Unsubscribe ends the subscription.
+	Unsubscribe(ctx context.Context, s Service) error
+}
+
+// Querier is the part of a [Transport] for single look-ups.
+type Querier interface {
+	// Query returns the state of a service, without subscribing.
+	Query(ctx context.Context, s Service) (List, error)
+}
+
+// PersistentRegistrar is the part of a [Transport] for instances that do not depend on this client.
+// After an error, the change may still have been made.
+type PersistentRegistrar interface {
+	// RegisterPersistent adds or replaces an instance.
+	RegisterPersistent(ctx context.Context, s Service, i Instance) error
+	// DeregisterPersistent removes an instance.
+	DeregisterPersistent(ctx context.Context, s Service, i Instance) error
 }
 
 // ServicePage is one page of a list of services.

@@ -14,21 +14,31 @@ import (
 // Store is a folder, or a prefix in a bucket. Names have no slash. The methods with a context do I/O;
 // in a folder, a disk that hangs can block them beyond the end of the context.
 type Store interface {
+	Reader
+	Writer
+	// Close releases idle connections.
+	Close()
+}
+
+// Reader is the part of a [Store] that changes nothing.
+type Reader interface {
 	// List returns the files whose names begin with prefix, in any order. For a folder that does not exist
 	// but that Put would create, the error wraps [ErrNoFolder].
 	List(ctx context.Context, prefix string) ([]File, error)
-	// Put stores the output of write. The file appears complete or not at all.
-	Put(ctx context.Context, name string, write func(io.Writer) error) error
 	// Get opens a file. The caller must close it.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
+	// String returns the location for messages, without its options.
+	String() string
+}
+
+// Writer is the part of a [Store] that adds and deletes files.
+type Writer interface {
+	// Put stores the output of write. The file appears complete or not at all.
+	Put(ctx context.Context, name string, write func(io.Writer) error) error
 	// Remove deletes a file. It succeeds if the file does not exist.
 	Remove(ctx context.Context, name string) error
 	// RemoveUnfinished deletes the data that interrupted calls of Put have left, for the names that match.
 	RemoveUnfinished(ctx context.Context, match func(name string) bool) error
-	// Close releases idle connections.
-	Close()
-	// String returns the location for messages, without its options.
-	String() string
 }
 
 // ErrNoFolder is wrapped by the error for a missing folder whose parent exists.

@@ -23,13 +23,21 @@ const (
 	maxFacts = 5000
 )
 
-// Registry reads the services of this member; see [naming.Core] for the methods. They do no I/O, and
+// Registry reads the services of this member. The methods do no I/O, and
 // must not call the monitor. The monitor does not change their results.
 type Registry interface {
+	// Now returns the time on the clock that dates instances and look-ups.
 	Now() command.Instant
+	// EachOwnership calls a function for every owner of every instance, in no order. It holds a lock
+	// meanwhile, so the function must be quick and must not call the registry.
 	EachOwnership(func(registry.Ownership))
+	// HeldServices returns the services in which the brake delays the removal of silent instances.
 	HeldServices() []registry.ServiceKey
+	// Audience returns the subscribers of a service at this member, in no order.
 	Audience(registry.ServiceKey) []*registry.Subscriber
+	// LastLookups calls visit for each list of a service that was looked up at this member, with the time of
+	// the last look-up in milliseconds and the [registry.ClientID.Hash] of its connection. It may miss a list
+	// if many others were looked up since.
 	LastLookups(key registry.ServiceKey, visit func(clusters string, at int64, connection uint64))
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
-// Admin is a registry as its administrators see it. [*admin.Server] implements it, and describes the
-// methods. They are called concurrently, and wait for the server or the end of ctx. [admin.Refused]
+// Admin is a registry as its administrators see it. [*admin.Server] implements it. The
+// methods are called concurrently, and wait for the server or the end of ctx. [admin.Refused]
 // tells a refusal from other errors.
 type Admin interface {
 	Reader
@@ -23,8 +23,11 @@ type Admin interface {
 // Reader lists what a registry has. Look-ups and pushes leave out disabled instances, so only these
 // calls tell a disabled instance from a removed one.
 type Reader interface {
+	// Namespaces returns the namespaces, including unlisted ones with services if the registry names them.
 	Namespaces(ctx context.Context) ([]admin.Namespace, error)
+	// Counts returns the services of a namespace with the numbers of their instances, including disabled ones.
 	Counts(ctx context.Context, namespace string) (map[rollcall.Service]int, error)
+	// Instances returns all instances of a service, including disabled ones.
 	Instances(ctx context.Context, s rollcall.Service) ([]rollcall.Instance, error)
 	// NeverHad reports whether the registry can show that nobody has removed the instance from it.
 	NeverHad(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
@@ -32,16 +35,23 @@ type Reader interface {
 
 // Writer changes instances. After an error, the change may still have been made.
 type Writer interface {
+	// Register adds or replaces a persistent instance.
 	Register(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	// Update sets weight, metadata and enabled as an operator does: they take precedence over the registration.
 	Update(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	// Deregister removes a persistent instance.
 	Deregister(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	// Beat sends a heartbeat for an ephemeral instance. A registry that lacks the instance registers it as enabled.
 	Beat(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
 }
 
 // Overrider reads and changes the overrides of instances, which only Rollcall has.
 type Overrider interface {
+	// Override adds the values of o to the override of an instance.
 	Override(ctx context.Context, s rollcall.Service, i rollcall.Instance, o admin.Override) error
+	// EndOverride returns an instance to the values of its client.
 	EndOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
+	// HasOverride reports whether an instance has an override.
 	HasOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
 }
 

@@ -100,23 +100,34 @@ func (t *Target) Remote() string {
 // connection breaks, the server drops the data tied to it, and the next call
 // reconnects.
 type Session interface {
-	// Register registers an instance, or registers it again.
-	Register(i fleet.Instance) error
-	// RegisterService registers all instances of a service with this session.
-	RegisterService(s fleet.Service) error
-	Deregister(i fleet.Instance) error
-	// Beat sends a heartbeat: over HTTP for an instance, over gRPC for the connection.
-	// It returns [ErrUnknown] if the server does not know the instance.
-	Beat(i fleet.Instance) error
-	// Count queries a service and returns the number of instances in the list.
-	Count(s fleet.Service) (int, error)
-	// List queries a service and returns the decoded list.
-	List(s fleet.Service) ([]fleet.Host, error)
+	Registrar
+	Querier
 	// LastAnswer returns the body of the last answer, over gRPC the encoded message.
 	// It is valid until the next call.
 	LastAnswer() []byte
 	// Close closes the connection. It does not deregister.
 	Close()
+}
+
+// Registrar is the part of a [Session] that a provider uses. Its methods wait for the server's answer.
+type Registrar interface {
+	// Register registers an instance, or registers it again.
+	Register(i fleet.Instance) error
+	// RegisterService registers all instances of a service with this session.
+	RegisterService(s fleet.Service) error
+	// Deregister removes an instance.
+	Deregister(i fleet.Instance) error
+	// Beat sends a heartbeat: over HTTP for an instance, over gRPC for the connection.
+	// It returns [ErrUnknown] if the server does not know the instance.
+	Beat(i fleet.Instance) error
+}
+
+// Querier is the part of a [Session] that a consumer uses. Its methods wait for the server's answer.
+type Querier interface {
+	// Count queries a service and returns the number of instances in the list.
+	Count(s fleet.Service) (int, error)
+	// List queries a service and returns the decoded list.
+	List(s fleet.Service) ([]fleet.Host, error)
 }
 
 // Dial opens a session. If the target has a user, LogIn must have been called.

@@ -95,7 +95,7 @@ func (x *fixture) keep(ctx context.Context, i int, s target.Session) {
 // beatEach sends a heartbeat for each instance once per beat interval until ctx ends.
 // It sends them in small groups at regular intervals and records them in the pulse. It
 // calls unknown with instances that the server does not know.
-func beatEach(ctx context.Context, s target.Session, list []fleet.Instance, beats *pulse, unknown func(fleet.Instance)) {
+func beatEach(ctx context.Context, s target.Registrar, list []fleet.Instance, beats *pulse, unknown func(fleet.Instance)) {
 	const group = 8
 	tick := time.NewTicker(max(beatInterval*group/time.Duration(max(len(list), group)), time.Millisecond))
 	defer tick.Stop()

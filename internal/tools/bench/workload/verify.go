@@ -54,7 +54,7 @@ func (e *Env) awaitSizes(ctx context.Context, sessions []target.Session, f *flee
 }
 
 // awaitSize waits until a service has the given number of instances.
-func awaitSize(ctx context.Context, moment time.Time, s target.Session, service fleet.Service, size int) error {
+func awaitSize(ctx context.Context, moment time.Time, s target.Querier, service fleet.Service, size int) error {
 	return lookUntil(ctx, moment, func() error {
 		have, err := s.Count(service)
 		if err == nil && have != size {
