@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -81,23 +82,33 @@ func TestSilentServer(t *testing.T) {
 	t.Parallel()
 	silent := newFakeServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(silent.Close)
-	up := servertest.New(t).URL()
-	for _, tt := range []struct {
-		command string
-		code    int
-		want    string // of both outputs
-	}{
-		{"list --timeout 200ms -s " + silent.URL, exitFailed, silent.URL + " does not answer in time"},
-		{"services --timeout 200ms -s " + silent.URL, exitFailed, "wait longer with --timeout"},
-		{"watch orders --timeout 200ms -s " + silent.URL, exitFailed, "wait longer with --timeout"},
-		{"list --timeout 8s -s " + silent.URL + "," + up, exitOK, "there are no services"}, // a busy machine needs seconds
-		{"services --timeout 8s -s " + silent.URL + "," + up, exitOK, "there are no services"},
+	for command, want := range map[string]string{
+		"list":         silent.URL + " does not answer in time",
+		"services":     "wait longer with --timeout",
+		"watch orders": "wait longer with --timeout",
 	} {
-		t.Run(tt.command, func(t *testing.T) {
+		t.Run(command, func(t *testing.T) {
 			t.Parallel()
-			got := run(t, Process{}, strings.Fields(tt.command)...)
-			if got.code != tt.code || !strings.Contains(got.stdout+got.stderr, tt.want) {
-				t.Errorf("got %+v, want code %d and %q", got, tt.code, tt.want)
+			got := run(t, Process{}, append(strings.Fields(command), "--timeout", "200ms", "-s", silent.URL)...)
+			if got.code != exitFailed || !strings.Contains(got.stdout+got.stderr, want) {
+				t.Errorf("got %+v, want code %d and %q", got, exitFailed, want)
+			}
+		})
+	}
+	both := silent.URL + "," + servertest.New(t).URL()
+	for _, command := range []string{"list", "services"} {
+		t.Run(command+" with another server", func(t *testing.T) {
+			t.Parallel()
+			// The timeout also limits the server that answers, so it grows until it is enough for this machine.
+			// No timeout is enough for a command that stays with the silent server.
+			for timeout := 500 * time.Millisecond; ; timeout *= 2 {
+				got := run(t, Process{}, command, "--timeout", timeout.String(), "-s", both)
+				if got.code == exitOK && strings.Contains(got.stdout+got.stderr, "there are no services") {
+					return
+				}
+				if got.code != exitFailed || timeout > 30*time.Second {
+					t.Fatalf("with a timeout of %v: got %+v, want the answer of the other server", timeout, got)
+				}
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -389,23 +390,33 @@ func pulled(t *testing.T, start Start) {
 	for range n {
 		end.send(grpcconn.Message{Type: "Down", Tail: tail})
 	}
-	_, before := end.left()
-	waittest.Until(t, "the stream comes to rest", func() bool {
-		time.Sleep(50 * time.Millisecond)
-		_, now := end.left()
-		rested := now == before
-		before = now
-		return rested && now > 0
+	waittest.Until(t, "the first message is taken", func() bool {
+		_, taken := end.left()
+		return taken > 0
 	})
-	if queued, taken := end.left(); taken > n/2 {
-		t.Errorf("%d of %d messages were taken for a client that does not read, %d left", taken, n, queued)
-	}
-	// Others are not delayed.
+	// Others are not delayed. Their round trips give the transport a turn for each queued message.
 	c := grpctest.Dial(t, server.Address)
 	c.Call(t, "T", "{}")
 	client, other := open(t, c, h.session(t, 1))
 	other.send(grpcconn.Message{Type: "Down", Tail: tail})
 	client.Expect(t, "Down")
+	for range n {
+		other.send(grpcconn.Message{Type: "Down"})
+		client.Expect(t, "Down")
+	}
+	queued, taken := end.left()
+	if taken > n/2 {
+		t.Fatalf("%d of %d messages were taken for a client that does not read, %d left", taken, n, queued)
+	}
+	// Only the client held the stream back: when it reads, it gets a message that was still queued.
+	read := taken + 1
+	_ = slow.nc.SetReadDeadline(time.Now().Add(grpctest.Patience)) // an error also fails the read
+	if _, err := io.CopyN(io.Discard, slow.nc, int64(read*len(tail))); err != nil {
+		t.Fatalf("the stream does not continue when the client reads: %v", err)
+	}
+	if _, taken := end.left(); taken > read+n/2 {
+		t.Errorf("%d of %d messages were taken for a client that has read %d", taken, n, read)
+	}
 	slow.close()
 	receive(t, "the end of the stream", end.ended)
 }
