@@ -24,7 +24,11 @@ func until(t *testing.T, what string, is func() bool) {
 	waittest.Within(t, patience, what, is)
 }
 
-var caller = http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
+var caller = http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
+
+// hastyCaller is for loops that must go on with another member while one is paused or cut off.
+// No test may fail because one of its requests times out.
+var hastyCaller = http.Client{Timeout: 5 * time.Second, Transport: caller.Transport}
 
 // long is the environment variable that asks for faults that last minutes, as in the other
 // tests of real processes.

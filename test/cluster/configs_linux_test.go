@@ -26,7 +26,7 @@ func (m *member) operate(method, path, body string) (status int, answer []byte) 
 		return 0, nil
 	}
 	m.authorize(request)
-	response, err := (&http.Client{Timeout: patience, Transport: caller.Transport}).Do(request)
+	response, err := caller.Do(request)
 	if err != nil {
 		return 0, nil
 	}

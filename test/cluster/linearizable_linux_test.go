@@ -94,7 +94,7 @@ func (m *member) changeNamespace(id string, call linearizable.Call) (answer line
 		path = path + "?name=" + url.QueryEscape(call.Name)
 	case linearizable.Delete, linearizable.Read:
 	}
-	status, body, err := m.send(method, path)
+	status, body, err := m.send(&hastyCaller, method, path)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return answer, true
@@ -128,7 +128,8 @@ func leaderOf(t *testing.T, members []*member) (leader *member) {
 	until(t, "there is a leader", func() bool {
 		for _, asked := range members {
 			var list opsv1.Members
-			if status, body := asked.call(http.MethodGet, "/rollcall/v1/members"); status != http.StatusOK || json.Unmarshal(body, &list) != nil {
+			status, body, err := asked.send(&hastyCaller, http.MethodGet, "/rollcall/v1/members")
+			if err != nil || status != http.StatusOK || json.Unmarshal(body, &list) != nil {
 				continue
 			}
 			for _, one := range list.Members {

@@ -121,7 +121,7 @@ func (l *load) store() {
 	defer every.Stop()
 	for n := 0; l.ctx.Err() == nil; n++ {
 		id := fmt.Sprint("stored-", n)
-		if l.members[rand.IntN(len(l.members))].createNamespace(id) {
+		if l.members[rand.IntN(len(l.members))].createNamespaceWith(&hastyCaller, id) {
 			l.mu.Lock()
 			l.stored = append(l.stored, id)
 			l.mu.Unlock()
@@ -176,13 +176,13 @@ func (m *member) neighbour(n int) string {
 }
 
 // send sends a request to a member and returns its answer.
-func (m *member) send(method, path string) (status int, body []byte, err error) {
+func (m *member) send(client *http.Client, method, path string) (status int, body []byte, err error) {
 	request, err := http.NewRequest(method, "http://"+m.address()+path, http.NoBody)
 	if err != nil {
 		return 0, nil, err
 	}
 	m.authorize(request)
-	answer, err := caller.Do(request)
+	answer, err := client.Do(request)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -200,7 +200,7 @@ func (m *member) authorize(request *http.Request) {
 
 // call is like send, but the status is 0 if there is no complete answer.
 func (m *member) call(method, path string) (status int, body []byte) {
-	status, body, err := m.send(method, path)
+	status, body, err := m.send(&caller, method, path)
 	if err != nil {
 		return 0, nil
 	}
@@ -220,9 +220,11 @@ func (m *member) get(t *testing.T, path string, to any) {
 const newNamespace = "/nacos/v1/console/namespaces?namespaceName=n&customNamespaceId="
 
 // createNamespace reports whether a member has acknowledged a new namespace.
-func (m *member) createNamespace(id string) bool {
-	status, body := m.call(http.MethodPost, newNamespace+id)
-	return status == http.StatusOK && string(body) == "true"
+func (m *member) createNamespace(id string) bool { return m.createNamespaceWith(&caller, id) }
+
+func (m *member) createNamespaceWith(client *http.Client, id string) bool {
+	status, body, err := m.send(client, http.MethodPost, newNamespace+id)
+	return err == nil && status == http.StatusOK && string(body) == "true"
 }
 
 // namesMissingLeader reports whether a member refuses a new namespace because there is no

@@ -91,7 +91,7 @@ func (l *load) churn(random *rand.Rand) {
 		method := []string{http.MethodPost, http.MethodDelete}[random.IntN(2)]
 		instance := fmt.Sprintf("/nacos/v1/ns/instance?serviceName=random-%d&ip=%s&port=%d",
 			random.IntN(randomServices), l.members[0].neighbour(99), 1+random.IntN(50))
-		l.members[random.IntN(len(l.members))].call(method, instance)
+		_, _, _ = l.members[random.IntN(len(l.members))].send(&hastyCaller, method, instance) // members fail on purpose
 		select {
 		case <-l.ctx.Done():
 		case <-every.C:
