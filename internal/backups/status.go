@@ -221,7 +221,7 @@ func (s *Scheduler) ComparedStatus(ctx context.Context) opsv1.BackupStatus {
 }
 
 // checkStored returns an error if the last backup is gone, or was modified and is now damaged.
-func checkStored(ctx context.Context, store location.Store, last lastBackup) error {
+func checkStored(ctx context.Context, store location.Reader, last lastBackup) error {
 	if last.Backup == nil {
 		return nil
 	}
