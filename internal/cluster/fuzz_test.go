@@ -6,11 +6,44 @@ import (
 	"errors"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
+
+// FuzzHeard checks that the answer to a question has one age for each lease. It needs no log, so it
+// tries far more inputs than FuzzCalls.
+func FuzzHeard(f *testing.F) {
+	lease := registry.Lease{Service: ordersKey(), Instance: registry.InstanceKey{IP: "10.0.0.7", Port: 80, Cluster: "DEFAULT"}}
+	for _, details := range []bool{false, true} {
+		body, err := json.Marshal(question{Leases: []askedLease{{Lease: lease, Overdue: 500}, {}}, Details: details, Libraries: details})
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(body)
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var q question
+		invalid := json.Unmarshal(body, &q)
+		if q.To != "" {
+			return // it would be forwarded; see FuzzCalls
+		}
+		synctest.Test(t, func(t *testing.T) {
+			c := newTrio(t)
+			c.register(registry.Owner{})
+			c.members[1].beat(goAgent)
+			if _, err := c.members[1].tasks.answerHeard(t.Context(), body); (err == nil) != (invalid == nil) {
+				t.Fatalf("got %v for a body whose decoding gives %v", err, invalid)
+			}
+			a, err := c.members[0].tasks.call(t.Context(), "m1", q)
+			if err != nil || len(a.Ages) != len(q.Leases) || len(a.FailFast) > len(q.Leases) {
+				t.Fatalf("got %+v, %v for %d leases", a, err, len(q.Leases))
+			}
+		})
+	})
+}
 
 // FuzzCalls sends a body to every call that decodes one. A member answers or refuses it, and still
 // takes changes afterwards.
