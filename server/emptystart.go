@@ -129,9 +129,9 @@ func (e *emptyStart) Waits(member, objection string) {
 		s.mayLackData.Store(true)
 		e.toldAt = time.Now()
 		if member == e.id {
-			s.logger.Error("this server has no data, and waits instead of starting empty", "reason", objection)
+			s.logger.Error("this server has no data, and waits instead of starting empty", "why", objection)
 		} else {
-			s.logger.Error("this server has no data, and another member keeps the cluster from starting empty", "member", member, "reason", objection)
+			s.logger.Error("this server has no data, and another member keeps the cluster from starting empty", "member", member, "why", objection)
 		}
 	}
 	e.told = objection

@@ -40,7 +40,7 @@ func (s *Server) awaitCurrentData(ctx context.Context, c *components) {
 	var toldAt time.Time
 	for why != nil {
 		if time.Since(toldAt) >= remindEvery {
-			s.logger.Error("this server waits instead of serving old data", "reason", why)
+			s.logger.Error("this server waits instead of serving old data", "why", why)
 			toldAt = time.Now()
 		}
 		if !sleep.For(ctx, oldDataPause) {

@@ -41,7 +41,7 @@ func (a *Accounts) EnsureAdmin(ctx context.Context, admin Admin, log *slog.Logge
 		return "", nil
 	}
 	if why := WeakPassword(user, password); why != "" {
-		log.Warn("the administrator's password is weak: change it with `rollcall users password`", "user", user, "reason", why)
+		log.Warn("the administrator's password is weak: change it with `rollcall users password`", "user", user, "why", why)
 	}
 	return random, nil
 }

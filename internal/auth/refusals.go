@@ -29,7 +29,7 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 	}
 	a.audit(cause, refusal.Phrase())
 	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", now) {
-		a.log.Warn(unknownKeyProblem+"; "+unknownKeyAdvice, "address", cause.From.String())
+		a.log.Warn(unknownKeyProblem+"; "+unknownKeyAdvice, "client", cause.From.String())
 	}
 }
 

@@ -278,7 +278,7 @@ func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin O
 		state.waitingSince = time.Time{}
 	})
 	s.succeed(p)
-	s.log.Info("wrote a backup", "file", pathIn(p.store, e.file()), "bytes", e.size, "duration", time.Since(began).Round(time.Millisecond))
+	s.log.Info("wrote a backup", "file", pathIn(p.store, e.file()), "bytes", e.size, "took", time.Since(began).Round(time.Millisecond))
 	s.noteRemoval(ctx, s.removeOld(ctx, p.store, l, e))
 	return nil
 }

@@ -195,7 +195,7 @@ func TestServe(t *testing.T) {
 	if code := statusOf(t, profiles[1]); code != http.StatusOK {
 		t.Errorf("profiles: status %d", code)
 	}
-	if log := s.stderr.String(); !strings.Contains(log, "variable=[ROLLCALL_LISSTEN]") {
+	if log := s.stderr.String(); !strings.Contains(log, "names=[ROLLCALL_LISSTEN]") {
 		t.Errorf("the unknown variable is not named:\n%s", log)
 	}
 	s.signals <- syscall.SIGTERM
@@ -250,8 +250,8 @@ func TestServeReload(t *testing.T) {
 
 	write("log-level: debug\ncache: 1MiB\n")
 	s.signals <- syscall.SIGHUP
-	s.stderr.waitFor(t, `settings reloaded" setting=\[log-level\]`)
-	s.stderr.waitFor(t, `need a restart" setting=\[cache\]`)
+	s.stderr.waitFor(t, `settings reloaded" changed=\[log-level\]`)
+	s.stderr.waitFor(t, `need a restart" keys=\[cache\]`)
 
 	write("log-level: loud\nlissten: x\n")
 	s.signals <- syscall.SIGHUP

@@ -92,7 +92,7 @@ type LeaderTasks struct {
 // reconnected to this member.
 func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
 	return &LeaderTasks{
-		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "cluster"),
+		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "member"),
 		started: time.Now(), silent: map[registry.MemberRun]*silence{},
 	}
 }

@@ -180,7 +180,7 @@ func (t *LeaderTasks) noteAnswer(m Member, err error) {
 		t.gaps.unanswered[id] = time.Now()
 	case !since.IsZero() && time.Since(since) > unansweredLog:
 		t.log.Warn("a member reports, but the leader cannot ask it for heartbeats, so silent instances expire later; check the network to its cluster port",
-			"member", id, "duration", unreachableGrace, "err", err)
+			"member", id, "delay", unreachableGrace, "err", err)
 		t.gaps.unanswered[id] = time.Time{}
 	}
 }

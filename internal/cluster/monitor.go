@@ -227,7 +227,7 @@ func (n *Node) watchMembers(ctx context.Context) {
 				key := memberProblem{m.ID, p.Kind}
 				current[key] = true
 				if !logged[key] && isLoggedHere(p.Kind) {
-					n.logger.Warn("a member has a problem", "member", m.ID, "address", m.Server, "reason", p.Text, "advice", p.Advice)
+					n.logger.Warn("a member has a problem", "member", m.ID, "server", m.Server, "problem", p.Text, "advice", p.Advice)
 				}
 			}
 		}

@@ -146,7 +146,7 @@ func (s *TimeSync) Run(ctx context.Context) error {
 		offset := s.Clock.Offset()
 		far := offset.Abs() >= warnOffset
 		if far && !warned {
-			s.Log.Warn("the clock of this machine differs from the time that the cluster uses; synchronize the clocks of all members", "duration", offset)
+			s.Log.Warn("the clock of this machine differs from the time that the cluster uses; synchronize the clocks of all members", "difference", offset)
 		}
 		warned = far
 		select {

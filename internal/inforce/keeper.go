@@ -264,7 +264,7 @@ func (k *Keeper) handOver(r *record, voters []offer) (missing []string) {
 	if best == "" || time.Now().Before(k.nextHandOver) {
 		return missing
 	}
-	k.log.Warn("this member lacks targets of notifications, and hands the leadership over", "target", missing, "member", best)
+	k.log.Warn("this member lacks targets of notifications, and hands the leadership over", "targets", missing, "member", best)
 	if err := k.deps.Leadership.HandOverTo(best); err != nil { // each attempt delays the changes of clients
 		k.log.Warn("the leadership was not handed over", "err", err)
 		k.handOverPause = backoff.Policy{First: askEvery, Max: time.Minute}.Next(k.handOverPause)

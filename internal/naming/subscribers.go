@@ -78,7 +78,7 @@ func (c *Core) answerSubscribers(_ context.Context, question []byte) ([]byte, er
 	}
 	list := c.ownSubscribers(&q)
 	if len(list) > maxRemoteSubscribers {
-		c.slog.Warn("another member asks for more subscribers than fit into an answer", "count", len(list), "limit", maxRemoteSubscribers)
+		c.slog.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
 		list = list[:maxRemoteSubscribers]
 	}
 	remote := make([]remoteSubscriber, len(list))

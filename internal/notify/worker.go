@@ -222,7 +222,7 @@ func (w *worker) deliver(ctx context.Context, p *progress, box *outbox, items []
 func (w *worker) noteSuccess() {
 	w.sent.Add(1)
 	if w.failures > 0 {
-		w.log.Info("notifications are delivered again", "count", w.failures)
+		w.log.Info("notifications are delivered again", "failures", w.failures)
 	}
 	w.failures = 0
 	w.retry = time.Time{}
@@ -245,7 +245,7 @@ func (w *worker) noteFailure(box *outbox, b *batch, result *outcome) (giveUp boo
 	w.unsent.Add(1)
 	if w.failures == 0 && w.problem.Load() == nil {
 		w.failingSince = now
-		w.log.Warn("a notification was not delivered, and will be sent again", "err", result.err, "reason", result.answer)
+		w.log.Warn("a notification was not delivered, and will be sent again", "err", result.err, "answer", result.answer)
 	}
 	w.failures++
 	w.failed = now

@@ -87,7 +87,7 @@ func (s *Site) Promote(ctx context.Context, user string, force, dryRun bool) (op
 	if err != nil {
 		return plan, err
 	}
-	s.log.Warn("this site was promoted to a primary", "user", user, "before", r.primaryText(), "forced", plan.Refusal != "")
+	s.log.Warn("this site was promoted to a primary", "user", user, "former_primary", r.primaryText(), "forced", plan.Refusal != "")
 	plan.Done = true
 	return plan, nil
 }

@@ -149,14 +149,14 @@ func (s *serve) run(ctx context.Context) error {
 // warn logs which environment variables and files were ignored.
 func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 	if len(loaded.UnknownEnv) > 0 {
-		s.log.Warn("unknown environment variables are ignored", "variable", loaded.UnknownEnv)
+		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
 	}
 	if len(loaded.KubernetesEnv) > 0 {
 		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod keeps them away",
-			"variable", loaded.KubernetesEnv)
+			"names", loaded.KubernetesEnv)
 	}
 	for _, hint := range loaded.NacosEnv {
-		s.log.Warn("an environment variable of Nacos is ignored", "variable", hint.Name, "advice", hint.Advice)
+		s.log.Warn("an environment variable of Nacos is ignored", "name", hint.Name, "advice", hint.Advice)
 	}
 	if loaded.EmptyFile {
 		s.log.Warn("the settings file has no settings", "file", s.configFile())
@@ -184,7 +184,7 @@ func (s *serve) setAuth() {
 func (s *serve) warnIfOpen() {
 	addresses := s.running.Server.Addresses()
 	if !s.running.Server.Auth.Enabled && !allLoopback(addresses) {
-		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "address", addresses)
+		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "listen", addresses)
 	}
 }
 
@@ -350,8 +350,8 @@ func (s *serve) reload(srv *server.Server) {
 		return
 	}
 	srv.Reload(s.running.Server)
-	s.log.Info("settings reloaded", "setting", changed)
+	s.log.Info("settings reloaded", "changed", changed)
 	if len(restart) > 0 {
-		s.log.Warn("settings changed that need a restart", "setting", restart)
+		s.log.Warn("settings changed that need a restart", "keys", restart)
 	}
 }

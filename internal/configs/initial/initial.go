@@ -87,7 +87,7 @@ func (i Importer) store(ctx context.Context, all *set) error {
 	}
 	for _, change := range request.Changes {
 		if change.Warning != "" {
-			i.Log.Warn("an imported configuration has a syntax warning", "config", change.Key.String(), "reason", change.Warning)
+			i.Log.Warn("an imported configuration has a syntax warning", "config", change.Key.String(), "warning", change.Warning)
 		}
 	}
 	i.Log.Info("imported the first configurations", "count", len(outcomes))
@@ -150,7 +150,7 @@ func (s *set) read(ctx context.Context, source string) error {
 }
 
 func (s *set) leftOut(path, name, reason string) {
-	s.log.Warn("a part of the first configurations is left out", "file", path, "name", name, "reason", reason)
+	s.log.Warn("a part of the first configurations is left out", "source", path, "name", name, "reason", reason)
 }
 
 func (s *set) readFolder(ctx context.Context, dir, namespace string) (changes []catalog.Change, err error) {
@@ -205,7 +205,7 @@ func (s *set) readDump(r io.Reader, path, namespace string) (changes []catalog.C
 		return nil, err
 	}
 	for _, note := range dump.Notes {
-		s.log.Warn("a dump of the first configurations is unusual", "file", path, "reason", note)
+		s.log.Warn("a dump of the first configurations is unusual", "source", path, "note", note)
 	}
 	for _, skipped := range dump.Skipped {
 		s.leftOut(path, skipped.Name, skipped.Reason)

@@ -57,7 +57,7 @@ func (a *API) recheckAccess() {
 		}
 		if len(suspended) > 0 {
 			a.log.Warn("subscriptions are suspended until the client has the permission again, or has logged in again",
-				"client_id", c.id, "count", len(suspended), "service", serviceResource(suspended[0].Service).String())
+				"client_id", c.id, "count", len(suspended), "first", serviceResource(suspended[0].Service).String())
 		}
 		if len(resumed) > 0 {
 			a.log.Info("subscriptions resumed", "client_id", c.id, "count", len(resumed))

@@ -116,7 +116,7 @@ func New(cfg Config, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)},
-		ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpc"),
+		ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
 	a.calls.New = func() any { return new(call) }

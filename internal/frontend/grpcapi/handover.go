@@ -132,7 +132,7 @@ const evictAfter = 10 * time.Second
 // it asked. With Evict, it also asks clients that connect meanwhile, and returns after every
 // client that it asked has left or was evicted. It stops when ctx ends.
 func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
-	a.log.Info("clients are asked to go to other servers", "count", a.Count(), "per_second", h.PerSecond)
+	a.log.Info("clients are asked to go to other servers", "clients", a.Count(), "per_second", h.PerSecond)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	room := make(chan struct{}, shedAtOnce)
@@ -267,7 +267,7 @@ func (a *API) shedDown(ctx context.Context, s shed) {
 		return
 	}
 	slices.SortFunc(list, func(a, b naming.Connection) int { return cmp.Compare(b.Since, a.Since) })
-	a.log.Info("clients are asked to go to another server", "count", surplus, "address", s.redirect)
+	a.log.Info("clients are asked to go to another server", "clients", surplus, "redirect", s.redirect)
 	var asked sync.WaitGroup
 	defer asked.Wait()
 	room := make(chan struct{}, shedAtOnce)

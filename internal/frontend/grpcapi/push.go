@@ -210,8 +210,8 @@ func (d *delivery) drop(size int) {
 	delete(c.pending, d.id)
 	c.mu.Unlock()
 	d.acknowledged()
-	a.log.Warn("a push is larger than the client accepts", "namespace", d.sub.Service.Namespace, "group", d.sub.Service.Group,
-		"service", d.sub.Service.Name, "bytes", size, "client_id", c.id, "agent", d.sub.Agent)
+	a.log.Warn("a push is larger than the client accepts", "service", d.sub.Service.Grouped(), "namespace", d.sub.Service.Namespace,
+		"bytes", size, "client_id", c.id, "agent", d.sub.Agent)
 	a.observer.PushEnded(TooLarge, a.since(d.changed))
 	d.record(registry.PushFailed, phrase.New("push-too-large", "larger than the client takes"), a.since(d.changed))
 }

@@ -125,7 +125,7 @@ func (s *clientStream) setUp(p *grpcv2.Payload) {
 	c.touch(a.core.Now())
 	if c.register(who) && dropped > 0 {
 		a.log.Warn("labels of a client are left out: there are too many, or they are too long",
-			"client_id", c.id, "count", dropped, "kept", len(who.labels))
+			"client_id", c.id, "dropped", dropped, "kept", len(who.labels))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

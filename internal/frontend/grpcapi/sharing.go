@@ -32,7 +32,7 @@ func (c *client) clientFor(who *identity) *client {
 		if have == nil || have.matches(who) {
 			if have != nil && c.hasStream() && !c.warned.Swap(true) {
 				c.api.log.Warn("clients that cannot be distinguished share a connection and count as one, so their instances replace each other;  "+
-					"let the proxy between forward TCP, or give the clients different application names", "client_id", c.id, "address", who.ip, "app", who.app)
+					"let the proxy between forward TCP, or give the clients different application names", "client_id", c.id, "ip", who.ip, "app", who.app)
 			}
 			return c
 		}
@@ -55,7 +55,7 @@ func (c *client) clientFor(who *identity) *client {
 	other.shared.Store(shared)
 	shared.clients = append(shared.clients, other)
 	c.api.log.Warn("several clients share a connection through a proxy; they are distinguished by IP address and application",
-		"client_id", other.id, "first_client_id", c.id, "count", len(shared.clients))
+		"client_id", other.id, "first", c.id, "clients", len(shared.clients))
 	return other
 }
 

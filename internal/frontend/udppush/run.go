@@ -97,7 +97,7 @@ func (s *Sender) send(d delivery) {
 		if s.acks.drop(d) {
 			s.finished(Unsent, d)
 		}
-		s.log.Warn("cannot send a push", "address", d.sub.Addr, "bytes", len(d.packet.bytes), "err", err)
+		s.log.Warn("cannot send a push", "addr", d.sub.Addr, "bytes", len(d.packet.bytes), "err", err)
 		return
 	}
 	if !d.again {

@@ -153,13 +153,13 @@ func (e *Expirer) logBrake() {
 	for _, n := range notes {
 		log := e.log.With("namespace", n.service.Namespace, "group", n.service.Group, "service", n.service.Name)
 		if n.held {
-			log.Warn("the brake delays the removal of silent instances", "reason", n.detail)
+			log.Warn("the brake delays the removal of silent instances", "why", n.detail)
 		} else {
-			log.Warn("the brake is released: silent instances are removed", "reason", n.detail)
+			log.Warn("the brake is released: silent instances are removed", "why", n.detail)
 		}
 	}
 	if lost > 0 {
-		e.log.Warn("the brake acted on more services than are logged", "count", lost)
+		e.log.Warn("the brake acted on more services than are logged", "services", lost)
 	}
 }
 

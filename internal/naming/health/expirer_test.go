@@ -218,7 +218,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 		`msg="the brake delays the removal of silent instances"`:          maxBrakeNotes,
 		`msg="the brake is released: silent instances are removed"`:       maxBrakeNotes,
 		`msg="the brake acted on more services than are logged"`:          2,
-		`service=svc-0 reason="10 of 10 instances fell silent at once"`:   1,
+		`service=svc-0 why="10 of 10 instances fell silent at once"`:      1,
 		`component=expiry namespace=public group=DEFAULT_GROUP service=s`: 2 * maxBrakeNotes,
 	} {
 		if got := strings.Count(text.String(), line); got != n {

@@ -108,7 +108,7 @@ func (m *Monitor) logChanges(opened []problem.Problem, ended map[string]*problem
 	}
 	for i := range opened {
 		if p := &opened[i]; admit(p) {
-			m.log.Warn("a problem has opened", "kind", p.Kind, "subject", p.Subject, "reason", p.Cause.EN)
+			m.log.Warn("a problem has opened", "kind", p.Kind, "subject", p.Subject, "cause", p.Cause.EN)
 		}
 	}
 	for _, p := range ended {

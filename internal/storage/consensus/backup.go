@@ -105,7 +105,7 @@ func (l *Log) Restore(r io.Reader) (BackupInfo, error) {
 	if err := l.replace(n, spool, info, size); err != nil {
 		return BackupInfo{}, err
 	}
-	l.log.Info("restored a backup", "index", info.Index, "member", info.ID, "made_at", info.Time)
+	l.log.Info("restored a backup", "index", info.Index, "made_by", info.ID, "made_at", info.Time)
 	return info, nil
 }
 

@@ -282,7 +282,7 @@ func (l *Log) drain() {
 	select {
 	case <-done:
 	case <-time.After(drainTime):
-		l.log.Warn("closing with unfinished proposals", "duration", drainTime)
+		l.log.Warn("closing with unfinished proposals", "after", drainTime)
 	}
 }
 

@@ -160,7 +160,7 @@ func (c *cluster) found(ctx context.Context) error {
 				awaited = seeder
 			}
 		case !told:
-			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "count", len(founders))
+			c.log.Info("waiting for other members", "join", own.Join, "expected", own.Expect, "present", len(founders))
 		case time.Since(started) >= warnAt:
 			warnAt = time.Since(started) + explainEvery
 			c.explainWait(len(founders), survivors, faults)
@@ -180,9 +180,9 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
 	case faults == nil:
 		c.log.Warn("still waiting: the join list leads to no cluster and to too few servers with the same bootstrap-expect",
-			"join", own.Join, "expected", own.Expect, "count", present)
+			"join", own.Join, "expected", own.Expect, "present", present)
 	default:
-		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "count", present, "err", faults)
+		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", present, "err", faults)
 	}
 }
 
@@ -195,7 +195,7 @@ func (c *cluster) foundAlone(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case cluster := <-c.invited:
-			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster_id", cluster)
+			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
 			return c.belong(cluster)
 		case <-time.After(invitationTime):
 		}

@@ -114,14 +114,14 @@ func (f findings) empty() bool { return f.newest.index == 0 && f.log.Last == 0 }
 // setAside logs the findings and moves damaged snapshots out of the snapshot directory.
 func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 	if f.log.Cut {
-		logger.Warn("the log file was truncated in an unused part; no data is lost", "file", filepath.Join(cfg.Dir, logfile.Name))
+		logger.Warn("the log file was truncated in an unused part; no data is lost", "path", filepath.Join(cfg.Dir, logfile.Name))
 	}
 	for _, name := range f.damaged {
 		aside := filepath.Join(cfg.Dir, "damaged-"+name.id)
 		if err := os.Rename(filepath.Join(cfg.Dir, snapshotsName, name.id), aside); err != nil {
 			return datadir.Explain("rename", aside, err)
 		}
-		logger.Warn("a snapshot is damaged; no data is lost, because the previous snapshot and the log contain it", "copy", aside)
+		logger.Warn("a snapshot is damaged; no data is lost, because the previous snapshot and the log contain it", "moved_to", aside)
 	}
 	// An interrupted first start leaves a term but no list of members, and the library
 	// would never elect a leader. A member of a cluster keeps the file if it may contain

@@ -80,7 +80,7 @@ func (c *cluster) replacePredecessor(m Member) error {
 		if _, ok := c.reachable(old.ID); ok || old.ID == c.cfg.ID {
 			return fmt.Errorf("the address %s belongs to member %s, which is running: give each member its own", m.Address, old.ID)
 		}
-		c.log.Warn("a server returned without its data; it joins as a new member and its previous member is removed", "member", m.ID, "address", m.Address, "before", old.ID)
+		c.log.Warn("a server returned without its data; it joins as a new member and its previous member is removed", "member", m.ID, "address", m.Address, "predecessor", old.ID)
 		if err := c.remove(old); err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ func (t *transport) allKeptGrant(granted raft.ServerID, args *raft.RequestPreVot
 		if err := t.NetworkTransport.RequestPreVote(s.ID, s.Address, args, &resp); err != nil {
 			if _, logged := t.missedKept.LoadOrStore(s.ID, true); !logged {
 				c.log.Warn("the first election after `members recover` needs all kept members; start the missing one, or recover again without it",
-					"member", string(s.ID), "err", err)
+					"missing", string(s.ID), "err", err)
 			}
 			return false
 		}

@@ -3,8 +3,8 @@ package consensus
 import (
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,8 +72,7 @@ func TestRecoverAgainWithoutAMemberThatDoesNotStart(t *testing.T) {
 		c.logger = slog.New(slog.NewTextHandler(&log, nil))
 		c.start(kept[1])
 		c.start(kept[2])
-		missing := regexp.MustCompile("needs all kept members.* member=" + kept[0].ID)
-		until(t, "the log names the missing member", func() bool { return missing.MatchString(log.take()) })
+		until(t, "the log names the missing member", func() bool { return strings.Contains(log.take(), "missing="+kept[0].ID) })
 		c.halt(c.members[kept[1].ID], c.members[kept[2].ID])
 		c.recover(kept[1:]...)
 		c.start(kept[1])

@@ -81,7 +81,7 @@ func (w *watcher) checkRoutes() {
 	w.detoured = time.Now()
 	w.log.Warn("a member can reach this leader only through another one, which becomes the leader; check the network between the two",
 		"member", member, "address", w.addressOf(member), "own_address", w.identity().Address,
-		"leader", way.via, "leader_address", w.addressOf(way.via))
+		"new_leader", way.via, "new_leader_address", w.addressOf(way.via))
 	if err := w.raft.Load().LeadershipTransferToServer(next.ID, next.Address).Error(); err != nil {
 		w.log.Warn("the leadership was not handed over", "err", err)
 	}

@@ -184,7 +184,7 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 		}
 		switch {
 		case leaderless && l.fsm.applied.Load() > 0 && c.hasJoined():
-			l.log.Error("there is no leader; serving the data on this member's disk", "duration", leaderlessStart)
+			l.log.Error("there is no leader; serving the data on this member's disk", "after", leaderlessStart)
 			return nil
 		case leaderless && !warned:
 			warned = true

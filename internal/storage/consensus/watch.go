@@ -97,7 +97,7 @@ func (w *watcher) checkSpeed() {
 	case time.Since(w.fast) < slowTime:
 	default:
 		if !w.slow {
-			w.log.Warn("the disk is slow, which delays changes", "duration", took/time.Duration(n))
+			w.log.Warn("the disk is slow, which delays changes", "write", took/time.Duration(n))
 		}
 		w.slow = true
 		if w.leads() && time.Since(w.handedOver) >= handOverEvery {
@@ -164,7 +164,7 @@ func (w *watcher) checkSymptoms() {
 		switch was := w.logged[m.ID]; p.Kind {
 		case was:
 		case SymptomCopying:
-			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "step", p.Text)
+			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "progress", p.Text)
 		case "":
 			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
 		default:

@@ -64,7 +64,7 @@ func open(name string, logger *slog.Logger, steps migrations) (_ *Dir, err error
 	if err := os.MkdirAll(path, dirMode); err != nil {
 		return nil, Explain("create data directory", path, err)
 	}
-	d := &Dir{path: path, log: logger.With("component", "datadir")}
+	d := &Dir{path: path, log: logger.With("component", "store")}
 	if err := d.acquire(); err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func open(name string, logger *slog.Logger, steps migrations) (_ *Dir, err error
 		return nil, err
 	}
 	if removed > 0 {
-		d.log.Info("removed left-over temporary files", "count", removed, "data_dir", path)
+		d.log.Info("removed left-over temporary files", "count", removed, "path", path)
 	}
 	if err := d.loadFormat(steps); err != nil {
 		return nil, err

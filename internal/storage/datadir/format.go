@@ -123,7 +123,7 @@ func (d *Dir) migrate(have format, steps migrations) error {
 	if err := have.write(d.path); err != nil {
 		return err
 	}
-	d.log.Info("migrated the data directory", "data_dir", d.path, "format", have.Format, "copy", saved)
+	d.log.Info("migrated the data directory", "path", d.path, "format", have.Format, "copy", saved)
 	return nil
 }
 

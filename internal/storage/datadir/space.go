@@ -87,9 +87,9 @@ func (d *Dir) spaceLow(s Space, floor uint64, was bool) bool {
 	switch {
 	case low && !was:
 		d.log.Warn("disk space is low; persistent changes will be refused when it runs out",
-			"data_dir", d.location(), "free_bytes", s.Free, "limit", floor)
+			"path", d.location(), "free_bytes", s.Free, "floor_bytes", floor)
 	case was && !low:
-		d.log.Info("disk space is no longer low", "data_dir", d.location(), "free_bytes", s.Free)
+		d.log.Info("disk space is no longer low", "path", d.location(), "free_bytes", s.Free)
 	}
 	return low
 }

@@ -120,7 +120,7 @@ func (l *Log) repairEnd(s *segment) (ending, error) {
 	}
 	s.last = max(end.seq, s.first-1)
 	if s.damaged > 0 {
-		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "count", s.damaged)
+		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", s.damaged)
 	}
 	return end, nil
 }

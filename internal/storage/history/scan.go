@@ -172,6 +172,6 @@ func (l *Log) saveLineStats(s *segment, seen lineStats, complete bool) {
 	s.damaged = max(s.damaged, seen.damaged)
 	l.mu.Unlock()
 	if worse {
-		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "count", seen.damaged)
+		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", seen.damaged)
 	}
 }

@@ -223,7 +223,7 @@ func (w *writer) write(p piece) error {
 	}
 	w.markWritten(p)
 	if p.lost > 0 {
-		w.log.Error("records of the history are lost: the disk did not keep up", "count", p.lost)
+		w.log.Error("records of the history are lost: the disk did not keep up", "records", p.lost)
 		signal(w.wanted)
 	}
 	w.unsynced += len(p.data)

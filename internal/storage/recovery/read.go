@@ -88,6 +88,6 @@ func (k *Snapshotter) setAside(damage error) error {
 		return datadir.Explain("rename", k.path, err)
 	}
 	k.log.Error("the snapshot of ephemeral instances is damaged; instances that are neither in its sound part nor in the history return with the next heartbeat or connection of their clients",
-		"err", damage, "copy", aside)
+		"err", damage, "moved_to", aside)
 	return datadir.SyncDir(filepath.Dir(k.path))
 }

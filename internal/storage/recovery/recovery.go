@@ -133,7 +133,7 @@ func (m *State) Restore(ctx context.Context) error {
 			"lost", sum.Lost, "missing", sum.Missing, "damaged", sum.Damaged)
 	}
 	if counts.Ephemeral > 0 {
-		k.log.Info("remembered ephemeral instances", "count", counts.Ephemeral, "connections", len(k.clients))
+		k.log.Info("remembered ephemeral instances", "instances", counts.Ephemeral, "connections", len(k.clients))
 	}
 	m.snap = nil
 	return nil

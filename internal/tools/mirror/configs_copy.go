@@ -154,7 +154,7 @@ func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *Co
 }
 
 func (m *Configs) noteCopied(key admin.Key, to *ConfigSide, now admin.Config) {
-	m.log.Info("copied a configuration", "config", key.String(), "registry", to.Name, "deleted", !now.Exists())
+	m.log.Info("copied a configuration", "name", key.String(), "registry", to.Name, "deleted", !now.Exists())
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.copied++

@@ -195,7 +195,7 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 		if err := target.Admin.Override(ctx, service, *listed, o); err != nil {
 			return err
 		}
-		m.log.Info("copied an override", "service", service.String(), "instance", listed.Addr(), "value", o.String(), "registry", target.Name)
+		m.log.Info("copied an override", "service", service.String(), "instance", listed.Addr(), "values", o.String(), "registry", target.Name)
 	}
 	e.listed = listed
 	return nil

@@ -52,7 +52,7 @@ func Load(cfg Config, logger *slog.Logger) (*Files, error) {
 	f.tried = m.sum
 	f.current.Store(m)
 	if m.expired(time.Now()) {
-		f.log.Warn("certificate has expired", "domain", m.names, "not_after", m.notAfter)
+		f.log.Warn("certificate has expired", "names", m.names, "not_after", m.notAfter)
 	}
 	return f, nil
 }
@@ -116,7 +116,7 @@ func (f *Files) reloadIfChanged(again bool) {
 		return
 	}
 	f.current.Store(next)
-	f.log.Info("certificate reloaded", "domain", next.names, "not_after", next.notAfter)
+	f.log.Info("certificate reloaded", "names", next.names, "not_after", next.notAfter)
 }
 
 // content is the unparsed content of the files.

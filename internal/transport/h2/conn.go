@@ -134,7 +134,7 @@ func (c *conn) serve() {
 	if errors.As(err, &fault) {
 		c.endWithError(fault)
 	}
-	c.server.log.Debug("connection ended", "client_id", c.peer, "err", err)
+	c.server.log.Debug("connection ended", "client_id", c.peer, "reason", err)
 }
 
 // handshake reads the client's preface and its first frame, which must be settings.

@@ -50,7 +50,7 @@ func New(cfg Config, memory *budget.Budget, router *Router, log *slog.Logger) (*
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("http: %w", err)
 	}
-	s := &Server{cfg: cfg, budget: memory, router: router, log: log.With("component", "http"), maxFiles: socket.MaxDescriptors()}
+	s := &Server{cfg: cfg, budget: memory, router: router, log: log.With("component", "httpapi"), maxFiles: socket.MaxDescriptors()}
 	s.admission = admission.New(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.pollers = admission.New(pollersFactor*cfg.MaxConns, pollersFactor*cfg.MaxConnsPerIP)
 	s.exchanges.New = func() any { return newExchange() }

@@ -120,7 +120,7 @@ func (m *Mux) Serve(ctx context.Context, ln net.Listener) error {
 			return fmt.Errorf("accept: %w", err)
 		default:
 			delay = retries.Next(delay)
-			m.log.Error("cannot accept connections", "err", err, "duration", delay)
+			m.log.Error("cannot accept connections", "err", err, "pause", delay)
 			if !sleep.For(ctx, delay) {
 				return nil
 			}
@@ -157,7 +157,7 @@ func (m *Mux) serve(ctx context.Context, nc net.Conn) {
 	backend, nc, prefix, err := m.findBackend(ctx, nc)
 	<-m.pending
 	if err != nil {
-		m.log.Debug("connection closed", "err", err, "client_id", nc.RemoteAddr())
+		m.log.Debug("connection closed", "reason", err, "client_id", nc.RemoteAddr())
 		_ = nc.Close()
 		return
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"strconv"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -110,7 +109,7 @@ func (a *API) restore(x *httpd.Exchange) (any, error) {
 		return nil, restoreFailure(&body, err)
 	}
 	a.log.Warn("durable state restored from a backup",
-		"made_at", time.UnixMilli(info.Time), "member", info.ID, "bytes", body.n, "address", x.Client().String())
+		"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
 	return opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)}, nil
 }
 
