@@ -137,7 +137,7 @@ bench: ## run the benchmarks (BENCH, COUNT) and compare them with BASELINE
 # Times are those of one machine and one hour, so the baseline has none: it keeps
 # what is allocated, and what benchmarks report of themselves in bytes.
 bench-baseline: bench ## run the benchmarks and make their allocations the BASELINE
-	sed -E 's/[ \t]+[0-9.e+-]+ (ns\/op|MB\/s)//g' bin/bench.txt | grep -E '^(goos|goarch|pkg|Benchmark.* (B|allocs)\/)' > $(BASELINE)
+	sed -E 's/[ \t]+[0-9.e+-]+ (ns\/op|cpu-ms\/op|MB\/s)//g' bin/bench.txt | grep -E '^(goos|goarch|pkg|Benchmark.* (B|allocs)\/)' > $(BASELINE)
 
 # The release is built by its own Makefile, which has its flags for the compiler.
 RELEASED_BIN := bin/rollcall-$(RELEASED)

@@ -58,4 +58,3 @@ func readUploads(t *testing.T, dir string, c *Case) {
 		s.Upload.Text = string(data)
 	}
 }
-
