@@ -2,6 +2,8 @@ package modern
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"math"
 	"net/netip"
 	"strings"
@@ -51,22 +53,25 @@ func TestUsedClusters(t *testing.T) {
 
 func TestNamespaceTexts(t *testing.T) {
 	for _, tt := range []struct {
-		name string
-		err  error
-		ok   bool
+		id, name string
+		want     string // a part of the refusal; empty if there is none
 	}{
-		{"an ID", checkNamespaceID("a_B-9"), true},
-		{"no ID", checkNamespaceID(""), true},
-		{"the longest ID", checkNamespaceID(strings.Repeat("a", 64)), true},
-		{"a longer ID", checkNamespaceID(strings.Repeat("a", 65)), false},
-		{"an ID with a dot", checkNamespaceID("a.b"), false},
-		{"a name", checkNamespaceName("Team Ä"), true},
-		{"no name", checkNamespaceName(""), false},
-		{"a name with a sign", checkNamespaceName("a#b"), false},
-		{"a long name", checkNamespaceName(strings.Repeat("ä", 129)), false},
+		{"a_B-9", "Team Ä", ""},
+		{strings.Repeat("a", 64), "n", ""},
+		{strings.Repeat("a", 65), "n", "mismatch the pattern"},
+		{strings.Repeat("a", 129), "n", "too long namespaceId, over 128"},
+		{"a.b", "n", "namespaceId [a.b] mismatch the pattern"},
+		{"dev", "", "namespaceName [] contains illegal char"},
+		{"dev", "a#b", "namespaceName [a#b] contains illegal char"},
+		{"dev", strings.Repeat("ä", 129), "namespaceName"},
 	} {
-		if (tt.err == nil) != tt.ok {
-			t.Errorf("%s: got %v", tt.name, tt.err)
+		n := registry.Namespace{ID: tt.id, Name: tt.name}
+		got := ""
+		if fault, ok := errors.AsType[*Fault](refuseNamespace(n, naming.CheckNewNamespace(n))); ok {
+			got = fmt.Sprint(fault.Data)
+		}
+		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
+			t.Errorf("%q, %q: got %q, want %q", tt.id, tt.name, got, tt.want)
 		}
 	}
 }
