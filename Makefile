@@ -99,7 +99,7 @@ test-race: bin/gotest
 	@$(GOTEST) run -race -vet=off -timeout 30m -p 2 -parallel 8 ./internal/frontend/console $(call packages,internal/arch test/cluster test/memory test/upgrade)
 
 test-models: bin/gotest
-	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
+	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./internal/problem/detect ./server
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
 # These tests run last and alone, because starved servers miss
@@ -112,8 +112,8 @@ test-processes: bin/gotest
 	@cd bench && $(GOTEST) run -race -vet=off ./...
 
 # Tests that run without the race detector: the first two use a single goroutine, the third counts
-# allocations, and the last simulates 40 clusters, instead of one with the race detector.
-RACELESS := TestModel|TestDurableStateDependsOnTheLogAlone|TestAllocations|TestSimulation
+# allocations, and the last two simulate many clusters, of which only a few run with the race detector.
+RACELESS := TestModel|TestDurableStateDependsOnTheLogAlone|TestAllocations|TestSimulation|TestScenariosOnCluster
 
 golden: ## replay the recordings of real servers
 	$(GO) test -count=1 -parallel 8 ./test/golden/...

@@ -19,14 +19,27 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// TestScenarios runs the files in testdata, on a standalone server and on three members. With -short, each file runs
-// once, on as few servers as it needs. testdata/README.md describes the steps.
+// TestScenarios runs the files in testdata, each on as few servers as it needs. testdata/README.md describes the steps.
 func TestScenarios(t *testing.T) {
+	eachScenario(t, func(t *testing.T, file, text string) {
+		if mentionsMembers(text) {
+			runScenario(t, 3, file, text)
+		} else {
+			runScenario(t, 1, file, text)
+		}
+	})
+}
+
+func mentionsMembers(scenario string) bool {
+	return regexp.MustCompile(`(?m)^ *(member|majority) | (member|knows)=`).MatchString(scenario)
+}
+
+// eachScenario runs a parallel subtest for each file in testdata.
+func eachScenario(t *testing.T, test func(t *testing.T, file, text string)) {
 	files, err := filepath.Glob("testdata/*/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("there are no scenarios", err)
 	}
-	aboutMembers := regexp.MustCompile(`(?m)^ *(member|majority) | (member|knows)=`)
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file))+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
@@ -34,13 +47,7 @@ func TestScenarios(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			needsCluster := aboutMembers.Match(text)
-			if !needsCluster {
-				t.Run("standalone", func(t *testing.T) { runScenario(t, 1, file, string(text)) })
-			}
-			if needsCluster || !testing.Short() {
-				t.Run("cluster", func(t *testing.T) { runScenario(t, 3, file, string(text)) })
-			}
+			test(t, file, string(text))
 		})
 	}
 }

@@ -1,0 +1,18 @@
+//go:build !race
+
+package detect
+
+import "testing"
+
+// TestScenariosOnCluster checks that three members send the same messages as a standalone server. With the race
+// detector it would take minutes.
+func TestScenariosOnCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it repeats the scenarios on three members")
+	}
+	eachScenario(t, func(t *testing.T, file, text string) {
+		if !mentionsMembers(text) {
+			runScenario(t, 3, file, text)
+		}
+	})
+}
