@@ -41,7 +41,7 @@ func TestListenersAndHealth(t *testing.T) {
 
 		r.store.NoteRefusal(keys["10.0.0.3"], &catalog.Client{User: "bob", Address: "10.0.0.4"})
 		health := call[opsv1.ConfigHealth](r, 200, "GET /configs/health", "")
-		equal(t, "counts", []int{health.Configs, int(health.MaxConfigs), int(health.LoopingTotal)}, []int{3, int(r.store.Config().MaxCount), 0})
+		equal(t, "counts", []int{health.Configs, health.MaxConfigs, health.LoopingTotal}, []int{3, r.store.Config().MaxCount, 0})
 		equal(t, "unencrypted", health.Unencrypted, []opsv1.ConfigKey{opsv1.ConfigKey(keys["10.0.0.2"])})
 		equal(t, "refused", health.Refused, []opsv1.RefusedRead{
 			{ConfigKey: opsv1.ConfigKey(keys["10.0.0.3"]), User: "bob", Address: "10.0.0.4", Time: time.Now().UnixMilli(), Count: 1},
