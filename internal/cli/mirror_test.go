@@ -200,7 +200,7 @@ func TestRestartedMirrorUndoesNothing(t *testing.T) {
 		return strings.Count(status, "may have been removed") == 2 && strings.Contains(status, "weight is 7 instead of 1")
 	})
 	m.interrupt()
-	if got := here("instances", "list", "pg"); strings.Contains(got, "127.0.0.1:36") || !strings.Contains(got, "role=replica") {
+	if got := here("instances", "list", "pg"); strings.Contains(got, "\n127.0.0.1:36 ") || !strings.Contains(got, "role=replica") {
 		t.Errorf("the mirror has undone a change: %s", got)
 	}
 }
