@@ -74,6 +74,25 @@ func (c *Core) Register(ctx context.Context, cause command.Cause, r Registration
 	return c.deregisterElsewhere(ctx, cause, &r)
 }
 
+// CheckInstances checks the fields and limits of instances before the first one is registered by the
+// rules of 1.x, so that a caller can refuse the whole list. It changes nothing.
+func (c *Core) CheckInstances(key registry.ServiceKey, list []registry.Instance) error {
+	added := map[registry.InstanceKey]bool{}
+	for _, i := range list {
+		r := Registration{Service: key, Instance: i}
+		if err := c.checkRegistration(&r); err != nil {
+			return err
+		}
+		if err := c.admit(&r); err != nil {
+			return err
+		}
+		if !c.store.Presence(key, i.Key()).Instance {
+			added[i.Key()] = true
+		}
+	}
+	return c.admitInstances(len(added))
+}
+
 // checkRegistration checks the fields of the instance itself.
 func (c *Core) checkRegistration(r *Registration) error {
 	if !r.modern {
@@ -197,6 +216,17 @@ func (c *Core) admitInstance() error {
 	if total := int(n.Ephemeral + n.Persistent); total >= c.cfg.InstanceLimit {
 		return command.Refuse(command.LimitExceeded, "", "",
 			"the server has %d instances, the limit of limits.instances", total)
+	}
+	return nil
+}
+
+// admitInstances checks that a number of new instances fit within limits.instances together.
+func (c *Core) admitInstances(added int) error {
+	counts := c.store.Counts()
+	total := int(counts.Ephemeral + counts.Persistent)
+	if c.cfg.InstanceLimit > 0 && added > 0 && total+added > c.cfg.InstanceLimit {
+		return command.Refuse(command.LimitExceeded, "", "",
+			"the server has %d instances, and %d more would exceed the %d of limits.instances", total, added, c.cfg.InstanceLimit)
 	}
 	return nil
 }

@@ -112,3 +112,22 @@ func TestLimitOfMetadataAppliesToOperators(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckInstancesCountsTheWholeList(t *testing.T) {
+	r := newRig(t)
+	r.cfg.InstanceLimit = 3
+	r.must(r.Register(t.Context(), testCause, registration(key("10.0.0.1", 1, "DEFAULT"))))
+	check := func(ports ...int32) error {
+		var list []registry.Instance
+		for _, port := range ports {
+			list = append(list, registration(key("10.0.0.1", port, "DEFAULT")).Instance)
+		}
+		return r.CheckInstances(orders, list)
+	}
+	r.must(check(1, 2, 3, 3)) // known and repeated instances need no room
+	r.refused("three more", check(2, 3, 4), command.LimitExceeded)
+	r.refused("an invalid port at the end", check(2, 70000), command.InvalidArgument)
+	if got := r.Counts().Ephemeral; got != 1 {
+		t.Errorf("the server has %d instances", got)
+	}
+}

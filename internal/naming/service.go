@@ -32,7 +32,7 @@ func (c *Core) CreateService(ctx context.Context, cause command.Cause, key regis
 func (c *Core) UpdateService(ctx context.Context, cause command.Cause, key registry.ServiceKey, change func(*registry.ServiceInfo)) error {
 	view := c.store.View(key)
 	if view == nil {
-		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service %s not found!", key.Grouped())
+		return NoServiceToUpdate(key)
 	}
 	info := *view.Info
 	change(&info)
@@ -56,7 +56,7 @@ func (c *Core) DeleteService(ctx context.Context, cause command.Cause, key regis
 func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry.ServiceKey, name string, change func(*registry.Cluster)) error {
 	view := c.store.View(key)
 	if view == nil {
-		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found:%s", key.Grouped())
+		return NoServiceForCluster(key)
 	}
 	was := view.Cluster(name)
 	if was == nil {

@@ -95,13 +95,7 @@ func (c *Core) admitBatch(s *Slot) error {
 		}
 	}
 	added = min(added, len(s.Instances)-len(c.store.InstancesOf(s.Client, s.Service))) // the replaced ones make room
-	counts := c.store.Counts()
-	total := int(counts.Ephemeral + counts.Persistent)
-	if added > 0 && total+added > c.cfg.InstanceLimit {
-		return command.Refuse(command.LimitExceeded, "", "",
-			"the server has %d instances, and %d more would exceed the %d of limits.instances", total, added, c.cfg.InstanceLimit)
-	}
-	return nil
+	return c.admitInstances(added)
 }
 
 // Leave deregisters all instances of a connection in a service and ends their overrides. named

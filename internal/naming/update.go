@@ -143,7 +143,7 @@ type Patch struct {
 // Patch applies p, or refuses with InstanceNotFound.
 func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
 	if c.instance(p.Service, p.Instance) == nil {
-		return command.Refuse(command.InstanceNotFound, "ip", p.Instance.IP, "instance not found")
+		return NoInstanceToPatch(p.Instance)
 	}
 	if err := c.change(ctx, cause, p.Service, p.Change, p.Instance); err != nil {
 		return err

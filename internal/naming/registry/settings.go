@@ -22,8 +22,13 @@ func (c *CreateService) check(svc *service) error {
 	if svc == nil {
 		return nil
 	}
-	return command.Refusal(command.ServiceExists, "serviceName", svc.grouped,
-		phrase.New("service-exists", "specified service already exists, serviceName : %{name}s", svc.grouped))
+	return ServiceExists(svc.grouped)
+}
+
+// ServiceExists returns the refusal of [CreateService] for a grouped name.
+func ServiceExists(grouped string) error {
+	return command.Refusal(command.ServiceExists, "serviceName", grouped,
+		phrase.New("service-exists", "specified service already exists, serviceName : %{name}s", grouped))
 }
 
 func (c *CreateService) apply(s *Store) (Result, error) {
@@ -74,7 +79,8 @@ func ServiceChangeOf(was, next *ServiceInfo) ServiceChange {
 	return c
 }
 
-func (c *ServiceChange) apply(info *ServiceInfo) {
+// Apply makes the change in info.
+func (c *ServiceChange) Apply(info *ServiceInfo) {
 	setIf(&info.Metadata, c.Metadata)
 	setIf(&info.ProtectThreshold, c.ProtectThreshold)
 	setIf(&info.Selector, c.Selector)
@@ -103,7 +109,7 @@ func (c *ChangeService) apply(s *Store) (Result, error) {
 	if svc != nil && svc.durable != nil {
 		info = *svc.durable.info
 	}
-	c.Change.apply(&info)
+	c.Change.Apply(&info)
 	s.configure(sh, svc, c.Service, info, c.Meta)
 	return Result{}, nil
 }
@@ -192,6 +198,16 @@ func ClusterChangeOf(was, next *Cluster) ClusterChange {
 	}
 }
 
+// Apply makes the change in cluster.
+func (c *ClusterChange) Apply(cluster *Cluster) {
+	setIf(&cluster.Checker, c.Checker)
+	setIf(&cluster.Metadata, c.Metadata)
+	setIf(&cluster.CheckPort, c.CheckPort)
+	setIf(&cluster.UseInstancePort, c.UseInstancePort)
+	setIf(&cluster.DefaultPort, c.DefaultPort)
+	setIf(&cluster.SiteGroup, c.SiteGroup)
+}
+
 // changed returns next, or nil if it is as before.
 func changed[T comparable](was T, next *T) *T {
 	if *next == was {
@@ -210,12 +226,7 @@ func (c *ChangeCluster) apply(s *Store) (Result, error) {
 			next = *have
 		}
 	}
-	setIf(&next.Checker, c.Change.Checker)
-	setIf(&next.Metadata, c.Change.Metadata)
-	setIf(&next.CheckPort, c.Change.CheckPort)
-	setIf(&next.UseInstancePort, c.Change.UseInstancePort)
-	setIf(&next.DefaultPort, c.Change.DefaultPort)
-	setIf(&next.SiteGroup, c.Change.SiteGroup)
+	c.Change.Apply(&next)
 	s.configureCluster(sh, c.Service, &next, c.Meta)
 	return Result{}, nil
 }

@@ -3,6 +3,7 @@ package legacy
 import (
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -22,7 +23,7 @@ func (a *API) addIP4Dom(x *httpd.Exchange) {
 		return
 	}
 	setPorts(view, list)
-	if err := checkIPs(view, list, p.BoolStrict("updateOnly", false)); err != nil {
+	if err := a.checkIPs(view, list, p.BoolStrict("updateOnly", false)); err != nil {
 		a.fail(x, err)
 		return
 	}
@@ -95,17 +96,13 @@ func setPorts(view *registry.View, list []registry.Instance) {
 
 // checkIPs checks a list before any of it is registered, so that an invalid instance
 // refuses the whole list. With updateOnly it also refuses instances that do not exist.
-func checkIPs(view *registry.View, list []registry.Instance, updateOnly bool) error {
+func (a *API) checkIPs(view *registry.View, list []registry.Instance, updateOnly bool) error {
+	checked := a.core.CheckInstances(view.Key, list)
+	if command.HasCode(checked, command.InvalidArgument) || command.HasCode(checked, command.InvalidClusterName) {
+		return checked // a malformed instance is reported as such, and not as unknown
+	}
 	var unknown []string
 	for _, i := range list {
-		if err := registry.CheckIP(i.IP); err != nil {
-			return err
-		}
-		if view.Cluster(i.Cluster) == nil {
-			if err := registry.CheckCluster(i.Cluster); err != nil {
-				return err
-			}
-		}
 		if updateOnly && len(instancesAt(view, i.IP, i.Port)) == 0 {
 			unknown = append(unknown, describe(&i))
 		}
@@ -114,5 +111,5 @@ func checkIPs(view *registry.View, list []registry.Instance, updateOnly bool) er
 		return illegal("these IPs are not present: [%s], if you want to add them, remove updateOnly flag",
 			strings.Join(unknown, ", "))
 	}
-	return nil
+	return checked
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -152,13 +153,20 @@ func TestAddAndRemoveIPs(t *testing.T) {
 func TestAddIPsIsAtomic(t *testing.T) {
 	s := newTestServer(t)
 	s.ok(t, "regDom", "serviceName=a")
-	for _, list := range []string{`[{"ip":"1.1.1.1"},{"ip":""}]`, `[{"ip":"1.1.1.1"},{"ip":"1.1.1.2","clusterName":"a_b"}]`, `[{"ip":"1.1.1.1"},{"ip":"中"}]`} {
-		if got := s.get(t, "addIP4Dom", "dom=a&json=true&ipList="+escape(list)); got.status != 400 {
-			t.Errorf("%s: got %+v", list, got)
+	for name, invalid := range map[string]string{
+		"no address": `{"ip":""}`,
+		"address":    `{"ip":"中"}`,
+		"cluster":    `{"ip":"1.1.1.2","clusterName":"a_b"}`,
+		"port":       `{"ip":"1.1.1.2","port":70000}`,
+		"metadata":   `{"ip":"1.1.1.2","metadata":{"k":"` + strings.Repeat("v", naming.DefaultConfig().MetadataLimit) + `"}}`,
+	} {
+		form := "dom=a&json=true&ipList=" + escape(`[{"ip":"1.1.1.1"},`+invalid+`]`)
+		if got := s.replay(t, "POST", "addIP4Dom", form); got.status != 400 {
+			t.Errorf("%s: got %+v", name, got)
 		}
-	}
-	if view := s.store.View(key("a")); len(view.Instances) != 0 {
-		t.Errorf("listed: %+v", view.Instances)
+		if view := s.store.View(key("a")); len(view.Instances) != 0 {
+			t.Fatalf("%s: listed: %+v", name, view.Instances[0])
+		}
 	}
 }
 

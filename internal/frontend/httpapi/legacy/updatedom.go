@@ -46,8 +46,8 @@ func (a *API) updateDom(x *httpd.Exchange) {
 // apply executes an update. The settings of the service come first, so that new
 // registrations already follow the new mode.
 func (a *API) apply(ctx context.Context, by command.Cause, view *registry.View, u *domUpdate) error {
-	set := func(info *registry.ServiceInfo) { *info = u.info }
-	if err := a.core.UpdateService(ctx, by, view.Key, set); err != nil {
+	change := registry.ServiceChangeOf(view.Info, &u.info) // keeps what others have changed since view
+	if err := a.core.UpdateService(ctx, by, view.Key, change.Apply); err != nil {
 		return err
 	}
 	if u.change != nil {
@@ -121,7 +121,8 @@ func (u *domUpdate) readCluster(p *httpd.Params, view *registry.View) error {
 	if u.mode == unchecked {
 		disableCheck(&next)
 	}
-	u.change = func(c *registry.Cluster) { *c = next }
+	change := registry.ClusterChangeOf(have, &next)
+	u.change = change.Apply
 	return checkCluster(&next)
 }
 

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -21,10 +22,11 @@ func (a *API) setCluster(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	var next registry.Cluster
-	if a.core.Service(key) != nil { // SetCluster refuses it otherwise
-		next, err = clusterSettings(p)
+	if a.core.Service(key) == nil {
+		a.fail(x, naming.NoServiceForCluster(key))
+		return
 	}
+	next, err := clusterSettings(p)
 	if err == nil {
 		err = a.core.SetCluster(x.Context(), cause(x, "set cluster"), key, name, func(c *registry.Cluster) {
 			c.Checker = next.Checker

@@ -112,8 +112,8 @@ func (a *API) patchOf(p *httpd.Params) (naming.Patch, error) {
 		return naming.Patch{}, err
 	}
 	instance.Cluster = cluster(p)
-	if !a.isListed(key, instance) { // Core.Patch refuses it
-		return naming.Patch{Service: key, Instance: instance}, nil
+	if !a.isListed(key, instance) {
+		return naming.Patch{}, naming.NoInstanceToPatch(instance)
 	}
 	var i registry.Instance
 	if i.Weight, err = weight(p); err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -55,11 +56,7 @@ func (a *API) createService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	var info registry.ServiceInfo
-	// As in 1.4.8, "already exists" comes before errors in the settings.
-	if info.ProtectThreshold, err = boundThreshold(p); err == nil && a.core.Service(key) == nil {
-		err = serviceSettings(p, &info)
-	}
+	info, err := a.settingsToCreate(p, key)
 	if err == nil {
 		err = a.core.CreateService(x.Context(), cause(x, "create service"), key, info, nil)
 	}
@@ -68,6 +65,19 @@ func (a *API) createService(x *httpd.Exchange) {
 		return
 	}
 	x.OK()
+}
+
+// settingsToCreate reads the settings of a new service. As in 1.4.8, "already exists" comes before errors in
+// the metadata and the selector.
+func (a *API) settingsToCreate(p *httpd.Params, key registry.ServiceKey) (info registry.ServiceInfo, err error) {
+	if info.ProtectThreshold, err = boundThreshold(p); err != nil {
+		return info, err
+	}
+	err = serviceSettings(p, &info)
+	if err != nil && a.core.Service(key) != nil {
+		err = registry.ServiceExists(key.Grouped())
+	}
+	return info, err
 }
 
 // newService reads the name of a service to create. Unlike 1.4.8 it refuses an empty
@@ -93,12 +103,7 @@ func (a *API) updateService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	var next registry.ServiceInfo
-	if _, err = p.Required("protectThreshold"); err == nil && a.core.Service(key) != nil { // UpdateService refuses it otherwise
-		if next.ProtectThreshold, err = requiredThreshold(p); err == nil {
-			err = serviceSettings(p, &next)
-		}
-	}
+	next, err := a.settingsToUpdate(p, key)
 	if err == nil {
 		err = a.core.UpdateService(x.Context(), cause(x, "update service"), key, func(info *registry.ServiceInfo) {
 			info.ProtectThreshold = next.ProtectThreshold
@@ -111,6 +116,21 @@ func (a *API) updateService(x *httpd.Exchange) {
 		return
 	}
 	x.OK()
+}
+
+// settingsToUpdate reads the new settings of a service. As in 1.4.8, "not found" comes before errors in their values.
+func (a *API) settingsToUpdate(p *httpd.Params, key registry.ServiceKey) (next registry.ServiceInfo, err error) {
+	if _, err = p.Required("protectThreshold"); err != nil {
+		return next, err
+	}
+	if a.core.Service(key) == nil {
+		return next, naming.NoServiceToUpdate(key)
+	}
+	if next.ProtectThreshold, err = requiredThreshold(p); err != nil {
+		return next, err
+	}
+	err = serviceSettings(p, &next)
+	return next, err
 }
 
 // namedService reads a service whose name is required, without validating it: a
