@@ -44,9 +44,9 @@ func TestChangesCarryTheirCause(t *testing.T) {
 		func() error { return r.DeleteNamespace(ctx, testCause, dev.ID) },
 		func() error { return r.SetSwitch(ctx, testCause, "pushEnabled", "false", false) },
 		func() error { return r.CreateService(ctx, testCause, orders, registry.ServiceInfo{}, nil) },
-		func() error { return r.UpdateService(ctx, testCause, orders, func(*registry.ServiceInfo) {}) },
+		func() error { return r.UpdateService(ctx, testCause, orders, registry.ServiceChange{}) },
 		func() error {
-			return r.SetCluster(ctx, testCause, orders, k.Cluster, func(c *registry.Cluster) { c.Checker.Type = registry.CheckNone })
+			return r.SetCluster(ctx, testCause, orders, k.Cluster, registry.ClusterChange{Checker: &registry.HealthCheck{Type: registry.CheckNone}})
 		},
 		func() error { return r.Register(ctx, testCause, registration(k, persistent)) },
 		func() error { return r.SetPersistentHealth(ctx, testCause, orders, k, false) },

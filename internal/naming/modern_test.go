@@ -116,7 +116,7 @@ func TestSetPersistentHealth(t *testing.T) {
 	r := newRig(t)
 	k := key("10.0.0.1", 80, "DEFAULT")
 	set := func() error { return r.SetPersistentHealth(t.Context(), testCause, orders, k, false) }
-	noProbe := func(c *registry.Cluster) { c.Checker = registry.HealthCheck{Type: registry.CheckNone} }
+	noProbe := registry.ClusterChange{Checker: &registry.HealthCheck{Type: registry.CheckNone}}
 	r.refused("no service", set(), command.HealthChecked)
 	r.register(registration(k, persistent))
 	r.refused("a probe", set(), command.HealthChecked)

@@ -112,7 +112,7 @@ func TestWaysToSetTheHealth(t *testing.T) {
 		r := newRig(t)
 		r.register(registration(k, persistent))
 		for _, cluster := range []string{"c1", "DEFAULT"} {
-			r.must(r.SetCluster(t.Context(), testCause, orders, cluster, func(c *registry.Cluster) { c.Checker.Type = registry.CheckNone }))
+			r.must(r.SetCluster(t.Context(), testCause, orders, cluster, registry.ClusterChange{Checker: &registry.HealthCheck{Type: registry.CheckNone}}))
 		}
 		for _, healthy := range []bool{false, true} {
 			r.must(tt.set(r, healthy))

@@ -103,9 +103,9 @@ func TestLimitOfMetadataAppliesToOperators(t *testing.T) {
 	const long = `{"b":"1234567890"}`
 	for name, err := range map[string]error{
 		"an instance, with its own entries": r.Patch(ctx, testCause, Patch{Service: orders, Instance: k, Change: Change{Metadata: `{"b":"12345"}`, MetadataOp: MergeMetadata}}),
-		"a service":                         r.UpdateService(ctx, testCause, orders, func(i *registry.ServiceInfo) { i.Metadata = long }),
+		"a service":                         r.UpdateService(ctx, testCause, orders, registry.ServiceChange{Metadata: new(registry.Metadata(long))}),
 		"a new service":                     r.CreateService(ctx, testCause, registry.ServiceKey{Namespace: "dev", Group: "g", Name: "a"}, registry.ServiceInfo{Metadata: long}, nil),
-		"a cluster":                         r.SetCluster(ctx, testCause, orders, "DEFAULT", func(c *registry.Cluster) { c.Metadata = long }),
+		"a cluster":                         r.SetCluster(ctx, testCause, orders, "DEFAULT", registry.ClusterChange{Metadata: new(registry.Metadata(long))}),
 	} {
 		if err == nil {
 			t.Errorf("%s: too much metadata is accepted", name)

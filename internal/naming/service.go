@@ -27,21 +27,19 @@ func (c *Core) CreateService(ctx context.Context, cause command.Cause, key regis
 	return c.propose(ctx, &registry.CreateService{Meta: c.meta(cause), Service: key, Info: info})
 }
 
-// UpdateService changes the settings of a service. change modifies a copy of the current
-// ones; only the differences are stored. It refuses with ServiceNotFound.
-func (c *Core) UpdateService(ctx context.Context, cause command.Cause, key registry.ServiceKey, change func(*registry.ServiceInfo)) error {
+// UpdateService changes the settings of a service. It refuses with ServiceNotFound.
+func (c *Core) UpdateService(ctx context.Context, cause command.Cause, key registry.ServiceKey, change registry.ServiceChange) error {
 	view := c.store.View(key)
 	if view == nil {
 		return NoServiceToUpdate(key)
 	}
 	info := *view.Info
-	change(&info)
+	change.Apply(&info)
 	if err := c.admitMetadata(view.Info.Metadata, info.Metadata); err != nil {
 		return err
 	}
-	return c.propose(ctx, &registry.ChangeService{
-		Meta: c.meta(cause), Service: key, Change: registry.ServiceChangeOf(view.Info, &info),
-	})
+	change.Kind = info.Kind // a service of ephemeral instances has its kind outside of the log
+	return c.propose(ctx, &registry.ChangeService{Meta: c.meta(cause), Service: key, Change: change})
 }
 
 // DeleteService removes a service and its settings. It refuses with ServiceNotEmpty
@@ -51,9 +49,8 @@ func (c *Core) DeleteService(ctx context.Context, cause command.Cause, key regis
 }
 
 // SetCluster changes the settings of a cluster, which is created when it does not exist.
-// change modifies a copy of the current ones; only the differences are stored. It refuses
-// with ServiceNotFound.
-func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry.ServiceKey, name string, change func(*registry.Cluster)) error {
+// It refuses with ServiceNotFound.
+func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry.ServiceKey, name string, change registry.ClusterChange) error {
 	view := c.store.View(key)
 	if view == nil {
 		return NoServiceForCluster(key)
@@ -66,16 +63,14 @@ func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry
 		was = registry.NewCluster(name)
 	}
 	cluster := *was
-	change(&cluster)
+	change.Apply(&cluster)
 	if err := registry.CheckProbe(&cluster); err != nil {
 		return err
 	}
 	if err := c.admitMetadata("", cluster.Metadata); err != nil {
 		return err
 	}
-	return c.propose(ctx, &registry.ChangeCluster{
-		Meta: c.meta(cause), Service: key, Cluster: name, Change: registry.ClusterChangeOf(was, &cluster),
-	})
+	return c.propose(ctx, &registry.ChangeCluster{Meta: c.meta(cause), Service: key, Cluster: name, Change: change})
 }
 
 // SetHealth sets the health of an instance for an operator. It refuses with HealthChecked

@@ -16,7 +16,7 @@ func TestDisabledServiceRefusesLookups(t *testing.T) {
 	if _, got, err := r.Lookup(orders, registry.Query{Clusters: []string{"b"}}); err != nil || len(got.Instances) != 1 || got.Instances[0].Cluster != "b" {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	r.must(r.UpdateService(t.Context(), testCause, orders, func(i *registry.ServiceInfo) { i.Disabled = true }))
+	r.must(r.UpdateService(t.Context(), testCause, orders, registry.ServiceChange{Disabled: new(true)}))
 	_, _, err := r.Lookup(orders, registry.Query{})
 	r.refused("a look-up", err, command.ServiceDisabled)
 }
@@ -24,9 +24,9 @@ func TestDisabledServiceRefusesLookups(t *testing.T) {
 func TestChangeOfAClusterKeepsItsOtherSettings(t *testing.T) {
 	r := newRig(t)
 	r.register(registration(key("10.0.0.1", 80, "DEFAULT")))
-	for _, change := range []func(*registry.Cluster){
-		func(c *registry.Cluster) { c.CheckPort, c.UseInstancePort = 81, false },
-		func(c *registry.Cluster) { c.UseInstancePort = true },
+	for _, change := range []registry.ClusterChange{
+		{CheckPort: new(int32(81)), UseInstancePort: new(false)},
+		{UseInstancePort: new(true)},
 	} {
 		r.must(r.SetCluster(t.Context(), testCause, orders, "c1", change))
 	}

@@ -50,11 +50,10 @@ func TestEachSettingOfAServiceChanges(t *testing.T) {
 			i.Metadata = i.Metadata.With(Metadata(`{"e":"` + strings.Repeat("x", 300) + `"}`))
 		}, "metadata e=" + strings.Repeat("x", 189) + "…"},
 	} {
-		was := w.View(orders()).Info
-		want := *was
+		want := *w.View(orders()).Info
 		step.change(&want)
 		w.rec.take()
-		w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: ServiceChangeOf(was, &want)})
+		w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: allOf(&want)})
 		if got := w.rec.events[0].Detail; got != step.detail {
 			t.Errorf("the event says %q, want %q", got, step.detail)
 		}
@@ -83,7 +82,7 @@ func TestEachSettingOfAClusterChanges(t *testing.T) {
 	} {
 		want := was
 		change(&want)
-		w.must(&ChangeCluster{Meta: w.meta(), Service: orders(), Cluster: "c", Change: ClusterChangeOf(&was, &want)})
+		w.must(&ChangeCluster{Meta: w.meta(), Service: orders(), Cluster: "c", Change: want.AsChange()})
 		if got := *w.View(orders()).Cluster("c"); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
@@ -155,19 +154,17 @@ func TestSettingsReturnToTheirDefaults(t *testing.T) {
 	next := &ServiceInfo{Selector: Selector{Type: SelectorNone}}
 	w := newWorld(t)
 	w.must(&CreateService{Meta: w.meta(), Service: orders(), Info: *was})
-	w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: ServiceChangeOf(was, next)})
+	w.must(&ChangeService{Meta: w.meta(), Service: orders(), Change: allOf(next)})
 	next.Set = true
 	if got := w.View(orders()).Info; !reflect.DeepEqual(got, next) {
 		t.Errorf("got %+v", got)
 	}
-	// An operator must not undo what another one changes at the same time.
-	if got := ServiceChangeOf(was, was); got != (ServiceChange{}) {
-		t.Errorf("equal settings differ in %+v", got)
-	}
-	cluster := NewCluster("c")
-	cluster.Metadata = was.Metadata
-	if got := ClusterChangeOf(cluster, NewCluster("c")); got.Metadata == nil || got.Checker != nil {
-		t.Errorf("the removal of the metadata is the change %+v", got)
+}
+
+// allOf returns a change that sets all settings to those of info.
+func allOf(info *ServiceInfo) ServiceChange {
+	return ServiceChange{
+		Metadata: &info.Metadata, ProtectThreshold: &info.ProtectThreshold, Selector: &info.Selector, Disabled: &info.Disabled, Legacy: info.Legacy,
 	}
 }
 

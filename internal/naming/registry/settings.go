@@ -52,7 +52,8 @@ type ChangeService struct {
 }
 
 // ServiceChange holds the settings that change; nil ones stay. Two changes of different
-// settings at the same time therefore both succeed.
+// settings at the same time therefore both succeed. A change names each setting that its request
+// sets, even to the present value: the member that got the request may lack an earlier change.
 type ServiceChange struct {
 	Metadata         *Metadata   `json:"metadata,omitempty"`
 	ProtectThreshold *float32    `json:"protectThreshold,omitempty"`
@@ -61,22 +62,6 @@ type ServiceChange struct {
 	Legacy           *LegacyInfo `json:"legacy,omitempty"`
 	// Kind is given to a service that has none.
 	Kind Kind `json:"kind,omitempty"`
-}
-
-// ServiceChangeOf returns what must change for the settings was to become next. Legacy
-// settings count as changed when they are another object.
-func ServiceChangeOf(was, next *ServiceInfo) ServiceChange {
-	c := ServiceChange{
-		Metadata: changed(was.Metadata, &next.Metadata), ProtectThreshold: changed(was.ProtectThreshold, &next.ProtectThreshold),
-		Disabled: changed(was.Disabled, &next.Disabled), Kind: next.Kind,
-	}
-	if next.Selector.Type != was.Selector.Type || next.Selector.Expression != was.Selector.Expression {
-		c.Selector = &next.Selector
-	}
-	if next.Legacy != was.Legacy {
-		c.Legacy = next.Legacy
-	}
-	return c
 }
 
 // Apply makes the change in info.
@@ -179,7 +164,7 @@ type ChangeCluster struct {
 	Change  ClusterChange `json:"change"`
 }
 
-// ClusterChange holds the settings that change; nil ones stay.
+// ClusterChange is [ServiceChange] for a cluster.
 type ClusterChange struct {
 	Checker         *HealthCheck `json:"checker,omitempty"`
 	Metadata        *Metadata    `json:"metadata,omitempty"`
@@ -189,12 +174,11 @@ type ClusterChange struct {
 	SiteGroup       *string      `json:"siteGroup,omitempty"`
 }
 
-// ClusterChangeOf returns what must change for the settings was to become next.
-func ClusterChangeOf(was, next *Cluster) ClusterChange {
+// AsChange returns a change that sets all settings to those of c.
+func (c *Cluster) AsChange() ClusterChange {
 	return ClusterChange{
-		Checker: changed(was.Checker, &next.Checker), Metadata: changed(was.Metadata, &next.Metadata),
-		CheckPort: changed(was.CheckPort, &next.CheckPort), UseInstancePort: changed(was.UseInstancePort, &next.UseInstancePort),
-		DefaultPort: changed(was.DefaultPort, &next.DefaultPort), SiteGroup: changed(was.SiteGroup, &next.SiteGroup),
+		Checker: &c.Checker, Metadata: &c.Metadata, CheckPort: &c.CheckPort, UseInstancePort: &c.UseInstancePort,
+		DefaultPort: &c.DefaultPort, SiteGroup: &c.SiteGroup,
 	}
 }
 
@@ -206,14 +190,6 @@ func (c *ClusterChange) Apply(cluster *Cluster) {
 	setIf(&cluster.UseInstancePort, c.UseInstancePort)
 	setIf(&cluster.DefaultPort, c.DefaultPort)
 	setIf(&cluster.SiteGroup, c.SiteGroup)
-}
-
-// changed returns next, or nil if it is as before.
-func changed[T comparable](was T, next *T) *T {
-	if *next == was {
-		return nil
-	}
-	return next
 }
 
 func (c *ChangeCluster) apply(s *Store) (Result, error) {

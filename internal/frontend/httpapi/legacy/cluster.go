@@ -217,8 +217,7 @@ func (a *API) addCluster4Dom(x *httpd.Exchange) {
 	if modeOf(view) == unchecked {
 		disableCheck(&cluster)
 	}
-	set := func(c *registry.Cluster) { *c = cluster }
-	if err := a.core.SetCluster(x.Context(), cause(x, "addCluster4Dom"), key, cluster.Name, set); err != nil {
+	if err := a.core.SetCluster(x.Context(), cause(x, "addCluster4Dom"), key, cluster.Name, cluster.AsChange()); err != nil {
 		a.fail(x, err)
 		return
 	}

@@ -1,6 +1,7 @@
 package legacy
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -51,8 +52,9 @@ func (a *API) changeMode(ctx context.Context, by command.Cause, view *registry.V
 		if to == unchecked {
 			change = disableCheck
 		}
-		for _, c := range view.Clusters {
-			if err := a.core.SetCluster(ctx, by, view.Key, c.Name, change); err != nil {
+		current := cmp.Or(a.core.Service(view.Key), view) // the same request may have changed a cluster
+		for _, c := range current.Clusters {
+			if err := a.changeCheck(ctx, by, view.Key, *c, change); err != nil {
 				return err
 			}
 		}
@@ -66,6 +68,12 @@ func (a *API) changeMode(ctx context.Context, by command.Cause, view *registry.V
 		}
 	}
 	return nil
+}
+
+// changeCheck stores the health check of a cluster after disableCheck or enableCheck.
+func (a *API) changeCheck(ctx context.Context, by command.Cause, key registry.ServiceKey, c registry.Cluster, change func(*registry.Cluster)) error {
+	change(&c)
+	return a.core.SetCluster(ctx, by, key, c.Name, registry.ClusterChange{Checker: &c.Checker})
 }
 
 // changeOwner replaces the persistent registration of an instance by an ephemeral one,

@@ -69,8 +69,7 @@ func (a *API) createDom(ctx context.Context, by command.Cause, key registry.Serv
 		return err
 	}
 	for _, cluster := range s.clusters {
-		set := func(c *registry.Cluster) { *c = cluster }
-		if err := a.core.SetCluster(ctx, by, key, cluster.Name, set); err != nil {
+		if err := a.core.SetCluster(ctx, by, key, cluster.Name, cluster.AsChange()); err != nil {
 			return err
 		}
 	}

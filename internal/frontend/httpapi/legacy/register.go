@@ -90,7 +90,7 @@ func (a *API) registerAt(ctx context.Context, by command.Cause, key registry.Ser
 	mode := modeOf(view)
 	i.Ephemeral = mode.beats
 	if mode == unchecked && view.Cluster(i.Cluster) == nil {
-		if err := a.core.SetCluster(ctx, by, key, i.Cluster, disableCheck); err != nil {
+		if err := a.changeCheck(ctx, by, key, *registry.NewCluster(i.Cluster), disableCheck); err != nil {
 			return err
 		}
 	}

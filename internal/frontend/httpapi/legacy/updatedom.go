@@ -11,11 +11,11 @@ import (
 
 // domUpdate is a decoded updateDom.
 type domUpdate struct {
-	info registry.ServiceInfo // the complete new settings
-	mode mode
+	service registry.ServiceChange
+	mode    mode
 	// cluster is the cluster to change. change is nil if its settings stay.
 	cluster string
-	change  func(*registry.Cluster)
+	change  *registry.ClusterChange
 }
 
 // updateDom changes the settings in the request; others stay. As in 0.9 it enables the
@@ -46,12 +46,11 @@ func (a *API) updateDom(x *httpd.Exchange) {
 // apply executes an update. The settings of the service come first, so that new
 // registrations already follow the new mode.
 func (a *API) apply(ctx context.Context, by command.Cause, view *registry.View, u *domUpdate) error {
-	change := registry.ServiceChangeOf(view.Info, &u.info) // keeps what others have changed since view
-	if err := a.core.UpdateService(ctx, by, view.Key, change.Apply); err != nil {
+	if err := a.core.UpdateService(ctx, by, view.Key, u.service); err != nil {
 		return err
 	}
 	if u.change != nil {
-		if err := a.core.SetCluster(ctx, by, view.Key, u.cluster, u.change); err != nil {
+		if err := a.core.SetCluster(ctx, by, view.Key, u.cluster, *u.change); err != nil {
 			return err
 		}
 	}
@@ -60,17 +59,17 @@ func (a *API) apply(ctx context.Context, by command.Cause, view *registry.View, 
 
 // domUpdateOf reads an update of the service in view.
 func domUpdateOf(p *httpd.Params, view *registry.View) (u domUpdate, err error) {
-	u.info = *view.Info
+	info := *view.Info
 	if p.Optional("protectThreshold", "") != "" {
 		threshold, err := p.Float("protectThreshold", 0)
 		if err != nil {
 			return u, err
 		}
-		if u.info.ProtectThreshold, err = values.ProtectThreshold(threshold); err != nil {
+		if info.ProtectThreshold, err = values.ProtectThreshold(threshold); err != nil {
 			return u, err
 		}
 	}
-	u.info.Disabled = !p.BoolStrict("serviceEnabled", true)
+	info.Disabled = !p.BoolStrict("serviceEnabled", true)
 	legacy := legacyOf(view.Info)
 	if owners := ownersOf(p); owners != nil {
 		legacy.Owners = owners
@@ -80,8 +79,11 @@ func domUpdateOf(p *httpd.Params, view *registry.View) (u domUpdate, err error) 
 	legacy.EnableHealthCheck = p.BoolStrict("enableHealthCheck", legacy.EnableHealthCheck)
 	legacy.ResetWeight = p.BoolStrict("resetWeight", legacy.ResetWeight)
 	legacy.UseSpecifiedURL = p.BoolStrict("useSpecifiedURL", legacy.UseSpecifiedURL)
-	if err := setLegacy(&u.info, legacy); err != nil {
+	if err := setLegacy(&info, legacy); err != nil {
 		return u, err
+	}
+	u.service = registry.ServiceChange{
+		ProtectThreshold: ifSent(p, "protectThreshold", &info.ProtectThreshold), Disabled: &info.Disabled, Legacy: info.Legacy,
 	}
 	u.mode = mode{beats: !legacy.DisableClientBeat, probes: legacy.EnableHealthCheck}
 	return u, u.readCluster(p, view)
@@ -118,12 +120,26 @@ func (u *domUpdate) readCluster(p *httpd.Params, view *registry.View) error {
 	if err := readChecker(p, &next); err != nil {
 		return err
 	}
+	u.change = &registry.ClusterChange{
+		Checker:         ifSent(p, "cktype", &next.Checker),
+		CheckPort:       ifSent(p, "defCkPort", &next.CheckPort),
+		UseInstancePort: ifSent(p, "ipPort4Check", &next.UseInstancePort),
+		DefaultPort:     ifSent(p, "defIPPort", &next.DefaultPort),
+		SiteGroup:       ifSent(p, "sitegroup", &next.SiteGroup),
+	}
 	if u.mode == unchecked {
 		disableCheck(&next)
+		u.change.Checker = &next.Checker
 	}
-	change := registry.ClusterChangeOf(have, &next)
-	u.change = change.Apply
 	return checkCluster(&next)
+}
+
+// ifSent returns value if the request has a parameter, and otherwise nil.
+func ifSent[T any](p *httpd.Params, name string, value *T) *T {
+	if p.Optional(name, "") == "" {
+		return nil
+	}
+	return value
 }
 
 // readChecker reads the health check of an update, if it has one.

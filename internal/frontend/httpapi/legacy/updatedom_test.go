@@ -17,10 +17,10 @@ func TestUpdateDomKeepsAConcurrentChange(t *testing.T) {
 	ctx := t.Context()
 	earlier := s.store.View(key("a"))
 	theirs := registry.NewMetadata(map[string]string{"team": "orders"})
-	if err := s.core.UpdateService(ctx, command.Cause{}, key("a"), func(i *registry.ServiceInfo) { i.Metadata = theirs }); err != nil {
+	if err := s.core.UpdateService(ctx, command.Cause{}, key("a"), registry.ServiceChange{Metadata: &theirs}); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.core.SetCluster(ctx, command.Cause{}, key("a"), registry.DefaultCluster, func(c *registry.Cluster) { c.Metadata = theirs }); err != nil {
+	if err := s.core.SetCluster(ctx, command.Cause{}, key("a"), registry.DefaultCluster, registry.ClusterChange{Metadata: &theirs}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -76,10 +76,8 @@ func (a *API) updateService(x *httpd.Exchange) (registry.ServiceKey, error) {
 	if err != nil {
 		return key, err
 	}
-	return key, a.Core.UpdateService(x.Context(), a.Cause(x, "update service"), key, func(info *registry.ServiceInfo) {
-		info.ProtectThreshold = next.ProtectThreshold
-		info.Metadata = next.Metadata
-		info.Selector = next.Selector
+	return key, a.Core.UpdateService(x.Context(), a.Cause(x, "update service"), key, registry.ServiceChange{
+		ProtectThreshold: &next.ProtectThreshold, Metadata: &next.Metadata, Selector: &next.Selector,
 	})
 }
 

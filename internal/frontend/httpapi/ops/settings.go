@@ -1,12 +1,14 @@
 package ops
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -48,12 +50,12 @@ func (a *API) changeService(action string, change func(x *httpd.Exchange, cause 
 
 // createService answers POST /rollcall/v1/service with the parameters of updateService.
 func (a *API) createService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
-	change, err := readServiceChange(x.Params())
+	change, err := readServiceChange(x.Params(), "")
 	if err != nil {
 		return err
 	}
 	info := registry.ServiceInfo{Selector: registry.Selector{Type: registry.SelectorNone}}
-	change(&info)
+	change.Apply(&info)
 	return a.cfg.Naming.CreateService(x.Context(), cause, key, info, nil)
 }
 
@@ -61,9 +63,17 @@ func (a *API) createService(x *httpd.Exchange, cause command.Cause, key registry
 // selector, disabled, and metadata as for instances. Without a parameter, its setting stays as
 // it is.
 func (a *API) updateService(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
-	change, err := readServiceChange(x.Params())
+	view := a.cfg.Naming.Service(key)
+	var metadata registry.Metadata
+	if view != nil {
+		metadata = view.Info.Metadata
+	}
+	change, err := readServiceChange(x.Params(), metadata)
 	if err != nil {
 		return err
+	}
+	if view == nil {
+		return naming.NoServiceToUpdate(key)
 	}
 	return a.cfg.Naming.UpdateService(x.Context(), cause, key, change)
 }
@@ -82,14 +92,14 @@ func (a *API) deleteService(x *httpd.Exchange, cause command.Cause, key registry
 	return a.cfg.Naming.DeleteService(x.Context(), cause, key)
 }
 
-func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
-	var changes []func(*registry.ServiceInfo)
+// readServiceChange reads the settings of a service that has metadata.
+func readServiceChange(p *httpd.Params, metadata registry.Metadata) (change registry.ServiceChange, err error) {
 	if text := p.Optional("protectThreshold", ""); text != "" {
 		share, err := strconv.ParseFloat(text, 32)
 		if err != nil || !(share >= 0 && share <= 1) {
-			return nil, invalid("protectThreshold: %q is no share from 0 to 1", text)
+			return change, invalid("protectThreshold: %q is no share from 0 to 1", text)
 		}
-		changes = append(changes, func(i *registry.ServiceInfo) { i.ProtectThreshold = float32(share) })
+		change.ProtectThreshold = new(float32(share))
 	}
 	if expression, sent := p.Copy("selector"); sent {
 		kind := registry.SelectorLabel
@@ -98,39 +108,29 @@ func readServiceChange(p *httpd.Params) (func(*registry.ServiceInfo), error) {
 		}
 		selector, err := registry.NewSelector(kind, expression)
 		if err != nil {
-			return nil, err
+			return change, err
 		}
-		changes = append(changes, func(i *registry.ServiceInfo) { i.Selector = selector })
+		change.Selector = &selector
 	}
 	if p.Optional("disabled", "") != "" {
 		disabled, err := opswire.Boolean(p, "disabled")
 		if err != nil {
-			return nil, err
+			return change, err
 		}
-		changes = append(changes, func(i *registry.ServiceInfo) { i.Disabled = disabled })
+		change.Disabled = &disabled
 	}
-	merge, err := readMerge(p)
-	if err != nil {
-		return nil, err
-	}
-	return func(i *registry.ServiceInfo) {
-		for _, change := range changes {
-			change(i)
-		}
-		i.Metadata = merge(i.Metadata)
-	}, nil
+	change.Metadata, err = mergeMetadata(p, metadata)
+	return change, err
 }
 
-// readMerge returns a function that applies the parameter metadata to existing metadata; see
-// [entries].
-func readMerge(p *httpd.Params) (func(registry.Metadata) registry.Metadata, error) {
+// mergeMetadata applies the parameter metadata to existing metadata; see [entries]. It returns nil
+// if the parameter has no entries.
+func mergeMetadata(p *httpd.Params, existing registry.Metadata) (merged *registry.Metadata, err error) {
 	set, removed, err := entries(p, "metadata")
-	if err != nil {
-		return nil, err
+	if len(set)+len(removed) > 0 {
+		merged = new(existing.With(registry.NewMetadata(set)).Without(removed...))
 	}
-	return func(m registry.Metadata) registry.Metadata {
-		return m.With(registry.NewMetadata(set)).Without(removed...)
-	}, nil
+	return merged, err
 }
 
 // updateCluster answers PATCH /rollcall/v1/cluster. Parameters: cluster, probe (tcp, http
@@ -142,57 +142,66 @@ func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry
 	if name == "" {
 		return invalid("cluster: the name of the cluster is missing")
 	}
-	merge, err := readMerge(p)
+	view := a.cfg.Naming.Service(key)
+	cluster := registry.NewCluster(name)
+	if view != nil {
+		cluster = cmp.Or(view.Cluster(name), cluster)
+	}
+	metadata, err := mergeMetadata(p, cluster.Metadata)
 	if err != nil {
 		return err
 	}
-	probe, err := readProbe(p)
+	change, err := readProbe(p, cluster.Checker)
 	if err != nil {
 		return err
 	}
-	return a.cfg.Naming.SetCluster(x.Context(), cause, key, name, func(c *registry.Cluster) {
-		probe(c)
-		c.Metadata = merge(c.Metadata)
-	})
+	if view == nil {
+		return naming.NoServiceForCluster(key)
+	}
+	change.Metadata = metadata
+	return a.cfg.Naming.SetCluster(x.Context(), cause, key, name, change)
 }
 
-func readProbe(p *httpd.Params) (func(*registry.Cluster), error) {
+// readProbe reads the changes to the probe of a cluster that has checker.
+func readProbe(p *httpd.Params, checker registry.HealthCheck) (change registry.ClusterChange, err error) {
 	kind := registry.CheckType(strings.ToUpper(p.Optional("probe", "")))
 	switch kind {
 	case "", registry.CheckTCP, registry.CheckHTTP, registry.CheckNone:
 	default:
-		return nil, invalid("probe: %q is none of tcp, http and none", strings.ToLower(string(kind)))
+		return change, invalid("probe: %q is none of tcp, http and none", strings.ToLower(string(kind)))
 	}
 	port, err := port(p)
 	if err != nil {
-		return nil, err
+		return change, err
 	}
 	status, err := opswire.Number(p, "status", 599)
 	if err != nil {
-		return nil, err
+		return change, err
 	}
 	path, pathSent := p.Copy("path")
 	headers, headersSent := p.Copy("headers")
 	_, portSent := p.Get("port")
 	_, statusSent := p.Get("status")
-	return func(c *registry.Cluster) {
-		if kind != "" && kind != c.Checker.Type {
-			c.Checker = registry.HealthCheck{Type: kind}
-		}
-		if pathSent {
-			c.Checker.Path = path
-		}
-		if headersSent {
-			c.Checker.Headers = headers
-		}
-		if statusSent {
-			c.Checker.ExpectedCode = int(status)
-		}
-		if portSent {
-			c.UseInstancePort = port == 0
-			if port != 0 {
-				c.CheckPort = port
-			}
-		}
-	}, nil
+	if kind != "" && kind != checker.Type {
+		checker = registry.HealthCheck{Type: kind}
+	}
+	if pathSent {
+		checker.Path = path
+	}
+	if headersSent {
+		checker.Headers = headers
+	}
+	if statusSent {
+		checker.ExpectedCode = int(status)
+	}
+	if kind != "" || pathSent || headersSent || statusSent {
+		change.Checker = &checker
+	}
+	if portSent {
+		change.UseInstancePort = new(port == 0)
+	}
+	if port != 0 {
+		change.CheckPort = &port
+	}
+	return change, nil
 }

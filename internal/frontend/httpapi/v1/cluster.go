@@ -28,11 +28,9 @@ func (a *API) setCluster(x *httpd.Exchange) {
 	}
 	next, err := clusterSettings(p)
 	if err == nil {
-		err = a.core.SetCluster(x.Context(), cause(x, "set cluster"), key, name, func(c *registry.Cluster) {
-			c.Checker = next.Checker
-			c.Metadata = next.Metadata
-			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort // recorded: cluster-update
-			c.UseInstancePort = next.UseInstancePort
+		err = a.core.SetCluster(x.Context(), cause(x, "set cluster"), key, name, registry.ClusterChange{
+			Checker: &next.Checker, Metadata: &next.Metadata, UseInstancePort: &next.UseInstancePort,
+			CheckPort: &next.CheckPort, DefaultPort: &next.CheckPort, // recorded: cluster-update
 		})
 	}
 	if err != nil {

@@ -208,7 +208,7 @@ func TestProtectThresholdInAList(t *testing.T) {
 	if got := s.list(t, "serviceName=th&healthyOnly=true").ports(); got != "1" {
 		t.Errorf("threshold 0: got ports %s, want 1", got)
 	}
-	err := s.core.UpdateService(t.Context(), command.Cause{}, key("th"), func(i *registry.ServiceInfo) { i.ProtectThreshold = 0.5 })
+	err := s.core.UpdateService(t.Context(), command.Cause{}, key("th"), registry.ServiceChange{ProtectThreshold: new(float32(0.5))})
 	if err != nil {
 		t.Fatal(err)
 	}

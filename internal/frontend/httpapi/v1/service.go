@@ -105,10 +105,8 @@ func (a *API) updateService(x *httpd.Exchange) {
 	}
 	next, err := a.settingsToUpdate(p, key)
 	if err == nil {
-		err = a.core.UpdateService(x.Context(), cause(x, "update service"), key, func(info *registry.ServiceInfo) {
-			info.ProtectThreshold = next.ProtectThreshold
-			info.Metadata = next.Metadata
-			info.Selector = next.Selector
+		err = a.core.UpdateService(x.Context(), cause(x, "update service"), key, registry.ServiceChange{
+			ProtectThreshold: &next.ProtectThreshold, Metadata: &next.Metadata, Selector: &next.Selector,
 		})
 	}
 	if err != nil {

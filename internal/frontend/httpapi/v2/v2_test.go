@@ -94,7 +94,7 @@ func TestSetHealth(t *testing.T) {
 	const instance = "serviceName=orders&ip=10.0.0.1&port=80&ephemeral=false"
 	s.Call(t, "POST", "/v2/ns/instance", instance)
 	key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
-	if err := s.Core.SetCluster(t.Context(), command.Cause{}, key, "DEFAULT", func(c *registry.Cluster) { c.Checker.Type = registry.CheckNone }); err != nil {
+	if err := s.Core.SetCluster(t.Context(), command.Cause{}, key, "DEFAULT", registry.ClusterChange{Checker: &registry.HealthCheck{Type: registry.CheckNone}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, healthy := range []bool{false, true} {

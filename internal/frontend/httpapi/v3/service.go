@@ -121,11 +121,9 @@ func (a *API) selectorTypes(x *httpd.Exchange) {
 func (a *API) setCluster(x *httpd.Exchange) {
 	key, next, err := clusterForm(x)
 	if err == nil {
-		err = a.Core.SetCluster(x.Context(), a.Cause(x, "set cluster"), key, next.Name, func(c *registry.Cluster) {
-			c.Checker = next.Checker
-			c.Metadata = next.Metadata
-			c.UseInstancePort = next.UseInstancePort
-			c.CheckPort, c.DefaultPort = next.CheckPort, next.CheckPort
+		err = a.Core.SetCluster(x.Context(), a.Cause(x, "set cluster"), key, next.Name, registry.ClusterChange{
+			Checker: &next.Checker, Metadata: &next.Metadata, UseInstancePort: &next.UseInstancePort,
+			CheckPort: &next.CheckPort, DefaultPort: &next.CheckPort,
 		})
 	}
 	if command.HasCode(err, command.ServiceNotFound) {
