@@ -124,8 +124,9 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	}
 	hooks := httpd.Hooks{Authorize: httpd.LimitRate(c.rate, authorize), Identify: identify, Observe: c.observer.HTTP()}
 	groups := slices.Concat(a.v1.Groups(), a.v2.Groups(), a.v3.Groups(), operators.Groups())
-	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups,
-		lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes()),
+	namingRoutes := lists.Limit(c.core, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes(), operators.Routes(), prometheus.Routes())
+	syncBeforeChanges(c.core, namingRoutes)
+	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, namingRoutes,
 		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.logger).Routes(), console.New(s.logger).Routes(),
 		manual.New(docs.Pages(), s.logger).Routes(), loginRoutes)
 	if err != nil {

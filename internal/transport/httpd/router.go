@@ -36,7 +36,10 @@ type Route struct {
 	// BasicAuth also accepts user and password in HTTP basic authentication. Other routes ignore
 	// that header, because a proxy before the server may use it.
 	BasicAuth bool
-	Handler   Handler
+	// Unconditional marks a change that is the same whatever is stored, such as a registration. A member
+	// of a cluster does not catch up with the others before it.
+	Unconditional bool
+	Handler       Handler
 	// MaxBodyBytes, if not 0, replaces the server's limit for the request body. The
 	// body is then not kept in memory: the handler reads it from [Exchange.BodyReader]
 	// while it arrives, and Params has only the parameters of the query.
@@ -55,6 +58,12 @@ func Get(path string, resource Resource, h Handler) Route {
 // Change returns a route that needs the permission to write.
 func Change(method, path string, resource Resource, h Handler) Route {
 	return Route{Methods: []string{method}, Path: path, Resource: resource, Action: Write, Handler: h}
+}
+
+// Unconditional returns r with [Route.Unconditional] set.
+func Unconditional(r Route) Route {
+	r.Unconditional = true
+	return r
 }
 
 // Group sets how the paths at or below a prefix treat unknown paths, wrong methods and

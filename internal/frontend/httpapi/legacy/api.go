@@ -84,9 +84,9 @@ func (a *API) Routes() []httpd.Route {
 	dom := domTarget("dom")
 	serviceName := domTarget("serviceName")
 	return []httpd.Route{
-		serviceCall("regService", write, serviceName, a.regService),
+		httpd.Unconditional(serviceCall("regService", write, serviceName, a.regService)),
 		serviceCall("deRegService", write, serviceName, a.deRegService),
-		serviceCall("clientBeat", write, a.beatTarget, a.byVersion(a.clientBeat, a.shared.Beat)),
+		httpd.Unconditional(serviceCall("clientBeat", write, a.beatTarget, a.byVersion(a.clientBeat, a.shared.Beat))),
 		serviceCall("srvIPXT", read, a.lookupTarget, a.byVersion(a.srvIPXT, a.shared.List)),
 		serviceCall("allDomNames", read, registryTarget, a.allDomNames),
 

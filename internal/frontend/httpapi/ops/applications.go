@@ -149,6 +149,7 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	if err = cmp.Or(err, dryRunErr, confirmErr); err != nil {
 		return nil, err
 	}
+	a.cfg.Naming.Sync(x.Context()) // the route is not one of a service
 	plan := a.cfg.Naming.PlanAddress(request)
 	// The answer is the same if the user may change none, so that it tells nothing about the others.
 	if len(plan.Steps)+plan.Unchanged == 0 {

@@ -118,11 +118,11 @@ func (a *API) instanceRoutes(base string) []httpd.Route {
 		return httpd.Change(method, base+path, httpd.Naming, h)
 	}
 	return []httpd.Route{
-		write("POST", "", a.register),
+		httpd.Unconditional(write("POST", "", a.register)),
 		write("DELETE", "", a.deregister),
 		write("PUT", "", a.replace),
 		write("PATCH", "", a.patch),
-		write("PUT", "/beat", a.beat),
+		httpd.Unconditional(write("PUT", "/beat", a.beat)),
 		write("PUT", "/metadata/batch", a.mergeMetadata),
 		write("DELETE", "/metadata/batch", a.removeMetadata),
 		read("", a.instance),

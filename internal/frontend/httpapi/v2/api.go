@@ -47,13 +47,13 @@ func (a *API) instanceRoutes() []httpd.Route {
 	statuses := httpd.Get(base+"/statuses/{key}", httpd.Naming, a.statuses)
 	statuses.Target = statusesTarget
 	return []httpd.Route{
-		httpd.Change("POST", base, httpd.Naming, a.Named(a.Register)),
+		httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.Register))),
 		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.DeregisterStrict)),
 		httpd.Change("PUT", base, httpd.Naming, a.Named(a.Update)),
 		httpd.Change("PATCH", base, httpd.Naming, a.Named(a.patch)),
 		httpd.Change("PUT", base+"/metadata/batch", httpd.Naming, batch(a.SetMetadata)),
 		httpd.Change("DELETE", base+"/metadata/batch", httpd.Naming, batch(a.RemoveMetadata)),
-		httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(modern.CheckBeat, a.beat)),
+		httpd.Unconditional(httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(modern.CheckBeat, a.beat))),
 		httpd.Get(base, httpd.Naming, a.Named(a.instance)),
 		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
 		anyMethod(statuses),

@@ -52,7 +52,7 @@ func (a *API) Routes() []httpd.Route {
 func (a *API) clientRoutes() []httpd.Route {
 	const base = "/v3/client/ns/instance"
 	return []httpd.Route{
-		httpd.Change("POST", base, httpd.Naming, a.Named(a.registerOrBeat)),
+		httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.registerOrBeat))),
 		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister)),
 		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
 	}
@@ -62,7 +62,7 @@ func (a *API) instanceRoutes() []httpd.Route {
 	const base = "/v3/admin/ns/instance"
 	batch := func(h httpd.Handler) httpd.Handler { return a.Checked(modern.CheckBatch, h) }
 	return []httpd.Route{
-		httpd.Change("POST", base, httpd.Naming, a.Named(a.Register)),
+		httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.Register))),
 		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister)),
 		httpd.Change("PUT", base, httpd.Naming, a.Named(a.Update)),
 		httpd.Change("PUT", base+"/partial", httpd.Naming, a.Named(a.patch)),
