@@ -88,13 +88,42 @@ func TestFail(t *testing.T) {
 	}
 }
 
-// TestRefusalsHaveAnswers checks that every error code of the core has a status, a code and a
-// text.
-func TestRefusalsHaveAnswers(t *testing.T) {
-	for code := command.Code(1); code < command.Code(100); code++ {
-		f := faultOf(&command.Error{Code: code, Msg: "m", Value: "v"})
-		if f.Data == "" || f.Code.Message() == "" || f.Status < 400 {
-			t.Errorf("code %d: %+v", code, f)
+// TestAnswersToRefusals checks the status and the code for each error code of the core.
+func TestAnswersToRefusals(t *testing.T) {
+	const unknown = command.Code(99)
+	for _, tt := range []struct {
+		status   int
+		code     Code
+		refusals []command.Code
+	}{
+		{400, WeightError, []command.Code{command.InvalidWeight}},
+		{400, InstanceError, []command.Code{command.InvalidClusterName, command.InvalidBeatTimes}},
+		{400, ServiceExists, []command.Code{command.ServiceExists}},
+		{400, ServiceNotExist, []command.Code{command.ServiceNotFound}},
+		{400, ServiceDelete, []command.Code{command.ServiceNotEmpty}},
+		{400, NamespaceExists, []command.Code{command.NamespaceExists}},
+		{400, ParameterMissing, []command.Code{command.ValueMissing}},
+		{400, ParameterInvalid, []command.Code{
+			command.InvalidArgument, command.InvalidServiceName, command.ValueTooLong, command.InvalidConfigName, command.ContentTooLarge,
+			command.InvalidSyntax,
+		}},
+		{400, ServerError, []command.Code{
+			command.KindMismatch, command.HealthChecked, command.NamespaceNotEmpty, command.RegistrationDisabled, command.ClientClosed,
+			command.LimitExceeded,
+		}},
+		{404, ResourceNotFound, []command.Code{command.InstanceNotFound, command.ConfigNotFound}},
+		{404, NamespaceNotExist, []command.Code{command.NamespaceNotFound}},
+		{404, ServerError, []command.Code{command.ClusterNotFound}},
+		{500, ServerError, []command.Code{
+			command.InvalidSelector, command.ConfigConflict, command.ServiceDisabled, command.InvalidSwitch, command.UnknownSwitch,
+			command.MalformedSwitch, command.Unavailable, unknown,
+		}},
+	} {
+		for _, refusal := range tt.refusals {
+			got := faultOf(&command.Error{Code: refusal, Msg: "the cause", Value: "the cause"})
+			if got.Status != tt.status || got.Code != tt.code || !strings.Contains(got.Data, "the cause") {
+				t.Errorf("code %d: got %+v, want %d, %d and the cause", refusal, got, tt.status, tt.code)
+			}
 		}
 	}
 }
