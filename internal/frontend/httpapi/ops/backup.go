@@ -158,7 +158,11 @@ func (a *API) keepRevoked(x *httpd.Exchange) (notes []string) {
 	notes, err := a.cfg.KeepRevoked(context.WithoutCancel(x.Context()), cause(x, "restore"))
 	if err != nil {
 		a.log.Error("credentials that were revoked after the backup are valid again", "err", err)
-		return []string{"credentials that were revoked after the backup are valid again; revoke them once more: " + err.Error()}
+		why := httpd.InternalErrorText
+		if refusal := opswire.RefusalOf(err); refusal != nil {
+			why = refusal.Error()
+		}
+		return []string{"credentials that were revoked after the backup are valid again; revoke them once more: " + why}
 	}
 	return notes
 }
