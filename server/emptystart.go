@@ -57,14 +57,16 @@ func (s *Server) newEmptyStart(id string) *emptyStart {
 }
 
 // watch looks at the location again and again until stop is called. It returns after the first look, or
-// when that is slow. A look at a network disk that hangs outlives stop.
+// when that is slow. stop waits for the last look, unless a network disk hangs.
 func (e *emptyStart) watch(ctx context.Context) (stop func()) {
-	ctx, stop = context.WithCancel(ctx)
 	if !e.server.cfg.Backups.Enabled() {
-		return stop
+		return func() {}
 	}
+	ctx, cancel := context.WithCancel(ctx)
 	answered := make(chan struct{}, 1)
+	ended := make(chan struct{})
 	go func() {
+		defer close(ended)
 		pauses := backoff.Policy{First: time.Second, Max: lastSurveyPause}
 		for pause := time.Duration(0); sleep.For(ctx, pause); pause = pauses.Next(pause) {
 			e.verdict.Store(new(e.survey(ctx)))
@@ -79,7 +81,14 @@ func (e *emptyStart) watch(ctx context.Context) (stop func()) {
 	case <-ctx.Done():
 	case <-time.After(firstAnswerTime):
 	}
-	return stop
+	return func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(firstAnswerTime):
+			e.server.logger.Warn("going on without waiting for the location of backups")
+		}
+	}
 }
 
 func (e *emptyStart) survey(ctx context.Context) startVerdict {
