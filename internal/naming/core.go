@@ -54,12 +54,12 @@ type MemberDeps struct {
 
 // Core is the naming API of one server.
 type Core struct {
-	cfg   Config
-	store *registry.Store
-	log   Log
-	clock Clock
-	hooks Hooks
-	slog  *slog.Logger
+	cfg     Config
+	store   *registry.Store
+	durable Log
+	clock   Clock
+	hooks   Hooks
+	log     *slog.Logger
 	// The fields of [MemberDeps]; nil on a standalone server.
 	replica     *Replica
 	clusterTime func(context.Context) (int64, error)
@@ -70,15 +70,15 @@ type Core struct {
 	warned  atomic.Int64 // lease-clock time of the last log line about refused subscriptions; 0: none
 }
 
-// New returns a core that changes store directly, and through log if the change is
-// durable.
-func New(cfg Config, store *registry.Store, log Log, clock Clock, hooks Hooks, logger *slog.Logger) *Core {
-	return &Core{cfg: cfg, store: store, log: log, clock: clock, hooks: hooks, lookups: newRecentLookups(), slog: logger.With("component", "naming")}
+// New returns a core that changes store directly, and through durable if the change must
+// be stored.
+func New(cfg Config, store *registry.Store, durable Log, clock Clock, hooks Hooks, logger *slog.Logger) *Core {
+	return &Core{cfg: cfg, store: store, durable: durable, clock: clock, hooks: hooks, lookups: newRecentLookups(), log: logger.With("component", "naming")}
 }
 
 // NewClustered is [New] for a member of a cluster.
-func NewClustered(cfg Config, store *registry.Store, log Log, clock Clock, hooks Hooks, member MemberDeps, logger *slog.Logger) *Core {
-	c := New(cfg, store, log, clock, hooks, logger)
+func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, hooks Hooks, member MemberDeps, logger *slog.Logger) *Core {
+	c := New(cfg, store, durable, clock, hooks, logger)
 	c.replica = member.Replica
 	c.clusterTime = member.Time
 	c.syncLog = member.Sync
@@ -131,7 +131,7 @@ func (c *Core) propose(ctx context.Context, cmd registry.Command) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.log.Propose(ctx, data)
+	_, err = c.durable.Propose(ctx, data)
 	return err
 }
 

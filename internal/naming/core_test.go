@@ -34,7 +34,7 @@ func TestChangesCarryTheirCause(t *testing.T) {
 	r := newRig(t)
 	var events eventList
 	r.store = registry.NewStore(registry.DefaultConfig(), &events)
-	r.Core = New(r.cfg, r.store, commandtest.Log(NewStateMachine(r.store, r.clock).Apply), r.clock, r.hooks, r.slog)
+	r.Core = New(r.cfg, r.store, commandtest.Log(NewStateMachine(r.store, r.clock).Apply), r.clock, r.hooks, r.log)
 	ctx := t.Context()
 	k := key("10.0.0.1", 80, "DEFAULT")
 	dev := registry.Namespace{ID: "dev"}

@@ -103,7 +103,7 @@ func (c *Core) warnOfLimit(limit int64) {
 	now := int64(c.clock.Now().Lease)
 	last := c.warned.Load()
 	if (last == 0 || now-last >= int64(warnInterval)) && c.warned.CompareAndSwap(last, max(now, 1)) {
-		c.slog.Warn("subscriptions are refused: the limit of limits.subscriptions is reached", "limit", limit)
+		c.log.Warn("subscriptions are refused: the limit of limits.subscriptions is reached", "limit", limit)
 	}
 }
 

@@ -38,7 +38,7 @@ func TestLimitsApplyToEachWayToRegister(t *testing.T) {
 	for way := range newRig(t).waysToRegister() {
 		t.Run(way, func(t *testing.T) {
 			r := newRig(t)
-			r.Core = New(Config{MetadataLimit: 10, ServiceLimit: 2, InstanceLimit: 3}, r.store, r.log, r.clock, r.hooks, r.slog)
+			r.Core = New(Config{MetadataLimit: 10, ServiceLimit: 2, InstanceLimit: 3}, r.store, r.durable, r.clock, r.hooks, r.log)
 			send := r.waysToRegister()[way]
 			register := func(service string, change ...func(*registry.Instance)) error {
 				namespace, name, _ := strings.Cut(service, "/")

@@ -84,7 +84,7 @@ func TestPublishRefuses(t *testing.T) {
 func TestSubscriptionLimit(t *testing.T) {
 	r := newRig(t)
 	var log bytes.Buffer
-	r.slog = slog.New(slog.NewTextHandler(&log, nil))
+	r.log = slog.New(slog.NewTextHandler(&log, nil))
 	r.cfg.SubscriptionLimit = 1
 	r.subscribe("10.0.0.1:5000", "")
 	err := r.Subscribe(t.Context(), testCause, &registry.Subscriber{

@@ -47,7 +47,7 @@ func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate boo
 		}
 		var remote []remoteSubscriber
 		if err := json.Unmarshal(reply.Answer, &remote); err != nil {
-			c.slog.Warn("a member sent subscribers that cannot be read", "member", reply.ID, "err", err)
+			c.log.Warn("a member sent subscribers that cannot be read", "member", reply.ID, "err", err)
 			continue
 		}
 		list := make([]*registry.Subscriber, len(remote))
@@ -78,7 +78,7 @@ func (c *Core) answerSubscribers(_ context.Context, question []byte) ([]byte, er
 	}
 	list := c.ownSubscribers(&q)
 	if len(list) > maxRemoteSubscribers {
-		c.slog.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
+		c.log.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
 		list = list[:maxRemoteSubscribers]
 	}
 	remote := make([]remoteSubscriber, len(list))

@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// instanceName returns the key of an instance in an answer.
-func instanceName(i *opsv1.Instance) registry.InstanceKey {
+// instanceKey returns the key of an instance in an answer.
+func instanceKey(i *opsv1.Instance) registry.InstanceKey {
 	return registry.InstanceKey{IP: i.IP, Port: i.Port, Cluster: i.Cluster}
 }
 
@@ -45,13 +45,13 @@ func (in *Inspector) addHeartbeats(ctx context.Context, service registry.Service
 	q := serviceQuestion{Service: service}
 	byKey := make(map[registry.InstanceKey]*opsv1.InstanceState, len(instances))
 	for _, i := range instances[:min(len(instances), maxHeartbeats)] {
-		byKey[instanceName(&i.Instance)] = i
-		q.Instances = append(q.Instances, instanceName(&i.Instance))
+		byKey[instanceKey(&i.Instance)] = i
+		q.Instances = append(q.Instances, instanceKey(&i.Instance))
 	}
 	answers, missing := askOthers[[]opsv1.InstanceState](ctx, in, &question{Instances: &q})
 	for _, p := range answers {
 		for k := range p.answer {
-			if i := byKey[instanceName(&p.answer[k].Instance)]; i != nil {
+			if i := byKey[instanceKey(&p.answer[k].Instance)]; i != nil {
 				complete(i, &p.answer[k])
 			}
 		}
@@ -135,7 +135,7 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 	}
 	candidates := make(map[registry.InstanceKey]*opsv1.InstanceState, len(out.Candidates))
 	for i := range out.Candidates {
-		candidates[instanceName(&out.Candidates[i].Instance)] = &out.Candidates[i].InstanceState
+		candidates[instanceKey(&out.Candidates[i].Instance)] = &out.Candidates[i].InstanceState
 	}
 	for n := range answers {
 		p := &answers[n]
@@ -147,7 +147,7 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		}
 		out.Subscribers = addMember(out.Subscribers, other.Subscribers, p.Server)
 		for i := range other.Candidates {
-			if c := candidates[instanceName(&other.Candidates[i].Instance)]; c != nil {
+			if c := candidates[instanceKey(&other.Candidates[i].Instance)]; c != nil {
 				complete(c, &other.Candidates[i].InstanceState)
 			}
 		}
