@@ -55,11 +55,14 @@ test check test-race test-models test-processes golden arch: export GOFLAGS += '
 # The tags make password hashes cheap and the programs smaller. GOGC spares the compiler a sixth of its time.
 QUICK := -vet=off -tags cheaphash,grpcnotrace
 
+# Without optimization and inlining, this module compiles in 30 % less time, which is more than the quick tests lose.
+UNOPTIMIZED := '-gcflags=./...=-dwarf=false -c=1 -N -l'
+
 test: bin/gotest ## run the quick tests, which need only Go
 	@rm -f $(RECORD)
 	@$(GOTEST) skip "$(OUTSIDE), the modules bench and release" "make check runs it"
 	@$(GOTEST) skip "the race detector, linters, and most seeds of the simulations" "make check runs it"
-	@GOGC=400 $(GOTEST) run -short $(QUICK) -p $(JOBS) -parallel 8 $(call packages,$(OUTSIDE) internal/arch); status=$$?; \
+	@GOGC=400 $(GOTEST) run -short $(QUICK) $(UNOPTIMIZED) -p $(JOBS) -parallel 8 $(call packages,$(OUTSIDE) internal/arch); status=$$?; \
 	$(MAKE) --no-print-directory arch || status=1; \
 	$(GOTEST) summary && exit $$status
 

@@ -31,11 +31,17 @@ func TestMetadataWithJSONInside(t *testing.T) {
 		m, _ = ParseMetadata(dubboMetadata)
 		storage, _ = m.Get("dubbo.metadata.storage-type")
 	})
-	if allocations > 1 || storage != "local" {
-		t.Errorf("got %q with %v allocations, want local with 1", storage, allocations)
+	if storage != "local" {
+		t.Errorf("got the storage type %q", storage)
 	}
 	if got, _ := m.Get("dubbo.endpoints"); got != `[{"port":20880,"protocol":"dubbo"}]` {
 		t.Errorf("got the endpoints %q", got)
+	}
+	if testing.Short() {
+		t.Skip("make check runs it: allocations are counted in optimized code")
+	}
+	if allocations > 1 {
+		t.Errorf("got %v allocations, want 1", allocations)
 	}
 }
 
