@@ -75,7 +75,8 @@ func (c *Core) Register(ctx context.Context, cause command.Cause, r Registration
 }
 
 // CheckInstances checks the fields and limits of instances before the first one is registered by the
-// rules of 1.x, so that a caller can refuse the whole list. It changes nothing.
+// rules of 1.x, so that a caller can refuse the whole list. It changes nothing. As in 0.9, an
+// address that is registered in another cluster moves, and needs no room.
 func (c *Core) CheckInstances(key registry.ServiceKey, list []registry.Instance) error {
 	added := map[registry.InstanceKey]bool{}
 	for _, i := range list {
@@ -86,8 +87,8 @@ func (c *Core) CheckInstances(key registry.ServiceKey, list []registry.Instance)
 		if err := c.admit(&r); err != nil {
 			return err
 		}
-		if !c.store.Presence(key, i.Key()).Instance {
-			added[i.Key()] = true
+		if len(c.store.InstancesAt(key, i.IP, i.Port)) == 0 {
+			added[registry.InstanceKey{IP: i.IP, Port: i.Port}] = true
 		}
 	}
 	return c.admitInstances(len(added))

@@ -125,6 +125,8 @@ func TestCheckInstancesCountsTheWholeList(t *testing.T) {
 		return r.CheckInstances(orders, list)
 	}
 	r.must(check(1, 2, 3, 3)) // known and repeated instances need no room
+	moved := registration(key("10.0.0.1", 1, "other")).Instance
+	r.must(r.CheckInstances(orders, []registry.Instance{moved, registration(key("10.0.0.1", 2, "a")).Instance, registration(key("10.0.0.1", 3, "a")).Instance}))
 	r.refused("three more", check(2, 3, 4), command.LimitExceeded)
 	r.refused("an invalid port at the end", check(2, 70000), command.InvalidArgument)
 	if got := r.Counts().Ephemeral; got != 1 {

@@ -118,7 +118,7 @@ func (a *API) Routes() []httpd.Route {
 		call("updateClusterConf", resourceMembers, write, a.updateClusterConf),
 		call("getVersion", httpd.Open, read, a.getVersion),
 		call("getAllChangeLog", httpd.Open, read, a.getAllChangeLog),
-		serviceCall("containerNotify", write, registryTarget, a.containerNotify),
+		httpd.Unconditional(serviceCall("containerNotify", write, registryTarget, a.containerNotify)),
 
 		call("onAddIP4Dom", httpd.Open, write, a.peerOnly),
 		call("onRemvIP4Dom", httpd.Open, write, a.peerOnly),

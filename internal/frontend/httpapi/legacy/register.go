@@ -23,6 +23,9 @@ func (a *API) regService(x *httpd.Exchange) {
 		return
 	}
 	by := cause(x, "regService")
+	if a.core.Service(key) == nil {
+		a.core.Sync(x.Context()) // another member may just have created it with another mode
+	}
 	if a.core.Service(key) == nil && declaresDom(p) {
 		err = a.createDom(x.Context(), by, key, p)
 	}
@@ -97,7 +100,7 @@ func (a *API) registerAt(ctx context.Context, by command.Cause, key registry.Ser
 	if err := a.core.Register(ctx, by, naming.Registration{Service: key, Instance: i, CheckService: checkName}); err != nil {
 		return err
 	}
-	for _, other := range instancesAt(view, i.IP, i.Port) {
+	for _, other := range instancesAt(a.core.Service(key), i.IP, i.Port) {
 		if other.Cluster == i.Cluster {
 			continue
 		}

@@ -2,6 +2,7 @@ package legacy
 
 import (
 	"context"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -83,7 +84,10 @@ func domUpdateOf(p *httpd.Params, view *registry.View) (u domUpdate, err error) 
 		return u, err
 	}
 	u.service = registry.ServiceChange{
-		ProtectThreshold: ifSent(p, "protectThreshold", &info.ProtectThreshold), Disabled: &info.Disabled, Legacy: info.Legacy,
+		ProtectThreshold: ifSent(p, "protectThreshold", &info.ProtectThreshold), Disabled: &info.Disabled,
+	}
+	if view.Info.Legacy == nil || sentAny(p, "owners", "newToken", "enableClientBeat", "enableHealthCheck", "resetWeight", "useSpecifiedURL") {
+		u.service.Legacy = info.Legacy // these are stored as one setting
 	}
 	u.mode = mode{beats: !legacy.DisableClientBeat, probes: legacy.EnableHealthCheck}
 	return u, u.readCluster(p, view)
@@ -92,11 +96,7 @@ func domUpdateOf(p *httpd.Params, view *registry.View) (u domUpdate, err error) 
 // readCluster reads the changes of one cluster.
 func (u *domUpdate) readCluster(p *httpd.Params, view *registry.View) error {
 	u.cluster = p.Optional("cluster", registry.DefaultCluster)
-	touched := false
-	for _, name := range []string{"sitegroup", "cktype", "defIPPort", "ipPort4Check", "defCkPort"} {
-		touched = touched || p.Optional(name, "") != ""
-	}
-	if !touched {
+	if !sentAny(p, "sitegroup", "cktype", "defIPPort", "ipPort4Check", "defCkPort") {
 		return nil
 	}
 	have := view.Cluster(u.cluster)
@@ -134,9 +134,14 @@ func (u *domUpdate) readCluster(p *httpd.Params, view *registry.View) error {
 	return checkCluster(&next)
 }
 
+// sentAny reports whether the request has one of the parameters.
+func sentAny(p *httpd.Params, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return p.Optional(name, "") != "" })
+}
+
 // ifSent returns value if the request has a parameter, and otherwise nil.
 func ifSent[T any](p *httpd.Params, name string, value *T) *T {
-	if p.Optional(name, "") == "" {
+	if !sentAny(p, name) {
 		return nil
 	}
 	return value

@@ -23,6 +23,7 @@ func TestUpdateDomKeepsAConcurrentChange(t *testing.T) {
 	if err := s.core.SetCluster(ctx, command.Cause{}, key("a"), registry.DefaultCluster, registry.ClusterChange{Metadata: &theirs}); err != nil {
 		t.Fatal(err)
 	}
+	s.ok(t, "updateDom", "dom=a&newToken=theirs")
 
 	got := ask(t, "protectThreshold=0.5&defIPPort=81", func(x *httpd.Exchange) {
 		u, err := domUpdateOf(x.Params(), earlier)
@@ -39,7 +40,7 @@ func TestUpdateDomKeepsAConcurrentChange(t *testing.T) {
 		t.Fatalf("got %+v", got)
 	}
 	view := s.store.View(key("a"))
-	if view.Info.ProtectThreshold != 0.5 || view.Info.Metadata != theirs {
+	if view.Info.ProtectThreshold != 0.5 || view.Info.Metadata != theirs || view.Info.Legacy.Token != "theirs" {
 		t.Errorf("the service has %+v", view.Info)
 	}
 	if c := view.Cluster(registry.DefaultCluster); c.DefaultPort != 81 || c.Metadata != theirs {

@@ -24,7 +24,9 @@ func TestFail(t *testing.T) {
 			t.Errorf("%#v: got %d %q, want %d %q", err, got.Status, got.Body, status, text)
 		}
 	}
-	refused := func(code command.Code) error { return fmt.Errorf("wrapped: %w", command.Refuse(code, "", "", "the text")) }
+	refused := func(code command.Code) error {
+		return fmt.Errorf("wrapped: %w", command.Refuse(code, "", "", "the text"))
+	}
 	for status, codes := range map[int][]command.Code{
 		400: {
 			command.InvalidArgument, command.InvalidServiceName, command.InvalidClusterName, command.MetadataTooLarge,

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -73,10 +74,10 @@ func (a *API) settingsToCreate(p *httpd.Params, key registry.ServiceKey) (info r
 	if info.ProtectThreshold, err = boundThreshold(p); err != nil {
 		return info, err
 	}
-	err = serviceSettings(p, &info)
-	if err != nil && a.core.Service(key) != nil {
-		err = registry.ServiceExists(key.Grouped())
+	if a.core.Service(key) != nil {
+		return info, cmp.Or(registry.CheckServiceV1(key), registry.ServiceExists(key.Grouped()))
 	}
+	err = serviceSettings(p, &info)
 	return info, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -39,6 +40,16 @@ func TestSettingsOfAServiceThatComesAndGoes(t *testing.T) {
 			if got.body != "ok" && !strings.Contains(got.body, "not found") && !strings.Contains(got.body, "already exists") {
 				t.Fatalf("%s: got %+v", method, got)
 			}
+		}
+	}
+}
+
+func TestExistingServiceIsReportedBeforeItsSettings(t *testing.T) {
+	s := newTestServer(t)
+	s.ok(t, "POST", "/service", "serviceName=a")
+	for _, metadata := range []string{"k", "k=" + strings.Repeat("v", naming.DefaultConfig().MetadataLimit)} {
+		if got := s.form(t, "POST", "/service", "serviceName=a&metadata="+escape(metadata)); !strings.Contains(got.body, "already exists") {
+			t.Errorf("got %d %.200s", got.status, got.body)
 		}
 	}
 }
