@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -89,12 +90,16 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	return nil, a.sendState(x, "export", "application/x-ndjson", a.cfg.Durable.Export)
 }
 
+// abortedRestoreTime is how long a restore waits for the previous one. A client that has aborted its upload may
+// try again before the server has noticed.
+const abortedRestoreTime = 2 * time.Second
+
 // restore answers POST /rollcall/v1/restore, whose body is a backup.
 func (a *API) restore(x *httpd.Exchange) (any, error) {
 	select {
 	case a.restoring <- struct{}{}:
 		defer func() { <-a.restoring }()
-	default:
+	case <-time.After(abortedRestoreTime):
 		return nil, opswire.Refusef(409, "nothing was restored: another restore is running")
 	}
 	// The new state is in memory beside the old one until it is verified.

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // fill registers persistent instances, each with the given number of bytes of metadata.
@@ -145,10 +144,9 @@ func TestOneRestoreAtATime(t *testing.T) {
 		t.Errorf("the second: %d %s, want 409 %s", status, body, want)
 	}
 	_ = first.Close() // ends the first restore, which has no body yet
-	waittest.Until(t, "the next restore succeeds", func() bool {
-		status, _ := r.do("POST", "/rollcall/v1/restore", strings.NewReader(backup))
-		return status == http.StatusOK
-	})
+	if status, body := r.do("POST", "/rollcall/v1/restore", strings.NewReader(backup)); status != http.StatusOK {
+		t.Errorf("right after the first has given up: %d %s", status, body)
+	}
 }
 
 func TestRestoreTooLarge(t *testing.T) {
