@@ -351,6 +351,7 @@ func (s *stream) Reserve(_ int, reads bool) bool { return reads || !s.short.Load
 
 // stick makes the stream take no more messages, or continue.
 func (s *stream) stick(stuck bool) {
+	synctest.Wait() // a pull that has begun would take one more message
 	s.mu.Lock()
 	s.stuck = stuck
 	s.mu.Unlock()

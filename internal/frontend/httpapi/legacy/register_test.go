@@ -161,7 +161,7 @@ func TestAddIPsIsAtomic(t *testing.T) {
 		"metadata":   `{"ip":"1.1.1.2","metadata":{"k":"` + strings.Repeat("v", naming.DefaultConfig().MetadataLimit) + `"}}`,
 	} {
 		form := "dom=a&json=true&ipList=" + escape(`[{"ip":"1.1.1.1"},`+invalid+`]`)
-		if got := s.replay(t, "POST", "addIP4Dom", form); got.status != 400 {
+		if got := s.send(t, "POST", "/nacos/v1/ns/api/addIP4Dom", form, "Content-Type", "application/x-www-form-urlencoded"); got.status != 400 {
 			t.Errorf("%s: got %+v", name, got)
 		}
 		if view := s.store.View(key("a")); len(view.Instances) != 0 {
