@@ -324,7 +324,7 @@ func TestUserNames(t *testing.T) {
 
 func TestWeakPasswords(t *testing.T) {
 	for password, weak := range map[string]bool{
-		"nacos": true, "short": true, "aaaaaaaaaaaaaaaa": true, "my-eve-password": true, "correct horse battery": false, NewSecret(): false,
+		"nacos": true, "short": true, "aaaaaaaaaaaaaaaa": true, "my-eve-password": true, "correct horse battery": false, "KORRQAVBFUFMPWBYKH4NV55EZY": false,
 	} {
 		if why := WeakPassword("eve", password); (why != "") != weak {
 			t.Errorf("WeakPassword(%q) = %q, want weak: %v", password, why, weak)
