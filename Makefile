@@ -21,7 +21,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-calls bench-e2e bench-fleet bench-sites test-memory test-faults test-kubernetes compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-foreground check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-calls bench-e2e bench-fleet bench-sites test-memory test-faults test-kubernetes compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -69,9 +69,12 @@ test: bin/gotest ## run the quick tests, which need only Go
 # `lint` includes go vet and checks the format, and the tests compare the generated files.
 check: bin/gotest ## run all tests with the race detector, the linters, a browser and real processes
 	@rm -f $(RECORD)
-	@$(MAKE) --no-print-directory -j 2 -k test-race check-background; status=$$?; \
-	$(MAKE) --no-print-directory -k test-processes || status=1; \
+	@$(MAKE) --no-print-directory -j 2 -k check-foreground check-background; status=$$?; \
 	$(GOTEST) summary && exit $$status
+
+check-foreground:
+	@$(MAKE) --no-print-directory test-race; status=$$?; \
+	$(MAKE) --no-print-directory test-processes && exit $$status
 
 # What does not depend on real time gets the processors while the other tests wait.
 check-background:
@@ -105,7 +108,7 @@ test-models: bin/gotest
 	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./internal/problem/detect ./server
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
-# These tests run last and alone, because starved servers miss
+# These tests run last, beside nothing of their own priority, because starved servers miss
 # their timeouts. With the race detector, package socket uses other system calls than in a release.
 # It also distorts memory, and makes the password hashes of released data take minutes.
 test-processes: bin/gotest
