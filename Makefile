@@ -55,7 +55,7 @@ test check test-race test-models test-processes golden arch: export GOFLAGS += '
 # The tags make password hashes cheap and the programs smaller. GOGC spares the compiler a sixth of its time.
 QUICK := -vet=off -tags cheaphash,grpcnotrace
 
-# Without optimization and inlining, this module compiles in 30 % less time, which is more than the quick tests lose.
+# Without optimization and inlining, this module compiles in 30 % less time. That outweighs the slower tests.
 UNOPTIMIZED := '-gcflags=./...=-dwarf=false -c=1 -N -l'
 
 test: bin/gotest ## run the quick tests, which need only Go
@@ -108,8 +108,8 @@ test-models: bin/gotest
 	@GOGC=400 $(GOTEST) run $(QUICK) -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./internal/problem/detect ./server
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
-# These tests run last, beside nothing of their own priority, because starved servers miss
-# their timeouts. With the race detector, package socket uses other system calls than in a release.
+# These tests run after test-race, because starved servers miss their timeouts.
+# With the race detector, package socket uses other system calls than in a release.
 # It also distorts memory, and makes the password hashes of released data take minutes.
 test-processes: bin/gotest
 	@$(GOTEST) run -race -vet=off -timeout 30m -parallel 4 ./test/cluster
