@@ -121,6 +121,42 @@ func testEdit(t *testing.T, chromium context.Context) {
 	}
 }
 
+// testConflictDuringRead checks that a refused publication shows the new difference, although the page
+// has begun a later read of the configuration meanwhile.
+func testConflictDuringRead(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	put(t, s, "app.txt", "first")
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/app.txt", "status of 409")
+	p.edit("first", "mine")
+	p.review()
+	p.seeCode("dialog", "first")
+
+	// Reads of the configuration fail until the dialog has the refusal. Later ones wait for their function in held.
+	p.script(`const send = window.fetch
+		window.fetch = async (url, options) => {
+			const isRead = options?.method === 'GET' && new URL(url).pathname.endsWith('/config')
+			if (isRead && !window.held) throw new Error('too early')
+			const response = await send(url, options)
+			const isRefusal = response.status === 409
+			if (!isRead && !isRefusal) return response
+			const answer = await response.json()
+			if (isRefusal) window.held = []
+			else await new Promise((release) => held.push(release))
+			return { ok: response.ok, status: response.status, json: async () => answer }
+		}`)
+	put(t, s, "app.txt", "second")
+	p.click("dialog footer button", "Publish")
+	p.until(`window.held?.length >= 1`)
+	put(t, s, "app.txt", "third")
+	p.until(`held.length >= 2`)
+	p.script(`held[0]()`)
+	p.until(`(held.forEach((release) => release()), document.querySelector('dialog .fault'))`)
+	p.see("dialog .fault", "somebody else was faster")
+	if label := evaluate[string](p, `document.querySelector('dialog .sides span').innerText`); strings.Contains(label, "v1") {
+		t.Errorf("after the refusal, the dialog still compares with %q", label)
+	}
+}
+
 // testRelease creates a configuration, releases a change to some clients and then to all, and
 // takes it to other namespaces.
 func testRelease(t *testing.T, chromium context.Context) {

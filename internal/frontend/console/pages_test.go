@@ -71,6 +71,7 @@ func TestConsole(t *testing.T) {
 		"narrow lists":              testNarrowLists,
 		"same name, other group":    testNamesakes,
 		"edit a configuration":      testEdit,
+		"conflict during a read":    testConflictDuringRead,
 		"release and copy":          testRelease,
 		"copy under a new name":     testCopy,
 		"export":                    testExport,

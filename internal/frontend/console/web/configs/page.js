@@ -65,6 +65,7 @@ export default function config(to, update) {
   /** @type {Failure | undefined} */
   let error
   let reads = 0
+  let lastRead = Promise.resolve()
   let pause = shortestPause
   let timer = 0
   const tabName = () => Object.keys(tabs).find((k) => k === query.get('tab')) ?? 'content'
@@ -84,13 +85,21 @@ export default function config(to, update) {
     if (!gray) error = e
   })
 
-  async function reload() {
+  /** Resolves when shown has the answer of this read, or of a later one. */
+  function reload() {
+    lastRead = load()
+    return lastRead
+  }
+
+  /** @returns {Promise<void>} */
+  async function load() {
     if (reads < 0) return // the page has stopped
     const mine = ++reads
     try {
       error = undefined
       const [answer, release] = isNew ? [] : await Promise.all([read(), shown.gray ? read(shown.gray) : undefined])
-      if (mine !== reads) return
+      if (reads < 0) return
+      if (mine !== reads) return lastRead
       shown.config = answer
       shown.normal = answer?.change === 'deleted' || answer?.gray ? undefined : answer
       shown.version = release ?? shown.normal // also if the gray release has ended
