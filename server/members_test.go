@@ -117,23 +117,29 @@ func (m *team) servers() (list []string) {
 // status 200.
 func (m *team) call(i int, method, path string, headers ...string) string {
 	m.t.Helper()
+	status, body, err := m.try(i, method, path, headers...)
+	if err != nil || status != http.StatusOK {
+		m.t.Fatalf("%s %s: %d %s (%v)", method, path, status, body, err)
+	}
+	return body
+}
+
+// try sends a request to a member and returns the answer. Any goroutine may call it.
+func (m *team) try(i int, method, path string, headers ...string) (status int, body string, err error) {
 	req, err := http.NewRequestWithContext(m.t.Context(), method, "http://"+m.server(i)+path, http.NoBody)
 	if err != nil {
-		m.t.Fatal(err)
+		return 0, "", err
 	}
 	for n := 0; n < len(headers); n += 2 {
 		req.Header.Set(headers[n], headers[n+1])
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		m.t.Fatal(err)
+		return 0, "", err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		m.t.Fatalf("%s %s: %s %s (%v)", method, path, resp.Status, body, err)
-	}
-	return string(body)
+	data, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(data), err
 }
 
 // read reads an answer of a member.

@@ -5,7 +5,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// syncBeforeChanges makes each route that changes a service or an instance begin with [naming.Core.Sync], unless the
+// syncBeforeChanges makes each route that changes a service or an instance begin with [naming.Core.TrySync], unless the
 // change is unconditional. The core cannot do that itself, because handlers also read before they call it.
 func syncBeforeChanges(core *naming.Core, routes []httpd.Route) {
 	for i := range routes {
@@ -15,7 +15,7 @@ func syncBeforeChanges(core *naming.Core, routes []httpd.Route) {
 		}
 		handler := route.Handler
 		route.Handler = func(x *httpd.Exchange) {
-			core.Sync(x.Context())
+			core.TrySync(x.Context())
 			handler(x)
 		}
 	}

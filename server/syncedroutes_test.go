@@ -2,9 +2,12 @@ package server
 
 import (
 	"fmt"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // Behind a load balancer, the next request may reach a member that has not applied the previous one. Each case makes
@@ -53,6 +56,71 @@ func TestChangeFollowsThoseAtOtherMembers(t *testing.T) {
 			if got := fmt.Sprint(weights); got != tt.want {
 				t.Fatalf("%s at members %d and %d: the weights are %s, want %s", tt.name, first, second, got, tt.want)
 			}
+		}
+	}
+}
+
+// A member that is cut off cannot know whether a change is needed, so it must not answer that it has made one.
+func TestCutOffMemberRefusesChangesThatItCannotJudge(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3)
+	const (
+		known     = "?serviceName=orders&ip=10.0.0.1&port=80&ephemeral=false"
+		unknown   = "?serviceName=orders&ip=10.0.0.2&port=80&ephemeral=false"
+		ephemeral = "?serviceName=billing&ip=10.0.0.3&port=80"
+	)
+	m.call(0, "POST", "/nacos/v1/ns/instance"+known)
+	m.call(0, "PUT", "/nacos/v1/ns/cluster?serviceName=orders&clusterName=DEFAULT&checkPort=80&useInstancePort4Check=true&healthChecker=%7B%22type%22:%22NONE%22%7D")
+	m.call(0, "POST", "/nacos/v1/ns/instance"+ephemeral)
+	away := 0
+	if m.members[away].components.Load().log.IsLeader() {
+		away = 1 // spares an election
+	}
+	member := m.members[away].components.Load()
+	if err := member.log.Sync(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	m.cut(away)
+	waittest.Until(t, "the member has lost its leader", func() bool { return !member.log.HasLeader() })
+
+	var requests sync.WaitGroup
+	for _, request := range []string{
+		"DELETE /nacos/v1/ns/instance" + unknown,
+		"DELETE /nacos/v2/ns/instance" + unknown,
+		"DELETE /nacos/v3/client/ns/instance?serviceName=billing&ip=10.0.0.4&port=80",
+		"GET /nacos/v1/ns/api/deRegService" + unknown,
+		"POST /nacos/v1/ns/api/remvIP4Dom?dom=orders&ipList=10.0.0.2:80",
+		"PUT /nacos/v1/ns/instance" + known + "&weight=1",
+		"PUT /nacos/v2/ns/instance" + known + "&weight=1",
+		"PATCH /nacos/v1/ns/instance" + known + "&enabled=true",
+		"DELETE /nacos/v1/ns/instance/metadata/batch?serviceName=other&consistencyType=persist&metadata=a%3Db",
+		"PUT /nacos/v1/ns/health/instance" + known + "&healthy=false",
+		"PUT /nacos/v2/ns/health/instance" + unknown + "&healthy=false",
+		"POST /rollcall/v1/address/undrain?address=10.0.0.1",
+		"DELETE /rollcall/v1/override?service=orders&ip=10.0.0.1&port=80",
+	} {
+		requests.Go(func() {
+			method, path, _ := strings.Cut(request, " ")
+			status, body, err := m.try(away, method, path)
+			if err != nil || status < 400 || !strings.Contains(body, "no leader") {
+				t.Errorf("%s: got %d %s (%v), want the error that there is no leader", request, status, body, err)
+			}
+		})
+	}
+	requests.Wait()
+
+	// The member still deregisters the ephemeral instances that it knows.
+	for _, request := range []string{
+		"DELETE /nacos/v1/ns/instance" + ephemeral,
+		"DELETE /nacos/v2/ns/instance" + ephemeral,
+		"GET /nacos/v1/ns/api/deRegService" + ephemeral,
+		"DELETE /rollcall/v1/instances?service=billing&instance=10.0.0.3:80",
+	} {
+		m.call(away, "POST", "/nacos/v1/ns/instance"+ephemeral)
+		method, path, _ := strings.Cut(request, " ")
+		m.call(away, method, path)
+		if left := read[opsv1.Instances](m, away, "/rollcall/v1/instances?service=billing").Instances; len(left) > 0 {
+			t.Errorf("%s has left %v", request, left)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	membership := NewMembership(log, n.clock)
 	link := NewLink(id, log, n.store, n.clock, len(founders), logger)
 	replica := naming.NewReplica(services, link)
-	rest := naming.MemberDeps{Replica: replica, Time: link.ClusterTime, Others: membership}
+	rest := naming.MemberDeps{Replica: replica, Time: link.ClusterTime, Sync: log.Sync, Unavailable: log.Unavailable, Others: membership}
 	n.Node = NewNode(Deps{
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,
 		Core:   naming.NewClustered(naming.DefaultConfig(), n.store, log, n.clock, naming.NoHooks{}, rest, logger),

@@ -83,6 +83,7 @@ func (p *AddressPlan) EmptiedServices() int {
 }
 
 // PlanAddress finds the instances at an address. It leaves out Dubbo's consumers and the copies from other sites.
+// The caller must have called [Core.Sync].
 func (c *Core) PlanAddress(r AddressRequest) AddressPlan {
 	ip := registry.CanonicalIP(r.IP)
 	isThere := func(i *registry.Instance) bool {

@@ -48,6 +48,8 @@ type MemberDeps struct {
 	Time func(context.Context) (int64, error)
 	// Sync blocks until this member has applied all changes that were acknowledged before the call.
 	Sync func(context.Context) error
+	// Unavailable converts an error of Sync to an error for the client.
+	Unavailable func(error) error
 	// Others are asked for their subscribers.
 	Others members.Cluster
 }
@@ -64,6 +66,7 @@ type Core struct {
 	replica     *Replica
 	clusterTime func(context.Context) (int64, error)
 	syncLog     func(context.Context) error
+	unavailable func(error) error
 	others      members.Cluster
 
 	lookups *recentLookups
@@ -82,6 +85,7 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.replica = member.Replica
 	c.clusterTime = member.Time
 	c.syncLog = member.Sync
+	c.unavailable = member.Unavailable
 	c.others = member.Others
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	return c
@@ -99,19 +103,6 @@ func (c *Core) limits() registry.Limits { return registry.Limits{Metadata: c.cfg
 // meta returns the time and cause of a new command.
 func (c *Core) meta(cause command.Cause) registry.Meta {
 	return registry.Meta{At: c.clock.Now(), Cause: cause}
-}
-
-// Sync waits until this member has the changes that other members have acknowledged. Call it before a change
-// that depends on what is stored: otherwise a deregistration, for example, may find nothing to remove and
-// succeed. Without a leader, or if commits are slow, the member goes on with what it has, because clients
-// must still be able to deregister.
-func (c *Core) Sync(ctx context.Context) {
-	if c.replica == nil || !c.replica.log.HasLeader() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	_ = c.syncLog(ctx) // a durable change then reports the same fault
 }
 
 // propose checks a durable command and sends it through the log.

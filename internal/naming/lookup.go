@@ -124,10 +124,16 @@ func (c *Core) Expire(ctx context.Context) error {
 	return nil
 }
 
-// Probed sets the health of a persistent instance after a probe.
+// Probed sets the health of a persistent instance after a probe. In a cluster, it does not wait for the commit.
 func (c *Core) Probed(key registry.ServiceKey, instance registry.InstanceKey, healthy bool, detail phrase.Phrase) error {
-	return c.setHealth(&registry.SetHealth{
+	cmd := &registry.SetHealth{
 		Meta:    c.meta(command.Cause{Kind: command.CauseProbe}.Because(detail)),
 		Service: key, Instance: instance, Healthy: healthy, Kind: registry.OwnerDurable,
-	})
+	}
+	if c.replica != nil {
+		c.replica.propose(cmd)
+		return nil
+	}
+	_, err := c.store.Apply(cmd)
+	return err
 }

@@ -121,7 +121,9 @@ func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id stri
 	if err := c.hooks.CheckNamespace(id); err != nil {
 		return err
 	}
-	c.Sync(ctx)
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	services, _ := c.store.Services(id, "", 0, -1)
 	inUse := slices.DeleteFunc(services, func(key registry.ServiceKey) bool {
 		view := c.store.View(key)

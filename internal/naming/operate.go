@@ -11,6 +11,9 @@ import (
 // ChangeInstances changes several instances of a service. If one of them does not exist or
 // cannot be changed in this way, it changes none.
 func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, targets []registry.InstanceKey) error {
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	for _, target := range targets {
 		if c.instance(key, target) == nil {
 			return instanceMissing(key, target)
@@ -28,10 +31,8 @@ func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.Ser
 	if c.store.HasOwner(key, target, registry.OwnerConnection) {
 		return false, nil
 	}
-	for _, ephemeral := range []bool{true, false} {
-		if err := c.Deregister(ctx, cause, key, target, ephemeral); err != nil {
-			return false, err
-		}
+	if err := c.DeregisterAnyKind(ctx, cause, key, target); err != nil {
+		return false, err
 	}
 	return true, nil
 }

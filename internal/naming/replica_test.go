@@ -69,6 +69,7 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		m.replica = NewReplica(NewReplicaState(store, clock), m)
 		m.Core = New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHooks{}, slog.New(slog.DiscardHandler))
 		m.Core.replica = m.replica
+		m.syncLog = func(context.Context) error { m.catchUp(); return nil }
 		c.members = append(c.members, m)
 	}
 	return c

@@ -75,7 +75,7 @@ func (c *Core) SetCluster(ctx context.Context, cause command.Cause, key registry
 
 // SetHealth sets the health of an instance for an operator. It refuses with HealthChecked
 // when the cluster has a probe. It does nothing when the instance does not exist.
-func (c *Core) SetHealth(_ context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
+func (c *Core) SetHealth(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
 	view := c.store.View(key)
 	if view == nil {
 		return command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())
@@ -87,14 +87,17 @@ func (c *Core) SetHealth(_ context.Context, cause command.Cause, key registry.Se
 	if cluster.Checker.Type != registry.CheckNone {
 		return command.Refuse(command.HealthChecked, "healthy", key.Grouped(), "health check is still working, service: %s", key.Grouped())
 	}
-	return c.setHealth(&registry.SetHealth{
+	return c.setHealth(ctx, &registry.SetHealth{
 		Meta: c.meta(cause), Service: key, Instance: instance, Healthy: healthy, All: true,
 	})
 }
 
 // SetPersistentHealth is [Core.SetHealth] for persistent instances in 2.x and later. It does
 // nothing if the instance is not persistent.
-func (c *Core) SetPersistentHealth(_ context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
+func (c *Core) SetPersistentHealth(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	view := c.store.View(key)
 	var cluster *registry.Cluster
 	if view != nil {
@@ -108,17 +111,15 @@ func (c *Core) SetPersistentHealth(_ context.Context, cause command.Cause, key r
 	if !c.store.HasOwner(key, instance, registry.OwnerDurable) {
 		return nil
 	}
-	return c.setHealth(&registry.SetHealth{
+	return c.setHealth(ctx, &registry.SetHealth{
 		Meta: c.meta(cause), Service: key, Instance: instance, Healthy: healthy, Kind: registry.OwnerDurable,
 	})
 }
 
-// setHealth sets the health of an instance: at once, or in a cluster soon and on all
-// members.
-func (c *Core) setHealth(cmd *registry.SetHealth) error {
+// setHealth sets the health of an instance. In a cluster, it waits for the commit.
+func (c *Core) setHealth(ctx context.Context, cmd *registry.SetHealth) error {
 	if c.replica != nil {
-		c.replica.propose(cmd)
-		return nil
+		return c.propose(ctx, cmd)
 	}
 	_, err := c.store.Apply(cmd)
 	return err

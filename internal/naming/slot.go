@@ -110,7 +110,7 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 		if i.IsCopy() && c.instance(key, i.Key()) != nil {
 			continue // the mirror withdraws its copy, and the override is about the client that stays
 		}
-		if _, err := c.EndOverride(ctx, cause, key, i.Key()); err != nil {
+		if _, err := c.endOverride(ctx, cause, key, i.Key()); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 		return err
 	}
 	for _, i := range former {
-		if _, err := c.EndOverride(ctx, cause, key, i); err != nil {
+		if _, err := c.endOverride(ctx, cause, key, i); err != nil {
 			return err
 		}
 	}

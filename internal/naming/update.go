@@ -69,6 +69,9 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	if view == nil || !c.present(&r) {
 		return c.register(ctx, cause, r.Registration)
 	}
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	return c.change(ctx, cause, r.Service, r.Change, i.Key())
 }
 
@@ -123,6 +126,9 @@ func (c *Core) Overlay(ctx context.Context, cause command.Cause, r Registration,
 	if err := c.checkRegistration(&r); err != nil {
 		return err
 	}
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	if c.store.View(r.Service) == nil {
 		return command.Refuse(command.ServiceNotFound, "serviceName", r.Service.Grouped(),
 			"service not found, namespace: %s, service: %s", r.Service.Namespace, r.Service.Grouped())
@@ -142,6 +148,9 @@ type Patch struct {
 
 // Patch applies p, or refuses with InstanceNotFound.
 func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	if c.instance(p.Service, p.Instance) == nil {
 		return NoInstanceToPatch(p.Instance)
 	}
@@ -151,7 +160,7 @@ func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
 	if p.Healthy == nil {
 		return nil
 	}
-	return c.setHealth(&registry.SetHealth{
+	return c.setHealth(ctx, &registry.SetHealth{
 		Meta: c.meta(cause), Service: p.Service, Instance: p.Instance, Healthy: *p.Healthy, All: true,
 	})
 }
@@ -159,13 +168,22 @@ func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
 // EndOverride ends all changes of operators to an instance, which then has the values that
 // its client registered. ended is false if there were none.
 func (c *Core) EndOverride(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
+	if err := c.Sync(ctx); err != nil {
+		return false, err
+	}
+	return c.endOverride(ctx, cause, key, instance)
+}
+
+// endOverride ends the override that this member knows. Without an override it needs no leader.
+func (c *Core) endOverride(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
 	if _, ok := c.store.Override(key, instance); !ok {
 		return false, nil
 	}
 	return true, c.propose(ctx, &registry.DropOverride{Meta: c.meta(cause), Service: key, Target: instance})
 }
 
-// change overrides fields of instances of one service. On an error nothing is changed.
+// change overrides fields of instances of one service. On an error nothing is changed. It stores
+// only what differs, so the caller must have called [Core.Sync].
 func (c *Core) change(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, targets ...registry.InstanceKey) error {
 	if w := change.Weight; w != nil {
 		if err := registry.CheckWeight(*w); err != nil {
@@ -192,6 +210,9 @@ func (c *Core) change(ctx context.Context, cause command.Cause, key registry.Ser
 // UpdateMetadata changes the metadata of the instances of a service for which
 // match is true, and returns them as they were before.
 func (c *Core) UpdateMetadata(ctx context.Context, cause command.Cause, key registry.ServiceKey, op MetadataOp, m registry.Metadata, match func(*registry.Instance) bool) ([]*registry.Instance, error) {
+	if err := c.Sync(ctx); err != nil {
+		return nil, err
+	}
 	view := c.store.View(key)
 	if view == nil {
 		return nil, command.Refuse(command.ServiceNotFound, "serviceName", key.Grouped(), "service not found: %s", key.Grouped())

@@ -39,7 +39,6 @@ func (x *call) persistent() error {
 		if i == nil {
 			return nil
 		}
-		core.Sync(x.ctx)
 		return core.DeregisterAddress(x.ctx, x.cause("deregister"), key, i.IP, i.Port, false)
 	})
 }

@@ -57,11 +57,9 @@ func (a *API) remvIP4Dom(x *httpd.Exchange) {
 	setPorts(view, list)
 	by := cause(x, "remvIP4Dom")
 	for _, gone := range list {
-		for _, i := range instancesAt(view, gone.IP, gone.Port) {
-			if err := a.deregister(x.Context(), by, view.Key, i); err != nil {
-				a.fail(x, err)
-				return
-			}
+		if err := a.core.DeregisterAddressOfAnyKind(x.Context(), by, view.Key, gone.IP, max(gone.Port, 0)); err != nil {
+			a.fail(x, err)
+			return
 		}
 	}
 	x.OK()

@@ -24,7 +24,7 @@ func (a *API) regService(x *httpd.Exchange) {
 	}
 	by := cause(x, "regService")
 	if a.core.Service(key) == nil {
-		a.core.Sync(x.Context()) // another member may just have created it with another mode
+		a.core.TrySync(x.Context()) // another member may just have created it with another mode
 	}
 	if a.core.Service(key) == nil && declaresDom(p) {
 		err = a.createDom(x.Context(), by, key, p)
@@ -104,17 +104,7 @@ func (a *API) registerAt(ctx context.Context, by command.Cause, key registry.Ser
 		if other.Cluster == i.Cluster {
 			continue
 		}
-		if err := a.deregister(ctx, by, key, other); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// deregister removes the ephemeral and the persistent registration of an instance.
-func (a *API) deregister(ctx context.Context, by command.Cause, key registry.ServiceKey, i *registry.Instance) error {
-	for _, ephemeral := range []bool{true, false} {
-		if err := a.core.Deregister(ctx, by, key, i.Key(), ephemeral); err != nil {
+		if err := a.core.DeregisterAnyKind(ctx, by, key, other.Key()); err != nil {
 			return err
 		}
 	}
@@ -135,11 +125,9 @@ func (a *API) deRegService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	for _, i := range instancesAt(a.core.Service(key), ip, port) {
-		if err := a.deregister(x.Context(), cause(x, "deRegService"), key, i); err != nil {
-			a.fail(x, err)
-			return
-		}
+	if err := a.core.DeregisterAddressOfAnyKind(x.Context(), cause(x, "deRegService"), key, ip, max(port, 0)); err != nil {
+		a.fail(x, err)
+		return
 	}
 	x.OK()
 }

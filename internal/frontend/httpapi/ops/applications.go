@@ -149,7 +149,9 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	if err = cmp.Or(err, dryRunErr, confirmErr); err != nil {
 		return nil, err
 	}
-	a.cfg.Naming.Sync(x.Context()) // the route is not one of a service
+	if err := a.cfg.Naming.Sync(x.Context()); err != nil {
+		return nil, opswire.During("change the instances", err)
+	}
 	plan := a.cfg.Naming.PlanAddress(request)
 	// The answer is the same if the user may change none, so that it tells nothing about the others.
 	if len(plan.Steps)+plan.Unchanged == 0 {
