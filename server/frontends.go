@@ -33,12 +33,12 @@ func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate
 	deps := grpcapi.Deps{
 		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		Limit: rate.Refusal, Authorize: c.users.required, Log: s.logger,
+		Authorize: c.users.required, Log: s.logger,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses
 	}
-	return grpcapi.New(s.cfg.GRPC, deps)
+	return grpcapi.New(s.cfg.GRPC, rate.Refusal, deps)
 }
 
 // pushSink returns the history of pushes, or a nil interface if there is none.

@@ -27,11 +27,9 @@ func (x *call) authorize() (allowed bool, err error) {
 	if x.route.target == nil {
 		return true, nil
 	}
-	if a.limit != nil {
-		if reason := a.limit(x.client.peer.Addr()); reason != "" {
-			x.refuse(grpcv2.CodeOverThreshold, reason)
-			return false, nil
-		}
+	if reason := a.limit(x.client.peer.Addr()); reason != "" {
+		x.refuse(grpcv2.CodeOverThreshold, reason)
+		return false, nil
 	}
 	if a.authorizer == nil {
 		x.caller = auth.Unrestricted("")

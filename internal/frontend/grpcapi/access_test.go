@@ -2,7 +2,6 @@ package grpcapi
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -211,12 +210,11 @@ func TestCredentialsAndTheirRefusals(t *testing.T) {
 
 func TestLimitOfRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reason := ""
-		r := newRig(t, func(d *Deps) { d.Limit = func(netip.Addr) string { return reason } })
+		r := newRig(t)
 		c, _ := r.join()
 		c.register(1)
-		reason = "too many requests"
-		if got := c.register(2); got.code() != grpcv2.CodeOverThreshold || got.body["message"] != reason || r.listed() != "1" {
+		r.overLimit = "too many requests"
+		if got := c.register(2); got.code() != grpcv2.CodeOverThreshold || got.body["message"] != r.overLimit || r.listed() != "1" {
 			t.Errorf("got %v, and %q are listed", got, r.listed())
 		}
 		if got := c.call(grpcv2.HealthCheck, "{}"); got.code() != 0 { // otherwise the client would reconnect

@@ -23,7 +23,7 @@ import (
 // other servers. Their requests are still answered.
 var ErrStopping = errors.New("stopping")
 
-// Deps is what an [API] works with. History, Ready, Limit and Authorize may be nil.
+// Deps is what an [API] works with. History, Ready and Authorize may be nil.
 type Deps struct {
 	Core    *naming.Core
 	Encoder *naming.Encoder
@@ -46,13 +46,14 @@ type Deps struct {
 	// ReconnectTime is how long the instances of a client that was asked to go to another
 	// server wait for it. With 0 they end with the connection.
 	ReconnectTime time.Duration
-	// Limit returns why a client address must wait before its next request, or "" if it need
-	// not. It is called for requests that need a permission, even without Authorize.
-	Limit func(netip.Addr) string
 	// Authorize checks every request that needs credentials; nil allows all.
 	Authorize *auth.Authorizer
 	Log       *slog.Logger
 }
+
+// A Limit returns why a client address must wait before its next request, or "" if it need
+// not. It is called for requests that need a permission, even without [Deps.Authorize].
+type Limit func(netip.Addr) string
 
 // Observer receives metrics. Its methods are called concurrently and must not block.
 // Durations of pushes are the time since the change in the push, 0 if it has none.
@@ -91,8 +92,8 @@ type API struct {
 	servers  func() []string // nil on a standalone server
 	log      *slog.Logger
 
-	limit      func(netip.Addr) string // nil allows everything
-	authorizer *auth.Authorizer        // nil allows everything
+	limit      Limit
+	authorizer *auth.Authorizer // nil allows everything
 
 	requests      atomic.Uint64 // the last ID of a request to a client
 	fuzzies       fuzzies       // of services
@@ -112,11 +113,11 @@ type API struct {
 }
 
 // New returns an API without clients. It starts nothing; cfg must be valid.
-func New(cfg Config, p Deps) *API {
+func New(cfg Config, limit Limit, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)},
-		ready: p.Ready, servers: p.Servers, limit: p.Limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
+		ready: p.Ready, servers: p.Servers, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
 	a.calls.New = func() any { return new(call) }

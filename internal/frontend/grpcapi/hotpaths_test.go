@@ -62,7 +62,7 @@ func newCounted(t testing.TB) *counted {
 	log := slog.New(slog.DiscardHandler)
 	c := &counted{t: t, store: store, message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom, 64<<10)}}
 	configStore, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
-	c.api = New(DefaultConfig(), Deps{
+	c.api = New(DefaultConfig(), func(netip.Addr) string { return "" }, Deps{
 		Configs: configStore,
 		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, naming.NoHooks{}, log),
 		Encoder: naming.NewEncoder(1<<20, nil), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},

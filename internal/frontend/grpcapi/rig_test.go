@@ -115,6 +115,7 @@ type rig struct {
 	configs   *configs.Store
 	configLog *configstest.Log
 	notReady  error
+	overLimit string // the answer of the Limit
 	peers     uint16
 }
 
@@ -139,7 +140,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 	for _, f := range change {
 		f(&deps)
 	}
-	r.API = New(DefaultConfig(), deps)
+	r.API = New(DefaultConfig(), func(netip.Addr) string { return r.overLimit }, deps)
 	relay.Open(pusher, r.API, r.history)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

@@ -3,11 +3,15 @@ package consensus
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 func FuzzReadBatch(f *testing.F) {
@@ -100,5 +104,37 @@ func FuzzReadMembersHead(f *testing.F) {
 		if got, err := io.ReadAll(state); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("the state is %q, %v, want %q", got, err, want)
 		}
+	})
+}
+
+// FuzzReport sends a report of the sender x to each member. The member answers or refuses it. The handler is
+// called directly, because the server for calls would recover from a panic.
+func FuzzReport(f *testing.F) {
+	for _, r := range []report{
+		{Member: Member{ID: "x", Epoch: 1, Run: "r", Address: at("x"), Info: []byte(`{"host":"x"}`), Commands: []string{"register"}}},
+		{Member: Member{ID: "x", Epoch: 1}, Applied: 1 << 63, AppliedTerm: 9, Term: 9, Time: -1, Recovered: true},
+		{Member: Member{ID: "b", Removed: true}, Relayed: true, Symptom: Symptom{SymptomLog, "text"}},
+		{Member: Member{ID: "b"}},
+	} {
+		body, err := json.Marshal(r)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(body)
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var sent report
+		isInvalid := json.Unmarshal(body, &sent) != nil || !sent.Relayed && sent.ID != "x"
+		bubble(t, func(t *testing.T, c *trio) {
+			c.logger = slog.New(slog.DiscardHandler)
+			c.form()
+			for _, id := range []string{"a", "b", "c"} {
+				text, err := c.members[id].cluster.handleReport(t.Context(), peer.Identity{ID: "x"}, body)
+				var answer reportAnswer
+				if err == nil && (isInvalid || json.Unmarshal(text, &answer) != nil || c.members[answer.Leader] == nil) {
+					t.Errorf("member %s has answered %s", id, text)
+				}
+			}
+		})
 	})
 }
