@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -49,6 +50,7 @@ func newTeam(t *testing.T, n int, options ...func(*Config)) *team {
 		cfg.Listen = []string{"127.0.0.1:0"}
 		cfg.GRPCListen = grpcOff
 		cfg.UDP.Host = "127.0.0.1"
+		cfg.Health.ProbeAllow = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} // the instances of tests are no real hosts
 		cfg.DataDir = filepath.Join(data, strconv.Itoa(i))
 		for _, option := range options {
 			option(&cfg)

@@ -91,6 +91,8 @@ func TestCutOffMemberRefusesChangesThatItCannotJudge(t *testing.T) {
 		"GET /nacos/v1/ns/api/deRegService" + unknown,
 		"POST /nacos/v1/ns/api/remvIP4Dom?dom=orders&ipList=10.0.0.2:80",
 		"PUT /nacos/v1/ns/instance" + known + "&weight=1",
+		"PUT /nacos/v1/ns/instance?serviceName=billing&ip=10.0.0.4&port=80&enabled=false",
+		"DELETE /rollcall/v1/instances?service=orders&instance=10.0.0.2:80&instance=10.0.0.4:80",
 		"PUT /nacos/v2/ns/instance" + known + "&weight=1",
 		"PATCH /nacos/v1/ns/instance" + known + "&enabled=true",
 		"DELETE /nacos/v1/ns/instance/metadata/batch?serviceName=other&consistencyType=persist&metadata=a%3Db",
@@ -122,5 +124,13 @@ func TestCutOffMemberRefusesChangesThatItCannotJudge(t *testing.T) {
 		if left := read[opsv1.Instances](m, away, "/rollcall/v1/instances?service=billing").Instances; len(left) > 0 {
 			t.Errorf("%s has left %v", request, left)
 		}
+	}
+
+	// An unknown address fails a list, but does not keep its other instances registered.
+	m.call(away, "POST", "/nacos/v1/ns/instance"+ephemeral)
+	status, _, err := m.try(away, "POST", "/nacos/v1/ns/api/remvIP4Dom?dom=billing&ipList=10.0.0.2:80,10.0.0.3:80")
+	left := read[opsv1.Instances](m, away, "/rollcall/v1/instances?service=billing").Instances
+	if err != nil || status < 400 || len(left) > 0 {
+		t.Errorf("a list with an unknown address got the status %d (%v), and has left %v", status, err, left)
 	}
 }

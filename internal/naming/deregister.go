@@ -72,19 +72,34 @@ func (c *Core) DeregisterAnyKind(ctx context.Context, cause command.Cause, key r
 	return c.Deregister(ctx, cause, key, instance, false)
 }
 
-// DeregisterAddressOfAnyKind is [Core.DeregisterAddress] for 0.9, whose requests do not say whether an instance is ephemeral.
-func (c *Core) DeregisterAddressOfAnyKind(ctx context.Context, cause command.Cause, key registry.ServiceKey, ip string, port int32) error {
-	if len(c.store.InstancesAt(key, ip, port)) == 0 {
-		if err := c.Sync(ctx); err != nil {
-			return err
+// DeregisterAddressesOfAnyKind is [Core.DeregisterAddress] for 0.9, whose requests do not say whether an instance is
+// ephemeral. The clusters of the addresses are ignored. The listed instances come first, because they may need no leader.
+func (c *Core) DeregisterAddressesOfAnyKind(ctx context.Context, cause command.Cause, key registry.ServiceKey, addresses ...registry.InstanceKey) error {
+	unknown, err := c.deregisterListed(ctx, cause, key, addresses)
+	if err != nil || len(unknown) == 0 {
+		return err
+	}
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
+	_, err = c.deregisterListed(ctx, cause, key, unknown)
+	return err
+}
+
+// deregisterListed deregisters the instances that this member lists at addresses. It returns the addresses without any.
+func (c *Core) deregisterListed(ctx context.Context, cause command.Cause, key registry.ServiceKey, addresses []registry.InstanceKey) (unknown []registry.InstanceKey, err error) {
+	for _, address := range addresses {
+		listed := c.store.InstancesAt(key, address.IP, address.Port)
+		if len(listed) == 0 {
+			unknown = append(unknown, address)
+		}
+		for _, i := range listed {
+			if err := c.DeregisterAnyKind(ctx, cause, key, i.Key()); err != nil {
+				return nil, err
+			}
 		}
 	}
-	for _, i := range c.store.InstancesAt(key, ip, port) {
-		if err := c.DeregisterAnyKind(ctx, cause, key, i.Key()); err != nil {
-			return err
-		}
-	}
-	return nil
+	return unknown, nil
 }
 
 // deregisterEach deregisters the instances with an address whose cluster matches.

@@ -26,6 +26,11 @@ func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key reg
 // connected client keeps it registered; such an instance is left as it is.
 func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
 	if c.instance(key, target) == nil {
+		if err := c.Sync(ctx); err != nil {
+			return false, err
+		}
+	}
+	if c.instance(key, target) == nil {
 		return false, instanceMissing(key, target)
 	}
 	if c.store.HasOwner(key, target, registry.OwnerConnection) {

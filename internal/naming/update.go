@@ -60,6 +60,9 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	if err := c.checkInstance(i); err != nil {
 		return err
 	}
+	if err := c.Sync(ctx); err != nil {
+		return err
+	}
 	view := c.store.View(r.Service)
 	if r.Strict {
 		if err := replaceable(view, &r); err != nil {
@@ -68,9 +71,6 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	}
 	if view == nil || !c.present(&r) {
 		return c.register(ctx, cause, r.Registration)
-	}
-	if err := c.Sync(ctx); err != nil {
-		return err
 	}
 	return c.change(ctx, cause, r.Service, r.Change, i.Key())
 }

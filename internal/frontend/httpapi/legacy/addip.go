@@ -55,12 +55,13 @@ func (a *API) remvIP4Dom(x *httpd.Exchange) {
 		return
 	}
 	setPorts(view, list)
-	by := cause(x, "remvIP4Dom")
-	for _, gone := range list {
-		if err := a.core.DeregisterAddressOfAnyKind(x.Context(), by, view.Key, gone.IP, max(gone.Port, 0)); err != nil {
-			a.fail(x, err)
-			return
-		}
+	addresses := make([]registry.InstanceKey, len(list))
+	for n, gone := range list {
+		addresses[n] = registry.InstanceKey{IP: gone.IP, Port: max(gone.Port, 0)}
+	}
+	if err := a.core.DeregisterAddressesOfAnyKind(x.Context(), cause(x, "remvIP4Dom"), view.Key, addresses...); err != nil {
+		a.fail(x, err)
+		return
 	}
 	x.OK()
 }

@@ -125,7 +125,8 @@ func (a *API) deRegService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	if err := a.core.DeregisterAddressOfAnyKind(x.Context(), cause(x, "deRegService"), key, ip, max(port, 0)); err != nil {
+	address := registry.InstanceKey{IP: ip, Port: max(port, 0)}
+	if err := a.core.DeregisterAddressesOfAnyKind(x.Context(), cause(x, "deRegService"), key, address); err != nil {
 		a.fail(x, err)
 		return
 	}

@@ -85,7 +85,7 @@ export default function config(to, update) {
     if (!gray) error = e
   })
 
-  /** Resolves when shown has the answer of this read, or of a later one. */
+  /** Resolves when the latest read has ended, which may be a later one than this. */
   function reload() {
     lastRead = load()
     return lastRead
@@ -109,6 +109,7 @@ export default function config(to, update) {
       pause = shortestPause
       if (!isNew) statusReader.request()
     } catch (e) {
+      if (reads >= 0 && mine !== reads) return lastRead
       error = /** @type {Failure} */ (e)
     }
     update()
