@@ -50,7 +50,8 @@ func deregister(ctx context.Context, c *remote.Client, r *registration) error {
 		persistent := *r
 		persistent.persistent = true
 		gone, err = removeInstance(ctx, c, &persistent)
-		if admin.Refused(err) {
+		isPersistent := r.state != nil && !r.state.Ephemeral
+		if admin.Refused(err) && !isPersistent {
 			err = nil // servers of 2.x and 3.x return an error if the instance is ephemeral
 		}
 		if gone {

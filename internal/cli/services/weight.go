@@ -3,7 +3,9 @@ package services
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -69,6 +71,14 @@ if the server does not know that one, as Nacos does not. Other changes by operat
 		if err := r.locate(ctx, c, args); err != nil {
 			return err
 		}
+		if r.state != nil && r.state.Weight > 0 { // the member may not have the drain yet
+			if err := catchUp(ctx, c, &r); err != nil {
+				return err
+			}
+			if err := r.locate(ctx, c, args); err != nil {
+				return err
+			}
+		}
 		in, err := findInstance(ctx, c, &r)
 		if err != nil {
 			return err
@@ -88,6 +98,20 @@ if the server does not know that one, as Nacos does not. Other changes by operat
 		fmt.Fprintf(c.Notes, "%s of %s now has weight %s\n", r.instance, r.service, weight(r.weight))
 		return printDone(c, "undrained", &r)
 	})
+}
+
+// catchUp makes a member of Rollcall apply all acknowledged changes, with a dry run. It fails if the member
+// cannot do so. Other refusals are no error, because earlier releases lack the call.
+func catchUp(ctx context.Context, c *remote.Client, r *registration) error {
+	body, err := c.Do(ctx, http.MethodPost, remote.OperatorAPI+"/address/undrain",
+		remote.Query("namespace", c.NamespaceID(), "address", r.instance.String(), "dryRun", "true"))
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status < http.StatusInternalServerError {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return body.Close()
 }
 
 // setWeight gives the instance in the weight of r, and waits until look-ups show it.
