@@ -65,9 +65,8 @@ func TestSlowLeaderCausesNoHandshakes(t *testing.T) {
 		stall(10) // fills the pools of connections
 		dials.Store(0)
 		stall(20)
-		// The pools may still grow by chance. A follower that connects for each check makes about ten connections in a delay.
-		if n := dials.Load(); n >= 20 {
-			t.Errorf("20 delays caused %d new connections, want fewer than one for each", n)
+		if n := dials.Load(); n > 5 {
+			t.Errorf("20 delays caused %d new connections, want at most 5", n)
 		}
 	})
 }
