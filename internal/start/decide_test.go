@@ -150,6 +150,19 @@ func TestOnlyTheCauseHasDetails(t *testing.T) {
 	}
 }
 
+func TestHoldAsksForAKeyIfTheBackupIsEncrypted(t *testing.T) {
+	for _, encrypted := range []bool{false, true} {
+		advice := Step{Action: Hold, Backups: []Backup{{Encrypted: encrypted}}}.Words().Advice
+		for _, text := range []string{advice.EN, advice.ZH} {
+			for _, flags := range []string{"restore --yes LOCATION --identity KEYFILE", "--restore LOCATION --restore-identity KEYFILE"} {
+				if strings.Contains(text, flags) != encrypted {
+					t.Errorf("encrypted is %t, but the advice about %q is: %s", encrypted, flags, text)
+				}
+			}
+		}
+	}
+}
+
 func TestManualShowsTheTable(t *testing.T) {
 	var english, outcomes []string
 	for _, r := range table() {

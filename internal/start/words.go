@@ -39,16 +39,32 @@ func (s Step) Words() Words {
 		return Words{
 			Summary: problem.Textf("The server holds, because its data is older than its backups.", "服务端处于保持状态，因为它的数据比备份更旧。"),
 			Cause:   s.cause(),
-			Advice: problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written. "+
-				"To go on with this data, as when a clone has written that backup, run `%s --yes`; without --yes it shows both sides. "+
-				"To get the newer data, run `rollcall restore --yes LOCATION`, or start all members of a cluster with empty directories and --restore.",
-				"配置为只读，不通知监听者，也不写入备份。如需继续使用当前数据（例如该备份由克隆机写入），请运行 `%s --yes`；不加 --yes 时它只显示双方的情况。"+
-					"如需较新的数据，请运行 `rollcall restore --yes LOCATION`；集群则用空目录和 --restore 启动所有节点。", ConfirmCommand),
+			Advice:  s.holdAdvice(),
 		}
 	case Wait:
 	}
 	summary := problem.Textf("The server waits, because it has no data and %s.", "服务端正在等待，因为它没有数据，且%s。", s.Reason.clause())
 	return Words{Summary: summary, Cause: s.cause(), Advice: s.waitAdvice()}
+}
+
+func (s Step) holdAdvice() problem.Text {
+	var commandKey, serverKey string
+	if s.needsKey() {
+		commandKey = " --identity KEYFILE"
+		serverKey = " --restore-identity KEYFILE"
+	}
+	return problem.Join(
+		problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written. "+
+			"To go on with this data, as when a clone has written that backup, run `%s --yes`; without --yes it shows both sides.",
+			"配置为只读，不通知监听者，也不写入备份。如需继续使用当前数据（例如该备份由克隆机写入），请运行 `%s --yes`；不加 --yes 时它只显示双方的情况。", ConfirmCommand),
+		problem.Textf("To get the newer data, run `rollcall restore --yes LOCATION%s`, or start all members of a cluster with empty directories and `--restore LOCATION%s`. "+
+			"LOCATION is the value of --backup-to.",
+			"如需较新的数据，请运行 `rollcall restore --yes LOCATION%s`；集群则用空目录和 `--restore LOCATION%s` 启动所有节点。LOCATION 是 --backup-to 的值。", commandKey, serverKey))
+}
+
+// needsKey reports whether a backup of the step is encrypted.
+func (s Step) needsKey() bool {
+	return slices.ContainsFunc(s.Backups, func(b Backup) bool { return b.Encrypted })
 }
 
 func (s Step) joinWords() Words {
@@ -122,7 +138,7 @@ func (s Step) waitAdvice() problem.Text {
 	case len(ids) == 1 && s.Ambiguous:
 		choice = " --restore-cluster " + ids[0]
 	}
-	if slices.ContainsFunc(s.Backups, func(b Backup) bool { return b.Encrypted }) {
+	if s.needsKey() {
 		choice += " --restore-identity KEYFILE"
 	}
 	restore := problem.Textf("To restore, start it with --restore LOCATION%s, where LOCATION is the value of --backup-to.",
