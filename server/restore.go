@@ -175,6 +175,15 @@ func (s *Server) restoreFirst(ctx context.Context, r *firstRestore, log *state.L
 	return nil
 }
 
+// noteRestore tells the judge of problems and the operator that this start has loaded a backup.
+func (s *Server) noteRestore(c *components) {
+	c.problems.NoteRestore()
+	note := c.siteState.RestoreNote()
+	if note != "" {
+		s.logger.Warn("the restored site is a follower", "why", note)
+	}
+}
+
 // restoreProblems returns the problem of a setting that would make the next restore lose the
 // changes since this one.
 func (c Config) restoreProblems() []problem.Problem {

@@ -95,7 +95,7 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 		return err
 	}
 	if first.loaded {
-		c.problems.NoteRestore()
+		s.noteRestore(c)
 	}
 
 	// 6. The ephemeral instances complete the state. A member keeps them in the log, so it first needs the

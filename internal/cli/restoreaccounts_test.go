@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestRestoreAndAccounts checks that a restore asks before it replaces accounts, and that it revives
@@ -64,4 +65,24 @@ func TestRestoreIsInTheHistory(t *testing.T) {
 	if strings.Count(got.stdout, "DEFAULT_GROUP/quiet") != 1 {
 		t.Errorf("the restore names a configuration that it has not changed:\n%s", got.stdout)
 	}
+}
+
+func TestRestoreSaysThatItUndoesAPromotion(t *testing.T) {
+	t.Parallel()
+	east := newWorkplace(t)
+	west := newWorkplace(t, func(c *server.Config) {
+		c.Sites.Name = "west"
+		c.Sites.Follow = []string{east.server.URL()}
+	})
+	east.pipe("1", "config publish a", exitOK)
+	waittest.Until(t, "west has a copy", func() bool {
+		return run(t, Process{Environ: west.environ}, "config", "get", "a").code == exitOK
+	})
+	west.run("backup @before", exitOK)
+	west.run("sites promote --force", exitOK)
+	west.run("backup @after", exitOK)
+	if got := west.run("restore --yes @after", exitOK); strings.Contains(got.stdout, "promote") {
+		t.Errorf("a backup from after the promotion has a note about it:\n%s", got.stdout)
+	}
+	west.run("restore --yes @before", exitOK, "follows the primary site main ("+east.server.URL(), "rollcall sites promote --force")
 }

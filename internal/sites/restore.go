@@ -72,6 +72,17 @@ func (s *State) restoredFollower(current, saved *record) snapshotHead {
 	return snapshotHead{Record: next}
 }
 
+// RestoreNote returns what an operator must know after a restore, or "" if the site is no follower. A backup
+// cannot tell whether its site was promoted later.
+func (s *State) RestoreNote() string {
+	r := s.record.Load()
+	if r.Role != follower {
+		return ""
+	}
+	return "after the restore, this site follows the primary site " + r.primaryText() + ", and its listeners get the configurations of that site. " +
+		"If this site was promoted after the backup was made, the restore has undone that: run `rollcall sites promote --force` before the other site returns"
+}
+
 // handover gives the configurations and namespaces of a restored backup to the primary. The backup of
 // a primary needs that, because nothing in it is marked as a copy.
 type handover struct {

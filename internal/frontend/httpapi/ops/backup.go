@@ -115,7 +115,18 @@ func (a *API) restore(x *httpd.Exchange) (any, error) {
 	}
 	a.log.Warn("durable state restored from a backup",
 		"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
-	return opsv1.Restored{BackupInfo: info, Notes: a.keepRevoked(x)}, nil
+	return opsv1.Restored{BackupInfo: info, Notes: append(a.keepRevoked(x), a.siteNotes()...)}, nil
+}
+
+func (a *API) siteNotes() []string {
+	if a.cfg.SiteNote == nil {
+		return nil
+	}
+	note := a.cfg.SiteNote()
+	if note == "" {
+		return nil
+	}
+	return []string{note}
 }
 
 // restoreFailure returns the error for a restore that has failed. A fault of the body comes first, because it

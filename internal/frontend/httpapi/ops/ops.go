@@ -51,6 +51,8 @@ type Config struct {
 	Restored func(cause command.Cause, made int64, replaced []configs.Replaced)
 	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
+	// SiteNote, if set, describes the role of the site after a restore. It returns "" if there is nothing to say.
+	SiteNote func() string
 	// Ready returns the reason why the server is not ready for requests, or nil.
 	Ready func() error
 	// Metrics writes the Prometheus text form.
