@@ -10,10 +10,12 @@ type About struct {
 	Down []string `json:"down,omitempty"`
 	// Leaderless is set if the member that answers has no contact with a leader.
 	Leaderless bool `json:"leaderless,omitempty"`
-	// Problems counts the open problems that the caller may read, one for each application. Critical is a
-	// part of them. ProblemsUnknown is set if the problems of a member may be missing.
+	// Problems counts the open problems that the caller may read, one for each application. Silenced is a
+	// part of them, and Critical is a part of the rest. ProblemsUnknown is set if the problems of a member
+	// may be missing.
 	Problems        int  `json:"problems"`
 	Critical        int  `json:"critical,omitempty"`
+	Silenced        int  `json:"silenced,omitempty"`
 	ProblemsUnknown bool `json:"problemsUnknown,omitempty"`
 	// Namespaces lists the namespaces in which the caller has a permission, without counts.
 	Namespaces []Namespace `json:"namespaces"`

@@ -46,6 +46,7 @@ func testDecisions(t *testing.T, chromium context.Context) {
 	p.see("dialog pre", "rollcall problems silence shop --namespace public")
 	p.click("dialog footer button", "Silence")
 	p.see(card, "Silenced until")
+	p.see("header .open-problems:not(.bad, .warn)", "1 silenced problem")
 	p.click(card+" button", "Resolve")
 	p.click("dialog footer button", "Resolve")
 	p.until(`!document.querySelector('%s')`, card)

@@ -191,9 +191,8 @@ func programVersion(i *registry.Instance) string {
 	return shorten(version)
 }
 
-// CountProblems counts the open problems that the user may read, one for each incident. isUnknown is true if
-// those of a member may be missing.
-func (in *Inspector) CountProblems() (open, critical int, isUnknown bool) {
+// CountProblems sets the numbers of the open problems that the user may read, one for each incident.
+func (in *Inspector) CountProblems(about *opsv1.About) {
 	list := in.problems()
 	visible := in.problemFilter()
 	var entries []*problem.Problem
@@ -203,8 +202,15 @@ func (in *Inspector) CountProblems() (open, critical int, isUnknown bool) {
 		}
 	}
 	incidents := problem.Incidents(entries)
+	about.Problems = len(incidents)
+	about.ProblemsUnknown = len(list.Unanswered) > 0
 	for _, incident := range incidents {
-		critical += btoi(incident.Lead().Severity == problem.Critical)
+		lead := incident.Lead()
+		switch {
+		case lead.Silence != nil:
+			about.Silenced++
+		case lead.Severity == problem.Critical:
+			about.Critical++
+		}
 	}
-	return len(incidents), critical, len(list.Unanswered) > 0
 }

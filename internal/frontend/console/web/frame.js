@@ -55,18 +55,26 @@ function switcher(choose, update) {
 
 const version = () => about.version === 'unknown' ? '' : plain(about.version ?? '')
 
+/** Returns the number of problems to show, and its colour. Silenced problems count only if there are no others, and have no colour. */
+function problemBadge() {
+  const { problems = 0, silenced = 0, critical } = about
+  if (problems === silenced) return { n: silenced, colour: '' }
+  return { n: problems - silenced, colour: critical ? 'bad' : 'warn' }
+}
+
 /** Draws the number of open problems, on every page. */
 function openProblems() {
-  const { problems = 0, critical, problemsUnknown } = about
-  if (unreachable || !problems && !problemsUnknown) return nothing
-  const text = problems ? t('problems.open', { n: problems }) : t('problems.unsure')
+  const { n, colour } = problemBadge()
+  if (unreachable || !n && !about.problemsUnknown) return nothing
+  const text = colour ? t('problems.open', { n }) : n ? t('problems.quiet', { n }) : t('problems.unsure')
   const href = may('r', 'naming') ? link('overview') : link('configs')
-  return html`<a class="open-problems badge ${critical ? 'bad' : problems ? 'warn' : ''}" href=${href} aria-label=${text}><span class="wide">${text}</span><span class="narrow">${problems || '?'}</span></a>`
+  return html`<a class="open-problems badge ${colour}" href=${href} aria-label=${text}><span class="wide">${text}</span><span class="narrow">${n || '?'}</span></a>`
 }
 
 /** Draws that number for the menu. */
 export function problemCount() {
-  return about.problems && !unreachable ? html`<span class="badge ${about.critical ? 'bad' : 'warn'}">${number(about.problems)}</span>` : nothing
+  const { n, colour } = problemBadge()
+  return n && !unreachable ? html`<span class="badge ${colour}">${number(n)}</span>` : nothing
 }
 
 function clusterHealth() {

@@ -18,7 +18,7 @@ func (a *API) about(x *httpd.Exchange) (any, error) {
 			out.Down = append(out.Down, m.Server)
 		}
 	}
-	out.Problems, out.Critical, out.ProblemsUnknown = a.cfg.Inspector.For(x.Caller().Rights).CountProblems()
+	a.cfg.Inspector.For(x.Caller().Rights).CountProblems(&out)
 	rights := x.Caller().Rights()
 	for _, n := range a.cfg.Inspector.Namespaces().Namespaces {
 		if rights.InNamespace(n.ID) {

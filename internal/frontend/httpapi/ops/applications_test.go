@@ -98,6 +98,11 @@ func TestApplications(t *testing.T) {
 		about := ask[opsv1.About](r, "about")
 		return about.Problems == 1 && about.Critical == 1
 	})
+	r.must("POST", "/rollcall/v1/silences?application=stock&for=1h&reason=planned")
+	waittest.Until(t, "the silenced outage is not counted as critical", func() bool {
+		about := ask[opsv1.About](r, "about")
+		return about.Problems == 1 && about.Silenced == 1 && about.Critical == 0
+	})
 
 	var changes []string
 	for _, c := range ask[opsv1.ApplicationChanges](r, "applications/changes", "application=stock").Changes {

@@ -95,7 +95,9 @@ function tiles(o, { total, namespaces, processes: size }, configs) {
 
 // reassurance says that all is well, unless there are problems or they are not known.
 function reassurance(o, problems) {
-  if (problems?.total) return mark('bad', t('problems.count', { n: problems.totalIncidents ?? problems.total }))
+  const open = problems?.totalIncidents ?? problems?.total
+  if (open && open === problems.silenced) return mark('off', t('problems.quiet', { n: open }))
+  if (open) return mark('bad', t('problems.count', { n: open - (problems.silenced ?? 0) }))
   if (!problems || problems.unanswered) return mark('off', t('problems.unknown'))
   return mark('ok', t(o.instances ? 'overview.well' : 'services.empty'))
 }

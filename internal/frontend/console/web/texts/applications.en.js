@@ -46,6 +46,7 @@ export default {
   "problems.abort": "Abort the release of {name}",
   "health.missing": "{n} missing",
   "problems.open": "{n} {n:problem|problems}",
+  "problems.quiet": "{n} silenced {n:problem|problems}",
   "problems.unsure": "Problems unknown",
   "overview.registrations": "with {n} {n:instance|instances}",
   "overview.available": "Available processes",

@@ -46,6 +46,7 @@ export default {
   "problems.abort": "停止 {name} 的灰度",
   "health.missing": "{n} 个失联",
   "problems.open": "{n} 个问题",
+  "problems.quiet": "{n} 个已静默的问题",
   "problems.unsure": "问题状态未知",
   "overview.registrations": "共 {n} 个服务实例",
   "overview.available": "可用进程",
