@@ -73,7 +73,7 @@ a cluster, start its members with --restore instead.`,
 // replace is set.
 func restore(ctx context.Context, c *remote.Client, source backups.Source, replace bool) error {
 	if len(c.Servers) > 1 {
-		return program.Usagef("server: restore takes exactly one server")
+		return program.Usagef("server: restore takes exactly one server, a standalone one; to restore a cluster, start its members with empty directories and --restore")
 	}
 	backup, err := openBackup(ctx, c, source)
 	if err != nil {

@@ -39,7 +39,7 @@ You need the permission to write its services. Without an APPLICATION, list the 
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		err := f.run(ctx, c, args)
 		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-			return errors.New("this server is too old to mark applications; upgrade it")
+			return c.TooOld("mark applications")
 		}
 		return err
 	})

@@ -52,7 +52,7 @@ func testTargets(ctx context.Context, c *remote.Client, args []string) error {
 		return err
 	}
 	if len(answer.Results) == 0 {
-		return errors.New("the server has no targets; add notify.targets to its settings file and restart it")
+		return errors.New("the server has no targets; add notify.targets to its settings file, and restart it with --config FILE")
 	}
 	err = c.Show(answer, func(w io.Writer) {
 		table.Row(w, "TARGET", "FORMAT", "STATUS", "RESULT", "ANSWER")

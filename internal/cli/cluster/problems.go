@@ -70,7 +70,7 @@ func listProblems(ctx context.Context, c *remote.Client, query url.Values, withN
 		return err
 	}
 	if list == nil {
-		return errors.New("this server is too old to know problems; upgrade it")
+		return c.TooOld("know problems")
 	}
 	c.NoteUnanswered(list.Unanswered)
 	if !slices.ContainsFunc(list.Problems, func(p opsv1.Problem) bool { return p.Service != nil || p.Config != nil }) {

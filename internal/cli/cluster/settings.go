@@ -55,7 +55,7 @@ keeps the present data, and writes its backups under a new ID. No backup is remo
 func listSettings(ctx context.Context, c *remote.Client) error {
 	var all opsv1.Settings
 	if err := c.Get(ctx, "/settings", nil, &all); err != nil {
-		return explainSettingsError(err)
+		return explainSettingsError(c, err)
 	}
 	return c.Show(all, func(w io.Writer) {
 		table.Row(w, "SETTING", "IN FORCE", "THIS SERVER")
@@ -85,7 +85,7 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 	var changed opsv1.Settings
 	query := remote.Query("member", id, "confirm", strconv.FormatBool(confirmed))
 	if err := c.Submit(ctx, http.MethodPost, "/settings/apply", query, &changed); err != nil {
-		return explainSettingsError(err)
+		return explainSettingsError(c, err)
 	}
 	return c.Show(changed, func(w io.Writer) {
 		for _, s := range changed.Settings {
@@ -108,11 +108,11 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 	})
 }
 
-func explainSettingsError(err error) error {
+func explainSettingsError(c *remote.Client, err error) error {
 	refused, ok := errors.AsType[*remote.StatusError](err)
 	switch {
 	case ok && refused.UnknownPath():
-		return errors.New("this server is too old to record settings; upgrade it")
+		return c.TooOld("record settings")
 	case ok && refused.Status == http.StatusConflict:
 		return fmt.Errorf("%w; if that is intended, add --yes", err)
 	}

@@ -107,12 +107,12 @@ func zoneOrOffset(name string, now time.Time) string {
 }
 
 func submitDecision(ctx context.Context, c *remote.Client, method, path string, form url.Values, answer any) error {
-	return explainOldServer(c.Submit(ctx, method, path, form, answer))
+	return explainOldServer(c, c.Submit(ctx, method, path, form, answer))
 }
 
-func explainOldServer(err error) error {
+func explainOldServer(c *remote.Client, err error) error {
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return errors.New("this server is too old to silence or resolve problems; upgrade it")
+		return c.TooOld("silence or resolve problems")
 	}
 	return err
 }
@@ -148,7 +148,7 @@ func silencesCommand(p *program.Process) *cobra.Command {
 	}, func(ctx context.Context, c *remote.Client, _ []string) error {
 		var list opsv1.Silences
 		if err := c.Get(ctx, "/silences", nil, &list); err != nil {
-			return explainOldServer(err)
+			return explainOldServer(c, err)
 		}
 		return c.Show(list, func(w io.Writer) {
 			if len(list.Silences) == 0 {

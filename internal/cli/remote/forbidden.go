@@ -2,11 +2,16 @@ package remote
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // ExplainForbidden explains an SDK error that is [rollcall.ErrForbidden]. Over gRPC, servers only say
@@ -24,8 +29,11 @@ func (c *Client) ExplainForbidden(err error) error {
 	resource := fmt.Sprintf("%s:%s:naming/%s", cmp.Or(failed.Service.Namespace, PublicNamespace),
 		cmp.Or(failed.Service.Group, DefaultGroup), cmp.Or(failed.Service.Name, "*"))
 	verb := failed.Op
-	if verb == "services" {
+	switch verb {
+	case "services":
 		verb = "list services"
+	case "lookup":
+		verb = "list instances"
 	}
 	text := fmt.Sprintf("%s refuses to %s: %s has no permission %q on %s", cmp.Or(failed.Server, c.Server().Host), verb, c.Login.name(), action, resource)
 	advice := "an administrator can give it to a role of that user: " + program.CommandLine("permissions add", nil, "ROLE", action, resource)
@@ -33,6 +41,35 @@ func (c *Client) ExplainForbidden(err error) error {
 		advice = "an administrator can create a token that has it: " + program.CommandLine("tokens add", []string{"--allow", action + " " + resource}, "NAME")
 	}
 	return &AdvisedError{text + "; " + advice, err}
+}
+
+// suggestNamespace adds the user's namespaces to a refusal in the default namespace, if the user has chosen
+// none and has no permission there. Such a user has forgotten a flag, and needs no further permission.
+// err may be nil.
+func (c *Client) suggestNamespace(ctx context.Context, err error) error {
+	if err == nil || c.Login == nil || c.Namespace != "" || !isRefusedInPublic(err) {
+		return err
+	}
+	var self opsv1.Self
+	isKnown := c.Get(ctx, "/self", nil, &self) == nil
+	if !isKnown || len(self.Namespaces) == 0 || mayUse(&self, PublicNamespace) {
+		return err
+	}
+	advice := fmt.Sprintf("the default namespace is %s, but your permissions are in %s; choose a namespace with -n or ROLLCALL_NAMESPACE",
+		PublicNamespace, c.nameNamespaces(ctx, self.Namespaces))
+	return &AdvisedError{err.Error() + "\n" + advice, err}
+}
+
+// isRefusedInPublic reports whether an error is about a permission in the default namespace. It reads the text,
+// because refusals over gRPC and the routes of Nacos have no codes.
+func isRefusedInPublic(err error) bool {
+	_, rest, _ := strings.Cut(err.Error(), "no permission ")
+	return strings.Contains(rest, " "+PublicNamespace+":") || strings.Contains(rest, " "+PublicNamespace+"/")
+}
+
+// mayUse reports whether a user has any permission in the namespace with an ID.
+func mayUse(self *opsv1.Self, id string) bool {
+	return !self.Auth || self.Admin || slices.ContainsFunc(self.Namespaces, func(pattern string) bool { return wildcard.Match(pattern, id) })
 }
 
 // name returns what messages call the login.

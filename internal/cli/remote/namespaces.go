@@ -14,7 +14,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
-	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // AllNamespaces is the value of --namespace that selects all namespaces.
@@ -126,8 +125,7 @@ func (c *Client) hasContents(ctx context.Context, id string) bool {
 		configs, _ := c.Nacos().CountConfigs(ctx, id)
 		return len(services)+configs > 0
 	}
-	isPermitted := !self.Auth || self.Admin || slices.ContainsFunc(self.Namespaces, func(pattern string) bool { return wildcard.Match(pattern, id) })
-	if err != nil || !isPermitted { // the history would record a refusal
+	if err != nil || !mayUse(&self, id) { // the history would record a refusal
 		return false
 	}
 	return slices.ContainsFunc([]string{"/services", "/configs"}, func(path string) bool {
@@ -183,7 +181,7 @@ func (c *Client) Within() string {
 	return c.Namespace
 }
 
-// maxNamedNamespaces limits the namespaces in the note about an empty list.
+// maxNamedNamespaces limits the namespaces that a message names.
 const maxNamedNamespaces = 10
 
 // NoteMatchesElsewhere explains an empty list. find repeats the query with a client for all namespaces, and returns
@@ -206,6 +204,11 @@ func (c *Client) NoteMatchesElsewhere(ctx context.Context, find func(everywhere 
 	if len(ids) == 0 {
 		return
 	}
+	fmt.Fprintf(c.Notes, "note: other namespaces have matches: %s; choose one with -n, or all with -n '*'\n", c.nameNamespaces(ctx, ids))
+}
+
+// nameNamespaces returns the names of the first namespaces of a list, and counts the others.
+func (c *Client) nameNamespaces(ctx context.Context, ids []string) string {
 	var names []string
 	for _, id := range ids[:min(len(ids), maxNamedNamespaces)] {
 		names = append(names, c.NamespaceName(ctx, id))
@@ -213,5 +216,5 @@ func (c *Client) NoteMatchesElsewhere(ctx context.Context, find func(everywhere 
 	if rest := len(ids) - len(names); rest > 0 {
 		names = append(names, fmt.Sprintf("and %d more", rest))
 	}
-	fmt.Fprintf(c.Notes, "note: other namespaces have matches: %s; choose one with -n, or all with -n '*'\n", table.Printable(strings.Join(names, ", ")))
+	return table.Printable(strings.Join(names, ", "))
 }

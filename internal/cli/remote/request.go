@@ -102,11 +102,25 @@ func joinFailures(failures []error) error {
 	return &unreachableError{failures}
 }
 
-// unreachableError reports why none of several servers could be reached.
+// unreachableError reports why none of several servers has served a request.
 type unreachableError struct{ failures []error }
 
 func (e *unreachableError) Error() string {
-	return fmt.Sprintf("none of %d servers can be reached:\n%v", len(e.failures), errors.Join(e.failures...))
+	answered := 0
+	answers := map[string]bool{}
+	for _, err := range e.failures {
+		if refused, ok := errors.AsType[*StatusError](err); ok {
+			answered++
+			answers[strings.TrimPrefix(refused.Error(), refused.server)] = true
+		}
+	}
+	switch {
+	case answered == 0:
+		return fmt.Sprintf("none of %d servers can be reached:\n%v", len(e.failures), errors.Join(e.failures...))
+	case answered == len(e.failures) && len(answers) == 1:
+		return fmt.Sprintf("all %d servers give the same answer:\n%v", answered, e.failures[0])
+	}
+	return fmt.Sprintf("none of %d servers can serve the request:\n%v", len(e.failures), errors.Join(e.failures...))
 }
 
 func (e *unreachableError) Unwrap() []error { return e.failures }

@@ -118,6 +118,12 @@ func (e *StatusError) UnknownPath() bool {
 	}
 }
 
+// TooOld returns the error for a server that does not know a request. It names the server that answered
+// last, because the others of the list may be upgraded already.
+func (c *Client) TooOld(task string) error {
+	return fmt.Errorf("%s is too old to %s; upgrade it", c.Server(), task)
+}
+
 // NotRollcall reports whether an error says that the server is not Rollcall.
 func NotRollcall(err error) bool {
 	refused, ok := errors.AsType[*StatusError](err)
