@@ -60,7 +60,7 @@ func readGuide(t *testing.T, path string) guide {
 	return guide{
 		restart:     strings.Split(block("systemctl restart"), "\n"),
 		maintenance: strings.Split(block("systemctl reboot"), "\n"),
-		token:       token,
+		token:       strings.TrimPrefix(token, "(umask 077; "),
 		preStop:     pod.Spec.Containers[0].Lifecycle.PreStop.Exec.Command,
 		gracePeriod: time.Duration(pod.Spec.Grace) * time.Second,
 	}
