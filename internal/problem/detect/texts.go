@@ -227,8 +227,8 @@ func adviceOf(e *judge.Entry) problem.Text {
 		return problem.Textf("Undrain or enable an instance, or give it a weight. If this is intended, resolve the problem.",
 			"请恢复一个实例的流量、将其上线，或为其设置权重。如果这是有意的，请将该问题标记为符合预期。")
 	case e.IsMarked:
-		return problem.Textf("Start the application, or read its log. If it is no longer needed, remove the mark with `rollcall must-run --off`.",
-			"请启动应用或查看其日志。如果不再需要它，请用 `rollcall must-run --off` 取消标记。")
+		return problem.Textf("Start the application, or read its log. If it is no longer needed, remove the mark with `rollcall must-run --off APP`.",
+			"请启动应用或查看其日志。如果不再需要它，请用 `rollcall must-run --off APP` 取消标记。")
 	}
 	return problem.Textf("Start the application, or read its log. If the service is no longer needed, resolve the problem or delete the service.",
 		"请启动应用或查看其日志。如果不再需要该服务，请将该问题标记为符合预期或删除该服务。")
