@@ -2,8 +2,6 @@ package judge
 
 import (
 	"hash/maphash"
-	"slices"
-	"sort"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -12,78 +10,43 @@ import (
 // This file finds the instances and applications that subscribers and listeners belong to.
 
 const (
-	// hostBuckets leaves 50 instances in a bucket if there are 100,000.
-	hostBuckets = 2048
+	// hostBuckets leaves 25 instances in a bucket if there are 100,000.
+	hostBuckets = 4096
 	// maxAtHost limits the instances that can be found by one IP address.
 	maxAtHost = 256
 	// maxClients limits the connections of one instance. Dubbo has two if it registers in both modes.
 	maxClients = 4
 )
 
-// hosts finds instances by their canonical IP address. It is a hash table.
+// hosts finds instances by their canonical IP address. It has many buckets, so that an insertion moves few instances.
 type hosts struct {
 	seed    maphash.Seed
-	buckets [hostBuckets]hostBucket
+	buckets [hostBuckets]byAddress
 }
 
-// hostBucket is sorted by marks. The instances of one address are neighbours, oldest first.
-type hostBucket struct {
-	instances []*instance
-	// marks has further bits of the hash of each instance. Searching them is much faster than
-	// comparing addresses, which lie all over the memory.
-	marks []uint16
-}
-
-func newHosts() *hosts { return &hosts{seed: maphash.MakeSeed()} }
-
-// bucketOf returns the bucket and the mark of an address.
-func (h *hosts) bucketOf(ip string) (*hostBucket, uint16) {
-	hash := maphash.String(h.seed, ip)
-	return &h.buckets[hash%hostBuckets], uint16(hash >> 48)
-}
-
-// search returns the range of the instances at an address. If it is empty, start is their place.
-func (b *hostBucket) search(ip string, mark uint16) (start, end int) {
-	start, _ = slices.BinarySearch(b.marks, mark)
-	for start < len(b.marks) && b.marks[start] == mark && b.instances[start].IP != ip {
-		start++
-	}
-	isOther := func(i int) bool { return b.marks[start+i] != mark || b.instances[start+i].IP != ip }
-	return start, start + sort.Search(len(b.marks)-start, isOther)
-}
-
-func (b *hostBucket) delete(i int) {
-	b.instances = shrink(slices.Delete(b.instances, i, i+1))
-	b.marks = shrink(slices.Delete(b.marks, i, i+1))
+func (h *hosts) bucket(ip string) *byAddress {
+	return &h.buckets[maphash.String(h.seed, ip)%hostBuckets]
 }
 
 // at returns the instances at an address. The result is valid until the next change.
-func (h *hosts) at(ip string) []*instance {
-	b, mark := h.bucketOf(ip)
-	start, end := b.search(ip, mark)
-	return b.instances[start:end]
-}
+func (h *hosts) at(ip string) []*instance { return h.bucket(ip).atHost(ip) }
 
+// add adds an instance. At a full address, it takes the place of the oldest instance that is no longer registered.
 func (h *hosts) add(inst *instance) {
-	b, mark := h.bucketOf(inst.IP)
-	start, end := b.search(inst.IP, mark)
-	if end-start == maxAtHost {
-		oldest := slices.IndexFunc(b.instances[start:end], func(other *instance) bool { return other.registrations == 0 })
-		if oldest < 0 {
+	bucket := h.bucket(inst.IP)
+	if there := bucket.atHost(inst.IP); len(there) == maxAtHost {
+		var oldest *instance
+		for _, other := range there {
+			if other.registrations == 0 && (oldest == nil || other.Started < oldest.Started) {
+				oldest = other
+			}
+		}
+		if oldest == nil {
 			return
 		}
-		b.delete(start + oldest)
-		end--
+		bucket.remove(oldest)
 	}
-	b.instances = insert(b.instances, end, inst)
-	b.marks = insert(b.marks, end, mark)
-}
-
-func (h *hosts) remove(inst *instance) {
-	b, _ := h.bucketOf(inst.IP)
-	if i := slices.Index(b.instances, inst); i >= 0 {
-		b.delete(i)
-	}
+	bucket.add(inst)
 }
 
 // connection is an element of the list of connections that have registered an instance. The newest is the first.
@@ -133,7 +96,7 @@ func (j *Judge) dropClients(inst *instance, list *connection) {
 func (j *Judge) unindex(inst *instance) {
 	j.departed--
 	j.dropClients(inst, inst.Clients)
-	j.hosts.remove(inst)
+	j.hosts.bucket(inst.IP).remove(inst)
 }
 
 // Describe returns what the instances say about a client: its connection, which may be empty, the IP address

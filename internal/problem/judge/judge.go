@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"slices"
 
@@ -38,7 +39,7 @@ type Judge struct {
 	restoredAt int64
 
 	// Indexes of the instances.
-	hosts        *hosts
+	hosts        hosts
 	clients      map[uint64]*instance // by [registry.ClientID.Hash]
 	relays       map[uint64]bool      // the clients that register for others
 	lastDeparted []*instance          // oldest first
@@ -69,7 +70,7 @@ func New() *Judge {
 		apps:        map[application.Key]*app{},
 		services:    map[registry.ServiceKey]*service{},
 		unknown:     map[registry.ServiceKey]int64{},
-		hosts:       newHosts(),
+		hosts:       hosts{seed: maphash.MakeSeed()},
 		clients:     map[uint64]*instance{},
 		relays:      map[uint64]bool{},
 		spares:      map[*app][]*instance{},

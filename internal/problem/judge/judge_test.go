@@ -133,7 +133,7 @@ func (w *world) checkEmpty(t *testing.T) {
 	t.Helper()
 	atHosts := 0
 	for _, b := range &w.hosts.buckets {
-		atHosts += max(len(b.instances), len(b.marks))
+		atHosts += len(b)
 	}
 	sizes := []int{len(w.apps), len(w.services), atHosts, len(w.clients), len(w.relays), len(w.lastDeparted), w.departed, len(w.ends)}
 	if slices.Max(sizes) != 0 {

@@ -89,7 +89,7 @@ func (j *Judge) apply(c *Change) registration {
 		svc.registeredAt = c.At
 		r.instance = j.addRegistration(cl, at, provider, c)
 	} else if c.Instance.IsAvailable() != wasAvailable {
-		cl.registrations.with(wasAvailable).remove(at)
+		cl.registrations.with(wasAvailable).remove(old)
 		cl.registrations.with(!wasAvailable).add(old)
 	}
 	j.countAvailability(r, c, wasAvailable)
@@ -135,7 +135,7 @@ func (j *Judge) addRegistration(cl *cluster, at address, provider *app, c *Chang
 func (j *Judge) removeRegistration(r registration, d *Departure) {
 	inst := r.instance
 	_, wasAvailable := r.cluster.registrations.find(inst.address())
-	r.cluster.registrations.with(wasAvailable).remove(inst.address())
+	r.cluster.registrations.with(wasAvailable).remove(inst)
 	if wasAvailable {
 		j.removeAvailable(r, d)
 	}

@@ -23,29 +23,31 @@ func (a address) compare(b address) int {
 // byAddress has instances sorted by address. Of those with the same address, the newest is the last.
 type byAddress []*instance
 
-// search returns the index after the last instance at an address, and whether there is such an instance.
-func (s byAddress) search(at address) (end int, found bool) {
-	end = sort.Search(len(s), func(i int) bool { return s[i].address().compare(at) > 0 })
-	return end, end > 0 && s[end-1].address() == at
+// upTo returns the instances at an address, and all before them.
+func (s byAddress) upTo(at address) byAddress {
+	return s[:sort.Search(len(s), func(i int) bool { return s[i].address().compare(at) > 0 })]
+}
+
+// atHost returns the instances at an IP address. The result is valid until the next change.
+func (s byAddress) atHost(ip string) byAddress {
+	s = s[sort.Search(len(s), func(i int) bool { return s[i].IP >= ip }):]
+	return s[:sort.Search(len(s), func(i int) bool { return s[i].IP != ip })]
 }
 
 // find returns the newest instance at an address, or nil.
 func (s byAddress) find(at address) *instance {
-	end, found := s.search(at)
-	if !found {
+	s = s.upTo(at)
+	if len(s) == 0 || s[len(s)-1].address() != at {
 		return nil
 	}
-	return s[end-1]
+	return s[len(s)-1]
 }
 
 // vacantUpTo returns the last vacant instance with the IP address of at and up to its port, or nil. It gives up after
 // maxAtHost instances.
 func (s byAddress) vacantUpTo(at address) *instance {
-	end, _ := s.search(at)
-	for _, inst := range slices.Backward(s[max(end-maxAtHost, 0):end]) {
-		if inst.IP != at.ip {
-			break
-		}
+	s = s.upTo(at).atHost(at.ip)
+	for _, inst := range slices.Backward(s[max(len(s)-maxAtHost, 0):]) {
 		if inst.Vacant {
 			return inst
 		}
@@ -53,30 +55,28 @@ func (s byAddress) vacantUpTo(at address) *instance {
 	return nil
 }
 
+// add adds an instance. A full slice grows by a quarter instead of doubling.
 func (s *byAddress) add(inst *instance) {
-	end, _ := s.search(inst.address())
-	*s = insert(*s, end, inst)
+	if n := len(*s); n == cap(*s) {
+		*s = append(slices.Grow(byAddress(nil), n+n/4+2), *s...)
+	}
+	*s = slices.Insert(*s, len(s.upTo(inst.address())), inst)
 }
 
-// remove removes the newest instance at an address, if there is one.
-func (s *byAddress) remove(at address) {
-	if end, found := s.search(at); found {
-		*s = shrink(slices.Delete(*s, end-1, end))
+// remove removes an instance, if it is there.
+func (s *byAddress) remove(inst *instance) {
+	for i, other := range slices.Backward(s.upTo(inst.address())) {
+		if other == inst {
+			*s = slices.Delete(*s, i, i+1).shrunk()
+			return
+		}
 	}
 }
 
-// insert is like [slices.Insert], but a full slice grows by a quarter instead of doubling.
-func insert[E any](s []E, i int, e E) []E {
-	if len(s) == cap(s) {
-		s = append(slices.Grow([]E(nil), len(s)+len(s)/4+2), s...)
-	}
-	return slices.Insert(s, i, e)
-}
-
-// shrink releases the memory of a slice that has lost most of its elements.
-func shrink[E any](s []E) []E {
+// shrunk releases the memory of a slice that has lost most of its instances.
+func (s byAddress) shrunk() byAddress {
 	if len(s) > cap(s)/4 {
 		return s
 	}
-	return append([]E(nil), s...)
+	return append(byAddress(nil), s...)
 }
