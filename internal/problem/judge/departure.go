@@ -10,7 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Change is an event of the registry about one instance.
+// Change is an event of the registry about an instance that exists, or about its removal.
 type Change struct {
 	Kind     registry.EventKind
 	At       int64
@@ -89,11 +89,16 @@ func (d *Departure) mayReturn() bool {
 	return d.How == TimedOut || d.How == Vanished || d.How == Restored || d.How == Absent
 }
 
-func (j *Judge) departureOf(c *Change) *Departure {
+func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
-	d := &Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
+	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
 	d.Unconfirmed = j.unsettled && d.mayReturn()
 	return d
+}
+
+// takeoverBy returns the departure of an instance whose registration a change gives to another application or site.
+func takeoverBy(c *Change) Departure {
+	return Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: c.Instance.Port, Cause: c.Cause, Removed: true}
 }
 
 // howOf classifies a change that has removed an instance or made it unavailable.

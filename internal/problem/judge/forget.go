@@ -150,7 +150,7 @@ func (a *app) orderVacancies() {
 func (j *Judge) sweepLists(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.now-d.At > recentTime })
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
-		return cl.registrations.len() == 0 && cl.Last != nil && j.now-cl.Last.At > day
+		return !cl.hasRegistrations() && cl.Last != nil && j.now-cl.Last.At > day
 	})
 }
 

@@ -80,7 +80,6 @@ type instance struct {
 	// FailedStarts counts its predecessors in a row that were lost while young, up to crashLoopStarts.
 	FailedStarts uint8 `json:"tries,omitempty"`
 
-	// app is nil for a copy from another site, which has only an address.
 	app                      *app
 	registrations, available int32
 }
@@ -243,14 +242,14 @@ func (i *instance) mayReplace(left *instance) bool {
 }
 
 // writeOff records that somebody has removed an instance that was not available, so nobody expects it back.
-func (a *app) writeOff(inst *instance, removal *Departure) {
+func (a *app) writeOff(inst *instance, by string) {
 	if !inst.isUnreplaced() || !inst.Left.IsLoss() {
 		return
 	}
 	inst.Vacant = false
 	inst.Left.ReplacedBySpare = false
 	if a.Incident != nil {
-		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: removal.Cause.Actor}
+		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: by}
 	}
 }
 

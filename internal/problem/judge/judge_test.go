@@ -94,13 +94,15 @@ func (w *world) checkCounts(t *testing.T) {
 	t.Helper()
 	available := map[string]int{}
 	for _, c := range w.registered {
-		if c.Instance.IsAvailable() {
+		if c.Instance.IsAvailable() && c.Instance.Site() == "" {
 			available[c.Service.Name+"/"+c.Instance.Cluster]++
 		}
 	}
+	registrations := 0
 	for key, svc := range w.services {
 		for _, cl := range svc.Clusters {
-			if want := available[key.Name+"/"+cl.Name]; int(cl.available) != want || cl.Served != (want > 0) {
+			registrations += len(cl.available) + len(cl.unavailable) + len(cl.copies)
+			if want := available[key.Name+"/"+cl.Name]; len(cl.available) != want || cl.Served != (want > 0) {
 				t.Fatalf("the cluster %s of %s is %+v, want %d available", cl.Name, key.Name, cl, want)
 			}
 		}
@@ -124,8 +126,8 @@ func (w *world) checkCounts(t *testing.T) {
 		}
 		departed += len(a.Instances) - up
 	}
-	if len(w.allRegistrations()) != len(w.registered) || w.departed != departed {
-		t.Fatalf("got %d registrations and %d departures, want %d and %d", len(w.allRegistrations()), w.departed, len(w.registered), departed)
+	if registrations != len(w.registered) || w.departed != departed {
+		t.Fatalf("got %d registrations and %d departures, want %d and %d", registrations, w.departed, len(w.registered), departed)
 	}
 }
 
@@ -155,6 +157,7 @@ func TestRandomChanges(t *testing.T) {
 					w.put(service, registry.Instance{
 						IP: pick("1", "2", "3"), Cluster: pick("x", "y"), Healthy: random.IntN(5) > 0, Enabled: random.IntN(5) > 0, Weight: 1,
 						Metadata: registry.NewMetadata(map[string]string{"application": pick("", "a", "shop")}),
+						Rare:     &registry.Rare{Site: pick("", "", "", "west")},
 					}, request)
 				case n < 13 && len(ids) > 0:
 					w.remove(pick(ids...), []command.Cause{crash, silence, request}[random.IntN(3)])

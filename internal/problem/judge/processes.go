@@ -64,7 +64,7 @@ func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, 
 		}
 		return p
 	}
-	if old != nil && old.app != nil {
+	if old != nil {
 		if p := old.app.provisionOf(svc); p.IsAdopted {
 			return p
 		}
@@ -104,9 +104,10 @@ func (j *Judge) adoptSiblings(inst *instance, c *Change) {
 			continue
 		}
 		for _, cl := range svc.Clusters {
-			if found, isAvailable := cl.registrations.find(sibling.address()); found == sibling {
+			r := registration{svc, cl, sibling.address()}
+			if found, isAvailable := r.instance(); found == sibling {
 				same := &registry.Instance{IP: sibling.IP, Port: sibling.Port, Cluster: cl.Name, Healthy: true, Enabled: isAvailable, Weight: 1}
-				j.apply(&Change{Kind: registry.InstanceRegistered, At: c.At, Service: svc.Key, Instance: same, Client: c.Client})
+				j.register(r, &Change{Kind: registry.InstanceRegistered, At: c.At, Service: svc.Key, Instance: same, Client: c.Client})
 			}
 		}
 		if len(former.Instances) == 1 && sibling.registrations == 0 && former.Incident == nil {

@@ -9,243 +9,182 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// What the registry calls an instance belongs to one service, so a process may have many. This package
-// calls them registrations, and counts them for their instance and for their cluster.
-
-// registrations has the instances that are registered in a cluster.
-type registrations struct {
-	available, unavailable byAddress
-}
-
-// find returns the instance at an address, or nil, and whether its registration is available.
-func (r *registrations) find(at address) (inst *instance, isAvailable bool) {
-	if inst := r.available.find(at); inst != nil {
-		return inst, true
-	}
-	return r.unavailable.find(at), false
-}
-
-// with returns the available or the unavailable registrations.
-func (r *registrations) with(available bool) *byAddress {
-	if available {
-		return &r.available
-	}
-	return &r.unavailable
-}
-
-func (r *registrations) len() int { return len(r.available) + len(r.unavailable) }
-
-// registration is an instance in a cluster of a service.
+// registration is an address in a cluster of a service. The registry calls that an instance, so it has many for one
+// process.
 type registration struct {
-	service  *service
-	cluster  *cluster
-	instance *instance
+	service *service
+	cluster *cluster
+	address address
 }
 
-// Apply records a change of an instance. Changes of one service must come in order.
-func (j *Judge) Apply(c *Change) { j.apply(c) }
-
-// apply returns the registration that the change has added or kept, or else the zero value.
-func (j *Judge) apply(c *Change) registration {
+// registrationOf returns the registration that a change is about. Its cluster is nil if the judge does not follow it.
+func (j *Judge) registrationOf(c *Change) registration {
 	if application.IsConsumers(c.Service) {
 		return registration{}
 	}
-	// The events about an override do not say whether the instance exists.
-	mayCreate := c.Kind != registry.InstanceRemoved && c.Kind != registry.OverrideSet && c.Kind != registry.OverrideDropped
-	svc, cl := j.cluster(c.Service, c.Instance.Cluster, mayCreate)
-	if cl == nil {
-		return registration{}
-	}
-	at := address{registry.CanonicalIP(c.Instance.IP), c.Instance.Port}
-	old, wasAvailable := cl.registrations.find(at)
-	if old == nil && !mayCreate {
-		return registration{}
-	}
-	r := registration{svc, cl, old}
-	if c.Kind == registry.InstanceRemoved {
-		j.removeRegistration(r, j.departureOf(c))
-		return registration{}
-	}
+	svc, cl := j.cluster(c.Service, c.Instance.Cluster, c.Kind != registry.InstanceRemoved)
+	return registration{svc, cl, address{registry.CanonicalIP(c.Instance.IP), c.Instance.Port}}
+}
 
-	var provider *app // nil for a copy from another site
+// instance returns the instance that has the registration, or nil, and whether the registration is available.
+func (r registration) instance() (inst *instance, isAvailable bool) {
+	if inst := r.cluster.available.find(r.address); inst != nil {
+		return inst, true
+	}
+	return r.cluster.unavailable.find(r.address), false
+}
+
+// Apply records a change of an instance. Changes of one service must come in order.
+func (j *Judge) Apply(c *Change) {
+	r := j.registrationOf(c)
+	switch {
+	case r.cluster == nil:
+	case c.Kind == registry.InstanceRemoved:
+		j.unregister(r, j.departureOf(c))
+	case c.Instance.Site() != "":
+		j.unregister(r, takeoverBy(c))
+		r.cluster.addCopy(r.address, c.Instance)
+	default:
+		j.register(r, c)
+	}
+}
+
+// register adds or updates the registration of an instance of this site.
+func (j *Judge) register(r registration, c *Change) {
+	cl := r.cluster
+	inst, wasAvailable := r.instance()
 	part := application.PartOf(c.Service, c.Instance, c.Client)
-	if application.Provides(c.Service, c.Instance) {
-		part.IsRelayed = part.IsRelayed || j.isRelay(&part)
-		p := j.providerOf(&part, svc, old, c.At)
-		if p == nil {
-			return registration{}
-		}
-		if part.IsDubbo {
-			p.noteDubbo(part.Port)
-		}
-		provider = p.app
+	part.IsRelayed = part.IsRelayed || j.isRelay(&part)
+	p := j.providerOf(&part, r.service, inst, c.At)
+	if p == nil {
+		return
 	}
-	if old != nil && old.app != provider { // another application has taken over the address
-		j.removeRegistration(r, &Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: at.port, Cause: c.Cause, Removed: true})
-		old = nil
+	if part.IsDubbo {
+		p.noteDubbo(part.Port)
+	}
+	isAvailable := c.Instance.IsAvailable()
+	isNew := inst == nil || inst.app != p.app
+	if isNew {
+		j.unregister(r, takeoverBy(c))
 		wasAvailable = false
-	}
-	if old == nil {
-		svc.registeredAt = c.At
-		r.instance = j.addRegistration(cl, at, provider, c)
-	} else if c.Instance.IsAvailable() != wasAvailable {
-		cl.registrations.with(wasAvailable).remove(old)
-		cl.registrations.with(!wasAvailable).add(old)
-	}
-	j.countAvailability(r, c, wasAvailable)
-	if provider != nil && c.Client != "" && c.Kind != registry.OwnerRemoved {
-		j.noteClient(r.instance, &part)
-	}
-	if provider != nil && old == nil || c.Kind == registry.OwnerAdded {
-		j.dropOwnDemands(svc)
-	}
-	if provider != nil && old == nil && part.App.Name != c.Service.Name {
-		j.adoptSiblings(r.instance, c)
-	}
-	return r
-}
-
-// countAvailability counts a registration that a change has made available or unavailable.
-func (j *Judge) countAvailability(r registration, c *Change, wasAvailable bool) {
-	switch available := c.Instance.IsAvailable(); {
-	case available && !wasAvailable:
-		r.cluster.site = c.Instance.Site()
-		j.addAvailable(r, c.At)
-	case wasAvailable && !available:
-		j.removeAvailable(r, j.departureOf(c))
-	}
-}
-
-// addRegistration adds a registration, and returns its instance. The provider is nil for a copy from another site.
-func (j *Judge) addRegistration(cl *cluster, at address, provider *app, c *Change) (inst *instance) {
-	available := c.Instance.IsAvailable()
-	if provider == nil {
-		inst = &instance{IP: at.ip, Port: at.port}
-	} else {
-		inst = j.instanceAt(provider, at)
+		inst = j.instanceAt(p.app, r.address)
 		inst.registrations++
-		if cl.App == "" && !available {
-			cl.markEmpty(provider, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: at.port})
-		}
+		cl.with(isAvailable).add(inst)
+		r.service.registeredAt = c.At
+	} else if isAvailable != wasAvailable {
+		cl.with(wasAvailable).remove(inst)
+		cl.with(isAvailable).add(inst)
 	}
-	cl.registrations.with(available).add(inst)
-	return inst
+	switch {
+	case isAvailable && !wasAvailable:
+		j.addAvailable(r, inst, c.At)
+	case wasAvailable && !isAvailable:
+		j.removeAvailable(r, inst, j.departureOf(c))
+	case cl.App == "":
+		cl.markEmpty(p.app, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: c.Instance.Port})
+	}
+	if c.Client != "" && c.Kind != registry.OwnerRemoved {
+		j.noteClient(inst, &part)
+	}
+	if isNew || c.Kind == registry.OwnerAdded {
+		j.dropOwnDemands(r.service)
+	}
+	if isNew && part.App.Name != c.Service.Name {
+		j.adoptSiblings(inst, c)
+	}
 }
 
-func (j *Judge) removeRegistration(r registration, d *Departure) {
-	inst := r.instance
-	_, wasAvailable := r.cluster.registrations.find(inst.address())
-	r.cluster.registrations.with(wasAvailable).remove(inst)
-	if wasAvailable {
-		j.removeAvailable(r, d)
-	}
-	if inst.app == nil {
+// unregister removes a registration, if it exists.
+func (j *Judge) unregister(r registration, d Departure) {
+	delete(r.cluster.copies, r.address)
+	inst, wasAvailable := r.instance()
+	if inst == nil {
 		return
 	}
+	r.cluster.with(wasAvailable).remove(inst)
 	inst.registrations--
-	if inst.registrations == 0 && !wasAvailable && (d.How == Stopped || d.How == Deregistered) {
-		inst.app.writeOff(inst, d)
+	if wasAvailable {
+		j.removeAvailable(r, inst, d)
+	} else if inst.registrations == 0 && (d.How == Stopped || d.How == Deregistered) {
+		inst.app.writeOff(inst, d.Cause.Actor)
 	}
 }
 
-// addAvailable counts a registration that has become available.
-func (j *Judge) addAvailable(r registration, at int64) {
-	cl, inst := r.cluster, r.instance
-	if inst.app == nil {
-		return
-	}
-	cl.available++
-	cl.markServed(inst.app)
+// addAvailable counts a registration of an instance that has become available.
+func (j *Judge) addAvailable(r registration, inst *instance, at int64) {
+	r.cluster.markServed(inst.app)
 	inst.available++
 	if !inst.Up {
 		j.arrive(inst, at)
 	}
 }
 
-// removeAvailable counts a registration that is no longer available.
-func (j *Judge) removeAvailable(r registration, d *Departure) {
-	cl, inst := r.cluster, r.instance
-	if inst.app == nil {
-		return
-	}
+// removeAvailable counts a registration of an instance that is no longer available.
+func (j *Judge) removeAvailable(r registration, inst *instance, d Departure) {
 	inst.app.provisionOf(r.service).Departed = d.At
-	cl.available--
-	if cl.available == 0 {
-		cl.markEmpty(inst.app, d)
+	if len(r.cluster.available) == 0 {
+		r.cluster.markEmpty(inst.app, &d)
 	}
 	inst.available--
 	if inst.available == 0 {
-		j.depart(inst, d)
+		j.depart(inst, &d)
 	}
 }
 
 // Sync compares the state of the judge with all instances of the registry. Call it when events are
 // missing: at the start, and after some were dropped.
 func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
-	unseen := j.allRegistrations()
+	unseen := map[registration]bool{}
+	for _, svc := range j.services {
+		for _, cl := range svc.Clusters {
+			cl.copies = nil
+			for _, inst := range slices.Concat(cl.available, cl.unavailable) {
+				unseen[registration{svc, cl, inst.address()}] = true
+			}
+		}
+	}
 	for c := range all {
-		delete(unseen, j.apply(c))
+		j.Apply(c)
+		delete(unseen, j.registrationOf(c))
 	}
 	j.isLoaded = false
-	vanished := func(ip string, port int32) *Departure {
-		return &Departure{How: Vanished, At: now, IP: ip, Port: port, Removed: true, Unconfirmed: true}
+	vanished := func(at address) Departure {
+		return Departure{How: Vanished, At: now, IP: at.ip, Port: at.port, Removed: true, Unconfirmed: true}
 	}
 	for r := range unseen {
-		// Another application may have taken over the address.
-		if inst, _ := r.cluster.registrations.find(r.instance.address()); inst == r.instance {
-			j.removeRegistration(r, vanished(inst.IP, inst.Port))
-		}
+		j.unregister(r, vanished(r.address))
 	}
 	// After Load, the judge has instances and clusters without their registrations.
 	for _, a := range j.apps {
 		for _, inst := range a.Instances {
 			if inst.Up && inst.available == 0 {
-				j.depart(inst, vanished(inst.IP, inst.Port))
+				j.depart(inst, new(vanished(inst.address())))
 			}
 		}
 		for _, p := range a.Provides {
 			for _, cl := range p.service.Clusters {
-				if cl.Served && cl.available == 0 && cl.App == a.Key.Name {
+				if cl.Served && len(cl.available) == 0 && cl.App == a.Key.Name {
 					p.Departed = now
-					cl.markEmpty(a, vanished("", 0))
+					cl.markEmpty(a, new(vanished(address{})))
 				}
 			}
 		}
 	}
 }
 
-func (j *Judge) allRegistrations() map[registration]struct{} {
-	all := map[registration]struct{}{}
-	for _, svc := range j.services {
-		for _, cl := range svc.Clusters {
-			for _, inst := range slices.Concat(cl.registrations.available, cl.registrations.unavailable) {
-				all[registration{svc, cl, inst}] = struct{}{}
-			}
-		}
-	}
-	return all
-}
-
 // DeleteService records that a user has deleted a service, which then has no problem.
 func (j *Judge) DeleteService(key registry.ServiceKey, by string) {
-	if svc := j.services[key]; svc != nil {
-		j.deleteService(svc, by)
+	if svc := j.services[key]; svc != nil && !svc.hasRegistrations() {
+		j.revision++
+		j.forgetService(svc, problem.End{Reason: problem.Deleted, By: by})
 	}
 }
 
 // DeleteNamespace is like [Judge.DeleteService] for the empty services of a namespace.
 func (j *Judge) DeleteNamespace(namespace, by string) {
-	for key, svc := range j.services {
+	for key := range j.services {
 		if key.Namespace == namespace {
-			j.deleteService(svc, by)
+			j.DeleteService(key, by)
 		}
 	}
-}
-
-func (j *Judge) deleteService(svc *service, by string) {
-	if svc.hasRegistrations() {
-		return
-	}
-	j.revision++
-	j.forgetService(svc, problem.End{Reason: problem.Deleted, By: by})
 }

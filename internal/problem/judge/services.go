@@ -28,17 +28,39 @@ type cluster struct {
 	App string `json:"app,omitempty"`
 	// Served is true while an instance of this site is available.
 	Served bool `json:"served,omitempty"`
-	// available counts these instances. Further available registrations are copies from other sites.
-	available int32
 	// Last is the departure that has left the cluster empty. It is nil if that is intended.
 	Last *Departure `json:"last,omitempty"`
 
-	registrations registrations
-	site          string // has made the last copy
+	// available and unavailable have the instances of this site.
+	available, unavailable byAddress
+	// copies has the registrations from other sites. The value is the site if the copy is available, and else empty.
+	copies map[address]string
+}
+
+// with returns the available or the unavailable instances.
+func (cl *cluster) with(available bool) *byAddress {
+	if available {
+		return &cl.available
+	}
+	return &cl.unavailable
+}
+
+func (cl *cluster) addCopy(at address, i *registry.Instance) {
+	if cl.copies == nil {
+		cl.copies = map[address]string{}
+	}
+	cl.copies[at] = ""
+	if i.IsAvailable() {
+		cl.copies[at] = i.Site()
+	}
+}
+
+func (cl *cluster) hasRegistrations() bool {
+	return len(cl.available)+len(cl.unavailable)+len(cl.copies) > 0
 }
 
 func (svc *service) hasRegistrations() bool {
-	return slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations.len() > 0 })
+	return slices.ContainsFunc(svc.Clusters, (*cluster).hasRegistrations)
 }
 
 func (svc *service) hasEmptyCluster() bool {
@@ -78,7 +100,7 @@ func (j *Judge) cluster(key registry.ServiceKey, name string, mayCreate bool) (*
 		return nil, nil
 	}
 	if len(svc.Clusters) >= maxClusters {
-		svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool { return cl.registrations.len() == 0 })
+		svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool { return !cl.hasRegistrations() })
 	}
 	cl := &cluster{Name: name}
 	svc.Clusters = append(svc.Clusters, cl)
@@ -109,8 +131,8 @@ func (svc *service) list(clusters string) (l list) {
 			l.last = cl.Last
 			l.app = cl.App
 		}
-		if len(cl.registrations.available) > 0 { // all are copies
-			l.site = cl.site
+		for _, site := range cl.copies {
+			l.site = max(l.site, site)
 		}
 	}
 	return l
