@@ -36,9 +36,8 @@ func (m *Monitor) verdicts(key catalog.Key) (verdicts []opsv1.VersionVerdict) {
 		m.mu.Unlock()
 		return nil
 	}
-	now := m.cfg.Now()
-	m.round(now)
-	tallies := m.judge.Tallies(key, m.moment(now))
+	m.round(m.cfg.Now())
+	tallies := m.judge.Tallies(key)
 	m.mu.Unlock()
 	for i := range tallies {
 		verdicts = append(verdicts, m.verdict(&tallies[i]))

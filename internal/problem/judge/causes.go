@@ -46,16 +46,16 @@ type evidence struct {
 }
 
 // judgeVersions counts the clients of recent versions and updates the alarms. It returns the evidence for each application.
-func (j *Judge) judgeVersions(m *Moment) map[*app]evidence {
+func (j *Judge) judgeVersions() map[*app]evidence {
 	found := map[*app]evidence{}
 	for _, alarm := range j.alarms {
 		alarm.Recovering = true
 	}
 	for key, w := range j.watches {
-		if !w.hasFetchers && !j.unsettled {
+		if !w.hasFetchers && !j.Unsettled {
 			continue // clients may also have fetched at a member that is lost
 		}
-		for _, t := range j.tallies(key, w, m, w.delay()) {
+		for _, t := range j.tallies(key, w, w.delay()) {
 			for _, g := range t.Groups {
 				if g.Failing {
 					j.blame(t, g, found)
@@ -64,7 +64,7 @@ func (j *Judge) judgeVersions(m *Moment) map[*app]evidence {
 		}
 	}
 	for publication, alarm := range j.alarms {
-		if end := j.endOfAlarm(alarm, m); end != nil {
+		if end := j.endOfAlarm(alarm); end != nil {
 			j.addEnd(End{End: *end, Version: &alarm.Version})
 			delete(j.alarms, publication)
 		}
@@ -77,7 +77,7 @@ func (j *Judge) judgeVersions(m *Moment) map[*app]evidence {
 func (j *Judge) updateSuspicion(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
-		j.RecordSuspicion(t.Version.Publication, j.now)
+		j.RecordSuspicion(t.Version.Publication, j.Now)
 	} else {
 		delete(j.suspectedAt, t.Version.Publication) // an incident that suspects it adds it again
 	}
@@ -101,7 +101,7 @@ func (j *Judge) blame(t *Tally, g *Group, found map[*app]evidence) {
 		j.raiseAlarm(t, g, suspect)
 	}
 	for _, a := range apps {
-		runsWell := a.runsWell(j.now, youngTime)
+		runsWell := a.runsWell(j.Now, youngTime)
 		if t.Version.Gray != "" {
 			runsWell = g.running > 0 // the other processes have another version
 		}
@@ -152,28 +152,28 @@ func (j *Judge) raiseAlarm(t *Tally, g *Group, suspect *Suspect) {
 			j.addEnd(End{End: problem.End{Reason: problem.Replaced}, Version: &alarm.Version})
 		}
 	}
-	j.alarms[t.Version.Publication] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.now}
+	j.alarms[t.Version.Publication] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.Now}
 }
 
 // isAlarmDue reports whether a failing group justifies a new alarm. It waits for alarmTime, because
 // instances of the clients may yet time out. While the cluster is unsettled, the clients may yet return.
 func (j *Judge) isAlarmDue(g *Group) bool {
 	isDeployment := g.young > 0 && g.shortLived == 0
-	return g.Failed >= 2 && j.now-g.Failures[1].At > alarmTime && !isDeployment && !j.unsettled
+	return g.Failed >= 2 && j.Now-g.Failures[1].At > alarmTime && !isDeployment && !j.Unsettled
 }
 
 // endOfAlarm returns why an alarm ends now, or nil if it goes on.
-func (j *Judge) endOfAlarm(alarm *Alarm, m *Moment) *problem.End {
+func (j *Judge) endOfAlarm(alarm *Alarm) *problem.End {
 	if !alarm.Recovering {
 		return nil
 	}
-	if end := m.endOfVersion(alarm.Version.Publication); end != nil {
+	if end := j.endOfVersion(alarm.Version.Publication); end != nil {
 		return end
 	}
 	switch {
-	case !m.Config(alarm.Version.Key).IsRecent(alarm.LastBad + silentAfter):
+	case !j.Config(alarm.Version.Key).IsRecent(alarm.LastBad + silentAfter):
 		return &problem.End{Reason: problem.Forgotten}
-	case j.now-alarm.LastBad >= recoverTime:
+	case j.Now-alarm.LastBad >= recoverTime:
 		return &problem.End{Reason: problem.Recovered}
 	}
 	return nil
@@ -181,14 +181,14 @@ func (j *Judge) endOfAlarm(alarm *Alarm, m *Moment) *problem.End {
 
 // suspectsOf returns the versions with strong evidence against them. fetched has those that running instances of the
 // application have failed with.
-func (j *Judge) suspectsOf(a *app, fetched []*Suspect, m *Moment) []*Suspect {
-	suspects := slices.Concat(fetched, j.lastingSuspects(a, m))
-	if len(a.Configs) == 0 || a.runsWell(j.now, youngTime) {
+func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
+	suspects := slices.Concat(fetched, j.lastingSuspects(a))
+	if len(a.Configs) == 0 || a.runsWell(j.Now, youngTime) {
 		return suspects
 	}
 	for i := range a.Configs {
 		u := &a.Configs[i]
-		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), math.MaxInt64, m)
+		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), math.MaxInt64)
 		if hasChanged && !u.isWeak() && !includes(suspects, version.Publication) && a.failsAtStart(version.Published) {
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		}
@@ -198,12 +198,12 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect, m *Moment) []*Suspect {
 
 // nameCauses gives the incident of an application its suspects, and the versions that have changed before it. weak has
 // some of the latter.
-func (j *Judge) nameCauses(a *app, suspects []*Suspect, weak []Version, m *Moment) {
+func (j *Judge) nameCauses(a *app, suspects []*Suspect, weak []Version) {
 	in := a.Incident
 	in.Changed = slices.Clone(weak)
 	for i := range a.Configs {
 		u := &a.Configs[i]
-		if version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), in.Last.At, m); hasChanged {
+		if version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), in.Last.At); hasChanged {
 			in.Changed = append(in.Changed, version)
 		}
 	}
@@ -216,21 +216,21 @@ func (j *Judge) nameCauses(a *app, suspects []*Suspect, weak []Version, m *Momen
 		return cmp.Or(cmp.Compare(min(b.Failed, 1), min(a.Failed, 1)), compareVersions(a.Version, b.Version))
 	})
 	for _, s := range suspects {
-		j.RecordSuspicion(s.Version.Publication, j.now)
+		j.RecordSuspicion(s.Version.Publication, j.Now)
 	}
-	j.endFormerSuspects(in, suspects, m)
+	j.endFormerSuspects(in, suspects)
 	in.Suspects = suspects
 }
 
 // lastingSuspects returns the suspects of an incident whose listeners are no longer followed. They stay
 // while they are live and unresolved, until an instance has started well with them.
-func (j *Judge) lastingSuspects(a *app, m *Moment) (lasting []*Suspect) {
+func (j *Judge) lastingSuspects(a *app) (lasting []*Suspect) {
 	if a.Incident == nil {
 		return nil
 	}
 	for _, old := range a.Incident.Suspects {
-		c, v := m.live(old.Version.Publication)
-		if v != nil && !c.IsRecent(j.now) && a.LastGoodStart < old.Version.Published && m.resolution(c, v) == nil {
+		c, v := j.live(old.Version.Publication)
+		if v != nil && !c.IsRecent(j.Now) && a.LastGoodStart < old.Version.Published && j.resolution(c, v) == nil {
 			kept := *old
 			kept.Version = j.describe(c, v)
 			lasting = append(lasting, &kept)
@@ -240,13 +240,13 @@ func (j *Judge) lastingSuspects(a *app, m *Moment) (lasting []*Suspect) {
 }
 
 // endFormerSuspects records an end for each suspect of an incident that is not among the new suspects.
-func (j *Judge) endFormerSuspects(in *Incident, suspects []*Suspect, m *Moment) {
+func (j *Judge) endFormerSuspects(in *Incident, suspects []*Suspect) {
 	for _, old := range in.Suspects {
 		isSame := func(s *Suspect) bool {
 			return s.Version.Publication == old.Version.Publication && s.Version.Number == old.Version.Number
 		}
 		if !slices.ContainsFunc(suspects, isSame) {
-			end := cmp.Or(m.endOfVersion(old.Version.Publication), &problem.End{Reason: problem.Replaced})
+			end := cmp.Or(j.endOfVersion(old.Version.Publication), &problem.End{Reason: problem.Replaced})
 			j.addEnd(End{End: *end, Version: &old.Version})
 		}
 	}
@@ -257,13 +257,13 @@ func compareVersions(a, b Version) int { return cmp.Compare(b.Origin, a.Origin) 
 
 // changeBetween returns the normal version of a configuration at the time until, and whether its content differs from
 // that at the time since. A resolved version does not count as a change.
-func (j *Judge) changeBetween(key catalog.Key, since, until int64, m *Moment) (Version, bool) {
-	c := m.Config(key)
+func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, bool) {
+	c := j.Config(key)
 	if c == nil || c.Newest().StoredAt() <= since || until <= since {
 		return Version{}, false
 	}
 	v := normalVersion(c, until)
-	if v == nil || v.Sum() == normalVersion(c, since).Sum() || m.resolution(c, v) != nil {
+	if v == nil || v.Sum() == normalVersion(c, since).Sum() || j.resolution(c, v) != nil {
 		return Version{}, false
 	}
 	return j.describe(c, v), true
@@ -291,7 +291,7 @@ func (a *app) failsAtStart(since int64) bool {
 // Tallies returns the tallies of the live versions of a configuration. Call it after a round. For a key
 // without a data ID, it returns the tallies with failed or missing clients in a namespace; an empty
 // namespace then stands for all.
-func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
+func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)
 	}
@@ -310,7 +310,7 @@ func (j *Judge) Tallies(key catalog.Key, m Moment) (found []Tally) {
 		if !selects(watched) {
 			continue
 		}
-		for _, t := range j.tallies(watched, w, &m, 0) {
+		for _, t := range j.tallies(watched, w, 0) {
 			if t.Failed+t.Missing > 0 || key.DataID != "" && t.Fetched > 0 {
 				found = append(found, *t)
 				found[len(found)-1].Harmful = suspects[t.Version.Publication] != nil

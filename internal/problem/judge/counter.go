@@ -33,7 +33,7 @@ type counter struct {
 // Say that four clients fetch the version, so Fetched is 4. Two then lose their instances: Failed is 2, which is
 // half, so their group is failing. The member of the third is lost. If a listener with the same address and name
 // joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
-func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment) *Tally {
+func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
 	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
 	if v.Gray != nil && v.Gray.Percent > 0 {
@@ -62,7 +62,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch, m *Moment
 			s = lookalikes{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
 		}
 	}
-	n.conclude(m.resolution(c, v) != nil)
+	n.conclude(j.resolution(c, v) != nil)
 	return t
 }
 
@@ -165,7 +165,7 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	case departed != nil:
 		a := departed.app
 		isWeak := basis == application.ByAddress || name != a.Key.Name || n.isHostLost(departed, l.Key)
-		hasOutlived := basis == application.ByAddress && gone == 0 && n.now-departed.Left.At > noticeTime
+		hasOutlived := basis == application.ByAddress && gone == 0 && n.Now-departed.Left.At > noticeTime
 		g.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
 			app: a, isWeak: isWeak, hasOutlived: hasOutlived,
@@ -212,11 +212,11 @@ func (n *counter) countGone(l *Listen, s *lookalikes, g *Group, hasInstance bool
 	hasLeft := last.hasLeft()
 	switch {
 	case gone == 0, gone-l.Since > n.window: // it is back, or left too late to blame the content
-	case hasInstance && n.now-gone > noticeTime && (hasLeft || !n.unsettled):
+	case hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
 		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
 	case hasLeft:
 		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone})
-	case n.now-gone > silentAfter:
+	case n.Now-gone > silentAfter:
 		g.Missing++
 	}
 }
@@ -283,7 +283,7 @@ func (n *counter) countNewcomer(l *Listen) {
 	name, _ := application.OfClient(n.client(l))
 	g := n.group(name)
 	gone := n.goneAt(l)
-	switch uptime := cmp.Or(gone, n.now) - l.Since; {
+	switch uptime := cmp.Or(gone, n.Now) - l.Since; {
 	case uptime >= youngTime:
 		g.proven++
 	case gone == 0:
@@ -311,7 +311,7 @@ func (n *counter) conclude(isResolved bool) {
 		slices.SortStableFunc(g.Failures, func(a, b Failure) int { return cmp.Compare(a.At, b.At) })
 		last := g.Failures[len(g.Failures)-1]
 		started := n.addUnassigned(g, last.app)
-		haveSurvived := g.Fetched > g.Failed+g.Missing && n.now-last.At >= surviveTime
+		haveSurvived := g.Fetched > g.Failed+g.Missing && n.Now-last.At >= surviveTime
 		isCleared := g.proven > 0 || started || haveSurvived || isResolved
 		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
 		t.Groups = append(t.Groups, g)

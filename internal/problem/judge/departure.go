@@ -92,7 +92,7 @@ func (d *Departure) mayReturn() bool {
 func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
 	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
-	d.Unconfirmed = j.unsettled && d.mayReturn()
+	d.Unconfirmed = j.Unsettled && d.mayReturn()
 	return d
 }
 

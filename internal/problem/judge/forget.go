@@ -35,14 +35,14 @@ const (
 )
 
 // sweep records the uptimes of instances, and forgets what no rule needs any longer.
-func (j *Judge) sweep(m *Moment) {
-	j.sweptAt = j.now
+func (j *Judge) sweep() {
+	j.sweptAt = j.Now
 	j.spares = map[*app][]*instance{}
 	isCrowded := j.departed > manyDeparted
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
 		j.sweepUses(a)
-		isRemembered := func(p *provision) bool { return j.now-p.Departed <= day }
+		isRemembered := func(p *provision) bool { return j.Now-p.Departed <= day }
 		if len(a.Instances) == 0 && a.Incident == nil && !j.isMarked(a) && !slices.ContainsFunc(a.Provides, isRemembered) {
 			j.forgetApp(a) // others may provide its services now
 		}
@@ -61,25 +61,25 @@ func (j *Judge) sweep(m *Moment) {
 			j.forgetService(svc, problem.End{Reason: problem.Forgotten})
 		}
 	}
-	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.now-asked > unknownRetention })
-	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.now-at > day })
-	maps.DeleteFunc(j.suspectedAt, func(_ Publication, at int64) bool { return j.now-at > suspicionRetention })
-	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.now-end.At > endRetention })
-	j.lastDeparted = slices.DeleteFunc(j.lastDeparted, func(inst *instance) bool { return inst.Left == nil || j.now-inst.Left.At > recentTime })
-	j.sweepWatches(m)
+	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.Now-asked > unknownRetention })
+	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.Now-at > day })
+	maps.DeleteFunc(j.suspectedAt, func(_ Publication, at int64) bool { return j.Now-at > suspicionRetention })
+	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
+	j.lastDeparted = slices.DeleteFunc(j.lastDeparted, func(inst *instance) bool { return inst.Left == nil || j.Now-inst.Left.At > recentTime })
+	j.sweepWatches()
 }
 
 func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	a.Instances = slices.DeleteFunc(a.Instances, func(inst *instance) bool {
 		if inst.Up {
-			a.noteUptime(inst, j.now)
-			inst.Spare = inst.Spare && j.now-inst.Started <= replaceTime
+			a.noteUptime(inst, j.Now)
+			inst.Spare = inst.Spare && j.Now-inst.Started <= replaceTime
 			return false
 		}
 		if inst.Vacant && !j.staysVacant(inst, isCrowded) {
 			inst.Vacant = false
 		}
-		isRecent := inst.Left != nil && j.now-inst.Left.At <= recentTime && !isCrowded
+		isRecent := inst.Left != nil && j.Now-inst.Left.At <= recentTime && !isCrowded
 		if inst.isUnreplaced() || inst.registrations > 0 || isRecent {
 			return false
 		}
@@ -97,7 +97,7 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 
 // staysVacant reports whether the vacancy of an instance still lasts.
 func (j *Judge) staysVacant(inst *instance, isCrowded bool) bool {
-	age := j.now - inst.Left.At
+	age := j.Now - inst.Left.At
 	if !inst.Left.IsLoss() {
 		return age <= stopVacancyTime && !isCrowded
 	}
@@ -124,14 +124,14 @@ func (j *Judge) isDeserted(a *app) bool {
 			}
 		}
 	}
-	return j.now-concerned >= min(max(in.Ran, relapseTime), day)
+	return j.Now-concerned >= min(max(in.Ran, relapseTime), day)
 }
 
 // forgetIncident ends a deserted incident. The lists stay empty, so a later caller opens a new one.
 func (j *Judge) forgetIncident(a *app) {
-	a.acceptSize(j.now)
+	a.acceptSize(j.Now)
 	for _, p := range a.Provides {
-		p.service.Demands = slices.DeleteFunc(p.service.Demands, func(d demand) bool { return !d.hasCallers(j.now) })
+		p.service.Demands = slices.DeleteFunc(p.service.Demands, func(d demand) bool { return !d.hasCallers(j.Now) })
 	}
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Forgotten} })
 }
@@ -148,9 +148,9 @@ func (a *app) orderVacancies() {
 
 // sweepLists forgets the old demands and clusters of a service without a problem.
 func (j *Judge) sweepLists(svc *service) {
-	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.now-d.At > recentTime })
+	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > recentTime })
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
-		return !cl.hasRegistrations() && cl.Last != nil && j.now-cl.Last.At > day
+		return !cl.hasRegistrations() && cl.Last != nil && j.Now-cl.Last.At > day
 	})
 }
 
@@ -160,7 +160,7 @@ func (j *Judge) isAbandoned(svc *service, isCrowded bool) bool {
 	if isCrowded {
 		retention = sweepEvery
 	}
-	return !slices.ContainsFunc(svc.providers, func(p *provision) bool { return p.app.Incident != nil || j.now-p.Departed <= retention })
+	return !slices.ContainsFunc(svc.providers, func(p *provision) bool { return p.app.Incident != nil || j.Now-p.Departed <= retention })
 }
 
 // forgetService forgets a service without registrations, and the applications that have no other.

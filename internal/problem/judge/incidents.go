@@ -96,7 +96,7 @@ type End struct {
 }
 
 func (j *Judge) addEnd(end End) {
-	end.At = j.now
+	end.At = j.Now
 	j.revision++
 	j.ends = append(j.ends[max(len(j.ends)+1-maxEnds, 0):], end)
 }
@@ -136,7 +136,7 @@ func (t *trial) updateIncident(found []Entry, elapsed int64) {
 		e.Recovering = true
 	}
 	for _, next := range found {
-		next.LastBad = t.now
+		next.LastBad = t.Now
 		e := t.open[next.Service]
 		if e == nil {
 			in.Entries = append(in.Entries, &next)
@@ -168,7 +168,7 @@ func (t *trial) beginningOf(e *Entry) int64 {
 	case e.Last.IsLoss() || e.State == Dropped:
 		return e.Last.At
 	}
-	return t.now - e.waited
+	return t.Now - e.waited
 }
 
 // noteBad records a round in which services are bad.
@@ -180,7 +180,7 @@ func (t *trial) noteBad(worst Entry, elapsed int64) {
 	case wasDown:
 		in.DownTime += elapsed
 	case worst.Last.IsLoss():
-		in.DownTime += t.now - worst.Last.At
+		in.DownTime += t.Now - worst.Last.At
 	default:
 		in.DownTime = max(in.DownTime, worst.waited)
 	}
@@ -188,7 +188,7 @@ func (t *trial) noteBad(worst Entry, elapsed int64) {
 		in.Failures++
 		in.Ran = a.LongestUptime
 	}
-	in.BadTime += max(min(elapsed, t.now-worst.Last.At), 1)
+	in.BadTime += max(min(elapsed, t.Now-worst.Last.At), 1)
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != Elsewhere {
 		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
 	}
@@ -244,15 +244,14 @@ func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
 	if svc := t.services[a.serviceKey(e.Service)]; svc != nil && e.isOfList() {
 		isServed = svc.list(e.Clusters).served
 	}
-	_, isMarked := t.marks[a.Key]
 	switch {
-	case e.IsMarked && !isMarked && !isServed:
+	case e.IsMarked && !t.isMarked(a) && !isServed:
 		return &problem.End{Reason: problem.Resolved}
 	case e.State == Dropped && !isServed:
 		return &problem.End{Reason: problem.Forgotten} // its callers have gone
 	case !e.isOfList() && ending != nil && !t.short.isHalf():
 		return ending
-	case t.now-e.LastBad < a.recoveryTime():
+	case t.Now-e.LastBad < a.recoveryTime():
 		return nil
 	case t.short.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
@@ -284,7 +283,7 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 		j.addEnd(End{End: last, Version: &s.Version})
 	}
 	if last.Reason == problem.Recovered && in.isSendable() {
-		a.RecoveredAt = j.now
+		a.RecoveredAt = j.Now
 	}
 	a.Incident = nil
 }

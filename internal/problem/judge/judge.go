@@ -24,12 +24,9 @@ const sweepEvery = 10 * second
 
 // Judge has the state of all applications. It is not safe for concurrent use.
 type Judge struct {
-	// now, unsettled, reconnectTime and marks are those of the last round.
-	now           int64
-	unsettled     bool
-	reconnectTime int64
-	marks         map[application.Key]int64
-	sweptAt       int64
+	// Moment is that of the last round.
+	Moment
+	sweptAt int64
 
 	apps     map[application.Key]*app
 	services map[registry.ServiceKey]*service
@@ -124,19 +121,17 @@ type Note struct {
 // Round applies the rules. Call it about once a second.
 func (j *Judge) Round(m Moment) Result {
 	// A pause or a restart of the server must not count as bad time of an application.
-	elapsed := min(max(m.Now-j.now, 0), 2*second)
+	elapsed := min(max(m.Now-j.Now, 0), 2*second)
 	j.FollowClock(m.Now)
-	j.now = m.Now
-	j.unsettled = m.Unsettled
-	j.reconnectTime = m.ReconnectTime
+	j.Moment = m
 	j.SetMarks(m.MustRun)
-	if m.Now-j.sweptAt >= sweepEvery || m.Now < j.sweptAt || j.departed > manyDeparted {
-		j.sweep(&m)
+	if j.Now-j.sweptAt >= sweepEvery || j.Now < j.sweptAt || j.departed > manyDeparted {
+		j.sweep()
 	}
 	for i := range m.Resolutions {
 		j.resolve(&m.Resolutions[i])
 	}
-	evidence := j.judgeVersions(&m)
+	evidence := j.judgeVersions()
 	held := map[application.Key]bool{}
 	for _, key := range m.Held {
 		held[j.ProviderOf(key)] = true
@@ -147,12 +142,12 @@ func (j *Judge) Round(m Moment) Result {
 		if !a.needsRound {
 			continue
 		}
-		suspects := j.suspectsOf(a, evidence[a].strong, &m)
+		suspects := j.suspectsOf(a, evidence[a].strong)
 		t := trial{Judge: j, app: a, short: j.shortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
 		note := t.run(elapsed)
 		switch {
 		case a.Incident != nil:
-			j.nameCauses(a, suspects, evidence[a].weak, &m)
+			j.nameCauses(a, suspects, evidence[a].weak)
 			r.Incidents = append(r.Incidents, a.Incident)
 		case len(note.Entries) > 0:
 			r.Notes = append(r.Notes, note)
@@ -187,11 +182,11 @@ func (t *trial) run(elapsed int64) Note {
 
 // SetMarks records which applications must run; see [Moment.MustRun]. It adds those that the judge does not know.
 func (j *Judge) SetMarks(marks map[application.Key]int64) {
-	j.marks = marks
+	j.MustRun = marks
 	for key := range marks {
 		a := j.apps[key]
 		if a == nil {
-			a = &app{Key: key, LastGoodStart: j.now}
+			a = &app{Key: key, LastGoodStart: j.Now}
 			j.apps[key] = a
 		}
 		a.needsRound = a.needsRound || a.up == 0
@@ -199,7 +194,7 @@ func (j *Judge) SetMarks(marks map[application.Key]int64) {
 }
 
 func (j *Judge) isMarked(a *app) bool {
-	_, isMarked := j.marks[a.Key]
+	_, isMarked := j.MustRun[a.Key]
 	return isMarked
 }
 

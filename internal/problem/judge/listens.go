@@ -91,21 +91,21 @@ func (j *Judge) RecordAnswer(run string, at int64) { j.answeredAt[run] = max(j.a
 
 // goneAt returns when a listener stopped listening or its member was last heard, or 0 if it still listens.
 func (j *Judge) goneAt(l *Listen) int64 {
-	if heard := max(j.answeredAt[l.Run], l.Since); l.Left == 0 && j.now-heard > silentAfter {
+	if heard := max(j.answeredAt[l.Run], l.Since); l.Left == 0 && j.Now-heard > silentAfter {
 		return heard
 	}
 	return l.Left
 }
 
-func (j *Judge) sweepWatches(m *Moment) {
+func (j *Judge) sweepWatches() {
 	for key, w := range j.watches {
-		c := m.Config(key)
-		watched := c.IsRecent(j.now)
+		c := j.Config(key)
+		watched := c.IsRecent(j.Now)
 		j.listens -= len(w.listens)
 		maps.DeleteFunc(w.listens, func(_ listenKey, l *Listen) bool {
 			// The minute allows for a member that reports a listener before this one has the version.
-			isUnwatched := !watched && j.now-max(l.Since, l.Left) > minute
-			isLongGone := l.Left != 0 && !l.Changed && j.now-l.Left > recentTime
+			isUnwatched := !watched && j.Now-max(l.Since, l.Left) > minute
+			isLongGone := l.Left != 0 && !l.Changed && j.Now-l.Left > recentTime
 			return isUnwatched || isLongGone
 		})
 		j.listens += len(w.listens)
@@ -117,9 +117,9 @@ func (j *Judge) sweepWatches(m *Moment) {
 
 // tallies returns the tallies of the live versions of a configuration. They may be older than the last event by
 // up to delay.
-func (j *Judge) tallies(key catalog.Key, w *watch, m *Moment, delay int64) []*Tally {
-	c := m.Config(key)
-	if !c.IsRecent(j.now) {
+func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
+	c := j.Config(key)
+	if !c.IsRecent(j.Now) {
 		w.tallies = nil
 		return nil
 	}
@@ -131,16 +131,16 @@ func (j *Judge) tallies(key catalog.Key, w *watch, m *Moment, delay int64) []*Ta
 			maxAge = silentAfter + 5*delay
 		}
 	}
-	if age := j.now - w.countedAt; age >= 0 && age < maxAge && w.newest == c.Newest().ID {
+	if age := j.Now - w.countedAt; age >= 0 && age < maxAge && w.newest == c.Newest().ID {
 		return w.tallies
 	}
-	w.countedAt = j.now
+	w.countedAt = j.Now
 	w.hasChanged = false
 	w.revision = j.revision
 	w.newest = c.Newest().ID
 	w.tallies = nil
 	for _, v := range liveVersions(c) {
-		t := j.count(c, v, w, m)
+		t := j.count(c, v, w)
 		j.updateSuspicion(t)
 		w.tallies = append(w.tallies, t)
 	}

@@ -36,7 +36,7 @@ type Suspicion struct {
 // Save writes the state of the judge as JSON. It encodes long lists element by element, so that it needs
 // no buffer for the whole text.
 func (j *Judge) Save(w io.Writer) error {
-	m := savedState{Now: j.now, Restored: j.restoredAt, Heard: j.answeredAt, Alarms: slices.Collect(maps.Values(j.alarms))}
+	m := savedState{Now: j.Now, Restored: j.restoredAt, Heard: j.answeredAt, Alarms: slices.Collect(maps.Values(j.alarms))}
 	for publication, at := range j.suspectedAt {
 		m.Suspicions = append(m.Suspicions, Suspicion{publication, at})
 	}
@@ -98,7 +98,7 @@ func Load(data []byte) (*Judge, error) {
 	}
 	j := New()
 	j.isLoaded = true
-	j.now = m.Now
+	j.Now = m.Now
 	j.restoredAt = m.Restored
 	j.ends = m.Ends
 	maps.Copy(j.answeredAt, m.Heard)

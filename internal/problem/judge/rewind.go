@@ -3,7 +3,7 @@ package judge
 // FollowClock moves the times that the judge has noted if the clock was set back, so that all ages stay the same. Call
 // it before events with the new time. It forgets the listeners, whose times are compared with those of versions.
 func (j *Judge) FollowClock(now int64) {
-	by := j.now - now
+	by := j.Now - now
 	if by <= clockSlack {
 		return
 	}
@@ -59,7 +59,7 @@ func (j *Judge) FollowClock(now int64) {
 	for _, alarm := range j.alarms {
 		move(&alarm.Since, &alarm.LastBad)
 	}
-	move(&j.restoredAt, &j.now)
+	move(&j.restoredAt, &j.Now)
 	j.listens = 0
 	clear(j.watches)
 	clear(j.unknown)

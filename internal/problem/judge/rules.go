@@ -92,12 +92,12 @@ func (t *trial) judgeService(p *provision) (worst Entry, ok bool) {
 		if l.last == nil || l.app != t.app.Key.Name {
 			continue
 		}
-		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(t.now)}
+		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(t.Now)}
 		e.HasProcess = t.app.up > 0
 		switch {
 		case !t.hasDropped(p, l.last):
 			t.judgeList(&e, d, l.last.IsLoss())
-		case e.HasCallers, t.openEntry(&e) != nil && t.now-d.At <= demandWindow:
+		case e.HasCallers, t.openEntry(&e) != nil && t.Now-d.At <= demandWindow:
 			t.judgeList(&e, d, false) // a deployment has dropped it, however the old processes have ended
 			if e.State == Halted {
 				e.State = Dropped
@@ -165,15 +165,15 @@ func (t *trial) hasDropped(p *provision, last *Departure) bool {
 // never leaves.
 func (t *trial) judgeMark() (found []Entry) {
 	a := t.app
-	markedAt, isMarked := t.marks[a.Key]
+	markedAt, isMarked := t.MustRun[a.Key]
 	if !isMarked || a.up > 0 || a.AcceptedAt >= markedAt {
 		return nil
 	}
 	if a.Last == nil {
-		a.Last = &Departure{How: Absent, At: t.now}
+		a.Last = &Departure{How: Absent, At: t.Now}
 	}
 	a.Mark = cmp.Or(a.Mark, &demand{})
-	a.Mark.advance(&Demand{At: t.now, Caller: Caller{Since: max(markedAt, 1)}}, a.Last)
+	a.Mark.advance(&Demand{At: t.Now, Caller: Caller{Since: max(markedAt, 1)}}, a.Last)
 	for _, name := range a.servicesSince(a.Last) {
 		e := Entry{Service: name, Last: a.Last, IsMarked: true, HasCallers: true}
 		if svc := t.services[a.serviceKey(name)]; svc != nil {
@@ -197,7 +197,7 @@ func (t *trial) judgeSize() (found []Entry) {
 	}
 	a.ShortSince = cmp.Or(a.ShortSince, s.last.At)
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
-	isDue := isContinued || t.isHeld || t.now-max(a.ShortSince, a.GrewAt) >= waitTime
+	isDue := isContinued || t.isHeld || t.Now-max(a.ShortSince, a.GrewAt) >= waitTime
 	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last)}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
@@ -220,5 +220,5 @@ func (t *trial) judgeSize() (found []Entry) {
 // mayReconnect reports whether an instance that has timed out may still run, and be looking for a member. It gets
 // the reconnect time once, however often members come and go.
 func (j *Judge) mayReconnect(d *Departure) bool {
-	return j.unsettled && d.mayReturn() && j.now-d.At < j.reconnectTime
+	return j.Unsettled && d.mayReturn() && j.Now-d.At < j.ReconnectTime
 }

@@ -180,7 +180,7 @@ func (j *Judge) NoteRestore(at int64) { j.restoredAt = max(j.restoredAt, at) }
 // is empty or has just grown, so that its demands matter to the second.
 func (j *Judge) EachService(visit func(key registry.ServiceKey, isUrgent bool)) {
 	for key, svc := range j.services {
-		isNew := len(svc.Demands) == 0 && j.now-svc.registeredAt < registerTime
+		isNew := len(svc.Demands) == 0 && j.Now-svc.registeredAt < registerTime
 		visit(key, isNew || svc.hasEmptyCluster())
 	}
 	for key := range j.unknown {

@@ -41,7 +41,7 @@ func (j *Judge) shortage(a *app) (s shortage) {
 		isUp, isWell := false, false
 		for _, inst := range process {
 			isUp = isUp || inst.Up
-			isWell = isWell || inst.Up && !inst.isLooping(j.now)
+			isWell = isWell || inst.Up && !inst.isLooping(j.Now)
 		}
 		s.size++
 		if isUp {

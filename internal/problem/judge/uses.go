@@ -169,7 +169,7 @@ func (j *Judge) RecordUse(next Use) bool {
 // linkListen records the use that a listen shows, and a start that has failed before its process registered.
 func (j *Judge) linkListen(l *Listen) {
 	listener := Listener{IP: l.IP, App: l.App, Keys: []catalog.Key{l.Key}, allDataIDs: l.DataIDs}
-	for _, u := range j.UsesOf(listener, max(l.Since, j.now)) {
+	for _, u := range j.UsesOf(listener, max(l.Since, j.Now)) {
 		if !u.HasEnded || l.Left == 0 {
 			j.RecordUse(u)
 		}
@@ -202,7 +202,7 @@ func (j *Judge) RecordAttempt(at Attempt) bool {
 
 // sweepUses forgets the uses that a running application has not renewed.
 func (j *Judge) sweepUses(a *app) {
-	if len(a.Configs) > 0 && a.Incident == nil && !j.unsettled && a.runsWell(j.now, useLife) {
-		a.Configs = slices.DeleteFunc(a.Configs, func(u use) bool { return j.now-u.At > useLife })
+	if len(a.Configs) > 0 && a.Incident == nil && !j.Unsettled && a.runsWell(j.Now, useLife) {
+		a.Configs = slices.DeleteFunc(a.Configs, func(u use) bool { return j.Now-u.At > useLife })
 	}
 }
