@@ -103,8 +103,6 @@ func (n *counter) countLookalikes(s *lookalikes) {
 	for _, l := range slices.Concat(s.fetchers, s.newcomers) {
 		if n.goneAt(l) == 0 {
 			n.tally.Listening++
-		} else {
-			n.tally.hasGone = true
 		}
 	}
 	// Match departures first with the listeners that are known to have left.

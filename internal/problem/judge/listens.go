@@ -2,7 +2,6 @@ package judge
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -125,11 +124,7 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 	}
 	maxAge := delay
 	if !w.hasChanged && w.revision == j.revision {
-		// Without a new event, a tally changes only with the time, and mostly for listeners that have gone.
-		maxAge = max(delay, second)
-		if !slices.ContainsFunc(w.tallies, func(t *Tally) bool { return t.hasGone }) {
-			maxAge = silentAfter + 5*delay
-		}
+		maxAge = max(delay, second) // only the time can change a tally
 	}
 	if age := j.Now - w.countedAt; age >= 0 && age < maxAge && w.newest == c.Newest().ID {
 		return w.tallies

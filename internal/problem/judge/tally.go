@@ -51,8 +51,6 @@ type Tally struct {
 	Groups []*Group
 	// Harmful is true if the version is the suspected cause of an open problem.
 	Harmful bool
-
-	hasGone bool // a listener has gone, so time alone can change the tally
 }
 
 // IsFailing reports whether the clients of any application are failing.
