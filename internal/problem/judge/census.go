@@ -72,7 +72,7 @@ func (j *Judge) Census() []Remembered {
 func (j *Judge) MissingByService() map[registry.ServiceKey]int {
 	counts := map[registry.ServiceKey]int{}
 	for _, a := range j.apps {
-		if len(a.vacancies) == 0 {
+		if !a.needsRound {
 			continue
 		}
 		for _, inst := range a.Instances {

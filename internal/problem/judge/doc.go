@@ -13,7 +13,7 @@
 //     services. A process with two ports has two; [application.Group] joins them for counting (processes.go).
 //   - A departure is the moment at which an instance stops being available. It is a loss or a stop (departure.go).
 //   - A departure leaves a vacancy, which the next new instance fills. A new instance that finds no
-//     vacancy is a spare, and may replace an instance that leaves later (instances.go).
+//     vacancy is a spare, and may replace an instance that leaves later (replacement.go).
 //   - An instance is young during its first minute.
 //   - A list is what a caller gets: the instances of some clusters of a service (services.go). A demand records
 //     that callers ask for a list, and how long they have waited (demands.go).

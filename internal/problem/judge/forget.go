@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -37,7 +36,7 @@ const (
 // sweep records the uptimes of instances, and forgets what no rule needs any longer.
 func (j *Judge) sweep() {
 	j.sweptAt = j.Now
-	j.spares = map[*app][]*instance{}
+	j.unpaired = map[*app]*unpaired{}
 	isCrowded := j.departed > manyDeparted
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
@@ -90,9 +89,6 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	if len(a.Instances) == 0 && a.Incident == nil {
 		a.LongestUptime = 0 // its next run is a new one
 	}
-	if len(a.vacancies) > 0 {
-		a.orderVacancies()
-	}
 }
 
 // staysVacant reports whether the vacancy of an instance still lasts.
@@ -134,16 +130,6 @@ func (j *Judge) forgetIncident(a *app) {
 		p.service.Demands = slices.DeleteFunc(p.service.Demands, func(d demand) bool { return !d.hasCallers(j.Now) })
 	}
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Forgotten} })
-}
-
-func (a *app) orderVacancies() {
-	a.vacancies = nil
-	for _, inst := range a.Instances {
-		if inst.Vacant {
-			a.vacancies = append(a.vacancies, inst)
-		}
-	}
-	slices.SortStableFunc(a.vacancies, func(a, b *instance) int { return cmp.Compare(a.Left.At, b.Left.At) })
 }
 
 // sweepLists forgets the old demands and clusters of a service without a problem.

@@ -1,8 +1,6 @@
 package judge
 
 import (
-	"cmp"
-	"math"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
@@ -57,8 +55,6 @@ type app struct {
 	// needsRound is true if a round must look at the application.
 	needsRound bool
 	up         int32 // the number of available instances
-	// vacancies has the newest last. Entries are removed lazily, so check Vacant.
-	vacancies []*instance
 	// filledAt is the IP address of the vacancy that was filled last.
 	filledAt string
 }
@@ -140,19 +136,10 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	a.up++
 	a.Last = nil
 	a.AcceptedAt = 0
-	before := a.vacancyFor(inst)
 	var failedStarts uint8
-	if before != nil {
-		if before.wasLostYoung() {
-			failedStarts = min(before.FailedStarts+1, crashLoopStarts)
-		}
-		before.Vacant = false
-		a.filledAt = before.IP
-	} else {
-		inst.Spare = true
-		if spares, isListed := j.spares[a]; isListed {
-			j.spares[a] = append(spares, inst)
-		}
+	before := j.pairArrival(inst)
+	if before != nil && before.wasLostYoung() {
+		failedStarts = min(before.FailedStarts+1, crashLoopStarts)
 	}
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
 	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Unconfirmed {
@@ -182,63 +169,7 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	if a.up == 0 {
 		a.Last = d
 	}
-	if j.takeSpare(inst) {
-		d.ReplacedBySpare = d.IsLoss() && j.departed <= maxDeparted
-	} else if j.departed <= maxDeparted {
-		inst.Vacant = true
-		a.vacancies = append(a.vacancies, inst)
-	}
-}
-
-// vacancyFor returns the instance that a new one replaces, or nil. That is the one that had its address. Next comes
-// the other port of a process that was just replaced, and then the instance that has left last.
-func (a *app) vacancyFor(inst *instance) *instance {
-	if inst.Vacant {
-		return inst
-	}
-	if len(a.vacancies) == 0 {
-		return nil
-	}
-	if found := a.Instances.vacantUpTo(inst.address()); found != nil && found.Port == inst.Port {
-		return found
-	}
-	if found := a.Instances.vacantUpTo(address{a.filledAt, math.MaxInt32}); found != nil {
-		return found
-	}
-	for len(a.vacancies) > 0 {
-		last := a.vacancies[len(a.vacancies)-1]
-		a.vacancies = a.vacancies[:len(a.vacancies)-1]
-		if last.Vacant {
-			return last
-		}
-	}
-	return nil
-}
-
-// takeSpare reports whether a spare instance is young enough to replace one that has left, and uses it up.
-func (j *Judge) takeSpare(left *instance) bool {
-	spares, isListed := j.spares[left.app]
-	if !isListed {
-		spares = slices.DeleteFunc(slices.Clone(left.app.Instances), func(inst *instance) bool { return !inst.Spare })
-		slices.SortStableFunc(spares, func(a, b *instance) int { return cmp.Compare(a.Started, b.Started) })
-	}
-	for len(spares) > 0 && !spares[len(spares)-1].Spare {
-		spares = spares[:len(spares)-1]
-	}
-	j.spares[left.app] = spares
-	if len(spares) == 0 || !spares[len(spares)-1].mayReplace(left) {
-		return false
-	}
-	spares[len(spares)-1].Spare = false
-	return true
-}
-
-// mayReplace reports whether the spare i can be the replacement of an instance that has left. It must be less than
-// half as old, or younger by establishedTime. Otherwise the two belonged to one slow start.
-func (i *instance) mayReplace(left *instance) bool {
-	lead := i.Started - left.Started
-	shared := left.Left.At - i.Started
-	return lead > min(shared, establishedTime) && shared <= replaceTime
+	j.pairDeparture(inst)
 }
 
 // writeOff records that somebody has removed an instance that was not available, so nobody expects it back.

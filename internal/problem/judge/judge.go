@@ -41,9 +41,7 @@ type Judge struct {
 	relays       map[uint64]bool      // the clients that register for others
 	lastDeparted []*instance          // oldest first
 	departed     int                  // the number of known instances that are not up
-	// spares lists the spares of the applications that have had a departure since the last sweep, oldest first.
-	// Entries are removed lazily, so check Spare.
-	spares map[*app][]*instance
+	unpaired     map[*app]*unpaired
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
@@ -70,7 +68,7 @@ func New() *Judge {
 		hosts:       hosts{seed: maphash.MakeSeed()},
 		clients:     map[uint64]*instance{},
 		relays:      map[uint64]bool{},
-		spares:      map[*app][]*instance{},
+		unpaired:    map[*app]*unpaired{},
 		watches:     map[catalog.Key]*watch{},
 		answeredAt:  map[string]int64{},
 		suspectedAt: map[Publication]int64{},
@@ -176,7 +174,7 @@ func (t *trial) run(elapsed int64) Note {
 	}
 	t.updateIncident(due, elapsed)
 	hasEmptyCluster := slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.service.hasEmptyCluster() })
-	a.needsRound = a.Incident != nil || hasEmptyCluster || t.short.lost > 0 || len(a.vacancies) > 0
+	a.needsRound = a.Incident != nil || hasEmptyCluster || t.short.lost > 0 || slices.ContainsFunc(a.Instances, isVacant)
 	return note
 }
 

@@ -158,7 +158,6 @@ func (j *Judge) loadApp(a *app) bool {
 			j.departed++
 		}
 	}
-	a.orderVacancies()
 	return true
 }
 
