@@ -39,7 +39,8 @@ func (j *Judge) shortage(a *app) (s shortage) {
 	}
 	for _, process := range j.processes(counted) {
 		isUp, isWell := false, false
-		for _, inst := range process {
+		for _, i := range process {
+			inst := counted[i]
 			isUp = isUp || inst.Up
 			isWell = isWell || inst.Up && !inst.isLooping(j.Now)
 		}
