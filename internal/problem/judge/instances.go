@@ -50,8 +50,6 @@ type app struct {
 	ShortSince int64     `json:"shortSince,omitempty"`
 	Incident   *Incident `json:"incident,omitempty"`
 
-	// isNamed is true if instances name the application in their metadata.
-	isNamed bool
 	// needsRound is true if a round must look at the application.
 	needsRound bool
 	up         int32 // the number of available instances

@@ -41,11 +41,7 @@ func (p *provision) noteDubbo(port int32) {
 // applications. old is the instance that has the registration so far, or nil.
 func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, at int64) *provision {
 	if part.App.Name != svc.Key.Name {
-		p := j.provision(part.App, svc, at)
-		if p != nil {
-			p.app.isNamed = true
-		}
-		return p
+		return j.provision(part.App, svc, at)
 	}
 	if old != nil {
 		if p := old.app.provisionOf(svc); p.IsAdopted {
@@ -62,21 +58,26 @@ func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, 
 	return j.provision(part.App, svc, at)
 }
 
+// isNamed reports whether instances name the application in their metadata. Otherwise it has only the service of its name.
+func (a *app) isNamed() bool {
+	return slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.Service != a.Key.Name })
+}
+
 // overrules reports whether a registration in a service takes the application of another instance of its client.
 func (j *Judge) overrules(other *instance, part *application.Part, service string) bool {
 	a := other.app
-	if !a.isNamed || other.registrations == 0 || a.Key == part.App || !application.Overrules(a.Key, part.App, service) {
+	if !a.isNamed() || other.registrations == 0 || a.Key == part.App || !application.Overrules(a.Key, part.App, service) {
 		return false
 	}
 	own := j.apps[part.App]
-	return (own == nil || !own.isNamed) && part.HasSameClient(new(j.part(other)))
+	return (own == nil || !own.isNamed()) && part.HasSameClient(new(j.part(other)))
 }
 
 // adoptSiblings moves the earlier registrations of a client to the application of inst, if its name takes precedence.
 func (j *Judge) adoptSiblings(inst *instance, c *Change) {
 	var siblings []*instance
 	for _, other := range j.hosts.at(inst.IP) {
-		if other.registrations > 0 && !other.app.isNamed && j.overrules(inst, new(j.part(other)), other.app.Key.Name) {
+		if other.registrations > 0 && !other.app.isNamed() && j.overrules(inst, new(j.part(other)), other.app.Key.Name) {
 			siblings = append(siblings, other)
 		}
 	}
