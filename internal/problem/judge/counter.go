@@ -120,15 +120,7 @@ func (n *counter) countLookalikes(s *lookalikes) {
 
 // client describes a listener with the applications that were at its address when it got its content.
 func (n *counter) client(l *Listen) application.Client {
-	c := application.Client{Named: l.App, DataIDs: l.DataIDs}
-	for _, inst := range n.hosts.at(l.IP) {
-		if wasThere(inst, l) {
-			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
-		} else {
-			c.RanAtAddress = append(c.RanAtAddress, inst.app.Key.Name)
-		}
-	}
-	return c
+	return n.clientAt(l.IP, l.App, l.DataIDs, func(inst *instance) bool { return wasThere(inst, l) })
 }
 
 // wasThere reports whether an instance can be the process of a listener. A drained one may still run.

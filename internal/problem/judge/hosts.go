@@ -102,12 +102,20 @@ func (j *Judge) unindex(inst *instance) {
 // Describe returns what the instances say about a client: its connection, which may be empty, the IP address
 // that it states, and its name.
 func (j *Judge) Describe(connection registry.ClientID, ip, named string) application.Client {
-	c := application.Client{Named: named}
+	c := j.clientAt(registry.CanonicalIP(ip), named, nil, isRegistered)
 	if inst := j.clients[connection.Hash()]; inst != nil {
 		c.Registered = []string{inst.app.Key.Name}
 	}
-	for _, inst := range j.hosts.at(registry.CanonicalIP(ip)) {
-		if inst.registrations > 0 {
+	return c
+}
+
+func isRegistered(inst *instance) bool { return inst.registrations > 0 }
+
+// clientAt describes a client with the applications at its address. isThere says which instances count as running.
+func (j *Judge) clientAt(ip, named string, dataIDs []string, isThere func(*instance) bool) application.Client {
+	c := application.Client{Named: named, DataIDs: dataIDs}
+	for _, inst := range j.hosts.at(ip) {
+		if isThere(inst) {
 			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
 		} else {
 			c.RanAtAddress = append(c.RanAtAddress, inst.app.Key.Name)

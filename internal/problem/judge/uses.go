@@ -73,19 +73,8 @@ type Listener struct {
 	App  string        `json:"app,omitempty"`
 	Keys []catalog.Key `json:"keys"`
 
-	// allDataIDs has all that it listens to, if Keys has only a part.
-	allDataIDs []string
-}
-
-func (l *Listener) dataIDs() []string {
-	if l.allDataIDs != nil {
-		return l.allDataIDs
-	}
-	ids := make([]string, len(l.Keys))
-	for i, key := range l.Keys {
-		ids[i] = key.DataID
-	}
-	return ids
+	// otherDataIDs has what else it listens to, if Keys has only a part.
+	otherDataIDs []string
 }
 
 // appOf returns the application with instances that a listener belongs to, or nil, and whether the link is weak.
@@ -95,9 +84,11 @@ func (j *Judge) appOf(l *Listener) (a *app, isWeak bool) {
 		return nil, false
 	}
 	namespace := l.Keys[0].Namespace
-	c := j.Describe("", l.IP, l.App)
-	c.DataIDs = l.dataIDs()
-	name, basis := application.OfClient(c)
+	dataIDs := slices.Clone(l.otherDataIDs)
+	for _, key := range l.Keys {
+		dataIDs = append(dataIDs, key.DataID)
+	}
+	name, basis := application.OfClient(j.clientAt(l.IP, l.App, dataIDs, isRegistered))
 	for _, inst := range j.hosts.at(l.IP) {
 		if inst.app.Key.Name == name && (a == nil || inst.app.Key.Namespace == namespace) {
 			a = inst.app
@@ -168,7 +159,7 @@ func (j *Judge) RecordUse(next Use) bool {
 
 // linkListen records the use that a listen shows, and a start that has failed before its process registered.
 func (j *Judge) linkListen(l *Listen) {
-	listener := Listener{IP: l.IP, App: l.App, Keys: []catalog.Key{l.Key}, allDataIDs: l.DataIDs}
+	listener := Listener{IP: l.IP, App: l.App, Keys: []catalog.Key{l.Key}, otherDataIDs: l.DataIDs}
 	for _, u := range j.UsesOf(listener, max(l.Since, j.Now)) {
 		if !u.HasEnded || l.Left == 0 {
 			j.RecordUse(u)
