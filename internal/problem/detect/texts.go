@@ -163,9 +163,9 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	case d.How == judge.Unready:
 		cause = problem.Textf("None of its instances has been healthy, enabled and of a weight above 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
 	case e.State == judge.Degraded:
-		cause = problem.Textf("No new ones have replaced them. The last one, %s, %s.", "没有新进程接替。最后一个故障进程 %s %s。", d.Address(), describeDeparture(d))
+		cause = problem.Textf("No new ones have replaced them. The last one, %s, %s.", "没有新进程接替。最后一个故障进程 %s %s。", addressOf(d), describeDeparture(d))
 	default:
-		cause = problem.Textf("The last instance, %s, %s.", "最后一个实例 %s %s。", d.Address(), describeDeparture(d))
+		cause = problem.Textf("The last instance, %s, %s.", "最后一个实例 %s %s。", addressOf(d), describeDeparture(d))
 	}
 	return problem.Join(cause, m.describeMaintenance(serviceKey(app, e.Service), d))
 }
@@ -184,27 +184,6 @@ func (m *Monitor) describeMaintenance(service registry.ServiceKey, d *judge.Depa
 		text = problem.Textf("%s: “%s”", "%s：“%s”", text, mark.Reason)
 	}
 	return problem.Textf("%s.", "%s。", text)
-}
-
-// describeDeparture returns the predicate of a sentence about an instance. Only a person "removes" an instance.
-func describeDeparture(d *judge.Departure) problem.Text {
-	switch {
-	case d.How == judge.Disconnected:
-		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
-	case d.How == judge.TimedOut:
-		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause)
-	case d.How == judge.Deregistered && d.Removed && d.IsByItself():
-		return problem.Textf("shut down", "已正常关闭")
-	case d.How == judge.Deregistered && d.Removed:
-		return problem.Textf("was deregistered by a client at %s", "已被位于 %s 的客户端注销", d.Cause.From)
-	case d.How == judge.Deregistered && d.IsByItself():
-		return problem.Textf("took itself out of traffic", "已自行摘除流量")
-	case d.By() == "":
-		return problem.Textf("was taken away (%s)", "已被移除（%s）", d.Cause)
-	case d.Removed:
-		return problem.Textf("was removed by %s", "已被 %s 移除", d.By())
-	}
-	return problem.Textf("was taken out of traffic by %s", "已被 %s 摘除流量", d.By())
 }
 
 func describeRepeats(in *judge.Incident) problem.Text {

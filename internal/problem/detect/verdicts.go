@@ -74,7 +74,7 @@ func wireFailure(f *judge.Failure, app string) opsv1.ClientFailure {
 	out := opsv1.ClientFailure{Address: f.IP, App: cmp.Or(app, f.App), Kind: "stopped listening", Time: f.At, Fetched: f.Fetched}
 	if d := f.Departure; d != nil {
 		out.Service = &opsv1.Service{Namespace: f.Service.Namespace, Group: f.Service.Group, Service: f.Service.Name}
-		out.Instance = d.Address()
+		out.Instance = addressOf(d)
 		out.Cause = d.Cause.String()
 		out.Deregistered = d.How == judge.Deregistered && d.Removed
 		out.Kind = string(registry.InstanceUnhealthy)

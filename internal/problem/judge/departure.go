@@ -1,11 +1,6 @@
 package judge
 
 import (
-	"cmp"
-	"net"
-	"strconv"
-	"strings"
-
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -59,26 +54,6 @@ type Departure struct {
 	ReplacedBySpare bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
 	Unconfirmed bool `json:"doubtful,omitempty"`
-}
-
-// Address returns the host and the port of the instance.
-func (d *Departure) Address() string {
-	return net.JoinHostPort(strings.Trim(d.IP, "[]"), strconv.Itoa(int(d.Port)))
-}
-
-// By returns the user who caused the departure, or else the address of the request, or "".
-func (d *Departure) By() string {
-	if d.Cause.From.IsValid() {
-		return cmp.Or(d.Cause.Actor, d.Cause.From.String())
-	}
-	return d.Cause.Actor
-}
-
-// IsByItself reports whether the process has caused the departure, and not a client elsewhere. Over gRPC, a client can
-// change only its own instances.
-func (d *Departure) IsByItself() bool {
-	from := d.Cause.From.Unmap()
-	return d.Cause.API == "grpc" || !from.IsValid() || from.IsLoopback() || from.String() == registry.CanonicalIP(d.IP)
 }
 
 // IsLoss reports whether the instance has left without a word.

@@ -1,0 +1,53 @@
+package detect
+
+import (
+	"cmp"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/judge"
+)
+
+// describeDeparture returns the predicate of a sentence about an instance. Only a person "removes" an instance.
+func describeDeparture(d *judge.Departure) problem.Text {
+	switch {
+	case d.How == judge.Disconnected:
+		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
+	case d.How == judge.TimedOut:
+		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause)
+	case d.How == judge.Deregistered && d.Removed && isByItself(d):
+		return problem.Textf("shut down", "已正常关闭")
+	case d.How == judge.Deregistered && d.Removed:
+		return problem.Textf("was deregistered by a client at %s", "已被位于 %s 的客户端注销", d.Cause.From)
+	case d.How == judge.Deregistered && isByItself(d):
+		return problem.Textf("took itself out of traffic", "已自行摘除流量")
+	case causerOf(d) == "":
+		return problem.Textf("was taken away (%s)", "已被移除（%s）", d.Cause)
+	case d.Removed:
+		return problem.Textf("was removed by %s", "已被 %s 移除", causerOf(d))
+	}
+	return problem.Textf("was taken out of traffic by %s", "已被 %s 摘除流量", causerOf(d))
+}
+
+// addressOf returns the host and the port of an instance that has left.
+func addressOf(d *judge.Departure) string {
+	return net.JoinHostPort(strings.Trim(d.IP, "[]"), strconv.Itoa(int(d.Port)))
+}
+
+// causerOf returns the user who caused a departure, or else the address of the request, or "".
+func causerOf(d *judge.Departure) string {
+	if d.Cause.From.IsValid() {
+		return cmp.Or(d.Cause.Actor, d.Cause.From.String())
+	}
+	return d.Cause.Actor
+}
+
+// isByItself reports whether the process has caused its departure, and not a client elsewhere. Over gRPC, a client can
+// change only its own instances.
+func isByItself(d *judge.Departure) bool {
+	from := d.Cause.From.Unmap()
+	return d.Cause.API == "grpc" || !from.IsValid() || from.IsLoopback() || from.String() == registry.CanonicalIP(d.IP)
+}
