@@ -58,17 +58,30 @@ func (d *demand) hasCallers(at int64) bool {
 	return at-d.At <= waitTime
 }
 
+// waited returns how long the callers of the list have waited by now, after last has emptied it. The first minute after
+// a look-up counts at once, and the rest with the next look-up. So a single look-up is never critical.
+func (d *demand) waited(now int64, last *Departure) int64 {
+	switch {
+	case d.At < last.At:
+		return 0
+	case d.Caller.Since == 0:
+		return d.Waited + min(now-d.At, waitTime)
+	}
+	return d.Waited
+}
+
 // advance records a later demand. last is the departure that has emptied the list, or nil if it is served.
 func (d *demand) advance(next *Demand, last *Departure) {
 	arrived := cmp.Or(next.Caller.Since, next.At)
 	cameInVain := last != nil && d.Caller.Since >= last.At
+	lookedUpInVain := last != nil && d.Caller.Since == 0 && d.At >= last.At
 	switch {
 	case cameInVain && arrived-d.At <= demandWindow:
 		arrived = d.At // a caller that cannot start without the service subscribes only during its attempts
+	case next.Caller.Since == 0 && (lookedUpInVain || d.hasCallers(arrived)):
+		arrived = max(d.At, next.At-demandWindow) // it has probably been calling between its look-ups
 	case !d.hasCallers(arrived):
 		d.Waited = 0
-	case next.Caller.Since == 0:
-		arrived = d.At // it has probably been calling between its look-ups
 	}
 	if last != nil && next.At >= last.At {
 		if last.At-d.WaitedAt > relapseTime {

@@ -118,9 +118,7 @@ func (t *trial) judgeList(e *Entry, d *demand, isLoss bool) {
 	before := t.openEntry(e)
 	wasHalted := before != nil && !before.Recovering && before.IsMarked == e.IsMarked
 	hasAsked := d.At >= e.Last.At && e.HasCallers
-	if d.At >= e.Last.At {
-		e.waited = d.Waited
-	}
+	e.waited = d.waited(t.Now, e.Last)
 	switch {
 	case before == nil && t.mayReconnect(e.Last):
 		return
