@@ -127,7 +127,7 @@ func (t *trial) judgeList(e *Entry, d *demand, isLoss bool) {
 		e.Severity = problem.Critical
 	case isLoss, !hasAsked && !wasHalted:
 		return
-	case e.waited >= criticalTime, e.waited >= waitTime && t.hasSuspect, wasHalted && before.Severity == problem.Critical:
+	case e.waited >= criticalTime, e.waited >= waitTime && t.hasSuspect, before != nil && before.Severity == problem.Critical:
 		e.State = Halted
 		e.Severity = problem.Critical
 	case e.waited >= waitTime, before != nil:
