@@ -79,7 +79,7 @@ type Entry struct {
 	LastBad    int64 `json:"lastBad"`
 	Recovering bool  `json:"recovering,omitempty"`
 
-	waited int64 // see [demand.Waited]
+	waited int64 // see [demand.waited]
 }
 
 // isOfList reports whether the entry is about a list, and not about the whole application.
@@ -168,7 +168,16 @@ func (t *trial) beginningOf(e *Entry) int64 {
 	case e.Last.IsLoss() || e.State == Dropped:
 		return e.Last.At
 	}
-	return t.Now - e.waited
+	return t.Now - t.untoldWait(e)
+}
+
+// untoldWait returns how long the callers of an entry have waited. It leaves out the time of a problem that has ended,
+// which counts only for the severity.
+func (t *trial) untoldWait(e *Entry) int64 {
+	if e.Last.At-t.app.RecoveredAt < relapseTime {
+		return min(e.waited, t.Now-e.Last.At)
+	}
+	return e.waited
 }
 
 // noteBad records a round in which services are bad.
@@ -182,7 +191,7 @@ func (t *trial) noteBad(worst Entry, elapsed int64) {
 	case worst.Last.IsLoss():
 		in.DownTime += t.Now - worst.Last.At
 	default:
-		in.DownTime = max(in.DownTime, worst.waited)
+		in.DownTime = max(in.DownTime, t.untoldWait(&worst))
 	}
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {
 		in.Failures++
