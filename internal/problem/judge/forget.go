@@ -13,6 +13,8 @@ const (
 	recentTime = 15 * minute
 	// stopVacancyTime is how long a stopped instance waits for its replacement.
 	stopVacancyTime = 10 * minute
+	// emptyRetention is how long an empty service without a problem stays known. It outlasts weekends and holidays.
+	emptyRetention = 7 * day
 	// unknownRetention is how long a service without instances is noted after its last subscriber.
 	unknownRetention = 75 * second
 	// suspicionRetention is how long a publication is remembered as suspected.
@@ -41,7 +43,7 @@ func (j *Judge) sweep() {
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
 		j.sweepUses(a)
-		isRemembered := func(p *provision) bool { return j.Now-p.Departed <= day }
+		isRemembered := func(p *provision) bool { return j.Now-p.Departed <= emptyRetention }
 		if len(a.Instances) == 0 && a.Incident == nil && !j.isMarked(a) && !slices.ContainsFunc(a.Provides, isRemembered) {
 			j.forgetApp(a) // others may provide its services now
 		}
@@ -136,13 +138,13 @@ func (j *Judge) forgetIncident(a *app) {
 func (j *Judge) sweepLists(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > recentTime })
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
-		return !cl.hasRegistrations() && cl.Last != nil && j.Now-cl.Last.At > day
+		return !cl.hasRegistrations() && cl.Last != nil && j.Now-cl.Last.At > emptyRetention
 	})
 }
 
 // isAbandoned reports whether a service without instances can be forgotten.
 func (j *Judge) isAbandoned(svc *service, isCrowded bool) bool {
-	retention := day
+	retention := emptyRetention
 	if isCrowded {
 		retention = sweepEvery
 	}

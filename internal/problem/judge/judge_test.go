@@ -171,7 +171,7 @@ func TestRandomChanges(t *testing.T) {
 				case n == 16:
 					w.restart(t)
 				default:
-					w.pass([]int64{second, minute, hour, day}[random.IntN(4)])
+					w.pass([]int64{second, minute, hour, day, emptyRetention}[random.IntN(5)])
 				}
 				w.checkCounts(t)
 			}
@@ -179,7 +179,7 @@ func TestRandomChanges(t *testing.T) {
 				w.remove(id, crash)
 			}
 			for range 4 {
-				w.pass(day)
+				w.pass(emptyRetention)
 			}
 			w.checkEmpty(t)
 		})
@@ -202,6 +202,20 @@ func TestOutageIsForgottenADayAfterItsLastCaller(t *testing.T) {
 	}
 	if r := w.pass(hour); len(r.Incidents) != 0 || len(r.Ends) != 1 || r.Ends[0].Reason != problem.Forgotten {
 		t.Fatalf("got %+v, want the outage to be forgotten", r)
+	}
+}
+
+func TestCallerReturnsAfterTheWeekend(t *testing.T) {
+	w := newWorld()
+	w.remove(w.start("orders", "1"), request)
+	for range 3 {
+		w.pass(day)
+	}
+	caller := Caller{Connection: 7, Since: w.time}
+	w.pass(waitTime)
+	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time, Caller: caller})
+	if r := w.pass(second); len(r.Incidents) != 1 {
+		t.Fatalf("got %+v, want the outage", r)
 	}
 }
 
