@@ -29,10 +29,8 @@ func (c *Core) deregister(ctx context.Context, cause command.Cause, key registry
 }
 
 func (c *Core) deregisterPersistent(ctx context.Context, cmd *registry.Deregister) (registry.Result, error) {
-	if !c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable) {
-		if err := c.Sync(ctx); err != nil {
-			return registry.Result{}, err
-		}
+	if err := c.syncIfMissing(ctx, c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable)); err != nil {
+		return registry.Result{}, err
 	}
 	if !c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable) {
 		return registry.Result{Unknown: true}, nil // nothing to record in the durable log
@@ -92,10 +90,10 @@ func (c *Core) applyDeregistrations(ctx context.Context, commands []*registry.De
 func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key registry.ServiceKey, ip string, port int32, ephemeral bool) error {
 	kind := ownerKind(ephemeral)
 	isOwned := func(i *registry.Instance) bool { return c.store.HasOwner(key, i.Key(), kind) }
-	if !ephemeral || !slices.ContainsFunc(c.store.InstancesAt(key, ip, port), isOwned) {
-		if err := c.Sync(ctx); err != nil {
-			return err
-		}
+	// Persistent instances need a leader anyway, so the member also looks for those that it lacks in other clusters.
+	found := ephemeral && slices.ContainsFunc(c.store.InstancesAt(key, ip, port), isOwned)
+	if err := c.syncIfMissing(ctx, found); err != nil {
+		return err
 	}
 	for _, i := range c.store.InstancesAt(key, ip, port) {
 		// The instance of a connection stays, but the history records the request.
@@ -140,10 +138,10 @@ func (c *Core) deregisterAnyKind(ctx context.Context, cause command.Cause, key r
 // ephemeral. The clusters of the addresses are ignored. The listed instances come first, because they may need no leader.
 func (c *Core) DeregisterAddressesOfAnyKind(ctx context.Context, cause command.Cause, key registry.ServiceKey, addresses ...registry.InstanceKey) error {
 	unknown, err := c.deregisterListed(ctx, cause, key, addresses)
-	if err != nil || len(unknown) == 0 {
+	if err != nil {
 		return err
 	}
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncIfMissing(ctx, len(unknown) == 0); err != nil {
 		return err
 	}
 	_, err = c.deregisterListed(ctx, cause, key, unknown)

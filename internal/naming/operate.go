@@ -53,10 +53,8 @@ func (c *Core) WithCluster(key registry.ServiceKey, instance registry.InstanceKe
 // Remove deregisters an instance, whoever registered it. removed is false if a
 // connected client keeps it registered; such an instance is left as it is.
 func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
-	if c.instance(key, target) == nil {
-		if err := c.Sync(ctx); err != nil {
-			return false, err
-		}
+	if err := c.syncIfMissing(ctx, c.instance(key, target) != nil); err != nil {
+		return false, err
 	}
 	if c.instance(key, target) == nil {
 		return false, registry.InstanceMissing(key, target)

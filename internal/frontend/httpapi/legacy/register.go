@@ -23,10 +23,7 @@ func (a *API) regService(x *httpd.Exchange) {
 		return
 	}
 	by := cause(x, "regService")
-	if a.core.Service(key) == nil {
-		_ = a.core.TrySync(x.Context()) // another member may just have created it with another mode
-	}
-	if a.core.Service(key) == nil && declaresDom(p) {
+	if a.core.ServiceToRegisterIn(x.Context(), key) == nil && declaresDom(p) {
 		err = a.createDom(x.Context(), by, key, p)
 	}
 	if err == nil {

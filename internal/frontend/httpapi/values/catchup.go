@@ -8,11 +8,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// CatchUp returns the routes. Each route that changes a service or an instance now begins with [naming.Core.TrySync],
-// unless it is [httpd.Route.Unconditional]. The core cannot do that itself, because handlers also read before they call it.
-//
-// If the member cannot catch up, the handler still runs, because some changes need no leader. Its refusal may then rest
-// on outdated data, as "not found" does. refuse replaces such an answer with status 503, so that the caller tries another member.
+// CatchUp returns the routes. Each route that changes a service or an instance now runs within [naming.Core.Attempt],
+// unless it is [httpd.Route.Unconditional]. It wraps whole handlers, because they read before they call the core.
+// refuse replaces the answer of a handler by the error of Attempt.
 func CatchUp(core *naming.Core, refuse func(*httpd.Exchange, error), groups ...[]httpd.Route) []httpd.Route {
 	routes := slices.Concat(groups...)
 	for i := range routes {
@@ -22,10 +20,12 @@ func CatchUp(core *naming.Core, refuse func(*httpd.Exchange, error), groups ...[
 		}
 		handler := route.Handler
 		route.Handler = func(x *httpd.Exchange) {
-			behind := core.TrySync(x.Context())
-			handler(x)
-			if behind != nil && mayRestOnData(x.Status()) {
-				refuse(x, behind)
+			err := core.Attempt(x.Context(), func() (refused bool) {
+				handler(x)
+				return mayRestOnData(x.Status())
+			})
+			if err != nil {
+				refuse(x, err)
 			}
 		}
 	}

@@ -1,0 +1,164 @@
+package naming
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+var errBehind = errors.New("the member cannot catch up")
+
+// memberBehind returns a member that lists an ephemeral instance of orders, and then fails to catch up.
+func memberBehind(t *testing.T, listed registry.InstanceKey) *testMember {
+	m := newTestCluster(t, 1).members[0]
+	m.registerHTTP(registration(listed))
+	m.syncLog = func(context.Context) error { return errBehind }
+	m.unavailable = func(err error) error { return err }
+	return m
+}
+
+// TestWhichChangesCatchUp checks the rules of sync.go. Each method of Core that takes a context must be in one of its lists.
+func TestWhichChangesCatchUp(t *testing.T) {
+	type call func(c *Core, target registry.InstanceKey) error
+	ctx := t.Context()
+	errorOf := func(_ any, err error) error { return err }
+	always := map[string]call{
+		"Replace": func(c *Core, k registry.InstanceKey) error {
+			return c.Replace(ctx, testCause, Replacement{Registration: registration(k)})
+		},
+		"Overlay": func(c *Core, k registry.InstanceKey) error {
+			return c.Overlay(ctx, testCause, registration(k), Change{})
+		},
+		"Patch": func(c *Core, k registry.InstanceKey) error {
+			return c.Patch(ctx, testCause, Patch{Service: orders, Instance: k})
+		},
+		"EndOverride": func(c *Core, k registry.InstanceKey) error {
+			return errorOf(c.EndOverride(ctx, testCause, orders, k))
+		},
+		"UpdateMetadata": func(c *Core, _ registry.InstanceKey) error {
+			return errorOf(c.UpdateMetadata(ctx, testCause, orders, MergeMetadata, "", func(*registry.Instance) bool { return true }))
+		},
+		"ChangeInstances": func(c *Core, k registry.InstanceKey) error {
+			return errorOf(c.ChangeInstances(ctx, testCause, orders, Change{}, []registry.InstanceKey{k}))
+		},
+		"PlanInstances": func(c *Core, k registry.InstanceKey) error {
+			return errorOf(c.PlanInstances(ctx, Order{Action: Undrain}, orders, []registry.InstanceKey{k}))
+		},
+		"PlanAddress": func(c *Core, k registry.InstanceKey) error {
+			return errorOf(c.PlanAddress(ctx, Order{Action: Undrain}, Address{IP: k.IP}, func(registry.ServiceKey) bool { return true }))
+		},
+		"SetPersistentHealth": func(c *Core, k registry.InstanceKey) error {
+			return c.SetPersistentHealth(ctx, testCause, orders, k, true)
+		},
+		"DeleteNamespace": func(c *Core, _ registry.InstanceKey) error { return c.DeleteNamespace(ctx, testCause, "prod") },
+		"CountUndrained":  func(c *Core, _ registry.InstanceKey) error { return errorOf(c.CountUndrained(ctx, &Plan{})) },
+	}
+	ifMissing := map[string]call{
+		"Deregister": func(c *Core, k registry.InstanceKey) error {
+			isEphemeral := c.instance(orders, k) != nil // a missing ephemeral instance needs no leader: its deregistration is passed on
+			return c.Deregister(ctx, testCause, orders, k, isEphemeral)
+		},
+		"DeregisterAddress": func(c *Core, k registry.InstanceKey) error {
+			return c.DeregisterAddress(ctx, testCause, orders, k.IP, k.Port, true)
+		},
+		"DeregisterAddressesOfAnyKind": func(c *Core, k registry.InstanceKey) error {
+			return c.DeregisterAddressesOfAnyKind(ctx, testCause, orders, k)
+		},
+		"Remove": func(c *Core, k registry.InstanceKey) error { return errorOf(c.Remove(ctx, testCause, orders, k)) },
+	}
+	others := []string{
+		// Clients state what they want, whatever is stored.
+		"Register", "Beat", "Publish", "Leave", "PublishCopies", "Subscribe", "Unsubscribe",
+		// These propose or refuse, but never conclude that there is nothing to store.
+		"CreateService", "UpdateService", "DeleteService", "SetCluster", "SetHealth", "SetSwitch", "DeregisterAnyKind",
+		"CreateNamespace", "ImportNamespace", "UpdateNamespace",
+		// The plan has caught up.
+		"Carry", "AwaitCallers",
+		// No request asks for a change.
+		"Expire", "DropAbandonedCopies", "Subscribers",
+		// The rules themselves.
+		"Attempt", "Sync", "ServiceToRegisterIn",
+	}
+
+	listed, missing := key("10.0.0.1", 80, "DEFAULT"), key("10.0.0.2", 80, "DEFAULT")
+	check := func(name string, change call, target registry.InstanceKey, want error) {
+		synctest.Test(t, func(t *testing.T) {
+			ctx = t.Context()
+			if err := change(memberBehind(t, listed).Core, target); !errors.Is(err, want) {
+				t.Errorf("%s of %s: got %v, want %v", name, target.IP, err, want)
+			}
+		})
+	}
+	for name, change := range always {
+		check(name, change, listed, errBehind)
+	}
+	for name, change := range ifMissing {
+		check(name, change, listed, nil)
+		check(name, change, missing, errBehind)
+	}
+	for method := range reflect.TypeFor[*Core]().Methods() {
+		takesContext := method.Type.NumIn() > 1 && method.Type.In(1) == reflect.TypeFor[context.Context]()
+		if takesContext && always[method.Name] == nil && ifMissing[method.Name] == nil && !slices.Contains(others, method.Name) {
+			t.Errorf("Core.%s is in no list: decide by the rules in sync.go whether it must catch up", method.Name)
+		}
+	}
+}
+
+func TestAttemptReplacesOnlyTheRefusalsOfAMemberThatIsBehind(t *testing.T) {
+	for _, tt := range []struct {
+		name                       string
+		hasLeader, isSlow, refused bool
+		wantUnavailable            bool
+	}{
+		{name: "caught up", hasLeader: true},
+		{name: "caught up and refused", hasLeader: true, refused: true},
+		{name: "no leader"},
+		{name: "no leader and refused", refused: true, wantUnavailable: true},
+		{name: "slow", hasLeader: true, isSlow: true},
+		{name: "slow and refused", hasLeader: true, isSlow: true, refused: true, wantUnavailable: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newTestCluster(t, 1).members[0]
+			m.linked = tt.hasLeader
+			if tt.isSlow {
+				m.syncLog = func(ctx context.Context) error {
+					<-ctx.Done()
+					return ctx.Err()
+				}
+			}
+			hasRun := false
+			err := m.Attempt(t.Context(), func() bool {
+				hasRun = true
+				return tt.refused
+			})
+			if !hasRun {
+				t.Errorf("%s: the request did not run", tt.name)
+			}
+			if (err != nil) != tt.wantUnavailable || err != nil && !command.HasCode(err, command.Unavailable) {
+				t.Errorf("%s: got %v, want Unavailable: %t", tt.name, err, tt.wantUnavailable)
+			}
+		})
+	}
+}
+
+func TestServiceToRegisterInCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		c.members[0].registerHTTP(registration(key("10.0.0.1", 80, "DEFAULT")))
+		behind := c.members[1]
+		behind.linked = false
+		if behind.ServiceToRegisterIn(t.Context(), orders) != nil {
+			t.Error("a member without a leader knows the new service")
+		}
+		behind.linked = true
+		if behind.ServiceToRegisterIn(t.Context(), orders) == nil {
+			t.Error("a member with a leader has not caught up")
+		}
+	})
+}
