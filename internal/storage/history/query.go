@@ -21,7 +21,7 @@ const (
 	queryBudget = 32 << 20
 )
 
-// Filter selects records. A zero field matches all records. Without Kinds, records of kind
+// Filter selects records. A zero field matches all records. Without Kinds and DataID, records of kind
 // [Lost] always match, because the missing records might have matched.
 type Filter struct {
 	Namespace, Group, Service string
@@ -33,7 +33,7 @@ type Filter struct {
 	Actor                     string            // the user who caused it
 	Kinds                     []registry.EventKind
 	Since, Until              time.Time // by the wall clock, both included, to the millisecond
-	// Services is sorted, and limits the records of services to these names. Earlier versions ignore it.
+	// Services is sorted, and limits the records of services to these names.
 	Services []string `json:",omitempty"`
 	// Configs adds the records about configurations: the changes in Namespace and Group unless
 	// Service is set, and the fetches by the address IP. Without IP, fetches are added only if Kinds
@@ -121,13 +121,15 @@ func (f *Filter) window() (since, until int64) {
 // matches applies the filter, except for the time and the sequence numbers.
 func (f *Filter) matches(r *Record) bool {
 	e := &r.Event
-	if e.Kind == Lost && len(f.Kinds) == 0 {
+	switch {
+	case IsAboutConfig(e.Kind):
+		return f.matchesConfig(r)
+	case f.DataID != "":
+		return false
+	case e.Kind == Lost && len(f.Kinds) == 0:
 		return true
 	}
-	if IsAboutConfig(e.Kind) {
-		return f.matchesConfig(r)
-	}
-	return f.DataID == "" && (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
+	return (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
 		(f.Group == "" || f.Group == e.Service.Group) &&
 		(f.Service == "" || f.Service == e.Service.Name) && f.matchesServices(e.Service.Name) &&
 		(f.Actor == "" || f.Actor == e.Cause.Actor) &&
@@ -163,10 +165,11 @@ type matcher struct {
 
 	configs      bool // records about configurations may match, if they have configNeedle
 	configNeedle []byte
+	onlyConfigs  bool
 }
 
 func newMatcher(f *Filter) *matcher {
-	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: f.Configs && (f.Service == "" || f.IP != "")}
+	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: f.Configs && (f.Service == "" || f.IP != ""), onlyConfigs: f.DataID != ""}
 	if ip, err := netip.ParseAddr(f.IP); err == nil {
 		m.configNeedle = appendAddr([]byte(`"`+fieldFrom+`":`), ip.Unmap())
 	} else {
@@ -212,7 +215,7 @@ func (m *matcher) maybe(line []byte, h head) bool {
 	if IsAboutConfig(Kind(h.kind)) {
 		return m.configs && bytes.Contains(line, m.configNeedle)
 	}
-	if m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
+	if m.onlyConfigs || m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
 		return false
 	}
 	for _, needle := range m.needles {

@@ -276,3 +276,24 @@ func TestQueryCancelled(t *testing.T) {
 		t.Errorf("got %v, want %v", err, context.DeadlineExceeded)
 	}
 }
+
+func TestDataIDLeavesOutAllOtherRecords(t *testing.T) {
+	about := func(kind Kind, dataID string) *Record {
+		return &Record{Event: registry.Event{Kind: kind}, Config: ConfigVersion{DataID: dataID}}
+	}
+	f := Filter{Configs: true, DataID: "a"}
+	for record, want := range map[*Record]bool{
+		about(ConfigChanged, "a"):              true,
+		about(ConfigFetched, "a"):              true,
+		about(ConfigChanged, "b"):              false,
+		about(registry.InstanceRegistered, ""): false,
+		about(Lost, ""):                        false,
+	} {
+		if got := f.matches(record); got != want {
+			t.Errorf("%s of %q matches: %t, want %t", record.Event.Kind, record.Config.DataID, got, want)
+		}
+	}
+	if newMatcher(&f).maybe(nil, head{kind: []byte(registry.InstanceRegistered)}) {
+		t.Error("the record of a service would be parsed")
+	}
+}

@@ -93,9 +93,7 @@ func changeFilter(p *httpd.Params, f *history.Filter) (err error) {
 	}
 	f.Configs = true
 	f.DataID = p.Optional("dataId", "")
-	if f.Kinds, err = kinds(p, inspect.ChangeKinds()); f.DataID != "" && len(f.Kinds) == 0 {
-		f.Kinds = []history.Kind{history.ConfigChanged, history.ConfigFetched} // older members ignore DataID
-	}
+	f.Kinds, err = kinds(p, inspect.ChangeKinds())
 	return err
 }
 
