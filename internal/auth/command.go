@@ -43,7 +43,7 @@ type RemoveUser struct {
 }
 
 // DeleteUser is like [RemoveUser], but a role that loses its last user also loses its permissions.
-// It is for old logs, and for clusters with members that do not know RemoveUser.
+// Only logs of earlier releases have it.
 type DeleteUser RemoveUser
 
 // AddRole gives a user a role.

@@ -98,8 +98,8 @@ const (
 )
 
 // setLimits gives a write of size bytes the limits that all members check when they apply it. It
-// also checks [catalog.Usage.Total], which they cannot: members of earlier versions do not count it.
-// Concurrent writes may therefore exceed that limit a little.
+// also checks [catalog.Usage.Total]. The members compare only the size of the contents, so that a stored
+// log keeps its outcomes. Concurrent writes may therefore exceed that limit a little.
 func (s *Store) setLimits(w *catalog.Write, size int64) error {
 	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
 	limits := catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions}

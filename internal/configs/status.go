@@ -50,7 +50,7 @@ type ListenQuery struct {
 	Key     catalog.Key `json:"key,omitzero"`
 	Address string      `json:"address,omitempty"`
 	Looping bool        `json:"looping,omitempty"`
-	// Of selects the listeners of an application. Earlier versions ignore it.
+	// Of selects the listeners of an application.
 	Of *Clients `json:"of,omitempty"`
 	// Refusals asks a report for [Report.Refusals].
 	Refusals bool `json:"refusals,omitempty"`

@@ -49,7 +49,7 @@ func (c *Core) deregisterPersistent(ctx context.Context, cmd *registry.Deregiste
 // deregisterEphemeral applies deregistrations of ephemeral instances, and returns the result of the last one.
 //
 // In a cluster, a deregistration and the end of its override are one entry of the log. They are two steps on a
-// standalone server, whose log has no ephemeral instances, and beside members of v0.4.0.
+// standalone server, whose log has no ephemeral instances, and beside members of v0.4.0. Remove the second case in v0.6.0.
 func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.Deregister) (last registry.Result, err error) {
 	var overrides []*registry.Deregister
 	isOneStep := c.replica != nil && !c.hasOldMember()

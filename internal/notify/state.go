@@ -198,8 +198,7 @@ func (s *State) targetNames() []string {
 	return slices.Sorted(maps.Keys(s.targets))
 }
 
-// Snapshot returns a function that writes the state as it is now. It returns nil if there are no
-// targets, so that earlier versions can read the snapshots of a server without notifications.
+// Snapshot returns a function that writes the state as it is now. It returns nil if there are no targets.
 func (s *State) Snapshot() func(io.Writer) error { return s.capture(func(*progress) {}) }
 
 // Backup returns nil: what targets have been told is not part of the data.

@@ -126,7 +126,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 				r := v.record()
 				if form == Digest {
 					r.Content = v.MD5.String()
-					r.WarningCode = "" // members of earlier releases do not store it
+					r.WarningCode = "" // missing at members that stored the version before v0.4.0
 				}
 				lines.write(record{Version: &r})
 			}

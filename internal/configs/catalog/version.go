@@ -83,7 +83,7 @@ type Version struct {
 	// Warning describes a syntax error in the content, without quoting it, or says that the syntax
 	// was not checked.
 	Warning string
-	// WarningCode is empty if a member of an earlier release has stored the version. It does not count towards
+	// WarningCode is empty if the version was stored before v0.4.0. It does not count towards
 	// limits, which all members must compute alike.
 	WarningCode phrase.Code
 	// CopyOf is the number of the version that was rolled back to or promoted, or 0.

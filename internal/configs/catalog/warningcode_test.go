@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Members of earlier releases drop the code of a warning, and members compare their digests.
+// A member that stored a version before its upgrade to v0.4.0 lacks the code of the warning, and members compare their digests.
 func TestWarningCodeIsStoredButNotCompared(t *testing.T) {
 	const code = `{"code":"x"}`
 	current := New()

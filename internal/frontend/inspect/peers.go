@@ -41,7 +41,7 @@ type question struct {
 	Client      *clientQuestion       `json:"client,omitempty"`
 
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
-	// SubscribersOf comes with ApplicationCalls, which is all that v0.4.0 answers.
+	// SubscribersOf asks for the calls, and for the applications that subscribe to each of these services.
 	SubscribersOf []registry.ServiceKey `json:"subscribersOf,omitempty"`
 }
 

@@ -15,7 +15,7 @@ import (
 // the user's current rights. Whoever asks about one service must check the permission for it.
 //
 // Other members get the rights with each question, so that their pages and counts fit. Their
-// answers are filtered again, because older versions ignore the rights.
+// answers are filtered again, because this member is responsible for what the user sees.
 func (in *Inspector) For(rights func() *auth.Rights) *Inspector {
 	limited := *in
 	limited.rights = rights

@@ -98,8 +98,8 @@ func (m *Marks) Apply(data []byte, _ uint64, _ int64) command.Result {
 	return command.Result{}
 }
 
-// Snapshot returns a function that writes the marks as they are now. It returns nil until there has been one, so that
-// v0.4.0 can read the snapshots until then.
+// Snapshot returns a function that writes the marks as they are now. It returns nil until there has been a mark,
+// because members of v0.4.0 cannot read the section. Remove that case in v0.6.0, here and in [Marks.AdaptBackup].
 func (m *Marks) Snapshot() func(io.Writer) error {
 	set := m.current.Load()
 	if set == nil {

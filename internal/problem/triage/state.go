@@ -215,8 +215,7 @@ func (c *contents) resolve(resolutions []problem.Resolution) (decisions []Decisi
 	return decisions
 }
 
-// Snapshot returns a function that writes the state as it is now. It returns nil before the first
-// command, so that earlier versions can read the snapshots until then.
+// Snapshot returns a function that writes the state as it is now. It returns nil before the first command.
 func (s *State) Snapshot() func(io.Writer) error {
 	c := s.current.Load()
 	if c == nil {
