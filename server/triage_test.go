@@ -8,41 +8,59 @@ import (
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
+// triageServer is a server with logins. The user alice may change one service in the namespace prod.
+type triageServer struct {
+	t            *testing.T
+	server       *servertest.Server
+	admin, alice string // tokens
+}
+
+func newTriageServer(t *testing.T, service string) *triageServer {
+	t.Helper()
+	s := &triageServer{t: t, server: servertest.New(t, servertest.WithDataDir(t.TempDir()), withAuth)}
+	s.admin = loginAs(t, s.server, "nacos", adminPassword)
+	s.call(s.admin, 200, "POST /users", "name=alice&password=first-password")
+	s.call(s.admin, 200, "POST /roles", "role=shop&user=alice")
+	s.call(s.admin, 200, "POST /permissions", "role=shop&resource=prod:*:naming/"+service+"&action=rw")
+	s.alice = loginAs(t, s.server, "alice", "first-password")
+	return s
+}
+
+// call makes a call of the operator API, checks its status, and returns its answer.
+func (s *triageServer) call(token string, wantStatus int, route, form string) string {
+	s.t.Helper()
+	method, path, _ := strings.Cut(route, " ")
+	values, err := url.ParseQuery(form)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	status, body := as(s.t, s.server, token, method, "/rollcall/v1"+path, values)
+	want(s.t, route+" "+form, status, body, wantStatus)
+	return body
+}
+
+func (s *triageServer) restart() {
+	s.server.Stop(s.t)
+	s.server = servertest.New(s.t, servertest.WithDataDir(s.server.DataDir()), withAuth)
+}
+
 func TestSilencesNeedRightsAndSurviveARestart(t *testing.T) {
 	t.Parallel()
-	dir := servertest.WithDataDir(t.TempDir())
-	s := servertest.New(t, dir, withAuth)
-	call := func(token string, wantStatus int, route, form string) string {
-		t.Helper()
-		method, path, _ := strings.Cut(route, " ")
-		values, err := url.ParseQuery(form)
-		if err != nil {
-			t.Fatal(err)
-		}
-		status, body := as(t, s, token, method, "/rollcall/v1"+path, values)
-		want(t, route+" "+form, status, body, wantStatus)
-		return body
-	}
-	admin := loginAs(t, s, "nacos", adminPassword)
-	call(admin, 200, "POST /users", "name=alice&password=first-password")
-	call(admin, 200, "POST /roles", "role=shop&user=alice")
-	call(admin, 200, "POST /permissions", "role=shop&resource=prod:*:naming/orders&action=rw")
-	alice := loginAs(t, s, "alice", "first-password")
+	s := newTriageServer(t, "orders")
 
-	call("", 403, "POST /silences", "kind=*&for=1h&reason=anonymous")
-	call(alice, 403, "POST /silences", "namespace=prod&for=1h&reason=all")
-	call(alice, 403, "POST /silences", "kind=member-down&for=1h&reason=server")
-	call(alice, 400, "POST /silences", "namespace=prod&application=orders&for=soon&reason=typo")
-	call(alice, 200, "POST /silences", "namespace=prod&application=orders&for=1d&reason=moving")
-	call(admin, 200, "POST /silences", "namespace=secret&for=1d&reason=hidden")
-	call(alice, 404, "DELETE /silences/2", "")
+	s.call("", 403, "POST /silences", "kind=*&for=1h&reason=anonymous")
+	s.call(s.alice, 403, "POST /silences", "namespace=prod&for=1h&reason=all")
+	s.call(s.alice, 403, "POST /silences", "kind=member-down&for=1h&reason=server")
+	s.call(s.alice, 400, "POST /silences", "namespace=prod&application=orders&for=soon&reason=typo")
+	s.call(s.alice, 200, "POST /silences", "namespace=prod&application=orders&for=1d&reason=moving")
+	s.call(s.admin, 200, "POST /silences", "namespace=secret&for=1d&reason=hidden")
+	s.call(s.alice, 404, "DELETE /silences/2", "")
 
-	s.Stop(t)
-	s = servertest.New(t, dir, withAuth)
+	s.restart()
 	for _, route := range []string{"GET /silences", "GET /history?kind=silence-added"} {
-		if seen := call(alice, 200, route, ""); strings.Count(seen, "moving") != 1 || strings.Contains(seen, "hidden") {
+		if seen := s.call(s.alice, 200, route, ""); strings.Count(seen, "moving") != 1 || strings.Contains(seen, "hidden") {
 			t.Errorf("%s shows alice %s, want her silence alone", route, seen)
 		}
 	}
-	call(alice, 200, "DELETE /silences/1", "")
+	s.call(s.alice, 200, "DELETE /silences/1", "")
 }
