@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
-	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -30,112 +28,6 @@ const (
 	// maxExcept limits the encoded patterns of a request. A follower with more gets the keys, and drops them.
 	maxExcept = 2 << 10
 )
-
-// Mode says what a [Request] is for.
-type Mode string
-
-// The modes.
-const (
-	// Pull waits for changes. The primary notes the site as a follower, with its position.
-	Pull Mode = "pull"
-	// Preview asks for the changes at once, and is not noted.
-	Preview Mode = "preview"
-	// Probe asks only for the role and the epoch.
-	Probe Mode = "probe"
-)
-
-// Request asks a primary for its changes after a position.
-type Request struct {
-	Site string
-	// Cluster is the ID of the asking cluster. Earlier releases send none, and do not know [catalog.CopiedKey.Own].
-	Cluster string
-	Mode    Mode
-	// Position is what the site has. With the empty epoch, it accepts any.
-	Position Position
-	// WithAccounts is false if the site has accounts of its own.
-	WithAccounts bool
-	// Except has the patterns of the configurations that the site does not want.
-	Except []string
-	// Complete asks for the unchanged keys too, with their checksums.
-	Complete bool
-	// Promoted is true if the site is a primary by a promotion.
-	Promoted bool
-	// WithRevisions asks for the list of Dubbo revisions.
-	WithRevisions bool
-	// judges is true if the site reports the contents in failing. Earlier releases do not.
-	judges  bool
-	failing []failingContent
-}
-
-// query returns the parameters of r.
-func (r *Request) query() url.Values {
-	p := r.Position
-	query := url.Values{
-		"site": {r.Site}, "mode": {string(r.Mode)}, "epoch": {p.Epoch},
-		"versionId": {strconv.FormatInt(p.ID, 10)}, "versionTime": {strconv.FormatInt(p.Time, 10)},
-		"namespacesDigest": {p.Namespaces}, "accountsDigest": {p.Accounts}, "withAccounts": {strconv.FormatBool(r.WithAccounts)},
-		"cluster": {r.Cluster}, "offered": {strconv.FormatInt(p.Offered, 10)},
-	}
-	if except, _ := json.Marshal(r.Except); len(r.Except) > 0 && len(except) <= maxExcept { // strings always encode
-		query.Set("except", string(except))
-	}
-	if r.Complete {
-		query.Set("complete", "true")
-	}
-	if r.Promoted {
-		query.Set("promoted", "true")
-	}
-	if r.WithRevisions {
-		query.Set("revisions", "true")
-	}
-	if r.judges {
-		query.Set("failing", formatFailing(r.failing))
-	}
-	return query
-}
-
-// ParseRequest reads a request from its parameters. The texts that param returns must stay valid.
-func ParseRequest(param func(name string) string) (*Request, error) {
-	r := &Request{
-		Site: param("site"), Mode: Mode(param("mode")), WithAccounts: param("withAccounts") == "true",
-		Cluster: param("cluster"), Complete: param("complete") == "true", Promoted: param("promoted") == "true",
-		WithRevisions: param("revisions") == "true",
-		Position:      Position{Epoch: param("epoch"), Namespaces: param("namespacesDigest"), Accounts: param("accountsDigest")},
-	}
-	if err := CheckName(r.Site); err != nil {
-		return nil, invalid("site: %v", err)
-	}
-	if r.Mode != Pull && r.Mode != Preview && r.Mode != Probe {
-		return nil, invalid("mode: %.40q is not pull, preview or probe", r.Mode)
-	}
-	if p := r.Position; max(len(p.Epoch), len(p.Namespaces), len(p.Accounts), len(r.Cluster)) > 64 {
-		return nil, invalid("an epoch, a digest or the ID of the cluster is longer than 64 bytes")
-	}
-	if text := param("except"); text != "" {
-		if len(text) > maxExcept || json.Unmarshal([]byte(text), &r.Except) != nil {
-			return nil, invalid("except: %.40q is not a JSON list of patterns with at most %d bytes", text, maxExcept)
-		}
-		if _, err := ParsePatterns(r.Except); err != nil {
-			return nil, invalid("except: %v", err)
-		}
-	}
-	if text := param("failing"); text != "" {
-		var err error
-		r.judges = true
-		if r.failing, err = parseFailing(text); err != nil {
-			return nil, err
-		}
-	}
-	for name, value := range map[string]*int64{"versionId": &r.Position.ID, "versionTime": &r.Position.Time, "offered": &r.Position.Offered} {
-		if text := param(name); text != "" {
-			var err error
-			if *value, err = strconv.ParseInt(text, 10, 64); err != nil {
-				return nil, invalid("%s: %.40q is not a number", name, text)
-			}
-		}
-	}
-	return r, nil
-}
 
 // head is the first line of an answer. A [catalog.CopiedKey] follows on each further line.
 type head struct {

@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
+)
+
+// checkAuthentication asks for a list without credentials.
+func (d *doctor) checkAuthentication(ctx context.Context) finding {
+	anybody := *d.Client
+	anybody.Login = nil
+	_, err := anybody.Read(ctx, http.MethodGet, remote.OperatorAPI+"/overview", nil)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		d.guarded = true
+		if names := d.membersWith(opsv1.ProblemAuth); names != "" {
+			return action("Start all members with --auth=on.", "clients have to log in here, but not at %s", names)
+		}
+		return fine("clients have to log in")
+	}
+	if err != nil {
+		return unknown("%v", err)
+	}
+	if address := d.outside(ctx); address != "" {
+		return action("Start the server with --auth=on, or let it listen on loopback only.",
+			"nobody has to log in, and other machines can reach the server at %s", address)
+	}
+	return fine("nobody has to log in; only this machine can reach the server")
+}
+
+// outside returns an address of the server that is not on loopback, or "".
+func (d *doctor) outside(ctx context.Context) string {
+	if !onLoopback(d.server.Hostname()) {
+		return d.server.Host
+	}
+	text, err := d.Read(ctx, http.MethodGet, "/nacos/serverlist", nil)
+	if err != nil {
+		return ""
+	}
+	for address := range strings.Lines(string(text)) {
+		if host, _, err := net.SplitHostPort(strings.TrimSpace(address)); err == nil && !onLoopback(host) {
+			return strings.TrimSpace(address)
+		}
+	}
+	return ""
+}
+
+// onLoopback reports whether a host without a port is this machine itself.
+func onLoopback(host string) bool { return textvalue.IsLoopback(net.JoinHostPort(host, "0")) }
+
+// checkToken reports a token that the server does not accept. The other checks could not
+// examine what only administrators see, and would say nothing.
+func (d *doctor) checkToken(ctx context.Context) finding {
+	var self opsv1.Self
+	err := d.Get(ctx, "/self", nil, &self)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		f := action("Take one that `rollcall tokens` lists, or log in with --"+remote.FlagUser+" and --"+remote.FlagPassword+".", "%v", err)
+		f.Check = "token"
+		return f
+	}
+	return finding{}
+}
+
+// checkPassword logs in with the given password, and reports it if the server finds it weak.
+func (d *doctor) checkPassword(ctx context.Context) finding {
+	if d.Login == nil && d.guarded {
+		return unknown("not examined, nor are keys and tokens; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
+	}
+	if d.Login == nil || !d.guarded {
+		return finding{}
+	}
+	if d.Login.User == "" {
+		return d.checkToken(ctx)
+	}
+	form := url.Values{"username": {d.Login.User}, "password": {d.Login.Password}}
+	var answer opsv1.Login
+	anybody := *d.Client
+	anybody.Login = nil
+	err := anybody.Submit(ctx, http.MethodPost, "/login", form, &answer)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+		return action("Correct --"+remote.FlagUser+" or the file of --"+remote.FlagPassword+".", "log in as %s: %v", d.Login.User, err)
+	}
+	if err != nil {
+		return unknown("log in as %s: %v", d.Login.User, err)
+	}
+	if answer.Source != "" {
+		return fine("the directory accepts that of %s", d.Login.User)
+	}
+	if answer.Warning != "" {
+		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "that of %s is weak: %s", d.Login.User, answer.Warning)
+	}
+	return fine("that of %s is long enough", d.Login.User)
+}
+
+func (d *doctor) checkSigningKey(ctx context.Context) finding {
+	var answer opsv1.SigningKeys
+	if d.Login == nil || d.Get(ctx, "/signing-keys", nil, &answer) != nil || len(answer.SigningKeys) == 0 {
+		return finding{} // no authentication, or no administrator
+	}
+	created := time.UnixMilli(answer.SigningKeys[len(answer.SigningKeys)-1].Created)
+	if age := time.Since(created); age > oldKey {
+		return action("Renew it: rollcall keys rotate", "sessions are signed with a key of %s", created.Format(time.DateOnly))
+	}
+	return fine("of %s", created.Format(time.DateOnly))
+}
+
+func (d *doctor) checkTokens(ctx context.Context) finding {
+	var answer opsv1.Tokens
+	if d.Login == nil || d.Get(ctx, "/tokens", nil, &answer) != nil || len(answer.Tokens) == 0 {
+		return finding{}
+	}
+	var ending []string
+	for _, t := range answer.Tokens {
+		if needsReplacement(&t, time.Now()) {
+			ending = append(ending, fmt.Sprintf("%s on %s", t.Name, time.UnixMilli(t.Expires).Format(time.DateOnly)))
+		}
+	}
+	if len(ending) > 0 {
+		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these expire or have expired: %s", strings.Join(ending, ", "))
+	}
+	return fine("none of %d expires soon", len(answer.Tokens))
+}
+
+// needsReplacement reports whether a token expires soon or has expired. One that was made for a short time,
+// as for one job, is meant to.
+func needsReplacement(t *opsv1.Token, now time.Time) bool {
+	end := time.UnixMilli(t.Expires)
+	isLongLived := end.Sub(time.UnixMilli(t.Created)) >= expiresSoon
+	return t.Expires != 0 && isLongLived && end.Sub(now) < expiresSoon
+}

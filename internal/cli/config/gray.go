@@ -1,0 +1,89 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/slips"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+)
+
+func promoteCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "promote NAME",
+		Short: "Give the content of a rollout or gray release to all clients",
+		Long: `Make the content of a gray release, such as an unfinished rollout, the normal one, and end the release.
+The server refuses if somebody has changed the normal content since the release began, because the
+promotion would undo that change.`,
+		Example: `  rollcall config promote --wait orders.yaml`,
+		Args:    program.Args(1, 1),
+	}
+	f := addChangeFlags(cmd)
+	gray := addGrayFlag(cmd)
+	force := cmd.Flags().Bool("force", false, "Promote even if that undoes a change which was published after the release began.")
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		done, err := s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray)
+		if newer := overtaking(err); newer != nil && *force {
+			s.note("note: this undoes version %d, by %s at %s", newer.Version, formatAuthor(newer.Author), table.Stamp(newer.Time))
+			done, err = s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray, "overwrite", number(newer.Version))
+		}
+		if newer := overtaking(err); newer != nil {
+			return fmt.Errorf("%w:\n%s", err, s.overtakenAdvice(key, newer.Version, *gray))
+		}
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		return s.finish(ctx, f, &done)
+	})
+}
+
+// overtaking returns the normal version for whose sake a promotion was refused, or nil.
+func overtaking(err error) *opsv1.ConfigVersion {
+	status, problem := remote.ConfigProblem(err)
+	if status != http.StatusConflict || problem.Current == nil || problem.Current.Gray != nil {
+		return nil
+	}
+	return problem.Current
+}
+
+// overtakenAdvice says what to do with a gray release that lacks the change of a normal version.
+// gray is the name of the release, or empty if it is the only one.
+func (s *session) overtakenAdvice(key opsv1.ConfigKey, version int64, gray string) string {
+	var flags []string
+	if gray != "" {
+		flags = []string{"--gray", gray}
+	}
+	return fmt.Sprintf("  To see that change: %s\n  To keep it:         %s, and release a content that includes it\n  To undo it:         %s",
+		s.hint("diff", key, nil, number(version)), s.hint("abort", key, flags), s.hint("promote", key, append(flags, "--force")))
+}
+
+func abortCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "abort NAME",
+		Short:   "Take back a rollout or gray release",
+		Long:    `End a gray release, such as an unfinished rollout. Its clients return to the normal version.`,
+		Example: `  rollcall config abort --wait orders.yaml`,
+		Args:    program.Args(1, 1),
+	}
+	f := addChangeFlags(cmd)
+	gray := addGrayFlag(cmd)
+	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
+		done, err := s.change(ctx, http.MethodDelete, "/config/gray", key, f, "gray", *gray)
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		return s.finish(ctx, f, &done)
+	})
+}
+
+func addGrayFlag(cmd *cobra.Command) *string {
+	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
+	slips.Target(cmd.Flags(), "gray")
+	return gray
+}

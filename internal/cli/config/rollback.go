@@ -1,0 +1,108 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/slips"
+)
+
+func rollbackCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rollback [NAME [VERSION]]",
+		Short: "Go back to an earlier version, or to an earlier time",
+		Long: `Publish the content of an earlier version as a new one. By default this is the last content that
+differs from the current one, so a second rollback undoes the first. A deleted configuration comes back.
+An unfinished rollout is ended with "config abort" instead.
+
+With --to, undo all changes in the namespace since a time, all together or not at all: changed and
+deleted configurations and gray releases come back, and newer ones are deleted. --group or NAME limits
+that. Configurations that frameworks write stay as they are. So do those whose history does not reach
+back so far; they are named, and the exit code is 1. The command asks before it deletes all
+configurations of the namespace, or some that clients listen to.`,
+		Example: `  rollcall config rollback --dry-run orders.yaml
+  rollcall config rollback --wait orders.yaml 41
+  rollcall config rollback --namespace prod --to 1h --dry-run`,
+		Args:              program.NonEmptyArgs(0, 2),
+		ValidArgsFunction: completeName(p, false),
+	}
+	f := addChangeFlags(cmd)
+	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. It needs its zone, unless this machine uses UTC.")
+	program.AcceptAs(cmd.Flags(), "at", "to")
+	slips.ZonedTime(cmd.Flags(), "to")
+	yes := cmd.Flags().Bool("yes", false, "With --to, do not ask before deleting all configurations, or some that have listeners.")
+	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
+		switch toTime := cmd.Flags().Changed("to"); {
+		case toTime && slips.IsEmpty(cmd.Flags().Lookup("to")):
+			return slips.EmptyError("to")
+		case toTime && len(args) == 0 && slips.IsEmpty(cmd.Flags().Lookup("group")): // all groups would go back
+			return slips.EmptyError("group")
+		case toTime && len(args) == 2:
+			return program.Usagef("to: give a time or a version, not both")
+		case toTime:
+			return s.rollbackToTime(ctx, f, *to, *yes, args)
+		case len(args) == 0:
+			return program.Usagef("config rollback: name a configuration, or give --to TIME for the whole namespace")
+		}
+		key, err := s.key(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		var target int64
+		if len(args) > 1 {
+			if target, err = parseVersion(args[1]); err != nil {
+				return err
+			}
+		}
+		var status opsv1.ConfigStatus
+		if err := s.ask(ctx, "/config/status", keyQuery(key, "limit", "1"), &status); err != nil {
+			return err
+		}
+		c := cmp.Or(status.Config, new(opsv1.Config))
+		if g := liveVersion(c, rolloutRelease); g != nil && target == 0 {
+			// A rollback would take the clients that are well to older content, and leave the others.
+			return fmt.Errorf("%s has an unfinished rollout to %s. To take that back, run `%s`; to change the version of the other clients, name a version",
+				s.name(key), formatRule(g.Gray), s.hint("abort", key, []string{"--gray", rolloutRelease}))
+		}
+		// With the condition, a request that is repeated at another member does not go back twice.
+		current := cmp.Or(liveVersion(c, ""), new(opsv1.ConfigVersion)).Version
+		done, err := s.change(ctx, http.MethodPost, "/config/rollback", key, f, "version", number(target), "ifVersion", strconv.FormatInt(current, 10))
+		if err != nil {
+			return s.withNamesakes(ctx, err)
+		}
+		s.noteReleases(c)
+		return s.finish(ctx, f, &done)
+	})
+}
+
+// liveVersion returns the version that the clients of a gray release get, or for the empty name
+// all others. It returns nil if there is none.
+func liveVersion(c *opsv1.Config, gray string) *opsv1.ConfigVersion {
+	if c == nil {
+		return nil
+	}
+	if gray == "" && c.Live && c.Gray == nil {
+		return &c.ConfigVersion
+	}
+	for i := range c.Releases {
+		if c.Releases[i].Gray.Name == gray {
+			return &c.Releases[i]
+		}
+	}
+	return nil
+}
+
+// noteReleases says which clients do not get the normal version.
+func (s *session) noteReleases(c *opsv1.Config) {
+	for i := range c.Releases {
+		g := c.Releases[i].Gray
+		s.note("note: the gray release for %s stays; to end it: %s", formatRule(g), s.hint("abort", c.ConfigKey, []string{"--gray", g.Name}))
+	}
+}
