@@ -138,6 +138,7 @@ func statusOfSentinel(err error) int {
 	return 0
 }
 
+// statusOfCode has no default case, so that the linter reports a new code that lacks a status.
 func statusOfCode(code command.Code) int {
 	switch code {
 	case command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound, command.NamespaceNotFound, command.UnknownSwitch,
@@ -151,9 +152,12 @@ func statusOfCode(code command.Code) int {
 		return 422
 	case command.Unavailable:
 		return 503
-	default:
-		return 400
+	case command.InvalidArgument, command.InvalidServiceName, command.InvalidClusterName, command.InvalidWeight, command.InvalidMetadata,
+		command.MetadataTooLarge, command.InvalidSelector, command.ServiceDisabled, command.KindMismatch, command.HealthChecked,
+		command.RegistrationDisabled, command.InvalidSwitch, command.ClientClosed, command.LimitExceeded, command.MalformedSwitch,
+		command.RefusedName, command.InvalidBeatTimes, command.ValueMissing, command.ValueTooLong, command.InvalidConfigName:
 	}
+	return 400
 }
 
 // StatusOfReason returns the status for a refusal of package auth.

@@ -30,15 +30,9 @@ func TestRefusalOf(t *testing.T) {
 	}{
 		{"refusal", Refusef(418, "no %s", "coffee"), 418, "no coffee"},
 		{"invalid", refused(command.InvalidWeight), 400, "the reason"},
-		{"no service", refused(command.ServiceNotFound), 404, "the reason"},
-		{"no configuration", refused(command.ConfigNotFound), 404, "the reason"},
-		{"exists", refused(command.NamespaceExists), 409, "the reason"},
-		{"conflict", refused(command.ConfigConflict), 409, "the reason"},
-		{"large content", refused(command.ContentTooLarge), 413, "the reason"},
-		{"syntax", refused(command.InvalidSyntax), 422, "the reason"},
-		{"no leader", refused(command.Unavailable), 503, "the reason"},
 		{"expired", auth.Refusal(auth.TokenExpired, "the reason"), 401, "the reason"},
-		{"no user", auth.Refusal(auth.NotFound, "the reason"), 404, "the reason"},
+		{"forbidden key", &configs.ForbiddenError{}, 403, new(configs.ForbiddenError).Error()},
+		{"forbidden mark", &naming.MarkForbiddenError{}, 403, new(naming.MarkForbiddenError).Error()},
 		{"prune", configs.ErrPruneForbidden, 403, configs.ErrPruneForbidden.Error()},
 		{"undo", configs.ErrUndoForbidden, 403, configs.ErrUndoForbidden.Error()},
 		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},
@@ -47,12 +41,49 @@ func TestRefusalOf(t *testing.T) {
 		{"last instances", &naming.LastInstancesError{}, 409, new(naming.LastInstancesError).Error()},
 		{"unconfirmed", inforce.ErrUnconfirmed, 409, inforce.ErrUnconfirmed.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
+		{"too late", context.DeadlineExceeded, 503, "the server is stopping, or the request took too long; try again"},
 		{"cancelled", fmt.Errorf("read: %w", context.Canceled), 503, "the server is stopping, or the request took too long; try again"},
 	}
 	for _, tt := range tests {
 		r := RefusalOf(tt.err)
 		if r == nil || r.Status != tt.status || r.Error() != tt.text {
 			t.Errorf("%s: RefusalOf = %+v, want %d %q", tt.name, r, tt.status, tt.text)
+		}
+	}
+}
+
+func TestStatusOfEachCode(t *testing.T) {
+	for status, codes := range map[int][]command.Code{
+		400: {
+			command.InvalidArgument, command.InvalidServiceName, command.InvalidClusterName, command.InvalidWeight, command.InvalidMetadata,
+			command.MetadataTooLarge, command.InvalidSelector, command.ServiceDisabled, command.KindMismatch, command.HealthChecked,
+			command.RegistrationDisabled, command.InvalidSwitch, command.ClientClosed, command.LimitExceeded, command.MalformedSwitch,
+			command.RefusedName, command.InvalidBeatTimes, command.ValueMissing, command.ValueTooLong, command.InvalidConfigName,
+		},
+		404: {
+			command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound, command.NamespaceNotFound, command.UnknownSwitch,
+			command.ConfigNotFound,
+		},
+		409: {command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty, command.ConfigConflict},
+		413: {command.ContentTooLarge},
+		422: {command.InvalidSyntax},
+		503: {command.Unavailable},
+	} {
+		for _, code := range codes {
+			if got := RefusalOf(command.Refuse(code, "", "", "the reason")).Status; got != status {
+				t.Errorf("code %d has the status %d, want %d", code, got, status)
+			}
+		}
+	}
+}
+
+func TestStatusOfReason(t *testing.T) {
+	for reason, want := range map[auth.Reason]int{
+		auth.NoCredentials: 401, auth.BadCredentials: 401, auth.BadToken: 401, auth.TokenExpired: 401, auth.Forbidden: 403,
+		auth.NotFound: 404, auth.Exists: 409, auth.Throttled: 429, auth.Unavailable: 503, auth.Invalid: 400,
+	} {
+		if got := RefusalOf(auth.Refusal(reason, "the reason")).Status; got != want {
+			t.Errorf("reason %v has the status %d, want %d", reason, got, want)
 		}
 	}
 }
