@@ -98,7 +98,7 @@ func (s *Site) noteRival(name string) {
 	s.heard.Rival = rival{Site: name, At: s.deps.Now()}
 }
 
-// addContact merges a contact into r. At the same time, c wins.
+// addContact merges a contact into r. If both have the same time, c takes precedence.
 func (r *report) addContact(key string, c contact) {
 	if r.Contacts == nil {
 		r.Contacts = map[string]contact{}
@@ -116,7 +116,7 @@ func (r *report) addContact(key string, c contact) {
 	r.Contacts[key] = newest
 }
 
-// add merges what another member has heard into r. At the same time, r wins.
+// add merges what another member has heard into r. If two contacts have the same time, that of r stays.
 func (r *report) add(other report) {
 	for key, c := range other.Contacts {
 		own, known := r.Contacts[key]

@@ -11,8 +11,8 @@ import (
 // A Committed is not safe for concurrent use.
 type Committed struct {
 	store *Store
-	// now is the latest time of an entry on the log's clock, in milliseconds. The time of one entry can be earlier,
-	// because it is that at which its member has proposed it.
+	// now is the latest time of an entry on the log's clock, in milliseconds. A later entry can have an earlier
+	// time, because each entry has the time of its proposal.
 	now        int64
 	sweptAt    int64 // the value of now at the last sweep
 	tombstones map[InstanceRef]tombstone

@@ -48,7 +48,7 @@ func validKeys(m map[string]string) map[string]string {
 		return m
 	}
 	copied := make(map[string]string, len(m))
-	for _, k := range slices.Backward(slices.Sorted(maps.Keys(m))) { // the first wins, always the same
+	for _, k := range slices.Backward(slices.Sorted(maps.Keys(m))) { // of keys that become equal, the smallest keeps its value
 		copied[strings.ToValidUTF8(k, "\ufffd")] = m[k]
 	}
 	return copied
