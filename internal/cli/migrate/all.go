@@ -45,18 +45,11 @@ docs/moving.md describes a whole move.`,
 }
 
 func runAll(ctx context.Context, c *remote.Client, f *mirrorFlags, back bool) error {
-	namespaces, err := f.chosenNamespaces("", nil)
-	if err != nil {
-		return err
-	}
-	servers, err := f.open(ctx, c)
+	servers, namespaces, err := f.openNamespaces(ctx, c, "", nil)
 	if err != nil {
 		return err
 	}
 	defer servers.close()
-	if namespaces, err = resolveNamespaces(ctx, servers.clients[0], namespaces); err != nil {
-		return err
-	}
 	if err := servers.refuseOppositeMirror(ctx, back); err != nil {
 		return err
 	}

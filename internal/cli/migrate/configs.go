@@ -60,18 +60,11 @@ server is away or lists nothing for a moment.`,
 }
 
 func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
-	namespaces, err := f.chosenNamespaces("", nil)
-	if err != nil {
-		return err
-	}
-	servers, err := f.open(ctx, c)
+	servers, namespaces, err := f.openNamespaces(ctx, c, "", nil)
 	if err != nil {
 		return err
 	}
 	defer servers.close()
-	if namespaces, err = resolveNamespaces(ctx, servers.clients[0], namespaces); err != nil {
-		return err
-	}
 	if err := servers.refuseOppositeMirror(ctx, f.back); err != nil {
 		return err
 	}

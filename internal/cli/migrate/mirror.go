@@ -110,18 +110,11 @@ func finishCommand(p *program.Process) *cobra.Command {
 }
 
 func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
-	namespaces, err := f.chosenNamespaces(c.Setting(remote.FlagNamespace), []string{remote.PublicNamespace})
-	if err != nil {
-		return err
-	}
-	servers, err := f.open(ctx, c)
+	servers, namespaces, err := f.openNamespaces(ctx, c, c.Setting(remote.FlagNamespace), []string{remote.PublicNamespace})
 	if err != nil {
 		return err
 	}
 	defer servers.close()
-	if namespaces, err = resolveNamespaces(ctx, servers.clients[0], namespaces); err != nil {
-		return err
-	}
 	if f.dryRun {
 		return f.showDifferences(ctx, c, servers, namespaces)
 	}

@@ -37,6 +37,25 @@ func (f *sourceFlags) open(ctx context.Context, c *remote.Client) (*registries, 
 	return r, nil
 }
 
+// openNamespaces is like [sourceFlags.open], and also returns the IDs of the namespaces to mirror, or nil for all.
+// configured and byDefault are as in [sourceFlags.chosenNamespaces].
+func (f *sourceFlags) openNamespaces(ctx context.Context, c *remote.Client, configured string, byDefault []string) (*registries, []string, error) {
+	chosen, err := f.chosenNamespaces(configured, byDefault)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := f.open(ctx, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	ids, err := resolveNamespaces(ctx, r.clients[0], chosen)
+	if err != nil {
+		r.close()
+		return nil, nil, err
+	}
+	return r, ids, nil
+}
+
 // onClose adds a function that close calls.
 func (r *registries) onClose(f func()) { r.closers = append(r.closers, f) }
 

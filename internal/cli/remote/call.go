@@ -41,11 +41,7 @@ func (c *Client) Call(ctx context.Context, method, path string, query url.Values
 	if err != nil {
 		return err
 	}
-	defer body.Close()
-	if err := json.NewDecoder(body).Decode(v); err != nil {
-		return c.ReadError(ctx, err)
-	}
-	return nil
+	return c.decode(ctx, body, v)
 }
 
 // ConfigProblem returns the status of an error answer and its details about configurations. It

@@ -32,6 +32,11 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, v any) 
 	if err != nil {
 		return err
 	}
+	return c.decode(ctx, body, v)
+}
+
+// decode reads a JSON answer into v, and closes it.
+func (c *Client) decode(ctx context.Context, body io.ReadCloser, v any) error {
 	defer body.Close()
 	if err := json.NewDecoder(body).Decode(v); err != nil {
 		return c.ReadError(ctx, err)
@@ -84,11 +89,7 @@ func (c *Client) Submit(ctx context.Context, method, path string, form url.Value
 	if err != nil {
 		return err
 	}
-	defer body.Close()
-	if err := json.NewDecoder(body).Decode(v); err != nil {
-		return c.ReadError(ctx, err)
-	}
-	return nil
+	return c.decode(ctx, body, v)
 }
 
 // IsRollcall reports whether the server has the operator API of Rollcall, even if the

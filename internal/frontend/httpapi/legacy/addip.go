@@ -12,17 +12,11 @@ import (
 // stay.
 func (a *API) addIP4Dom(x *httpd.Exchange) {
 	p := x.Params()
-	list, err := ipListOf(p)
+	view, list, err := a.domAndIPs(p)
 	if err != nil {
 		a.fail(x, err)
 		return
 	}
-	view, err := a.domOfIPs(p, list)
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	setPorts(view, list)
 	if err := a.checkIPs(view, list, p.BoolStrict("updateOnly", false)); err != nil {
 		a.fail(x, err)
 		return
@@ -44,17 +38,11 @@ func (a *API) remvIP4Dom(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	list, err := ipListOf(p)
+	view, list, err := a.domAndIPs(p)
 	if err != nil {
 		a.fail(x, err)
 		return
 	}
-	view, err := a.domOfIPs(p, list)
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	setPorts(view, list)
 	addresses := make([]registry.InstanceKey, len(list))
 	for n, gone := range list {
 		addresses[n] = registry.InstanceKey{IP: gone.IP, Port: max(gone.Port, 0)}
@@ -66,17 +54,25 @@ func (a *API) remvIP4Dom(x *httpd.Exchange) {
 	x.OK()
 }
 
-// domOfIPs returns the service for a list of instances, which must not be empty.
-func (a *API) domOfIPs(p *httpd.Params, list []registry.Instance) (*registry.View, error) {
+// domAndIPs returns the existing service of a request and its list of instances, which must not be empty.
+func (a *API) domAndIPs(p *httpd.Params) (*registry.View, []registry.Instance, error) {
+	list, err := ipListOf(p)
+	if err != nil {
+		return nil, nil, err
+	}
 	key, err := domOf(p, "dom")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	view, err := a.existing(key, func(name string) error { return impossible("dom doesn't exist: %s", name) })
-	if err == nil && len(list) == 0 {
-		err = illegal("Empty ip list")
+	if err != nil {
+		return nil, nil, err
 	}
-	return view, err
+	if len(list) == 0 {
+		return nil, nil, illegal("Empty ip list")
+	}
+	setPorts(view, list)
+	return view, list, nil
 }
 
 // setPorts sets the port of instances that have none to the default port of their
