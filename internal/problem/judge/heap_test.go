@@ -17,7 +17,7 @@ func heapSize() int {
 
 // The shape is that of the memory figure in docs/performance.md: services with 10 plain HTTP instances each.
 func TestMemoryPerInstance(t *testing.T) {
-	const instances, limit = 100_000, 185
+	const instances, limit = 100_000, 180
 	changes := make([]Change, instances)
 	for i := range changes {
 		changes[i] = Change{Kind: registry.InstanceRegistered, At: day, Service: serviceNamed(fmt.Sprint("service-", i/10)), Instance: &registry.Instance{
