@@ -43,14 +43,16 @@ func TestCodeForOldMembersEnds(t *testing.T) {
 func outdatedRemark(comment string, previous int) string {
 	comment = strings.Join(strings.Fields(comment), " ")
 	due := strconv.Itoa(previous + 2)
-	if note := removalNote.FindStringSubmatch(comment); note != nil {
+	note := removalNote.FindStringSubmatch(comment)
+	if note != nil {
 		if note[1] != due {
 			return fmt.Sprintf("%q: remove the branch, or name v0.%s.0 if it serves members of v0.%d.0", note[0], due, previous)
 		}
 		return ""
 	}
 	for _, remark := range oldMember.FindAllStringSubmatch(comment, -1) {
-		if minor, _ := strconv.Atoi(remark[1]); minor < previous {
+		minor, _ := strconv.Atoi(remark[1])
+		if minor < previous {
 			return fmt.Sprintf("%q: no such member can be in the cluster; remove the remark, and the code that serves it", remark[0])
 		}
 	}

@@ -31,7 +31,8 @@ const syncTimeout = 10 * time.Second
 // Unavailable error for a refusal. The caller must answer with that error, so that the client tries another member.
 func (c *Core) Attempt(ctx context.Context, request func() (refused bool)) error {
 	behind := c.trySync(ctx)
-	if refused := request(); !refused {
+	refused := request()
+	if !refused {
 		return nil
 	}
 	return behind
@@ -63,10 +64,9 @@ func (c *Core) syncIfMissing(ctx context.Context, found bool) error {
 // ServiceToRegisterIn is [Core.Service] for a registration that depends on the settings of its service, as in 0.9.
 // It tries to catch up before it returns nil, because another member may just have created the service.
 func (c *Core) ServiceToRegisterIn(ctx context.Context, key registry.ServiceKey) *registry.View {
-	if view := c.Service(key); view != nil {
-		return view
+	if c.Service(key) == nil {
+		_ = c.trySync(ctx) // a registration needs no leader
 	}
-	_ = c.trySync(ctx) // a registration needs no leader
 	return c.Service(key)
 }
 

@@ -26,7 +26,7 @@ func memberBehind(t *testing.T, listed registry.InstanceKey) *testMember {
 // TestWhichChangesCatchUp checks the rules of sync.go. Each method of Core that takes a context must be in one of its lists.
 func TestWhichChangesCatchUp(t *testing.T) {
 	type call func(c *Core, target registry.InstanceKey) error
-	ctx := t.Context()
+	ctx := context.WithoutCancel(t.Context()) // has no channel, so all bubbles can use it
 	errorOf := func(_ any, err error) error { return err }
 	always := map[string]call{
 		"Replace": func(c *Core, k registry.InstanceKey) error {
@@ -89,7 +89,6 @@ func TestWhichChangesCatchUp(t *testing.T) {
 	listed, missing := key("10.0.0.1", 80, "DEFAULT"), key("10.0.0.2", 80, "DEFAULT")
 	check := func(name string, change call, target registry.InstanceKey, want error) {
 		synctest.Test(t, func(t *testing.T) {
-			ctx = t.Context()
 			if err := change(memberBehind(t, listed).Core, target); !errors.Is(err, want) {
 				t.Errorf("%s of %s: got %v, want %v", name, target.IP, err, want)
 			}
