@@ -23,7 +23,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run check-foreground check-background test test-race test-models test-processes golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-foreground check-background test test-race test-outside test-models test-optimized test-packaging test-long golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -65,11 +65,11 @@ QUICK := $(OPTIMIZED) -tags=cheaphash,grpcnotrace '-gcflags=github.com/rollcall-
 # These arguments of go test take precedence over QUICK.
 RACE := -race '-gcflags=all=$(LEAN)'
 
-test check test-race golden arch lint api-check: export GOFLAGS := $(QUICK)
-test-models test-processes: export GOFLAGS := $(OPTIMIZED)
+test check test-race test-outside test-packaging test-long golden arch lint api-check: export GOFLAGS := $(QUICK)
+test-models test-optimized: export GOFLAGS := $(OPTIMIZED)
 
 # A larger heap spares the compiler and the linters a sixth of their time.
-test test-race test-models lint api-check: export GOGC := 400
+test test-race test-outside test-models test-packaging lint api-check: export GOGC := 400
 
 test: bin/gotest ## run the quick tests, which need only Go
 	@rm -f $(RECORD)
@@ -80,18 +80,17 @@ test: bin/gotest ## run the quick tests, which need only Go
 	$(GOTEST) summary && exit $$status
 
 # `lint` includes go vet and checks the format, and the tests compare the generated files.
-check: bin/gotest ## run all tests with the race detector, the linters, a browser and real processes
+check: bin/gotest ## run the race detector, the simulations, the linters, a browser and real processes
 	@rm -f $(RECORD)
 	@$(MAKE) --no-print-directory -j 2 -k check-foreground check-background; status=$$?; \
 	$(GOTEST) summary && exit $$status
 
 check-foreground:
-	@$(MAKE) --no-print-directory test-race; status=$$?; \
-	$(MAKE) --no-print-directory test-processes && exit $$status
+	@status=0; for target in test-race test-outside test-optimized; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
 
 # What does not depend on real time gets the processors while the other tests wait.
 check-background:
-	@nice -n 19 $(MAKE) --no-print-directory -k lint lint-python console-check test-models arch api-check tidy-check
+	@nice -n 19 $(MAKE) --no-print-directory -k test-models lint test-packaging api-check lint-python console-check arch tidy-check
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
 # keep their names. `make build LDFLAGS=` keeps the tables, for delve and perf.
@@ -112,28 +111,40 @@ release-test: ## build a release for this machine, install and start it (as root
 run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 	$(GO) run ./cmd/rollcall serve $(ARGS)
 
-# Two packages run at once and eight tests of each, so that others compile and run meanwhile. The linters have
-# vetted them. test/cluster runs alone, because starved servers miss their timeouts.
-test-race: bin/gotest
-	@$(GOTEST) run $(RACE) -vet=off -timeout 30m -p 2 -parallel 8 ./internal/frontend/console $(call packages,internal/arch internal/problem/detect test/cluster test/memory test/upgrade); status=$$?; \
-	$(GOTEST) run $(RACE) -vet=off -timeout 30m -short ./internal/problem/detect || status=1; \
-	$(GOTEST) run $(RACE) -vet=off -timeout 30m -parallel 4 ./test/cluster || status=1; \
-	cd bench && $(GOTEST) run $(RACE) -vet=off ./... && exit $$status
+# These packages compute with one goroutine or in virtual time. The race detector would make them up to ten times as slow.
+RACELESS := internal/configs/catalog internal/configs/sqldump internal/configs/syntax internal/naming/registry internal/problem/judge test/years
 
+# The scenarios run in test-models, and the other tests of their package also run with the race detector.
+test-race: bin/gotest
+	@$(GOTEST) run $(RACE) -vet=off -timeout 30m -p 3 -parallel 8 -skip '^TestScenarios$$' $(call packages,$(OUTSIDE) $(RACELESS) internal/arch)
+
+# test/cluster runs alone, because starved servers miss their timeouts.
+test-outside: bin/gotest
+	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 $(patsubst %,./%/...,$(filter-out test/cluster $(AS_RELEASED),$(OUTSIDE))); status=$$?; \
+	$(GOTEST) run -vet=off -timeout 30m -parallel 4 ./test/cluster || status=1; \
+	cd bench && $(GOTEST) run -vet=off ./... && exit $$status
+
+# These tests count allocations, or have more seeds and steps than `make test` runs.
 test-models: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -run '^($(RACELESS))$$' ./internal/naming/registry ./internal/frontend/grpcapi/... ./internal/frontend/httpapi/v1 ./internal/configs/syntax ./server
-	@$(GOTEST) run -vet=off -timeout 30m ./internal/problem/detect
+	@$(GOTEST) run -vet=off -timeout 30m -run '^(TestAllocations|TestSimulation|TestSiteSimulation)$$' ./server ./internal/frontend/grpcapi ./internal/frontend/httpapi/v1; status=$$?; \
+	$(GOTEST) run -vet=off -timeout 30m ./internal/problem/detect ./internal/naming/registry ./internal/configs/syntax ./test/years && exit $$status
+
+# These packages measure memory, or open data with real password hashes.
+AS_RELEASED := test/memory test/upgrade
+
+# With the race detector, package socket uses other system calls than in a release.
+test-optimized: bin/gotest
+	@$(GOTEST) run -vet=off $(addprefix ./,$(AS_RELEASED)) ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
+
+test-packaging: bin/gotest
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
-# With the race detector, package socket uses other system calls than in a release. The detector also distorts
-# memory, and makes the password hashes of released data take minutes.
-test-processes: bin/gotest
-	@$(GOTEST) run -vet=off ./test/memory ./test/upgrade ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
-
-# Tests that run without the race detector: the first two use a single goroutine, the third counts
-# allocations, and the last simulates many clusters, of which only a few run with the race detector.
-# Package detect is divided in the same way: only its short tests run with the detector.
-RACELESS := TestModel|TestDurableStateDependsOnTheLogAlone|TestAllocations|TestSimulation
+test-long: bin/gotest ## run real processes and the browser with the race detector, and more seeds of the simulations
+	@rm -f $(RECORD)
+	@$(GOTEST) run $(RACE) -vet=off -timeout 60m -p 1 -parallel 4 ./internal/problem/detect ./test/years $(patsubst %,./%/...,$(filter-out $(AS_RELEASED),$(OUTSIDE))); status=$$?; \
+	(cd bench && $(GOTEST) run $(RACE) -vet=off ./...) || status=1; \
+	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
+	$(GOTEST) summary && exit $$status
 
 golden: ## replay the recordings of real servers
 	$(GO) test -count=1 -parallel 8 ./test/golden/...

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // The simulation runs clusters of real servers in virtual time. Each seed forms a cluster in one of
@@ -23,7 +24,7 @@ import (
 //	go test ./server -run TestSimulation -sim.first 17 -sim.runs 1 -count 5 -v
 var (
 	simFirst = flag.Int("sim.first", 1, "first seed of the simulation")
-	simRuns  = flag.Int("sim.runs", defaultSimRuns, "number of simulated clusters")
+	simRuns  = flag.Int("sim.runs", len(simFaults()), "number of simulated clusters; by default, each fault comes alone once")
 	simOnly  = flag.String("sim.faults", "", "regular expression for the names of the faults to simulate")
 	simLevel = flag.Int("sim.log", int(slog.LevelWarn), "lowest level of the members' log: -4 debug, 0 info, 4 warnings")
 )
@@ -70,15 +71,18 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// simSeeds returns how many seeds a simulation runs: count, or at most two with -short, unless the
-// flag of that name is given.
+// simSeeds returns how many seeds a simulation runs: count if the flag of that name is given, and
+// otherwise fewer with -short or the race detector.
 func simSeeds(name string, count int) int {
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
-	if testing.Short() && !given {
-		return min(count, 2)
+	if given {
+		return count
 	}
-	return count
+	if testing.Short() {
+		count = min(count, 2)
+	}
+	return seedtest.Count(count)
 }
 
 func simulate(t *testing.T, seed int, faults []fault) {

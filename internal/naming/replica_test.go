@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/command/commandtest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // bubbleClock is a clock that follows the virtual time of a synctest bubble.
@@ -508,7 +509,7 @@ const replicaSeeds = 100
 // TestReplicasAgree changes HTTP clients at random members, which randomly lose contact
 // with the leader. In the end, all members must list the latest registration of each.
 func TestReplicasAgree(t *testing.T) {
-	for seed := range uint64(replicaSeeds) {
+	for seed := range uint64(seedtest.Count(replicaSeeds)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runReplicas(t, seed) })
 		})
@@ -599,7 +600,7 @@ func runReplicas(t *testing.T, seed uint64) {
 // TestConnectionsAgree is like TestReplicasAgree for a gRPC client, which connects to one
 // member after another.
 func TestConnectionsAgree(t *testing.T) {
-	for seed := range uint64(replicaSeeds) {
+	for seed := range uint64(seedtest.Count(replicaSeeds)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runConnections(t, seed) })
 		})

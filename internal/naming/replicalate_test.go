@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // In these tests the proposals of members reach the log late, as on slow links.
@@ -143,7 +144,7 @@ func TestLateCommitOfEndedRegistrationHasTrueCause(t *testing.T) {
 // committed and applied at random times.
 func TestRandomMovesKeepInstance(t *testing.T) {
 	kinds := []string{"move", "move", "commit", "commit", "commit", "apply", "apply", "apply", "apply", "propose", "propose", "wait", "wait", "speed", "away"}
-	for seed := range uint64(200) {
+	for seed := range uint64(seedtest.Count(200)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var at *testMember // nil between two connections
 		var id registry.ClientID

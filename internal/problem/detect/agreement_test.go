@@ -6,16 +6,18 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // Applications and their callers come and go while members die, lose their disks and are cut off for longer than
 // facts are kept.
 func TestMembersAgreeAfterAMinuteOfContact(t *testing.T) {
-	seeds := uint64(40)
+	seeds := 40
 	if testing.Short() {
 		seeds = 6
 	}
-	for seed := range seeds {
+	for seed := range uint64(seedtest.Count(seeds)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			simulate(t, 3, func(r *rig) {
