@@ -23,8 +23,8 @@ import (
 // that is worth it to all users, and lower it after a saving.
 const (
 	emptyBudget        = 3_200_000
-	httpBudget         = 440
-	grpcBudget         = 470
+	httpBudget         = 455
+	grpcBudget         = 485
 	subscriptionBudget = 870
 	listenBudget       = 490 // for four configurations, because one would be within the noise
 )

@@ -81,16 +81,16 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 		return state, false
 	}
 	state.Known = true
-	state.Interval = r.inst().BeatTimes().Interval
+	state.Interval = r.inst.BeatTimes().Interval
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		// A copy of the mirror ends with its original, so the client must register.
-		state.Known = !r.inst().Ephemeral || !r.seen().base.IsCopy()
+		state.Known = !r.inst.Ephemeral || !r.seen().base.IsCopy()
 		return state, false
 	}
 	r.lastBeat.Store(int64(b.At.Lease))
 	state.Unnamed = h.agent == noAgent
-	return state, !h.healthy && !r.inst().Marked
+	return state, !h.healthy && !r.inst.Marked
 }
 
 // markHealthy marks the HTTP owner of an instance healthy, if it still exists.

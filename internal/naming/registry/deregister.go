@@ -71,7 +71,7 @@ func (s *Store) noteIgnored(sh *shard, r *record, m Meta) {
 		return
 	}
 	why := phrase.New("deregistration-ignored", "only its gRPC client can deregister it; to stop its calls, use `rollcall drain` or set enabled=false")
-	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst(), Owner: h.owner()})
+	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst, Owner: h.owner()})
 }
 
 // rememberDeregistered records a deregistration, so that late beats can be ignored. r may
@@ -113,13 +113,13 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 	svc.records = slices.Delete(svc.records, i, i+1)
 	svc.used.Store(len(svc.records) > 0)
 	sh.wheel.unschedule(r)
-	s.count(r.inst(), -1)
+	s.count(r.inst, -1)
 	if over := sh.overlay(svc.key, r.key()); over != nil {
 		over.goneAt = m.At.Lease
 	}
 	s.emit(sh, Event{
 		Kind: InstanceRemoved, At: m.At, Cause: m.Cause, Service: svc.key,
-		Instance: r.inst(), Owner: owner, Revision: svc.changed(&m),
+		Instance: r.inst, Owner: owner, Revision: svc.changed(&m),
 	})
 	sh.noteIfEmpty(svc, m.At, s.cfg.EmptyServiceMemory)
 }

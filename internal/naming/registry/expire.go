@@ -65,10 +65,10 @@ func (s *Store) Expire(at command.Instant) Due {
 // further beat. ok is false when neither will happen.
 func (s *Store) due(r *record) (due time.Duration, ok bool) {
 	h := r.ownershipOfKind(OwnerHTTP)
-	if h == nil || r.inst().Marked {
+	if h == nil || r.inst.Marked {
 		return 0, false
 	}
-	timeout, wait := r.inst().Lease()
+	timeout, wait := r.inst.Lease()
 	switch {
 	case h.healthy && s.cfg.Expire:
 		wait = min(wait, timeout)
@@ -91,10 +91,10 @@ func (s *Store) scheduleCheck(sh *shard, r *record) {
 // long. Otherwise it schedules the next check.
 func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 	h := r.ownershipOfKind(OwnerHTTP)
-	if h == nil || r.inst().Marked {
+	if h == nil || r.inst.Marked {
 		return
 	}
-	timeout, remove := r.inst().Lease()
+	timeout, remove := r.inst.Lease()
 	silence := r.silence(at.Lease)
 	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost}}
 	if silence > timeout && h.healthy {
@@ -172,11 +172,11 @@ func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 func (svc *service) silent(now time.Duration) (silent, beating int, shortest time.Duration) {
 	shortest = maxBeatTime
 	for _, r := range svc.records {
-		if r.ownershipOfKind(OwnerHTTP) == nil || r.inst().Marked {
+		if r.ownershipOfKind(OwnerHTTP) == nil || r.inst.Marked {
 			continue
 		}
 		beating++
-		if timeout, remove := r.inst().Lease(); r.silence(now) > timeout {
+		if timeout, remove := r.inst.Lease(); r.silence(now) > timeout {
 			silent++
 			shortest = min(shortest, remove)
 		}

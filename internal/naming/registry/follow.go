@@ -79,7 +79,6 @@ func (s *Store) setSerial(sh *shard, ref InstanceRef, want *Registration, m Meta
 	}
 	renumbered := *have.base
 	renumbered.Serial = want.Instance.Serial
-	r.makeExtras()
 	have.base = &renumbered
 	s.refresh(sh, r, m, InstanceUpdated, want.Owner)
 }

@@ -34,12 +34,12 @@ func checkStore(t reporter, s *Store) {
 			counted.Services++
 			checkService(t, s, sh, key, svc)
 			for _, r := range svc.records {
-				if r.inst().Ephemeral {
+				if r.inst.Ephemeral {
 					counted.Ephemeral++
 				} else {
 					counted.Persistent++
 				}
-				if r.inst().Healthy {
+				if r.inst.Healthy {
 					counted.Healthy++
 				}
 				for _, h := range append([]ownership{r.top}, r.below()...) {
@@ -145,13 +145,13 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 		if n > 0 && svc.records[n-1].compare(r.key()) >= 0 {
 			t.Errorf("%s: %v is out of order or duplicated", key, r.key())
 		}
-		if r.svc != svc || r.key() != r.inst().Key().identity() {
-			t.Errorf("%s: %v is stored under the key %v", key, r.inst().Key(), r.key())
+		if r.svc != svc || r.key() != r.inst.Key().identity() {
+			t.Errorf("%s: %v is stored under the key %v", key, r.inst.Key(), r.key())
 		}
-		if findCluster(svc.clusters, r.inst().Cluster) == nil {
+		if findCluster(svc.clusters, r.inst.Cluster) == nil {
 			t.Errorf("%s: %v is in no cluster", key, r.key())
 		}
-		if r.inst().Ephemeral != r.top.kind.ephemeral() || r.inst().Healthy != r.healthy() {
+		if r.inst.Ephemeral != r.top.kind.ephemeral() || r.inst.Healthy != r.healthy() {
 			t.Errorf("%s: %v does not match its owners", key, r.key())
 		}
 		if o := sh.overlay(key, r.key()); o != nil && o.goneAt != present {
@@ -162,7 +162,7 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 		t.Errorf("%s: the view does not match the service", key)
 	} else {
 		for n, r := range svc.records {
-			if v.Instances[n] != r.inst() || v.Find(r.inst().Key()) != r.inst() {
+			if v.Instances[n] != r.inst || v.Find(r.inst.Key()) != r.inst {
 				t.Errorf("%s: %v has a wrong position in the view", key, r.key())
 			}
 			if at := r.key(); !slices.Equal(s.InstancesAt(key, at.IP, at.Port), v.At(at.IP, at.Port)) {
@@ -177,14 +177,14 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 func checkWheel(t reporter, s *Store, sh *shard) {
 	t.Helper()
 	w := &sh.wheel
-	ticks := map[*record]int64{}
-	for tick := w.at; tick < w.at+wheelSlots; tick++ {
-		slot := tick % wheelSlots
+	for slot := range w.slots {
 		for at := &w.slots[slot]; *at != nil; at = &(*at).timer.next {
 			r := *at
-			ticks[r] = tick
-			if r.timer.prev != at {
+			if r.timer.prev != at || r.timer.tick%wheelSlots != int64(slot) {
 				t.Errorf("slot %d: the links of %v are broken", slot, r.key())
+			}
+			if r.timer.tick < w.at || r.timer.tick >= w.at+wheelSlots {
+				t.Errorf("slot %d: %v waits for tick %d at tick %d", slot, r.key(), r.timer.tick, w.at)
 			}
 			if sh.services[r.svc.key] != r.svc || r.svc.find(r.key()) != r {
 				t.Errorf("slot %d: %v was removed from the service", slot, r.key())
@@ -197,12 +197,12 @@ func checkWheel(t reporter, s *Store, sh *shard) {
 			if waits && svc.brake != nil {
 				due = max(due, svc.brake.until)
 				if r.ownershipOfKind(OwnerHTTP).healthy {
-					timeout, _ := r.inst().Lease()
+					timeout, _ := r.inst.Lease()
 					due = min(due, time.Duration(r.lastBeat.Load())+timeout)
 				}
 			}
-			if waits && (r.timer.prev == nil || ticks[r] > max(int64(due/wheelTick), w.at)) {
-				t.Errorf("%s: %v is due at %v and waits for tick %d", key, r.key(), due, ticks[r])
+			if waits && (r.timer.prev == nil || r.timer.tick > max(int64(due/wheelTick), w.at)) {
+				t.Errorf("%s: %v is due at %v and waits for tick %d", key, r.key(), due, r.timer.tick)
 			}
 		}
 	}

@@ -124,14 +124,14 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := sh.services[l.Service].find(l.Instance.identity())
-	if r == nil || r.inst().Marked {
+	if r == nil || r.inst.Marked {
 		return nil
 	}
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		return nil
 	}
-	timeout, remove := r.inst().Lease()
+	timeout, remove := r.inst.Lease()
 	removes := silence > remove && s.cfg.Expire && !s.isBraking(sh, r.svc, at)
 	if removes {
 		timeout = remove
@@ -220,6 +220,6 @@ func (s *Store) LeaseState(l Lease) (state LeaseState, ok bool) {
 	if h == nil {
 		return state, false
 	}
-	timeout, remove := r.inst().Lease()
+	timeout, remove := r.inst.Lease()
 	return LeaseState{Heard: time.Duration(r.lastBeat.Load()), Timeout: min(timeout, remove), Agent: s.agents.text(h.agent)}, true
 }

@@ -177,7 +177,7 @@ func (s *Store) refreshDrains(sh *shard, svc *service, ip string, m Meta) {
 		}
 		o := s.effectiveOverride(sh, r)
 		switch isDrained := o != nil && o.Drain != nil; {
-		case isDrained == r.inst().Drained:
+		case isDrained == r.inst.Drained:
 		case isDrained:
 			s.refresh(sh, r, m, OverrideSet, r.top.owner())
 		default:

@@ -46,7 +46,7 @@ func (s *Store) EachBeating(visit func(Ownership)) {
 }
 
 func (s *Store) describe(r *record, h *ownership) Ownership {
-	d := Ownership{Service: r.svc.key, Instance: r.inst(), Owner: h.owner()}
+	d := Ownership{Service: r.svc.key, Instance: r.inst, Owner: h.owner()}
 	if h.kind == OwnerHTTP {
 		d.LastBeat = time.Duration(r.lastBeat.Load())
 		d.Agent = s.agents.text(h.agent)

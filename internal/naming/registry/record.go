@@ -10,9 +10,10 @@ import (
 
 // record is one instance with its owners. The lock of the service's shard guards
 // everything but lastBeat, which is stored under the read lock. There may be millions of
-// records, so that fields that few need are behind one pointer, and a record takes 64 bytes.
+// records, so that fields that few need are behind one pointer.
 type record struct {
-	svc *service
+	svc  *service
+	inst *Instance // as readers see it
 	// lastBeat is the lease-clock time of the latest beat or registration of
 	// the HTTP owner, in nanoseconds.
 	lastBeat atomic.Int64
@@ -23,7 +24,6 @@ type record struct {
 
 // recordExtras holds the fields that few records need.
 type recordExtras struct {
-	inst  *Instance   // see [record.inst]
 	ip    string      // the canonical address, when it was ever registered in another spelling
 	below []ownership // earlier owners, latest first
 }
@@ -61,20 +61,12 @@ func (h *ownership) of(o Owner) bool {
 	return h.kind == o.Kind && (h.client == nil || h.client.id == o.Client)
 }
 
-// inst returns the instance as readers see it. Without extras, that is the registration of the sole owner.
-func (r *record) inst() *Instance {
-	if r.rare != nil {
-		return r.rare.inst
-	}
-	return r.top.base
-}
-
 // address returns the canonical address.
 func (r *record) address() string {
 	if r.rare != nil && r.rare.ip != "" {
 		return r.rare.ip
 	}
-	return r.inst().IP
+	return r.inst.IP
 }
 
 // below returns the earlier owners, latest first.
@@ -93,11 +85,10 @@ func (r *record) ownedBy(c *client) bool {
 	return r.top.client == c || slices.ContainsFunc(r.below(), func(h ownership) bool { return h.client == c })
 }
 
-// makeExtras returns r.rare, and creates it when it is nil. Call it before top.base changes: readers must
-// see the former instance until [Store.refresh] has emitted the change.
+// makeExtras returns r.rare, and creates it when it is nil.
 func (r *record) makeExtras() *recordExtras {
 	if r.rare == nil {
-		r.rare = &recordExtras{inst: r.top.base}
+		r.rare = &recordExtras{}
 	}
 	return r.rare
 }
@@ -115,15 +106,15 @@ func (r *record) compare(k InstanceKey) int {
 	if c := strings.Compare(r.address(), k.IP); c != 0 {
 		return c
 	}
-	if c := cmp.Compare(r.inst().Port, k.Port); c != 0 {
+	if c := cmp.Compare(r.inst.Port, k.Port); c != 0 {
 		return c
 	}
-	return strings.Compare(r.inst().Cluster, k.Cluster)
+	return strings.Compare(r.inst.Cluster, k.Cluster)
 }
 
 // key returns the identity by which the record is sorted.
 func (r *record) key() InstanceKey {
-	return InstanceKey{IP: r.address(), Port: r.inst().Port, Cluster: r.inst().Cluster}
+	return InstanceKey{IP: r.address(), Port: r.inst.Port, Cluster: r.inst.Cluster}
 }
 
 // ownershipOf returns the registration of owner, nil when it has none.
@@ -160,8 +151,6 @@ func (r *record) setLatest(h ownership) {
 		rare := r.makeExtras()
 		rare.below = slices.DeleteFunc(rare.below, func(have ownership) bool { return have.of(owner) })
 		rare.below = slices.Insert(rare.below, 0, r.top)
-	} else if h.base != r.top.base {
-		r.makeExtras()
 	}
 	r.top = h
 }
@@ -177,6 +166,9 @@ func (r *record) release(o Owner) {
 	}
 	if len(r.rare.below) == 0 {
 		r.rare.below = nil
+		if r.rare.ip == "" {
+			r.rare = nil
+		}
 	}
 }
 
@@ -229,13 +221,9 @@ func (r *record) shown(o *Override) *Instance {
 }
 
 // shareBase makes the registration of a sole owner the same object as the instance that
-// readers see, so that the record needs no extras. The health of the owner is stored separately.
+// readers see, to save memory. The health of the owner is stored separately.
 func (r *record) shareBase(o *Override) {
-	if o != nil || len(r.below()) > 0 {
-		return
-	}
-	r.top.base = r.inst()
-	if r.rare != nil && r.rare.ip == "" {
-		r.rare = nil
+	if o == nil && len(r.below()) == 0 {
+		r.top.base = r.inst
 	}
 }

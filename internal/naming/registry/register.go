@@ -192,23 +192,23 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 		serial = svc.serial(c)
 	}
 	h.base = s.registered(sh, svc, c, nil, serial)
-	r := &record{svc: svc, top: h}
+	r := &record{svc: svc, inst: h.base, top: h}
 	r.noteCanonicalIP(h.base.IP, key.IP)
 	if over := sh.overlay(svc.key, key); over != nil {
 		over.goneAt = present
 	}
 	if over := s.effectiveOverride(sh, r); over != nil {
-		r.makeExtras().inst = r.shown(over)
+		r.inst = r.shown(over)
 	}
 	svc.records = slices.Insert(svc.records, at, r)
 	svc.used.Store(true)
 	svc.countOwner(h.kind, 1)
-	s.count(r.inst(), 1)
+	s.count(r.inst, 1)
 	r.lastBeat.Store(int64(c.At.Lease))
 	s.scheduleCheck(sh, r)
 	s.emit(sh, Event{
 		Kind: InstanceRegistered, At: c.At, Cause: c.Cause, Service: svc.key,
-		Instance: r.inst(), Base: h.base, Owner: c.Owner, Revision: svc.changed(&c.Meta),
+		Instance: r.inst, Base: h.base, Owner: c.Owner, Revision: svc.changed(&c.Meta),
 	})
 }
 
@@ -228,7 +228,7 @@ func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Reg
 	} else {
 		r.svc.countOwner(h.kind, 1)
 	}
-	serial := r.inst().Serial
+	serial := r.inst.Serial
 	if h.kind == OwnerDurable {
 		serial = r.svc.durableSerial(c)
 	}
@@ -273,7 +273,7 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 	i.App = sh.interner.intern(i.App)
 	id := i.OwnID()
 	if i.Metadata != old.Metadata && len(svc.records) > 0 {
-		old = *svc.records[0].inst() // most instances of a service have the same metadata
+		old = *svc.records[0].inst // most instances of a service have the same metadata
 	}
 	if i.Metadata == old.Metadata && id == old.OwnID() {
 		i.Metadata = old.Metadata
@@ -289,8 +289,8 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 // metadata returns m in memory that is not the request's. Most instances of a service
 // have the same metadata and share it.
 func (sh *shard) metadata(svc *service, m Metadata) Metadata {
-	if len(svc.records) > 0 && svc.records[0].inst().Metadata == m {
-		return svc.records[0].inst().Metadata
+	if len(svc.records) > 0 && svc.records[0].inst.Metadata == m {
+		return svc.records[0].inst.Metadata
 	}
 	return Metadata(sh.interner.intern(string(m)))
 }
@@ -308,7 +308,7 @@ func (s *Store) Prepare(c *Register) {
 	}
 	switch r := svc.find(c.Instance.Key().identity()); {
 	case r != nil:
-		c.Instance.Serial = cmp.Or(r.inst().Serial, noSerial)
+		c.Instance.Serial = cmp.Or(r.inst.Serial, noSerial)
 	case !wantsSerial(c.Instance.Metadata):
 	case svc == nil:
 		c.Instance.Serial = 1
@@ -331,7 +331,7 @@ func (svc *service) serial(c *Register) int32 {
 	if serial == noSerial || serial == 0 && (c.remembered || !wantsSerial(c.Instance.Metadata)) {
 		return 0
 	}
-	return svc.freeSerial(serial, func(r *record) int32 { return r.inst().Serial })
+	return svc.freeSerial(serial, func(r *record) int32 { return r.inst.Serial })
 }
 
 // durableSerial is serial for a persistent instance, which may exist already. It
@@ -384,17 +384,17 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 	if kind == InstanceUpdated || kind == OwnerAdded {
 		e.Base = r.top.base
 	}
-	was := r.inst()
+	was := r.inst
 	now := r.shown(over)
 	same := sameRegistration(was, now) && was.Serial == now.Serial
 	flipped := was.Healthy != now.Healthy
 	if !same || flipped {
 		s.count(was, -1)
 		s.count(now, 1)
-		r.makeExtras().inst = now
+		r.inst = now
 		e.Revision = r.svc.changed(&m)
 	}
-	e.Instance = r.inst()
+	e.Instance = r.inst
 	r.shareBase(over)
 	s.scheduleCheck(sh, r)
 	if same && kind == InstanceUpdated {

@@ -163,7 +163,7 @@ func (s *Store) ReviveDurable(m Meta) {
 func (svc *service) unhealthyDurable() (keys []InstanceKey) {
 	for _, r := range svc.records {
 		if h := r.ownershipOfKind(OwnerDurable); h != nil && !h.healthy {
-			keys = append(keys, r.inst().Key())
+			keys = append(keys, r.inst.Key())
 		}
 	}
 	return keys

@@ -271,7 +271,7 @@ func (s *Store) useCluster(svc *service, name string) string {
 func (svc *service) removeUnusedClusters() {
 	used := make(map[string]bool)
 	for _, r := range svc.records {
-		used[r.inst().Cluster] = true
+		used[r.inst.Cluster] = true
 	}
 	svc.clusters = slices.DeleteFunc(slices.Clone(svc.clusters), func(c *Cluster) bool {
 		return !used[c.Name] && (svc.durable == nil || findCluster(svc.durable.clusters, c.Name) == nil)

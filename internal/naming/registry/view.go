@@ -155,7 +155,7 @@ func (svc *service) build() *View {
 		Instances: make([]*Instance, len(svc.records)), Revision: svc.revision, Changed: svc.changedAt,
 	}
 	for i, r := range svc.records {
-		v.Instances[i] = r.inst()
+		v.Instances[i] = r.inst
 	}
 	return v
 }
@@ -205,7 +205,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 	}
 	out := make([]InstanceStatus, len(svc.records))
 	for i, r := range svc.records {
-		st := InstanceStatus{Instance: r.inst(), SinceBeat: -1, Owners: []OwnerStatus{s.ownerStatus(&r.top)}}
+		st := InstanceStatus{Instance: r.inst, SinceBeat: -1, Owners: []OwnerStatus{s.ownerStatus(&r.top)}}
 		for _, h := range r.below() {
 			st.Owners = append(st.Owners, s.ownerStatus(&h))
 		}
@@ -216,7 +216,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 			over := o.Override
 			st.Override = &over
 		}
-		st.Mark = s.MarkOf(key, r.inst())
+		st.Mark = s.MarkOf(key, r.inst)
 		st.RegisteredWeight = r.seen().base.Weight
 		out[i] = st
 	}
@@ -261,7 +261,7 @@ func (s *Store) InstancesAt(key ServiceKey, ip string, port int32) []*Instance {
 		if at := r.key(); at.IP != k.IP || at.Port != k.Port {
 			break
 		}
-		list = append(list, r.inst())
+		list = append(list, r.inst)
 	}
 	return list
 }

@@ -9,12 +9,12 @@ import (
 // visits advances the wheel and returns the names of the records that it visits.
 func visits(w *wheel, now time.Duration) []string {
 	var names []string
-	w.advance(now, func(r *record) { names = append(names, r.inst().IP) })
+	w.advance(now, func(r *record) { names = append(names, r.inst.IP) })
 	slices.Sort(names)
 	return names
 }
 
-func wheelRecord(name string) *record { return &record{top: ownership{base: &Instance{IP: name}}} }
+func wheelRecord(name string) *record { return &record{inst: &Instance{IP: name}} }
 
 func TestWheel(t *testing.T) {
 	var w wheel
@@ -34,9 +34,8 @@ func TestWheel(t *testing.T) {
 		{749 * time.Millisecond, nil},
 		{750 * time.Millisecond, []string{"c"}}, // the whole tick is visited, possibly early
 		{750 * time.Millisecond, nil},
-		{1000 * time.Millisecond, []string{"a"}},
-		{500 * time.Millisecond, nil}, // an earlier time has no effect
-		{2 * time.Second, []string{"b"}},
+		{1000 * time.Millisecond, []string{"a", "b"}}, // scheduling b later did not move it
+		{500 * time.Millisecond, nil},                 // an earlier time has no effect
 		{63 * time.Second, nil},
 		{64 * time.Second, []string{"d"}}, // visited when the wheel's range ends
 		{10 * time.Hour, nil},
