@@ -45,9 +45,12 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 }
 
 // hasSuccessor reports whether both owner and another one have a registration.
-// An older connection is no successor: it may be that of a process that has vanished.
+// A detached connection is no successor. Neither is an older one, which may be that of a process that has vanished.
 func (r *record) hasSuccessor(owner Owner) bool {
-	isSuccessor := func(h ownership) bool { return !h.of(owner) && !h.owner().Client.isOlderThan(owner.Client) }
+	isSuccessor := func(h ownership) bool {
+		isDetached := h.client != nil && h.client.detached.Load()
+		return !h.of(owner) && !isDetached && !h.owner().Client.isOlderThan(owner.Client)
+	}
 	return r.ownershipOf(owner) != nil && slices.ContainsFunc(r.ownerships(), isSuccessor)
 }
 

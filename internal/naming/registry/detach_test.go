@@ -56,3 +56,22 @@ func TestDetachBesideOtherConnection(t *testing.T) {
 		}
 	}
 }
+
+// The ID of a connection has the time of its machine's clock, so a client's former connection can seem to be the newer one.
+func TestEndedConnectionIsNoSuccessor(t *testing.T) {
+	const former, present = "9000_10.0.0.1_5000", "2000_10.0.0.1_5001"
+	w := newWorld(t)
+	for _, id := range []ClientID{former, present} {
+		w.OpenClient(id)
+		w.register(connection(id), first)
+	}
+	w.must(&DetachClient{Meta: w.meta(), Client: former})
+	w.must(&MarkClientUnhealthy{Meta: w.meta(), Client: former})
+	w.rec.take()
+	w.must(&DetachClient{Meta: w.meta(), Client: present})
+	w.must(&CloseClient{Meta: w.meta(), Client: former})
+	w.events("owner removed orders 10.0.0.1:8080/DEFAULT")
+	if got := w.owners(first); got != present {
+		t.Errorf("owners %q, want %q", got, present)
+	}
+}
