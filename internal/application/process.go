@@ -53,7 +53,8 @@ func (p *Part) HasSameClient(other *Part) bool {
 	return isOwn && isTheirOwn && mine == theirs && p.IP == other.IP
 }
 
-// Group decides what a process is. It returns the indexes of the parts of each process, in the order of the parts.
+// Group decides what a process is. It returns a number for each part. The parts of one process have the same
+// number, which is the index of the first of them.
 //
 // Parts at one IP address are one process if:
 //
@@ -62,7 +63,7 @@ func (p *Part) HasSameClient(other *Part) bool {
 //   - they have one application and one port; or
 //   - they are the only Dubbo side and the only other side of an application there. Spring and Dubbo each
 //     have a connection of their own.
-func Group(parts []Part) [][]int {
+func Group(parts []Part) []int {
 	g := grouping{parts: parts, first: make([]int, len(parts)), spread: spreadConnections(parts)}
 	byHost := map[string][]int{}
 	for i := range parts {
@@ -75,12 +76,10 @@ func Group(parts []Part) [][]int {
 			g.joinSides(host)
 		}
 	}
-	byFirst := make([][]int, len(parts))
 	for i := range parts {
-		first := g.find(i)
-		byFirst[first] = append(byFirst[first], i)
+		g.first[i] = g.find(i)
 	}
-	return slices.DeleteFunc(byFirst, func(process []int) bool { return process == nil })
+	return g.first
 }
 
 // spreadConnections returns the connections that register for several IP addresses.
@@ -202,19 +201,24 @@ func Processes(all []registry.Ownership) []Process {
 		}
 	}
 	var processes []Process
-	for _, indexes := range Group(parts) {
-		p := Process{IP: parts[indexes[0]].IP}
-		for _, i := range indexes {
-			if i > 0 && owned[i].Instance == owned[i-1].Instance {
-				continue // a further owner
-			}
-			p.Ports = append(p.Ports, parts[i].Port)
-			p.Registrations = append(p.Registrations, Registration{App: parts[i].App, Service: owned[i].Service, Instance: owned[i].Instance})
+	index := make([]int, len(parts)) // into processes, by the first part
+	for i, first := range Group(parts) {
+		if i == first {
+			index[i] = len(processes)
+			processes = append(processes, Process{IP: parts[i].IP})
 		}
+		if i > 0 && owned[i].Instance == owned[i-1].Instance {
+			continue // a further owner
+		}
+		p := &processes[index[first]]
+		p.Ports = append(p.Ports, parts[i].Port)
+		p.Registrations = append(p.Registrations, Registration{App: parts[i].App, Service: owned[i].Service, Instance: owned[i].Instance})
+	}
+	for i := range processes {
+		p := &processes[i]
 		slices.Sort(p.Ports)
 		p.Ports = slices.Compact(p.Ports)
 		p.chooseNames()
-		processes = append(processes, p)
 	}
 	return processes
 }

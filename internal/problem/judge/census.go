@@ -51,9 +51,9 @@ func (j *Judge) Census() []Remembered {
 			}
 		}
 		for _, process := range j.processes(missing) {
-			var losses []Departure
-			for _, i := range process {
-				losses = append(losses, *missing[i].Left)
+			losses := make([]Departure, len(process))
+			for i, inst := range process {
+				losses[i] = *inst.Left
 			}
 			r.Missing = append(r.Missing, losses)
 		}

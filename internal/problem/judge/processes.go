@@ -20,13 +20,30 @@ func (j *Judge) part(inst *instance) application.Part {
 	return p
 }
 
-// processes returns the indexes of the instances of each process.
-func (j *Judge) processes(instances []*instance) [][]int {
-	parts := make([]application.Part, len(instances))
+// processes groups instances of one application, which are sorted by address.
+func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
+	var sharing []*instance // those that have another one at their IP address
+	var parts []application.Part
 	for i, inst := range instances {
-		parts[i] = j.part(inst)
+		if i > 0 && instances[i-1].IP == inst.IP || i+1 < len(instances) && instances[i+1].IP == inst.IP {
+			sharing = append(sharing, inst)
+			parts = append(parts, j.part(inst))
+		} else {
+			processes = append(processes, instances[i:i+1])
+		}
 	}
-	return application.Group(parts)
+	if len(sharing) == 0 {
+		return processes
+	}
+	index := make([]int, len(sharing))
+	for i, first := range application.Group(parts) {
+		if i == first {
+			index[i] = len(processes)
+			processes = append(processes, nil)
+		}
+		processes[index[first]] = append(processes[index[first]], sharing[i])
+	}
+	return processes
 }
 
 // noteDubbo records that Dubbo has registered a service at a port. One flag for each instance would take more memory.

@@ -39,8 +39,7 @@ func (j *Judge) shortage(a *app) (s shortage) {
 	}
 	for _, process := range j.processes(counted) {
 		isUp, isWell := false, false
-		for _, i := range process {
-			inst := counted[i]
+		for _, inst := range process {
 			isUp = isUp || inst.Up
 			isWell = isWell || inst.Up && !inst.isLooping(j.Now)
 		}
