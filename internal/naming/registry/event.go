@@ -91,6 +91,8 @@ type Event struct {
 	// from the change to the acknowledgement, 0 when the push reported no change.
 	Subscriber *Subscriber
 	Took       time.Duration
+	// Subscription is the new subscription of a [Subscribed] event. A sink may keep it.
+	Subscription *Subscriber
 }
 
 // ChangesView reports whether subscribers of the service must be told.

@@ -132,7 +132,7 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 		sh.udpSubs++
 	}
 	sh.subs[kept.Service] = subs.with(kept)
-	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: kept.describe()})
+	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: kept.describe(), Subscription: kept})
 	return nil
 }
 

@@ -13,7 +13,7 @@ func (m *Monitor) Emit(e *registry.Event) {
 	c := judge.Change{Kind: e.Kind, At: e.At.Wall, Cause: e.Cause, Service: e.Service, Instance: e.Instance, Client: e.Owner.Client}
 	switch {
 	case e.Kind == registry.Subscribed:
-		m.queue.noteSubscriber(e.Service)
+		m.queue.noteSubscriber(e.Subscription)
 		return
 	case e.Kind == registry.NamespaceRemoved:
 		c.Service.Namespace = strings.Clone(e.Detail)

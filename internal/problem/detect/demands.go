@@ -16,22 +16,53 @@ const maxListsRead = 64
 func (m *Monitor) collectDemands(now int64) {
 	c := &callers{judge: m.judge, now: command.Instant{Wall: now, Lease: m.cfg.Registry.Now().Lease}}
 	addLookup := c.addLookup // one function for all services, because it is allocated
-	collect := func(key registry.ServiceKey) {
-		c.readSubscribers(key, m.cfg.Registry.Audience(key))
+	collect := func(key registry.ServiceKey, subscribers []*registry.Subscriber) {
+		c.readSubscribers(key, subscribers)
 		m.cfg.Registry.LastLookups(key, addLookup)
 		for _, d := range c.best {
-			m.addOwnFact(fact{Demand: &d}, now)
+			m.addDemand(&d, now)
 		}
 	}
-	for key := range m.queue.takeSubscribed() {
-		collect(key)
+	m.addPostponedDemands(now)
+	for key, newest := range m.queue.takeSubscribed() {
+		// A caller that cannot start without the service may have left already.
+		collect(key, append(slices.Clip(m.cfg.Registry.Audience(key)), newest))
 	}
 	if all := isDue(&m.demandsRead, now, demandEvery); all || isDue(&m.urgentRead, now, second/2) {
 		m.judge.EachService(func(key registry.ServiceKey, isUrgent bool) {
 			if all || isUrgent {
-				collect(key)
+				collect(key, m.cfg.Registry.Audience(key))
 			}
 		})
+	}
+}
+
+// listKey identifies a list that callers ask for.
+type listKey struct {
+	service  registry.ServiceKey
+	clusters string
+}
+
+// addDemand gives a demand to the judge, or postpones it while its caller may turn out to be a provider. Of the
+// postponed demands for one list, the first is kept.
+func (m *Monitor) addDemand(d *judge.Demand, now int64) {
+	if !m.judge.MayBeProvider(d, now) {
+		m.addOwnFact(fact{Demand: d}, now)
+		return
+	}
+	key := listKey{d.Service, d.Clusters}
+	if m.postponed[key] == nil && len(m.postponed) < maxQueued {
+		m.postponed[key] = d
+	}
+}
+
+// addPostponedDemands gives the judge the demands whose time has come, even if their callers have left.
+func (m *Monitor) addPostponedDemands(now int64) {
+	for key, d := range m.postponed {
+		if !m.judge.MayBeProvider(d, now) {
+			delete(m.postponed, key)
+			m.addOwnFact(fact{Demand: d}, now)
+		}
 	}
 }
 
@@ -62,13 +93,13 @@ func (c *callers) readSubscribers(service registry.ServiceKey, subscribers []*re
 		if !c.isBetter(&d) || sub.App == opsv1.MirrorApp {
 			continue // true of most subscribers, and identifying a caller takes time
 		}
-		d.Caller = callerOf(sub)
+		d.Caller = callerOf(sub, d.Caller.Since)
 		c.keep(&d)
 	}
 }
 
-func callerOf(sub *registry.Subscriber) judge.Caller {
-	caller := judge.Caller{Connection: sub.Client.Hash(), Since: sub.Since.Wall}
+func callerOf(sub *registry.Subscriber, since int64) judge.Caller {
+	caller := judge.Caller{Connection: sub.Client.Hash(), Since: since}
 	if sub.Client == "" {
 		caller.IP = sub.Addr.Addr().Unmap().String()
 	}

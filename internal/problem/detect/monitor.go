@@ -73,9 +73,10 @@ type Monitor struct {
 	mu        sync.Mutex
 	judge     *judge.Judge
 	factLog   factLog
-	peers     map[string]*peer // by member ID
-	startedAt int64            // 0 before Run
-	lastNow   int64            // see [Monitor.noteTime]
+	peers     map[string]*peer          // by member ID
+	postponed map[listKey]*judge.Demand // see [Monitor.addDemand]
+	startedAt int64                     // 0 before Run
+	lastNow   int64                     // see [Monitor.noteTime]
 	// restoredAt is when this server started from a backup, or 0.
 	restoredAt int64
 	coverage   coverage
@@ -113,6 +114,8 @@ func New(cfg Config) *Monitor {
 		judge: judge.New(),
 		peers: map[string]*peer{},
 		list:  &List{},
+
+		postponed: map[listKey]*judge.Demand{},
 	}
 	if cfg.Members != nil {
 		cfg.Members.Handle(callProblems, m.answer)

@@ -27,8 +27,8 @@ type changeQueue struct {
 	mu      sync.Mutex
 	batches []*batch // all but the last are full
 	dropped bool
-	// subscribed has the services with a new subscriber.
-	subscribed map[registry.ServiceKey]struct{}
+	// subscribed has the newest subscriber of each service that has a new one.
+	subscribed map[registry.ServiceKey]*registry.Subscriber
 }
 
 func (q *changeQueue) add(c *judge.Change) {
@@ -77,19 +77,20 @@ func (q *changeQueue) drain(visit func(*judge.Change)) (dropped bool) {
 	return dropped
 }
 
-func (q *changeQueue) noteSubscriber(key registry.ServiceKey) {
+func (q *changeQueue) noteSubscriber(sub *registry.Subscriber) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.subscribed == nil {
-		q.subscribed = map[registry.ServiceKey]struct{}{}
+		q.subscribed = map[registry.ServiceKey]*registry.Subscriber{}
 	}
 	if len(q.subscribed) < maxQueued {
-		q.subscribed[key] = struct{}{}
+		q.subscribed[sub.Service] = sub
 	}
 }
 
-// takeSubscribed returns the services that have had a new subscriber since the last call.
-func (q *changeQueue) takeSubscribed() map[registry.ServiceKey]struct{} {
+// takeSubscribed returns the newest subscriber of each service that has had a new one since the last call. It may have
+// left since.
+func (q *changeQueue) takeSubscribed() map[registry.ServiceKey]*registry.Subscriber {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	subscribed := q.subscribed

@@ -29,6 +29,7 @@ func (m *Monitor) noteTime(now int64) {
 		p.answeredAt = min(p.answeredAt, now)
 	}
 	m.factLog = factLog{first: m.factLog.end()}
+	clear(m.postponed)
 	m.demandsRead = 0
 	m.usesRead = 0
 }

@@ -130,17 +130,23 @@ func (j *Judge) dropOwnDemands(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.isOwn(svc, d.Caller, d.At) })
 }
 
+// MayBeProvider reports whether a demand must wait before it is recorded: its caller has just subscribed to an empty
+// list, as a provider does before it registers.
+func (j *Judge) MayBeProvider(d *Demand, now int64) bool {
+	svc := j.services[d.Service]
+	return svc != nil && now-d.Caller.Since < registerTime && !svc.list(d.Clusters).served
+}
+
 // RecordDemand records a demand. It reports whether the other members need to learn of it.
 func (j *Judge) RecordDemand(next *Demand) bool {
 	svc := j.services[next.Service]
 	if svc == nil {
 		return j.recordUnknownDemand(next)
 	}
-	l := svc.list(next.Clusters)
-	mayBeStarting := next.At-next.Caller.Since < registerTime && !l.served
-	if mayBeStarting || j.isOwn(svc, next.Caller, next.At) {
+	if j.isOwn(svc, next.Caller, next.At) {
 		return false
 	}
+	l := svc.list(next.Clusters)
 	d := svc.demandFor(next)
 	if d == nil || next.At-d.At < d.precision(l.last) {
 		return false
