@@ -49,6 +49,7 @@ func (m *misreadings) check(n, key *yaml.Node, name uint64) {
 	switch n.Kind {
 	case yaml.ScalarNode:
 		m.warn(n, misreadValue(n, key))
+		m.checkCutSecret(n, key)
 		m.checkSwallowedItem(n)
 		m.checkRepeat(n, name)
 	case yaml.SequenceNode:
@@ -99,17 +100,45 @@ func (m *misreadings) checkSwallowedItem(n *yaml.Node) {
 	if !isPlain(n) || !hasDash {
 		return
 	}
+	if !strings.HasPrefix(m.line(n.Line+1), "- ") {
+		return
+	}
+	if line := m.line(n.Line); strings.HasSuffix(line, before) && !strings.HasSuffix(line, n.Value) {
+		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a part of this text, and not as an item of a list; check its indentation"))
+	}
+}
+
+// checkCutSecret warns of a secret that one space and one word with a # follow. An ordinary comment has a space after
+// its #, several words, or several spaces before it. ${PLACEHOLDER} and ENC(TEXT) are complete without the rest.
+func (m *misreadings) checkCutSecret(n, key *yaml.Node) {
+	if !isPlain(n) || !word.MatchString(n.LineComment) || !namesSecret(key) || strings.HasSuffix(n.Value, "}") || strings.HasSuffix(n.Value, ")") {
+		return
+	}
+	if n.Value != "" && strings.HasSuffix(m.line(n.Line), n.Value+" "+n.LineComment) {
+		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there; put the whole value in quotes, or a space after the # of a comment"))
+	}
+}
+
+// line returns the line with a number from 1, without spaces at its ends, or "".
+func (m *misreadings) line(number int) string {
 	if m.lines == nil {
 		for line := range strings.Lines(m.text) {
 			m.lines = append(m.lines, strings.TrimSpace(line))
 		}
 	}
-	if n.Line >= len(m.lines) || !strings.HasPrefix(m.lines[n.Line], "- ") {
-		return
+	if number > len(m.lines) {
+		return ""
 	}
-	if line := m.lines[n.Line-1]; strings.HasSuffix(line, before) && !strings.HasSuffix(line, n.Value) {
-		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a part of this text, and not as an item of a list; check its indentation"))
+	return m.lines[number-1]
+}
+
+// namesSecret reports whether the value of a key is a secret, and not a switch such as use-token.
+func namesSecret(key *yaml.Node) bool {
+	if !secretKey.MatchString(key.Value) {
+		return false
 	}
+	name := key.Value[strings.LastIndexByte(key.Value, '.')+1:]
+	return !switchKey.MatchString(name)
 }
 
 func isEmpty(n *yaml.Node) bool { return isPlain(n) && n.Value == "" }
@@ -117,8 +146,11 @@ func isEmpty(n *yaml.Node) bool { return isPlain(n) && n.Value == "" }
 var (
 	// textKey matches the keys whose values are texts, also if they look like numbers. Of these, secretKey
 	// matches those whose values may have any characters.
-	textKey   = regexp.MustCompile(`(?i)(password|passwd|pwd|secret|token|salt|version|phone|mobile|namespace|(user|access|secret|private|api)[-_]?(name|key))$`)
-	secretKey = regexp.MustCompile(`(?i)(password|passwd|pwd|secret|token|salt)$`)
+	textKey   = regexp.MustCompile(`(?i)(password|passwd|passphrase|pwd|secret|token|salt|version|phone|mobile|namespace|(user|access|secret|private|api)[-_]?(name|key))$`)
+	secretKey = regexp.MustCompile(`(?i)(password|passwd|passphrase|pwd|secret|token|salt|(access|secret|private|api)[-_]?key)$`)
+	// switchKey matches the keys that begin with a verb or a similar word, in any of Spring's spellings.
+	switchKey = regexp.MustCompile(`^(?i:is|has|no|with|without|auto|use|allow|permit|enable|disable|require|need|force|skip|ignore|check|verify|validate|` +
+		`show|hide|mask|log|print|send|include|save|remember|cache|encrypt|decrypt|hash|change|reset|renew|rotate|reuse|generate)[-_A-Z]`)
 	// octalKey matches the keys whose values may be meant as octal numbers, and placeKey those that may have the value NO.
 	octalKey = regexp.MustCompile(`(?i)mode|perm|mask`)
 	placeKey = regexp.MustCompile(`(?i)(country|countries|region|locales?|lang|languages?)([-_]?codes?)?$`)
@@ -169,6 +201,8 @@ func misreadValue(n, key *yaml.Node) (reason phrase.Phrase) {
 		return phrase.New("yaml-wide-quotes", "typographic quotes are read as a part of the value; use ASCII quotes")
 	case strings.EqualFold(value, "no") && placeKey.MatchString(key.Value):
 		return phrase.New("spring-value-boolean", "Spring reads this value as false; put it in quotes")
+	case isRewrittenBoolean(value) && namesSecret(key):
+		return phrase.New("spring-rewritten-boolean", "Spring reads this as a boolean, so the application gets the text true or false; put it in quotes")
 	case !strings.Contains("0123456789+-.", value[:1]):
 		return reason
 	case sexagesimal.MatchString(value):
@@ -187,7 +221,7 @@ func misreadNothing(n, key *yaml.Node) (reason phrase.Phrase) {
 	switch {
 	case n.Anchor != "":
 		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty; if it is a part of the value, put the value in quotes")
-	case colour.MatchString(comment), word.MatchString(comment) && secretKey.MatchString(key.Value):
+	case colour.MatchString(comment), word.MatchString(comment) && namesSecret(key):
 		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty; if it is a part of the value, put the value in quotes")
 	}
 	return reason
@@ -204,6 +238,15 @@ func isOverflow(text string) bool {
 	}
 	f, err := strconv.ParseFloat(text, 64)
 	return err != nil && math.IsInf(f, 0)
+}
+
+// isRewrittenBoolean reports whether a plain scalar is a boolean that Java prints differently, such as yes or TRUE.
+func isRewrittenBoolean(text string) bool {
+	if len(text) > len("false") {
+		return false
+	}
+	read := resolve(text)
+	return read.tag == "!!bool" && read.text != text
 }
 
 // isRewrittenNumber reports whether a plain scalar is a number that Java prints differently.
