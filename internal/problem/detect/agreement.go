@@ -102,12 +102,30 @@ func (l *List) beginnings() map[uint32]int64 {
 	return since
 }
 
-// agreedSince returns the earliest time at which a member has seen a problem begin, so that all show the same.
-func (m *Monitor) agreedSince(id string, own time.Time) time.Time {
+// date gives problems the beginnings that they have in the list. A member dates what it reports, and the others take
+// its word, however late they hear of a problem.
+func (l *List) date(reported []problem.Problem) {
+	if len(reported) == 0 {
+		return
+	}
+	since := make(map[string]time.Time, len(l.Problems))
+	for i := range l.Problems {
+		since[l.Problems[i].ID()] = l.Problems[i].Since
+	}
+	for i := range reported {
+		reported[i].Since = since[reported[i].ID()]
+	}
+}
+
+// agreedSince returns the earliest time at which a member has seen a problem begin, so that all show the same. If the
+// problem is not dated, own is merely when this member has first seen it, which may be at its start. A dated problem
+// that another member has seen much earlier is an earlier one with the same ID.
+func (m *Monitor) agreedSince(id string, own time.Time, isDated bool) time.Time {
 	agreed := own
 	for _, p := range m.peers {
-		since := p.since[hashOfID(id)]
-		if since < agreed.UnixMilli() && own.UnixMilli()-since <= sinceSlack {
+		since, isListed := p.since[hashOfID(id)]
+		isSame := !isDated || own.UnixMilli()-since <= sinceSlack
+		if isListed && isSame && since < agreed.UnixMilli() {
 			agreed = time.UnixMilli(since)
 		}
 	}

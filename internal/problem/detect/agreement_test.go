@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
@@ -106,5 +108,54 @@ func TestMembersShowOneBeginning(t *testing.T) {
 				t.Errorf("%s has %v, want %v", m.name, got, want)
 			}
 		}
+	})
+}
+
+// A member may hear late of what another reports, and may start long after a problem that all find has begun.
+func TestLateMembersShowTheSameBeginning(t *testing.T) {
+	login := problem.Problem{Kind: opsv1.KindLogin, Subject: "clients", Local: true}
+	filter := problem.Problem{Kind: opsv1.KindNotifyFailing, Subject: "chat (filter)"}
+	limit := problem.Problem{Kind: opsv1.KindConfigLimit, Subject: "count"}
+	simulate(t, 3, func(r *rig) {
+		owner, restarted, cut := r.members[0], r.members[1], r.members[2]
+		report := func(m *member, problems ...problem.Problem) { r.locked(func() { m.own = problems }) }
+		wantBeginning := func(want time.Time, count int) {
+			t.Helper()
+			r.pass(5 * time.Second)
+			for _, m := range r.members {
+				problems := m.problems()
+				differs := func(p problem.Problem) bool { return !p.Since.Equal(want) }
+				if len(problems) != count || slices.ContainsFunc(problems, differs) {
+					t.Fatalf("%s lists %+v, want %d problems since %v", m.name, problems, count, want)
+				}
+			}
+		}
+		nextRound := func() time.Time { return time.Now().Add(roundTime) }
+
+		restarted.kill()
+		r.locked(func() { cut.isCut = true })
+		r.pass(time.Second)
+		began := nextRound()
+		report(owner, login, filter, limit)
+		r.pass(time.Minute)
+		report(restarted, limit)
+		report(cut, limit)
+		restarted.start()
+		r.locked(func() { cut.isCut = false })
+		wantBeginning(began, 3)
+
+		// The problem ends and opens again, while one member still lists the first.
+		report(restarted)
+		report(cut)
+		report(owner, login)
+		wantBeginning(began, 1)
+		r.locked(func() { cut.isCut = true })
+		report(owner)
+		r.pass(time.Minute)
+		began = nextRound()
+		report(owner, login)
+		r.pass(time.Minute)
+		r.locked(func() { cut.isCut = false })
+		wantBeginning(began, 1)
 	})
 }

@@ -30,7 +30,7 @@ func (l *List) OfService(key registry.ServiceKey) *problem.Problem { return l.by
 
 // newList returns a list with the first problem of each ID. Problems that were open before keep their
 // times. The list overwrites the slice all, to save memory: a lost network can open a problem for every
-// service.
+// service. It also dates the problems that this member reports to the others.
 func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	before := make(map[string]*problem.Problem, len(m.list.Problems))
 	for i := range m.list.Problems {
@@ -49,6 +49,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 		}
 		seen[id] = true
 		p.Severity = cmp.Or(p.Severity, problem.Warning)
+		isDated := !p.Since.IsZero()
 		if old := before[id]; old != nil {
 			p.Opened = old.Opened
 			p.Since = cmp.Or(p.Since, old.Since)
@@ -58,7 +59,9 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 			p.Since = cmp.Or(p.Since, time.UnixMilli(now))
 			opened = append(opened, p)
 		}
-		p.Since = m.agreedSince(id, p.Since)
+		if !p.Local {
+			p.Since = m.agreedSince(id, p.Since, isDated)
+		}
 		m.complete(&p)
 		list.Problems = append(list.Problems, p)
 	}
@@ -70,6 +73,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 			list.byService[registry.ServiceKey(*p.Service)] = p
 		}
 	}
+	list.date(m.shared)
 	m.logChanges(opened, before)
 	m.noteEnded(before, now)
 	return list

@@ -40,7 +40,7 @@ type question struct {
 type report struct {
 	// Run is new at each start of the member.
 	Run string `json:"run"`
-	// Problems are those that the member's components report.
+	// Problems are those that the member's components report, with their beginnings. v0.4.0 leaves out most beginnings.
 	Problems []problem.Problem `json:"problems,omitempty"`
 	// Facts are consecutive, and Next is the number of the fact after the last one.
 	Facts      []fact          `json:"facts,omitempty"`
@@ -206,6 +206,7 @@ func (m *Monitor) applyReports(reports []memberReport) {
 		}
 		p.failure = r.Err.Error()
 		p.differsSince = nil
+		p.since = nil
 	}
 	m.peers = peers
 }

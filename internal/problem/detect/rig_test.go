@@ -60,7 +60,7 @@ type member struct {
 	saved   []byte
 	// killed is set while the member stops without a chance to save.
 	killed bool
-	own    []problem.Problem // what its source returns; set before the member starts
+	own    []problem.Problem // what its source returns; rig.mu guards it
 	// isCut is true while its calls to other members fail, and theirs to it. It still gets the log. rig.mu guards it.
 	isCut bool
 }
@@ -129,7 +129,11 @@ func (r *rig) locked(change func()) {
 func (m *member) start() {
 	r := m.rig
 	cfg := Config{
-		Registry: m.core, Configs: m.configs, Source: func() []problem.Problem { return m.own }, Storage: m, ReconnectTime: reconnectTime,
+		Registry: m.core, Configs: m.configs, Storage: m, ReconnectTime: reconnectTime,
+		Source: func() (list []problem.Problem) {
+			r.locked(func() { list = m.own })
+			return list
+		},
 		Resolutions: func() (list []problem.Resolution) {
 			r.locked(func() { list = r.resolutions })
 			return list
