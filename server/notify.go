@@ -22,7 +22,7 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 	return notify.New(s.cfg.Notify, notify.Deps{
 		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.logger,
 		Others: c.others(), InForce: c.inForce.targetNames, Site: c.inForce.namedSite,
-		Namespaces: c.namespaceNames,
+		Names: func() notify.Names { return c.namesInUse(monitor) },
 		Problems: func() notify.View {
 			list := monitor.List()
 			return notify.View{Open: list.Problems, Ends: list.Ends, Settled: list.Settled, IsMember: c.isMember}
@@ -36,16 +36,21 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 	}), nil
 }
 
-// namespaceNames returns the display names of the namespaces that were created or are in use, by their IDs.
-func (c *cores) namespaceNames() map[string]string {
+// namesInUse returns the names that filters can match. After a restart, the monitor remembers the applications that
+// have not registered again yet, and so their namespaces.
+func (c *cores) namesInUse(monitor *detect.Monitor) notify.Names {
+	applications := monitor.Applications()
 	names := map[string]string{registry.DefaultNamespace: registry.DefaultNamespace}
+	for _, app := range applications {
+		names[app.Namespace] = app.Namespace
+	}
 	for _, id := range slices.AppendSeq(c.core.ServiceNamespaces(), maps.Keys(c.configs.Counts())) {
 		names[id] = id
 	}
 	for _, n := range c.core.Namespaces() {
 		names[n.ID] = n.Name
 	}
-	return names
+	return notify.Names{Namespaces: names, Applications: applications}
 }
 
 // isMember reports whether a member has an address for the other members.

@@ -195,6 +195,6 @@ type NotifyResult struct {
 	Answer string `json:"answer,omitempty"`
 	// Error says why the message was not delivered. It is empty after a success.
 	Error string `json:"error,omitempty"`
-	// Warning names the filters of the target that match no namespace.
+	// Warning names the filters of the target that match nothing.
 	Warning string `json:"warning,omitempty"`
 }

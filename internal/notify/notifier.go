@@ -54,8 +54,8 @@ type Deps struct {
 	Others members.Cluster
 	// InForce returns the names of the cluster's targets. If it is nil, those of this server are in force.
 	InForce func() []string
-	// Namespaces returns the display names of the namespaces that were created or are in use, by their IDs. It may be nil.
-	Namespaces func() map[string]string
+	// Names returns the names that filters can match. It may be nil.
+	Names func() Names
 	// Site returns the name of this site for messages, or "" for a cluster that has no name. It may be nil.
 	Site func() string
 	// Self returns the address of this member for clients. ConsoleURL returns the address of its console.
@@ -74,6 +74,10 @@ type Notifier struct {
 	deps      Deps
 	transport *http.Transport // nil if deps has one
 	workers   []*worker
+
+	mu        sync.Mutex // guards the following fields
+	ofFilters []problem.Problem
+	checkedAt time.Time // when ofFilters was found
 }
 
 // New returns a notifier for a valid configuration.
@@ -99,7 +103,7 @@ func New(cfg Config, deps Deps) *Notifier {
 		if t.hasShortKey() {
 			log.Warn("the key of a webhook has fewer than 24 bytes, so its signatures are easier to forge")
 		}
-		n.workers = append(n.workers, &worker{deps: &n.deps, sender: newSender(t, deps.Transport), log: log})
+		n.workers = append(n.workers, &worker{deps: &n.deps, sender: newSender(t, deps.Transport), log: log, contradictions: t.contradictions()})
 	}
 	return n
 }
@@ -144,7 +148,7 @@ func (n *Notifier) names() (names []string) {
 	return names
 }
 
-// Problems returns the targets that keep failing, or whose filters cannot work. It is a [problem.Source].
+// Problems returns the targets that keep failing, or whose filters match nothing. It is a [problem.Source].
 func (n *Notifier) Problems() (list []problem.Problem) {
 	for _, w := range n.workers {
 		if p := w.problem.Load(); p != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 const (
@@ -109,7 +110,8 @@ func (n *Notifier) sendTests(ctx context.Context, q testQuestion) testAnswer {
 
 // test sends a test message. It may be called while the worker runs.
 func (w *worker) test(ctx context.Context, user string) opsv1.NotifyResult {
-	result := opsv1.NotifyResult{Target: w.target.Name, Format: w.target.Format, Warning: w.target.unmatchedNamespaces(w.deps.Namespaces).EN}
+	found := w.checkFilters(w.deps.namesOnce())
+	result := opsv1.NotifyResult{Target: w.target.Name, Format: w.target.Format, Warning: problem.Join(found.faults, found.unknownApplications).EN}
 	if !w.deps.isInForce(w.target.Name) {
 		result.Error = "the cluster does not use this target yet; give all members the same notify.targets"
 		return result

@@ -42,6 +42,8 @@ type worker struct {
 	*sender
 	deps *Deps
 	log  *slog.Logger
+	// contradictions are those of the target. They never change, so any goroutine may read them.
+	contradictions []problem.Text
 
 	// The state as the leader:
 	progress *progress // nil unless this member is the leader

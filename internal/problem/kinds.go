@@ -13,6 +13,8 @@ type Kind struct {
 	Name string
 	// Severities lists the possible severities, the usual one first.
 	Severities []Severity
+	// InNamespace is set for the problems of services and versions. The others concern the server.
+	InNamespace bool
 	// Alert is the rule of deploy/prometheus/alerts.yaml that selects the kind. It is empty for a note,
 	// and if a rule reads another metric instead.
 	Alert string
@@ -48,13 +50,13 @@ var (
 // the overview, the silences of restarts and `rollcall doctor` are derived from it. Tests compare it with the
 // constants of packages opsv1 and consensus, the alerts and the manual.
 var kinds = []Kind{
-	{Name: opsv1.KindServiceDown, Severities: usuallyCritical, Alert: "RollcallServiceDown"},
-	{Name: opsv1.KindServiceDegraded, Severities: usuallyWarning, Alert: "RollcallServiceDegraded"},
-	{Name: opsv1.KindServiceShrunk, Severities: onlyNote},
-	{Name: opsv1.KindServiceUnknown, Severities: onlyNote},
-	{Name: opsv1.KindServicesUnlisted, Severities: usuallyCritical, Alert: anyProblem},
-	{Name: opsv1.KindHarmfulVersion, Severities: usuallyCritical, Alert: "RollcallHarmfulVersion"},
-	{Name: opsv1.KindExpiryDelayed, Severities: onlyWarning, Warning: opsv1.WarnExpiryHeld},
+	{Name: opsv1.KindServiceDown, Severities: usuallyCritical, InNamespace: true, Alert: "RollcallServiceDown"},
+	{Name: opsv1.KindServiceDegraded, Severities: usuallyWarning, InNamespace: true, Alert: "RollcallServiceDegraded"},
+	{Name: opsv1.KindServiceShrunk, Severities: onlyNote, InNamespace: true},
+	{Name: opsv1.KindServiceUnknown, Severities: onlyNote, InNamespace: true},
+	{Name: opsv1.KindServicesUnlisted, Severities: usuallyCritical, InNamespace: true, Alert: anyProblem},
+	{Name: opsv1.KindHarmfulVersion, Severities: usuallyCritical, InNamespace: true, Alert: "RollcallHarmfulVersion"},
+	{Name: opsv1.KindExpiryDelayed, Severities: onlyWarning, InNamespace: true, Warning: opsv1.WarnExpiryHeld},
 
 	{Name: opsv1.KindConfigLimit, Severities: onlyWarning, Check: "configurations", Warning: opsv1.WarnConfigLimit},
 	{Name: opsv1.KindConfigLoop, Severities: onlyWarning, Check: "configurations"},
@@ -66,7 +68,7 @@ var kinds = []Kind{
 	{Name: opsv1.KindOverloaded, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindCertificate, Severities: usuallyWarning, Warning: opsv1.WarnCertificate},
 	{Name: opsv1.KindLogin, Severities: onlyWarning, Alert: anyProblem, Check: "logins", Warning: opsv1.WarnLogin},
-	{Name: opsv1.KindNotifyFailing, Severities: onlyWarning, Alert: "RollcallNotificationsFail"},
+	{Name: opsv1.KindNotifyFailing, Severities: []Severity{Warning, Note}, Alert: "RollcallNotificationsFail"},
 	{Name: opsv1.KindTargetMissing, Severities: onlyCritical, Alert: anyProblem},
 	{Name: opsv1.KindSettingsPending, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindSettingsEnded, Severities: onlyWarning, Alert: anyProblem},

@@ -155,8 +155,8 @@ func describeProblemCount(list *opsv1.Problems) string {
 	return text
 }
 
-// checkProblems reports the open problems that no other check reports.
-func (d *doctor) checkProblems(ctx context.Context) (findings []finding) {
+// checkProblems reports the open problems, and the notes about the server, that no other check reports.
+func (d *doctor) checkProblems(ctx context.Context) []finding {
 	list, err := readProblems(ctx, d.Client)
 	switch {
 	case err != nil:
@@ -164,6 +164,17 @@ func (d *doctor) checkProblems(ctx context.Context) (findings []finding) {
 	case list == nil:
 		return []finding{unknown("this server is too old to notice services that are down")}
 	}
+	findings := d.problemFindings(list)
+	for _, note := range list.NoteIncidents {
+		kind := problem.KindOf(note.Kind)
+		if !kind.InNamespace && kind.Check == "" {
+			findings = append(findings, findingOf(&note.Problem, d.ShownNames()))
+		}
+	}
+	return findings
+}
+
+func (d *doctor) problemFindings(list *opsv1.Problems) (findings []finding) {
 	problems := slices.DeleteFunc(slices.Clone(list.Incidents), func(p opsv1.Incident) bool { return problem.KindOf(p.Kind).Check != "" })
 	more := max(len(problems)-maxShownProblems, 0) + list.TotalIncidents - len(list.Incidents)
 	if list.Shared != "" {
@@ -187,7 +198,7 @@ func (d *doctor) checkProblems(ctx context.Context) (findings []finding) {
 	return []finding{fine("no service is down, and no version harms its clients")}
 }
 
-// findingOf returns the doctor's finding about a problem. A silenced one needs no action.
+// findingOf returns the doctor's finding about a problem. A note or a silenced problem needs no action.
 func findingOf(p *opsv1.Problem, names table.Names) finding {
 	since := time.UnixMilli(p.Since).UTC().Format(time.RFC3339)
 	text := names.In(strings.TrimSpace(p.Summary+" "+p.Cause)) + " Since " + since + "."
@@ -197,5 +208,9 @@ func findingOf(p *opsv1.Problem, names table.Names) finding {
 	if p.Silence != nil {
 		return finding{Result: "note", Text: table.Printable(text + " " + table.DescribeSilence(p.Silence))}
 	}
-	return action(table.Printable(strings.TrimSpace(p.Advice+" "+p.Command)), "%s", table.Printable(text))
+	found := action(table.Printable(strings.TrimSpace(p.Advice+" "+p.Command)), "%s", table.Printable(text))
+	if p.Severity == string(problem.Note) {
+		found.Result = "note"
+	}
+	return found
 }

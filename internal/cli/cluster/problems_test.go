@@ -40,4 +40,7 @@ and 1 more; see ` + "`rollcall problems`\n"
 	if findingOf(&shop.Problem, nil).Result != "action" || findingOf(&orders.Problem, nil).Result != "note" {
 		t.Error("the doctor must ask for action only about the problem that is not silenced")
 	}
+	if got := findingOf(&opsv1.Problem{Severity: "note"}, nil).Result; got != "note" {
+		t.Errorf("a note has the result %q", got)
+	}
 }

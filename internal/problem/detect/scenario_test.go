@@ -136,7 +136,7 @@ func (s *scenario) describe(incident problem.Incident) string {
 				s.failf("the text %+v is not formatted in both languages", text)
 			}
 		}
-		if !slices.Contains(problem.KindOf(p.Kind).Severities, p.Severity) {
+		if kind := problem.KindOf(p.Kind); !slices.Contains(kind.Severities, p.Severity) || !kind.InNamespace {
 			s.failf("the table of kinds has no %s %s", p.Severity, p.Kind)
 		}
 	}

@@ -1,6 +1,9 @@
 package judge
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -66,6 +69,11 @@ func (j *Judge) Census() []Remembered {
 		list = append(list, r)
 	}
 	return list
+}
+
+// Applications returns the keys of all applications, in no order.
+func (j *Judge) Applications() []application.Key {
+	return slices.AppendSeq(make([]application.Key, 0, len(j.apps)), maps.Keys(j.apps))
 }
 
 // MissingByService counts the missing instances of each service that has any.
