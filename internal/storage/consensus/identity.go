@@ -131,3 +131,32 @@ func (c *cluster) identity() peer.Identity {
 func (c *cluster) belong(cluster string) error {
 	return c.changeIdentity(func(id *identity) { id.Cluster = cluster })
 }
+
+// Epoch returns the number of starts of this member of a cluster. It is known when the
+// log is ready.
+func (l *Log) Epoch() uint64 {
+	if c := l.runningCluster(); c != nil {
+		return c.identity().Epoch
+	}
+	return 0
+}
+
+// IsOpen reports whether this member has called [Log.OpenCluster], in this or an
+// earlier run.
+func (l *Log) IsOpen() bool {
+	c := l.runningCluster()
+	return c != nil && c.isOpen()
+}
+
+// OpenCluster allows other servers to join. The first member calls it when the log
+// holds all data that the others need. On other members it has no effect.
+func (l *Log) OpenCluster() error {
+	c := l.runningCluster()
+	if c == nil {
+		return nil
+	}
+	return c.changeIdentity(func(id *identity) { id.Open = true })
+}
+
+// isOpen implements [Log.IsOpen].
+func (c *cluster) isOpen() bool { return c.self.Load().Open }

@@ -222,3 +222,13 @@ func (c *cluster) waitForOther(ctx context.Context) error {
 		}
 	}
 }
+
+// RemoveMember permanently removes a member from the cluster. It returns [ErrUnsafe]
+// if the remaining members would have no majority.
+func (l *Log) RemoveMember(ctx context.Context, id string) error {
+	c := l.runningCluster()
+	if c == nil {
+		return errStandalone
+	}
+	return c.removeMember(ctx, id)
+}

@@ -405,3 +405,20 @@ func (c *cluster) record(m Member) error {
 	}
 	return c.raft.Load().ApplyLog(raft.Log{Data: text, Extensions: extensionsOf(kindMember, c.fsm.clock.now())}, raftTimeout).Error()
 }
+
+// SetInfo sets the data, as JSON, that this member publishes to all others.
+func (l *Log) SetInfo(info json.RawMessage) {
+	l.info.Store(&info)
+	if c := l.runningCluster(); c != nil {
+		c.info.Store(&info)
+		c.reportSoon()
+	}
+}
+
+// reportSoon ends the pause before the next report.
+func (c *cluster) reportSoon() {
+	select {
+	case c.changed <- struct{}{}:
+	default: // it has ended already
+	}
+}

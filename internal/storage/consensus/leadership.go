@@ -1,0 +1,82 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+// Leader returns the ID of the leader, or an empty string if this member has no
+// contact with one or cannot store or apply its entries, see [Log.Symptom].
+func (l *Log) Leader() string {
+	if c := l.runningCluster(); c != nil && c.stalled() == nil {
+		return c.contact()
+	}
+	return ""
+}
+
+// IsLeader reports whether this member is the leader of a cluster.
+func (l *Log) IsLeader() bool {
+	c := l.runningCluster()
+	return c != nil && c.leads() && c.stalled() == nil
+}
+
+// watchLeader logs each new leader, reports to it at once, and notifies the proposer.
+func (c *cluster) watchLeader(ctx context.Context) {
+	changes := make(chan raft.Observation, 16) // further changes are dropped; the proposer also checks periodically
+	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
+		_, ok := o.Data.(raft.LeaderObservation)
+		return ok
+	})
+	r := c.raft.Load()
+	r.RegisterObserver(observer)
+	defer r.DeregisterObserver(observer)
+	latest := ""
+	note := func(leader raft.ServerID) {
+		if leader != "" && string(leader) != latest {
+			latest = string(leader)
+			c.log.Info("the cluster has a new leader", "member", latest)
+			c.reportSoon()
+		}
+	}
+	_, first := r.LeaderWithID() // elected while this member replayed its log
+	note(first)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case o := <-changes:
+			if leader, ok := o.Data.(raft.LeaderObservation); ok {
+				note(leader.LeaderID)
+			}
+			c.own.leaderChanged()
+		}
+	}
+}
+
+// HandOver transfers the leadership to another member, if this one is the leader.
+func (l *Log) HandOver() {
+	if c := l.runningCluster(); c != nil {
+		c.handOver()
+	}
+}
+
+// handOver transfers the leadership to another voter, so that the others need not wait
+// for an election timeout. If there is no other voter, it does nothing.
+func (c *cluster) handOver() {
+	if c.leads() {
+		if err := c.raft.Load().LeadershipTransfer().Error(); err != nil {
+			c.log.Debug("the leadership was not handed over", "err", err)
+		}
+	}
+}
+
+// HandOverTo transfers the leadership from this member to a voter.
+func (l *Log) HandOverTo(id string) error {
+	c := l.runningCluster()
+	if c == nil || !c.leads() {
+		return errors.New("this server is not the leader of a cluster")
+	}
+	return c.raft.Load().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+}

@@ -1,0 +1,84 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+)
+
+// HandshakeError is returned when a server answers, but it and this one do not accept each other.
+// In contrast to a failure of the network, that needs an operator.
+type HandshakeError struct{ Err error }
+
+// Error implements error.
+func (e *HandshakeError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// Dial opens a connection to the server at address for the stream of that name.
+func (n *Node) Dial(ctx context.Context, address, stream string) (*Conn, error) {
+	return n.DialMember(ctx, address, "", stream)
+}
+
+// DialMember is like [Node.Dial], but returns a [*WrongMemberError] unless the server has the ID
+// member. An empty ID matches all servers.
+func (n *Node) DialMember(ctx context.Context, address, member, stream string) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	conn, other, err := n.connect(ctx, address, member, stream)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.checkRelease(ctx, address, other); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// connect opens a connection with any of the secrets, and returns the hello of the other server.
+func (n *Node) connect(ctx context.Context, address, member, stream string) (*Conn, *hello, error) {
+	var secrets [][]byte
+	if n.guard != nil {
+		secrets = n.guard.secrets
+	}
+	conn, other, err := n.dialWith(ctx, address, member, stream, secrets)
+	if errors.Is(err, ErrSecret) && len(secrets) > 1 {
+		return n.dialWith(ctx, address, member, stream, secrets[1:])
+	}
+	return conn, other, err
+}
+
+// dialWith opens a connection with the first of the secrets.
+func (n *Node) dialWith(ctx context.Context, address, member, stream string, secrets [][]byte) (*Conn, *hello, error) {
+	raw, err := n.cfg.Network.Dial(ctx, address)
+	if err != nil {
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	conn, other, err := n.dialer(raw, address, member, stream, secrets)
+	if !stop() && err == nil {
+		err = ctx.Err()
+	} else if err != nil && !isInterruption(err) {
+		err = &HandshakeError{err}
+	}
+	if err != nil {
+		_ = raw.Close()
+		return nil, nil, fmt.Errorf("connect to the member at %s: %w", address, err)
+	}
+	return &Conn{Conn: conn, Peer: other.Identity}, other, nil
+}
+
+func (n *Node) dialer(raw net.Conn, address, member, stream string, secrets [][]byte) (conn net.Conn, other *hello, err error) {
+	conn = raw
+	if n.guard != nil {
+		if conn, err = n.guard.secure(raw, true, secrets); err != nil {
+			return nil, nil, err
+		}
+	}
+	other, err = n.greet(conn, address, member, stream)
+	return conn, other, err
+}
