@@ -216,7 +216,7 @@ func (c *Core) newPlan(ctx context.Context, order Order) (*Plan, error) {
 	if err := order.check(); err != nil {
 		return nil, err
 	}
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
 	isOld := c.hasOldMember()

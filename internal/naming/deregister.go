@@ -29,7 +29,8 @@ func (c *Core) deregister(ctx context.Context, cause command.Cause, key registry
 }
 
 func (c *Core) deregisterPersistent(ctx context.Context, cmd *registry.Deregister) (registry.Result, error) {
-	if err := c.syncIfMissing(ctx, c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable)); err != nil {
+	found := c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable)
+	if err := c.syncBefore(ctx, removing(found)); err != nil {
 		return registry.Result{}, err
 	}
 	if !c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable) {
@@ -92,7 +93,7 @@ func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key r
 	isOwned := func(i *registry.Instance) bool { return c.store.HasOwner(key, i.Key(), kind) }
 	// Persistent instances need a leader anyway, so the member also looks for those that it lacks in other clusters.
 	found := ephemeral && slices.ContainsFunc(c.store.InstancesAt(key, ip, port), isOwned)
-	if err := c.syncIfMissing(ctx, found); err != nil {
+	if err := c.syncBefore(ctx, removing(found)); err != nil {
 		return err
 	}
 	for _, i := range c.store.InstancesAt(key, ip, port) {
@@ -141,7 +142,7 @@ func (c *Core) DeregisterAddressesOfAnyKind(ctx context.Context, cause command.C
 	if err != nil {
 		return err
 	}
-	if err := c.syncIfMissing(ctx, len(unknown) == 0); err != nil {
+	if err := c.syncBefore(ctx, removing(len(unknown) == 0)); err != nil {
 		return err
 	}
 	_, err = c.deregisterListed(ctx, cause, key, unknown)

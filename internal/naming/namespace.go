@@ -121,7 +121,7 @@ func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id stri
 	if err := c.hooks.CheckNamespace(id); err != nil {
 		return err
 	}
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
 	services, _ := c.store.Services(id, "", 0, -1)

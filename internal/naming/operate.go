@@ -11,7 +11,7 @@ import (
 // cannot be changed in this way, it changes none. An instance without a cluster is the one in the default
 // cluster, or else in the only cluster that has its address.
 func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, instances []registry.InstanceKey) ([]registry.InstanceKey, error) {
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
 	targets, err := c.findTargets(key, instances)
@@ -53,7 +53,7 @@ func (c *Core) WithCluster(key registry.ServiceKey, instance registry.InstanceKe
 // Remove deregisters an instance, whoever registered it. removed is false if a
 // connected client keeps it registered; such an instance is left as it is.
 func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
-	if err := c.syncIfMissing(ctx, c.instance(key, target) != nil); err != nil {
+	if err := c.syncBefore(ctx, removing(c.instance(key, target) != nil)); err != nil {
 		return false, err
 	}
 	if c.instance(key, target) == nil {

@@ -95,7 +95,7 @@ func (c *Core) SetHealth(ctx context.Context, cause command.Cause, key registry.
 // SetPersistentHealth is [Core.SetHealth] for persistent instances in 2.x and later. It does
 // nothing if the instance is not persistent.
 func (c *Core) SetPersistentHealth(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, healthy bool) error {
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
 	view := c.store.View(key)

@@ -9,17 +9,41 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// A member learns of a commit a little later than the client that made it. So its data may be outdated, and it must
-// catch up before it bases an answer on that data. This file has the rules for all changes of the registry:
+// A step is what a change of the registry is about to do with the data of this member. That data may be outdated,
+// because a member learns of a commit a little later than the client that made it.
+type step uint8
+
+const (
+	answering        step = iota // run a request that the data may cause to be refused
+	comparing                    // store only what differs from the data
+	removingListed               // remove what the data has
+	removingMissing              // remove what another member may just have registered
+	registeringInNew             // register in a service that another member may just have created
+)
+
+// removing returns the step of a removal. found reports whether this member has what is to be removed.
+func removing(found bool) step {
+	if found {
+		return removingListed
+	}
+	return removingMissing
+}
+
+// syncBefore decides for all changes of the registry whether this member catches up, and how long it tries. Callers
+// only name their next step, and read the data afterwards.
 //
-//	the member is about to     it catches up                     if that fails                        function
-//	refuse a change            before the request                it answers Unavailable instead       Attempt
-//	store what differs         before it compares                the change fails                     Sync
-//	remove something           if it finds nothing               the change fails                     syncIfMissing
-//	register                   only for the settings of a        it registers as in a new service     ServiceToRegisterIn
-//	                           service that it does not know
-//
-// Only the second row always needs a leader. So clients can register and deregister ephemeral instances without one.
+// Clients register ephemeral instances, and deregister the listed ones, without a leader. So the steps of those requests
+// do not wait for one.
+func (c *Core) syncBefore(ctx context.Context, next step) error {
+	switch next {
+	case comparing, removingMissing:
+		return c.Sync(ctx)
+	case answering, registeringInNew:
+		return c.trySync(ctx)
+	case removingListed:
+	}
+	return nil
+}
 
 // syncTimeout limits [Core.Sync]. A durable change waits as long for its commit.
 const syncTimeout = 10 * time.Second
@@ -30,7 +54,7 @@ const syncTimeout = 10 * time.Second
 // request also runs if the member cannot catch up, because some changes need no leader. Attempt then returns an
 // Unavailable error for a refusal. The caller must answer with that error, so that the client tries another member.
 func (c *Core) Attempt(ctx context.Context, request func() (refused bool)) error {
-	behind := c.trySync(ctx)
+	behind := c.syncBefore(ctx, answering)
 	refused := request()
 	if !refused {
 		return nil
@@ -39,7 +63,7 @@ func (c *Core) Attempt(ctx context.Context, request func() (refused bool)) error
 }
 
 // Sync waits until this member has the changes that other members have acknowledged. It fails like a durable change,
-// for example without a leader.
+// for example without a leader. It is for reads; changes call [Core.syncBefore].
 func (c *Core) Sync(ctx context.Context) error {
 	if c.replica == nil {
 		return nil
@@ -52,20 +76,11 @@ func (c *Core) Sync(ctx context.Context) error {
 	return nil
 }
 
-// syncIfMissing is [Core.Sync] before a removal. found reports whether this member has what is to be removed. If
-// not, another member may just have registered it, and the caller must look again.
-func (c *Core) syncIfMissing(ctx context.Context, found bool) error {
-	if found {
-		return nil
-	}
-	return c.Sync(ctx)
-}
-
 // ServiceToRegisterIn is [Core.Service] for a registration that depends on the settings of its service, as in 0.9.
 // It tries to catch up before it returns nil, because another member may just have created the service.
 func (c *Core) ServiceToRegisterIn(ctx context.Context, key registry.ServiceKey) *registry.View {
 	if c.Service(key) == nil {
-		_ = c.trySync(ctx) // a registration needs no leader
+		_ = c.syncBefore(ctx, registeringInNew) // a registration needs no leader
 	}
 	return c.Service(key)
 }

@@ -104,7 +104,7 @@ func TestWhichChangesCatchUp(t *testing.T) {
 	for method := range reflect.TypeFor[*Core]().Methods() {
 		takesContext := method.Type.NumIn() > 1 && method.Type.In(1) == reflect.TypeFor[context.Context]()
 		if takesContext && always[method.Name] == nil && ifMissing[method.Name] == nil && !slices.Contains(others, method.Name) {
-			t.Errorf("Core.%s is in no list: decide by the rules in sync.go whether it must catch up", method.Name)
+			t.Errorf("Core.%s is in no list: name its step to syncBefore, if it has one", method.Name)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	if err := c.checkInstance(i); err != nil {
 		return err
 	}
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
 	view := c.store.View(r.Service)
@@ -135,7 +135,7 @@ func (c *Core) Overlay(ctx context.Context, cause command.Cause, r Registration,
 	if err := c.checkRegistration(&r); err != nil {
 		return err
 	}
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
 	if c.store.View(r.Service) == nil {
@@ -157,7 +157,7 @@ type Patch struct {
 
 // Patch applies p, or refuses with InstanceNotFound.
 func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
 	if c.instance(p.Service, p.Instance) == nil {
@@ -178,7 +178,7 @@ func (c *Core) Patch(ctx context.Context, cause command.Cause, p Patch) error {
 // EndOverride ends all changes of operators to an instance, which then has the values that
 // its client registered. ended is false if there were none.
 func (c *Core) EndOverride(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return false, err
 	}
 	return c.endOverride(ctx, cause, key, instance)
@@ -202,7 +202,7 @@ const (
 )
 
 // change overrides fields of instances of one service. On an error nothing is changed. It stores
-// only what differs, so the caller must have called [Core.Sync].
+// only what differs, so the caller must have called [Core.syncBefore].
 func (c *Core) change(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, missing ifMissing, targets ...registry.InstanceKey) error {
 	if w := change.Weight; w != nil {
 		if err := registry.CheckWeight(*w); err != nil {
@@ -229,7 +229,7 @@ func (c *Core) change(ctx context.Context, cause command.Cause, key registry.Ser
 // UpdateMetadata changes the metadata of the instances of a service for which
 // match is true, and returns them as they were before.
 func (c *Core) UpdateMetadata(ctx context.Context, cause command.Cause, key registry.ServiceKey, op MetadataOp, m registry.Metadata, match func(*registry.Instance) bool) ([]*registry.Instance, error) {
-	if err := c.Sync(ctx); err != nil {
+	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
 	view := c.store.View(key)
