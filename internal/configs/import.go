@@ -3,7 +3,6 @@ package configs
 import (
 	"context"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -64,13 +63,4 @@ func (s *Store) Import(ctx context.Context, r Request, policy ImportPolicy) (Imp
 		result.Skipped = append(result.Skipped, change.Key)
 	}
 	return result, nil
-}
-
-// CheckCurrent is [Store.Sync] for an import or export. It returns an error with the code Unavailable if the
-// sync fails.
-func (s *Store) CheckCurrent(ctx context.Context) error {
-	if !s.Sync(ctx) {
-		return command.Refuse(command.Unavailable, "", "", "this member cannot reach a quorum, so its configurations may be outdated; try again or ask another member")
-	}
-	return nil
 }

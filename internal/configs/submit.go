@@ -157,15 +157,12 @@ func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.
 	for i := range sub.Changes {
 		kept[sub.Changes[i].Key] = true
 	}
-	found, err := s.Search(ctx, Query{Namespace: sub.Prune.Namespace, Group: sub.Prune.Group, Source: source, GrayOnly: true})
+	found, err := s.SearchCurrent(ctx, Query{Namespace: sub.Prune.Namespace, Group: sub.Prune.Group, Source: source, GrayOnly: true})
 	if err != nil {
 		return nil, err
 	}
-	if found.Stale {
-		return nil, s.ErrOutdated()
-	}
 	var deletions []catalog.Change
-	for _, c := range found.Configs {
+	for _, c := range found {
 		if kept[c.Key] || !Prunable(c.Key, c.Source, c.Latest().Author().Source, source) {
 			continue
 		}
@@ -208,8 +205,11 @@ func (s *Store) complete(ctx context.Context, r *Request) error {
 			return command.Refuse(command.InvalidArgument, "type", *typ, "%.600s: %.64q is not a type; write text, json, xml, yaml, html, properties or toml", c.Key, *typ)
 		}
 	}
-	if len(untyped) > 0 && !s.Sync(ctx) {
-		return s.ErrOutdated()
+	if len(untyped) == 0 {
+		return nil
+	}
+	if err := s.CheckCurrent(ctx); err != nil {
+		return err
 	}
 	for _, c := range untyped {
 		if !s.Peek(c.Key).Exists() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
@@ -55,6 +56,30 @@ func (s *Store) Sync(ctx context.Context) bool {
 		signal(s.resync)
 	}
 	return err == nil
+}
+
+// CheckCurrent is [Store.Sync] for a request that must not rest on outdated data. It returns [Store.ErrOutdated] if the
+// member cannot catch up.
+//
+// A write needs no check, because the log compares it with the current version. Only a request that reads the catalog
+// to decide what to write or export calls CheckCurrent or [Store.SearchCurrent].
+func (s *Store) CheckCurrent(ctx context.Context) error {
+	if !s.Sync(ctx) {
+		return s.ErrOutdated()
+	}
+	return nil
+}
+
+// SearchCurrent is [Store.Search] for a caller that cannot mark its result as stale. It returns [Store.ErrOutdated] instead.
+func (s *Store) SearchCurrent(ctx context.Context, q Query) ([]*catalog.Config, error) {
+	found, err := s.Search(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if found.Stale {
+		return nil, s.ErrOutdated()
+	}
+	return found.Configs, nil
 }
 
 // syncForRead is Sync for a read. If the member is not current but another one may be, it returns an

@@ -61,8 +61,9 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 			phrase.New("time-in-future", "to: %{time}s is in the future; a time without a zone is in UTC, so add yours, as in +08:00", since))
 	case r.Since.UTC().Year() < earliestYear:
 		return undo, command.Refuse(command.InvalidArgument, "to", since, "to: %s is too long ago; write a time such as 2006-01-02T15:04:05Z or an age such as 1h, not a version", since)
-	case !s.Sync(ctx):
-		return undo, s.ErrOutdated()
+	}
+	if err := s.CheckCurrent(ctx); err != nil {
+		return undo, err
 	}
 	usage := s.catalog.NamespaceUsage(r.Namespace)
 	keys := usage.Configs + usage.OldVersions // a deleted key has old versions

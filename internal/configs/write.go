@@ -91,9 +91,10 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 		return nil, err
 	case len(data) > MaxWriteSize:
 		return nil, errWriteTooLarge()
-	case r.DryRun && !s.Sync(ctx):
-		return nil, s.ErrOutdated()
 	case r.DryRun:
+		if err := s.CheckCurrent(ctx); err != nil {
+			return nil, err
+		}
 		return s.catalog.Plan(w)
 	}
 	s.writes.Add(1)

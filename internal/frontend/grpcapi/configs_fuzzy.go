@@ -36,16 +36,13 @@ func (a *API) matchingConfigs(ctx context.Context, f *fuzzy) ([]auth.Resource, e
 	if f.client.rightsOf(f.caller) == nil {
 		return nil, command.Refuse(command.Unavailable, "", "", "the credentials were revoked; log in again")
 	}
-	found, err := a.configs.Search(ctx, configs.Query{Namespace: f.pattern.namespace, Filter: func(c *catalog.Config) bool {
+	found, err := a.configs.SearchCurrent(ctx, configs.Query{Namespace: f.pattern.namespace, Filter: func(c *catalog.Config) bool {
 		r := configResource(c.Key)
 		return f.pattern.matches(r) && f.client.mayRead(f.caller, r)
 	}})
-	if found.Stale {
-		return nil, a.configs.ErrOutdated()
-	}
-	list := make([]auth.Resource, min(len(found.Configs), largeMatches+1))
+	list := make([]auth.Resource, min(len(found), largeMatches+1))
 	for n := range list {
-		list[n] = configResource(found.Configs[n].Key)
+		list[n] = configResource(found[n].Key)
 	}
 	return list, err
 }

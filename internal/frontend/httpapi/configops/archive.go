@@ -64,7 +64,7 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {
 		return nil, p.err
 	}
-	found, err := a.searchCurrent(x, q)
+	found, err := a.store.SearchCurrent(x.Context(), q)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 		missing[key] = true
 	}
 	rights := x.Caller().Rights()
-	found, err := a.searchCurrent(x, configs.Query{Namespace: namespace, Filter: func(c *catalog.Config) bool {
+	found, err := a.store.SearchCurrent(x.Context(), configs.Query{Namespace: namespace, Filter: func(c *catalog.Config) bool {
 		return missing[c.Key] && rights.Allow(auth.Read, resource(c.Key))
 	}})
 	if err != nil {
@@ -129,19 +129,6 @@ func (p *params) namedKeys(namespace string) (keys []catalog.Key) {
 		keys = append(keys, key)
 	}
 	return keys
-}
-
-// searchCurrent returns the configurations that q selects, or an error if they may be outdated.
-// Unlike a list, an archive cannot say so.
-func (a *API) searchCurrent(x *httpd.Exchange, q configs.Query) ([]*catalog.Config, error) {
-	found, err := a.store.Search(x.Context(), q)
-	if err != nil {
-		return nil, err
-	}
-	if found.Stale {
-		return nil, a.store.ErrOutdated()
-	}
-	return found.Configs, nil
 }
 
 // sendArchive answers with a ZIP archive of the normal versions.
