@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"net"
-	"syscall"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
@@ -55,10 +54,9 @@ func (m Member) absence(err error) absence {
 // hasNoClients reports whether the member has lost its connections and listeners.
 func (a absence) hasNoClients() bool { return a == stopped || a == deserted }
 
-// isStopped reports whether the error of a call shows that the member does not run at its address: its machine
-// refuses the connection, another server answers, or its name is gone, like that of a deleted pod.
+// isStopped is like [peer.IsStopped], but also holds if the name of the member is gone, like that of a deleted pod.
+// The log does not count that, because a fault of DNS must not cause an election.
 func isStopped(err error) bool {
 	name, unresolved := errors.AsType[*net.DNSError](err)
-	_, replaced := errors.AsType[*peer.WrongMemberError](err)
-	return errors.Is(err, syscall.ECONNREFUSED) || replaced || unresolved && name.IsNotFound
+	return peer.IsStopped(err) || unresolved && name.IsNotFound
 }

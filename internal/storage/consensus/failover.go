@@ -7,7 +7,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -84,8 +83,7 @@ func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool
 		})
 		return false
 	}
-	_, replaced := errors.AsType[*peer.WrongMemberError](err)
-	return (replaced || errors.Is(err, syscall.ECONNREFUSED)) && c.silentLeader(r) == leader
+	return peer.IsStopped(err) && c.silentLeader(r) == leader
 }
 
 // leavesMajority reports whether the other voters may be a majority. If not, a stopping leader has no
@@ -106,7 +104,7 @@ func (c *cluster) leavesMajority() bool {
 			if err == nil {
 				_ = conn.Close() // unused
 			}
-			if !errors.Is(err, syscall.ECONNREFUSED) {
+			if !peer.IsStopped(err) {
 				running.Add(1)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"syscall"
 )
 
 // HandshakeError is returned when a server answers, but it and this one do not accept each other.
@@ -16,6 +17,13 @@ func (e *HandshakeError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
 func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// IsStopped reports whether the error of a dial or call shows that the member does not run at its address: the machine
+// refuses the connection, or another server answers.
+func IsStopped(err error) bool {
+	_, replaced := errors.AsType[*WrongMemberError](err)
+	return replaced || errors.Is(err, syscall.ECONNREFUSED)
+}
 
 // Dial opens a connection to the server at address for the stream of that name.
 func (n *Node) Dial(ctx context.Context, address, stream string) (*Conn, error) {
