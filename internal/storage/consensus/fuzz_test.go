@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
@@ -104,6 +106,31 @@ func FuzzReadMembersHead(f *testing.F) {
 		}
 		if got, err := io.ReadAll(state); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("the state is %q, %v, want %q", got, err, want)
+		}
+	})
+}
+
+// FuzzMemberEntry applies any record of a member. The record is refused, or a snapshot can hold it.
+func FuzzMemberEntry(f *testing.F) {
+	memberstest.Seed(f,
+		Member{ID: "a", Epoch: 2, Run: "r", Address: "10.0.0.1:7848", Info: []byte(`{"host":"a"}`), Commands: []string{"register"}},
+		Member{ID: "b", Removed: true},
+	)
+	f.Fuzz(func(t *testing.T, record []byte) {
+		m := &raftFSM{fsm: newCounts()}
+		if _, err := m.applyKind(&raft.Log{Data: record, Extensions: extensionsOf(kindMember, 1)}); err != nil {
+			if list := m.members.list(); len(list) > 0 {
+				t.Fatalf("the refused record has left %+v", list)
+			}
+			return
+		}
+		head, err := m.members.head(1, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		read, _, err := readMembersHead(bytes.NewReader(head))
+		if err != nil || len(read.Members) != 1 || read.Members[0].ID != m.members.list()[0].ID {
+			t.Fatalf("%+v came back as %+v, %v", m.members.list(), read.Members, err)
 		}
 	})
 }
