@@ -10,6 +10,20 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
+func TestSettingsBeforeTheFirstRecord(t *testing.T) {
+	t.Parallel()
+	for _, isRecorded := range []bool{false, true} {
+		member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(opsv1.Settings{Recorded: isRecorded})
+		}))
+		t.Cleanup(member.Close)
+		got := run(t, Process{}, "settings", "--server", member.URL)
+		if got.code != exitOK || strings.Contains(got.stderr, "the leader of a new cluster records them") == isRecorded {
+			t.Errorf("recorded %t: exit code %d, notes %q", isRecorded, got.code, got.stderr)
+		}
+	}
+}
+
 // troubledMember serves the member list of a cluster with problems. changes counts the requests
 // that would change a member.
 func troubledMember(t *testing.T) (url string, changes *atomic.Int32) {

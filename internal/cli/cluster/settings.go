@@ -67,7 +67,8 @@ func listSettings(ctx context.Context, c *remote.Client) error {
 			table.Row(w, s.Name, s.InForce, own)
 		}
 		if !all.Recorded {
-			fmt.Fprintln(c.Notes, "nothing is recorded until all members are upgraded, so each leader acts on its own values")
+			fmt.Fprintln(c.Notes, "no settings are recorded yet, so the table has the values of this server; "+
+				"the leader of a new cluster records them when all members have answered, or after 10 s")
 		}
 	})
 }
