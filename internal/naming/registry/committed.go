@@ -190,9 +190,6 @@ func (c *Committed) HasClient(id ClientID) bool { return c.store.HasClient(id) }
 // IsDetached reports whether other connections may take over the instances of a connection.
 func (c *Committed) IsDetached(id ClientID) bool { return c.store.IsDetached(id) }
 
-// HasService reports whether a service exists.
-func (c *Committed) HasService(key ServiceKey) bool { return c.service(key) != nil }
-
 // HasOverride reports whether an instance has an override.
 func (c *Committed) HasOverride(ref InstanceRef) bool {
 	return c.store.shard(ref.Service).overlay(ref.Service, ref.Instance) != nil

@@ -286,9 +286,6 @@ func TestBound(t *testing.T) {
 	check(err, `Param 'pageNo' is illegal, "x" is not a 32-bit integer.`)
 	_, err = p.BoundBool("flag", false)
 	check(err, `Param 'flag' is illegal, "maybe" is not a boolean.`)
-	if got, err := p.BoundIntOptional("empty", 9); got != 9 || err != nil {
-		t.Errorf("an empty number with a default: %d, %v", got, err)
-	}
 	if got := p.BoundOptional("empty", "d"); got != "d" {
 		t.Errorf("an empty text with a default: %q", got)
 	}

@@ -213,16 +213,6 @@ func (p *Params) BoundInt(name string) (int, error) {
 	return boundInt(name, value)
 }
 
-// BoundIntOptional works like BoundInt, but returns def if the parameter is absent or
-// empty.
-func (p *Params) BoundIntOptional(name string, def int) (int, error) {
-	value, _ := p.Raw(name)
-	if value == "" {
-		return def, nil
-	}
-	return boundInt(name, value)
-}
-
 func boundInt(name, value string) (int, error) {
 	n, err := strconv.ParseInt(trim(value), 10, 32)
 	if err != nil {

@@ -239,7 +239,7 @@ func TestSystemAlarm(t *testing.T) {
 func TestRecordDoesNotAllocate(t *testing.T) {
 	rec := NewRecorder()
 	s := rec.Series("units")
-	rec.Begin()
+	rec.start(rec.Now())
 	if n := testing.AllocsPerRun(100, func() { s.Record(1, rec.Now(), rec.Now()) }); n != 0 {
 		t.Errorf("%v allocations per recorded time, want 0", n)
 	}

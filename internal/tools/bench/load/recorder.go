@@ -20,7 +20,7 @@ type Recorder struct {
 }
 
 // NewRecorder returns a recorder without series. It records nothing before the end of the
-// warm-up of a loop, or before [Recorder.Begin].
+// warm-up of a loop.
 func NewRecorder() *Recorder {
 	r := &Recorder{base: time.Now()}
 	r.begin.Store(math.MaxInt64)
@@ -29,12 +29,6 @@ func NewRecorder() *Recorder {
 
 // Now returns the nanoseconds since the recorder was created, by the monotonic clock.
 func (r *Recorder) Now() int64 { return int64(time.Since(r.base)) }
-
-// Recording reports whether times that begin now are recorded.
-func (r *Recorder) Recording() bool { return r.Now() >= r.begin.Load() }
-
-// Begin starts the recording, for work that is not done by a [Loop].
-func (r *Recorder) Begin() { r.start(r.Now()) }
 
 func (r *Recorder) start(begin int64) { r.begin.Store(begin) }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
-	"github.com/rollcall-registry/rollcall/internal/tools/bench/load"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
@@ -187,15 +186,4 @@ func withdraw(ctx context.Context, sessions []target.Session, f *fleet.Fleet) {
 		}
 		return nil
 	})
-}
-
-// KeepRegistered registers all instances of a fleet and sends heartbeats for them, like clients,
-// until release is called. release deregisters them unless its context has ended.
-func KeepRegistered(ctx context.Context, t *target.Target, p target.Protocol, f *fleet.Fleet) (release func(context.Context), err error) {
-	e := &Env{Target: t, Config: Config{Protocol: p}, Rec: load.NewRecorder()}
-	x, err := e.keepRegistered(ctx, f)
-	if err != nil {
-		return nil, err
-	}
-	return x.close, nil
 }
