@@ -118,6 +118,10 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 }
 
 func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, withKeys bool) {
+	if status.Total == 0 && len(status.Unanswered) > 0 {
+		fmt.Fprintf(w, "It is unknown whether a client listens: the listeners of %s could not be checked.\n", count(len(status.Unanswered), "member"))
+		return
+	}
 	if status.Total == 0 {
 		fmt.Fprintln(w, "No client listens.")
 		return

@@ -262,7 +262,9 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 		all.Verdicts = append(all.Verdicts, status.Verdicts...)
 		all.Listeners = append(all.Listeners, status.Listeners...)
 		all.truncated = all.truncated || len(status.Listeners) < status.Total
-		progress(i + 1)
+		if i > 0 { // a slow answer about one configuration is no progress
+			progress(i + 1)
+		}
 	}
 	return all, nil
 }

@@ -150,3 +150,11 @@ func TestWaitLosesAMember(t *testing.T) {
 		})
 	}
 }
+
+func TestListenersAreUnknownWhileMembersDoNotAnswer(t *testing.T) {
+	s, printed := fakeServer(nil).session()
+	s.describeListeners(printed, &opsv1.ConfigStatus{Unanswered: []opsv1.Unanswered{{Server: "b:8848"}}}, false)
+	if want := "It is unknown whether a client listens: the listeners of 1 member could not be checked.\n"; printed.String() != want {
+		t.Errorf("got %q, want %q", printed, want)
+	}
+}
