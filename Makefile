@@ -23,7 +23,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run check-foreground check-background test test-race test-outside test-models test-optimized test-packaging test-long golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-foreground check-background test test-race test-outside test-models test-packaging test-long golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -50,23 +50,11 @@ OUTSIDE := deploy examples internal/frontend/console internal/tools/bench test/c
 # Tests also wait, so more packages run than there are processors.
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
-# Compiling is most of the time of the tests, so all checks share three builds: the quick one, the optimized one, and
-# the optimized one with the race detector. Each takes a quarter less without the tables of debuggers and with one
-# thread for each package.
-LEAN := -dwarf=false -c=1
-
-# The optimized build has the tags of a release.
-OPTIMIZED := $(GOFLAGS) -tags=grpcnotrace '-gcflags=all=$(LEAN)'
-
-# The quick build has cheap password hashes. Without optimization and inlining, this module compiles in 30 % less time.
-# Linters use it too, and so do tests that build the program.
-QUICK := $(OPTIMIZED) -tags=cheaphash,grpcnotrace '-gcflags=github.com/rollcall-registry/rollcall/...=$(LEAN) -N -l'
-
-# These arguments of go test take precedence over QUICK.
-RACE := -race '-gcflags=all=$(LEAN)'
-
-test check test-race test-outside test-packaging test-long golden arch lint api-check: export GOFLAGS := $(QUICK)
-test-models test-optimized: export GOFLAGS := $(OPTIMIZED)
+# Compiling is most of the time of the tests, so all checks share two builds: with and without the race detector. Linters
+# use the latter too, and so do tests that build the program. It has the tags of a release, and cheap password hashes.
+# Compiling takes a quarter less without the tables of debuggers and with one thread for each package.
+CHECKS := test check test-race test-outside test-models test-packaging test-long golden arch lint api-check
+$(CHECKS): export GOFLAGS := $(GOFLAGS) -tags=cheaphash,grpcnotrace '-gcflags=all=-dwarf=false -c=1'
 
 # A larger heap spares the compiler and the linters a sixth of their time.
 test test-race test-outside test-models test-packaging lint api-check: export GOGC := 400
@@ -86,11 +74,11 @@ check: bin/gotest ## run the race detector, the simulations, the linters, a brow
 	$(GOTEST) summary && exit $$status
 
 check-foreground:
-	@status=0; for target in test-race test-outside test-optimized; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
+	@status=0; for target in test-race test-outside; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
 
 # What does not depend on real time gets the processors while the other tests wait.
 check-background:
-	@nice -n 19 $(MAKE) --no-print-directory -k test-models lint test-packaging api-check lint-python console-check arch tidy-check
+	@nice -n 19 $(MAKE) --no-print-directory -k test-models lint test-packaging lint-python console-check arch tidy-check
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
 # keep their names. `make build LDFLAGS=` keeps the tables, for delve and perf.
@@ -111,39 +99,44 @@ release-test: ## build a release for this machine, install and start it (as root
 run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 	$(GO) run ./cmd/rollcall serve $(ARGS)
 
-# These packages compute with one goroutine or in virtual time. The race detector would make them up to ten times as slow.
-RACELESS := internal/configs/catalog internal/configs/sqldump internal/configs/syntax internal/naming/registry internal/problem/judge test/years
+# These packages compute with one goroutine or in virtual time, so the race detector would only cost time.
+RACELESS := api/opsv1 cmd/rollcall internal/cli/settings internal/configs/catalog internal/configs/sqldump internal/configs/syntax \
+  internal/frontend/httpapi/javajson internal/frontend/httpapi/values internal/naming/registry internal/problem/judge test/years
 
-# The scenarios run in test-models, and the other tests of their package also run with the race detector.
+# These tests move much data or let hours pass, which takes minutes with the race detector. Shorter tests run the same
+# goroutines. `make test` runs them without the detector, and `make test-long` with it.
+LONG_TESTS := Scenarios NoRouteTellsOfForbiddenConfigurations ReturningMemberDoesNotRenewLeases ClusterFollowsMostClocks \
+  LiveClientOutlastsItsMember ClusterTimeFollowsMostMachines FullStoreKeepsWorking BurstsOfLargeCommands \
+  WrongSecretIsNoLostQuorum WipedFoundersAwaitStoppedSurvivors MembersThatAreWipedInTurnStartAnew ImportFromNacos ExamplesParse \
+  UnusedRevisionsAreRemoved RevisionsAgeOnlyWhileInstancesAreWatched ChatsGetDigestsWithinTheirRate
+
 test-race: bin/gotest
-	@$(GOTEST) run $(RACE) -vet=off -timeout 30m -p 3 -parallel 8 -skip '^TestScenarios$$' $(call packages,$(OUTSIDE) $(RACELESS) internal/arch)
+	@$(GOTEST) run -race -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
+	  $(call packages,$(OUTSIDE) $(RACELESS) internal/arch)
 
 # test/cluster runs alone, because starved servers miss their timeouts.
 test-outside: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 $(patsubst %,./%/...,$(filter-out test/cluster $(AS_RELEASED),$(OUTSIDE))); status=$$?; \
+	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 $(patsubst %,./%/...,$(filter-out test/cluster,$(OUTSIDE))); status=$$?; \
 	$(GOTEST) run -vet=off -timeout 30m -parallel 4 ./test/cluster || status=1; \
 	cd bench && $(GOTEST) run -vet=off ./... && exit $$status
 
-# These tests count allocations, or have more seeds and steps than `make test` runs.
+# These tests count allocations, need real password hashes, or have more seeds and steps than `make test` runs.
 test-models: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -run '^(TestAllocations|TestSimulation|TestSiteSimulation)$$' ./server ./internal/frontend/grpcapi ./internal/frontend/httpapi/v1; status=$$?; \
-	$(GOTEST) run -vet=off -timeout 30m ./internal/problem/detect ./internal/naming/registry ./internal/configs/syntax ./test/years && exit $$status
-
-# These packages measure memory, or open data with real password hashes.
-AS_RELEASED := test/memory test/upgrade
-
-# With the race detector, package socket uses other system calls than in a release.
-test-optimized: bin/gotest
-	@$(GOTEST) run -vet=off $(addprefix ./,$(AS_RELEASED)) ./internal/transport/socket ./internal/transport/httpd ./internal/transport/h2
+	@$(GOTEST) run -vet=off -timeout 30m -run '^Test(Allocations|Simulation|SiteSimulation|ScenariosOnCluster)$$' \
+	  ./server ./internal/frontend/grpcapi ./internal/frontend/httpapi/v1 ./internal/problem/detect; status=$$?; \
+	$(GOTEST) run -vet=off -tags=grpcnotrace -run '^TestHashCost$$' ./internal/auth || status=1; \
+	$(GOTEST) run -vet=off -timeout 30m ./test/years && exit $$status
 
 test-packaging: bin/gotest
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
-test-long: bin/gotest ## run real processes and the browser with the race detector, and more seeds of the simulations
+test-long: bin/gotest ## run all tests with the race detector, real processes and the browser too, and more seeds of the simulations
 	@rm -f $(RECORD)
-	@$(GOTEST) run $(RACE) -vet=off -timeout 60m -p 1 -parallel 4 ./internal/problem/detect ./test/years $(patsubst %,./%/...,$(filter-out $(AS_RELEASED),$(OUTSIDE))); status=$$?; \
-	(cd bench && $(GOTEST) run $(RACE) -vet=off ./...) || status=1; \
-	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
+	@$(GOTEST) run -race -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
+	$(GOTEST) run -race -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
+	(cd bench && $(GOTEST) run -race -vet=off ./...) || status=1; \
+	$(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run ScenariosOnCluster -every 1 || status=1; \
+	$(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
 	$(GOTEST) summary && exit $$status
 
 golden: ## replay the recordings of real servers
@@ -292,10 +285,10 @@ generate-check:
 	before=$$(sum); $(MAKE) --no-print-directory generate; \
 	[ "$$before" = "$$(sum)" ] || { git status --short; echo "generated files were out of date: commit what 'make generate' wrote"; exit 1; }
 
-# Each package takes some seconds, so CI compares the main ones. test/released has the names of all.
-API ?= ./server ./client ./api/opsv1
+# CI has only test/released, which compares the declarations with a list.
+API ?= ./api/... ./client/... ./server ./servertest
 
-api-check: bin/gotest ## compare the Go API with the last release (API="./api/... ./client/... ./server ./servertest")
+api-check: bin/gotest ## compare the Go API with that of the last release, with apidiff (API=./client)
 	@set -e; if ! git cat-file -e $(RELEASED) 2>/dev/null; then $(call skip,apidiff,the clone lacks the last release); exit; fi; \
 	old=$$(mktemp -d); trap 'rm -rf "$$old"' EXIT; apidiff=$$($(TOOL) -n apidiff); \
 	git archive $(RELEASED) | tar -x -C "$$old"; \

@@ -113,6 +113,9 @@ func (d *describer) typeName(o *types.TypeName) {
 	case *types.Struct:
 		d.add("type %s struct", o.Name())
 		d.fields(o.Name(), under)
+		if types.Comparable(o.Type()) {
+			d.add("comparable %s", o.Name())
+		}
 	case *types.Interface:
 		// A new method breaks those who implement the interface, unless nobody else can.
 		methods := "open"
@@ -136,6 +139,11 @@ func (d *describer) typeName(o *types.TypeName) {
 	for m := range methods.Methods() {
 		if m.Obj().Exported() {
 			d.add("method %s.%s %s", o.Name(), m.Obj().Name(), d.text(m.Type()))
+		}
+	}
+	for m := range types.NewMethodSet(o.Type()).Methods() {
+		if m.Obj().Exported() && !types.IsInterface(o.Type()) {
+			d.add("value method %s.%s", o.Name(), m.Obj().Name())
 		}
 	}
 }

@@ -76,8 +76,8 @@ func TestModulesOfAUser(t *testing.T) {
 func command(dir string, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
-	// With -trimpath, packages come from the build cache although the module is in a new folder.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOWORK=off")
+	// With the flags of the tests and -trimpath, packages come from the build cache although the module is in a new folder.
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod -trimpath", "GOWORK=off")
 	out, err := cmd.Output()
 	if e, ok := errors.AsType[*exec.ExitError](err); ok {
 		out = append(out, e.Stderr...)

@@ -26,7 +26,8 @@ func browser(t testing.TB) context.Context {
 		t.Skip("make check runs it: it needs a browser")
 	}
 	path := os.Getenv("CHROMIUM")
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	// The headless shell has the same engine, and takes less processor time.
+	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); path == "" && err == nil {
 			path = found
 		}
