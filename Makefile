@@ -135,7 +135,7 @@ test-long: bin/gotest ## run all tests with the race detector, real processes an
 	@$(GOTEST) run -race -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
 	$(GOTEST) run -race -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
 	(cd bench && $(GOTEST) run -race -vet=off ./...) || status=1; \
-	$(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run ScenariosOnCluster -every 1 || status=1; \
+	$(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300 || status=1; \
 	$(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
 	$(GOTEST) summary && exit $$status
 

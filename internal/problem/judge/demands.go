@@ -119,10 +119,7 @@ func (j *Judge) isOwn(svc *service, c Caller, at int64) bool {
 		inst := j.clients[c.Connection]
 		return inst != nil && inst.app.provisionOf(svc) != nil
 	}
-	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool {
-		wasRunning := inst.Left == nil || inst.Left.At >= at
-		return wasRunning && inst.app.provisionOf(svc) != nil
-	})
+	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool { return inst.ranAt(at) && inst.app.provisionOf(svc) != nil })
 }
 
 // dropOwnDemands forgets the callers that have turned out to be providers. They subscribe first.

@@ -50,6 +50,8 @@ type Departure struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Removed is false if the instance stayed registered: it became unhealthy or was disabled.
 	Removed bool `json:"removed,omitempty"`
+	// RemovedAt is when such an instance was removed later, or 0.
+	RemovedAt int64 `json:"removedAt,omitempty"`
 	// ReplacedBySpare marks a loss that a spare has replaced in advance; see [instance.isUnreplaced].
 	ReplacedBySpare bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.

@@ -91,6 +91,12 @@ func (i *instance) uptime(now int64) int64 {
 	return 0
 }
 
+// ranAt reports whether the process of an instance had not ended at a time. One that is out of traffic runs until it is removed.
+func (i *instance) ranAt(at int64) bool {
+	d := i.Left
+	return d == nil || d.At >= at || !d.IsLoss() && (i.registrations > 0 || d.RemovedAt >= at)
+}
+
 // isUnreplaced reports whether an instance has left and nothing has taken its place.
 //
 // A spare may have been added for the load, and not as a replacement. A deployment replaces every

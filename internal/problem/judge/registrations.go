@@ -105,7 +105,13 @@ func (j *Judge) unregister(r registration, d Departure) {
 	inst.registrations--
 	if wasAvailable {
 		j.removeAvailable(r, inst, d)
-	} else if inst.registrations == 0 && (d.How == Stopped || d.How == Deregistered) {
+		return
+	}
+	if inst.registrations > 0 || inst.Left == nil {
+		return
+	}
+	inst.Left.RemovedAt = d.At
+	if d.How == Stopped || d.How == Deregistered {
 		inst.app.writeOff(inst, d.Cause.Actor)
 	}
 }

@@ -51,7 +51,7 @@ func (j *Judge) FollowClock(now int64) {
 	}
 	delete(departures, nil)
 	for d := range departures {
-		move(&d.At)
+		move(&d.At, &d.RemovedAt)
 	}
 	for i := range j.ends {
 		move(&j.ends[i].At)
