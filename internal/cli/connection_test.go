@@ -52,7 +52,14 @@ func connect(t *testing.T, server *servertest.Server, agent string) *connection 
 // acknowledge acknowledges one push, and waits until the server has heard it.
 func (c *connection) acknowledge() {
 	c.t.Helper()
-	push := c.stream.Expect(c.t, grpcv2.NotifySubscriber)
+	push := c.stream.Next(c.t)
+	for push.Type == grpcv2.ClientDetection { // on a busy machine, the client has been silent for long
+		c.stream.Say(c.t, "ClientDetectionResponse", fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, push.Members(c.t)["requestId"]))
+		push = c.stream.Next(c.t)
+	}
+	if push.Type != grpcv2.NotifySubscriber {
+		c.t.Fatalf("got %s %s %v, want a push", push.Type, push.Body, push.Err)
+	}
 	c.stream.Say(c.t, "NotifySubscriberResponse", fmt.Sprintf(`{"resultCode":200,"requestId":%q}`, push.Members(c.t)["requestId"]))
 	waittest.Until(c.t, "the push is acknowledged", func() bool {
 		_, body := fetchText(c.t, c.server.URL()+"/rollcall/v1/clients?protocol=grpc", nil)
