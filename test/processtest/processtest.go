@@ -46,7 +46,7 @@ func Main() {
 type Process struct {
 	Binary string   // empty for the test binary
 	Flags  []string // of the command serve
-	Env    []string // extra variables; inherited ROLLCALL_* are dropped
+	Env    []string // extra variables; inherited ROLLCALL_* and GOGC are dropped
 
 	t      testing.TB
 	log    string // the file with the output of all runs
@@ -78,7 +78,7 @@ func (p *Process) Start() {
 		p.t.Fatal(err)
 	}
 	defer log.Close()
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROLLCALL_") })
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROLLCALL_") || strings.HasPrefix(v, "GOGC=") })
 	binary := p.Binary
 	if binary == "" {
 		env = append(env, asProgram+"=1")
