@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
@@ -16,6 +17,8 @@ func describeDeparture(d *judge.Departure) problem.Text {
 	switch {
 	case d.How == judge.Disconnected:
 		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
+	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && d.Cause.Detail != "":
+		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause.Detail)
 	case d.How == judge.TimedOut:
 		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause)
 	case d.How == judge.Deregistered && d.Removed && isByItself(d):
